@@ -74,6 +74,8 @@ pub(crate) struct Cli {
 /// The subcommands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
+    #[command(flatten)]
+    Setup(crate::setup::SetupCommand),
     /// Runs a master node: ZooKeeper on 2181, the Mesos master on 5050 and Marathon on 8080.
     #[command(disable_help_flag = true)]
     Master(RawArgs),

@@ -9,6 +9,7 @@ mod local;
 mod memory;
 mod nodes;
 mod service;
+mod setup;
 mod zookeeper;
 
 use std::ffi::OsString;
@@ -69,6 +70,7 @@ pub fn main(embedded: Embedded) -> ExitCode {
         }
         Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Service::Lb),
         Command::Local(flags) => Ok(Service::Local(flags)),
+        Command::Setup(command) => return setup::run(command),
         Command::Daily(command) => return cli::daily::main(command),
         Command::Cluster(command) => return manage(command),
         Command::Ca(flags) => Err(match cli::ca::run(flags, host::clock::Clock.wall()) {

@@ -6,7 +6,7 @@
 //! they watch a pipe on their standard input. Containers keep running, and the next start finds them again.
 
 mod certificates;
-mod containers;
+pub(crate) mod containers;
 mod control;
 mod data;
 mod node;

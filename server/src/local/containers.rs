@@ -1,4 +1,4 @@
-//! Container operations that `ekiden local` uses to simulate a crashed or wiped machine.
+//! Container operations that `ekiden local` uses to simulate a crashed or wiped machine, and `ekiden leave` to clear one.
 //!
 //! A container is touched only if it has the label of this cluster or of one of this cluster's agents.
 
@@ -33,8 +33,26 @@ pub(super) async fn check_engine(socket: &Path) -> Result<(), String> {
 
 /// Removes every container of the cluster and returns how many there were.
 pub(super) async fn remove_all(socket: &Path, cluster: &str) -> anyhow::Result<usize> {
+    remove_labelled(socket, CLUSTER, cluster).await
+}
+
+/// Removes the containers of the stopped agent in `work_dir`, and returns how many there were.
+pub(crate) async fn remove_of_agent(socket: &Path, work_dir: &Path) -> anyhow::Result<usize> {
+    match std::fs::read_to_string(work_dir.join("meta/identity")) {
+        Ok(identity) if has_engine(socket).await => {
+            remove_labelled(socket, AGENT_FOLDER, identity.trim()).await
+        }
+        Ok(_) | Err(_) => Ok(0),
+    }
+}
+
+pub(crate) async fn has_engine(socket: &Path) -> bool {
+    matches!(tokio::time::timeout(Duration::from_secs(10), check_engine(socket)).await, Ok(Ok(())))
+}
+
+async fn remove_labelled(socket: &Path, label: &str, value: &str) -> anyhow::Result<usize> {
     let docker = engine(socket);
-    let found = docker.containers(CLUSTER, cluster).await?;
+    let found = docker.containers(label, value).await?;
     for container in &found {
         docker.stop(&container.name, Duration::ZERO).await?;
         docker.remove(&container.name).await?;
@@ -52,7 +70,7 @@ pub(super) async fn end_commands(data: &DataFolder) -> anyhow::Result<()> {
 
 /// Kills the command tasks of the agent in `work_dir`, and returns how many were killed. The agent must already have
 /// exited.
-pub(super) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
+pub(crate) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
     // There is nothing to kill if the agent was never started or does not run command tasks.
     let Ok(identity) = std::fs::read_to_string(work_dir.join("meta/identity")) else {
         return Ok(0);

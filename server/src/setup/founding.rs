@@ -1,0 +1,117 @@
+//! Writes the first data of a cluster, with a master that runs inside this process and opens no port. So there is no
+//! moment at which the cluster serves anybody without TLS and an account.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow};
+use bytes::Bytes;
+use coordination::{Config, Election, Node, NodeId, Timing};
+use host::clock::Clock;
+use host::cluster_secret::ClusterSecret;
+use http::StatusCode;
+use net::tls::Fingerprint;
+use net::tls::authority::Authority;
+use tokio::time::{Instant, sleep};
+use web::ApiError;
+use web::auth::users::NewUser;
+use web::auth::{Accounts, Caller, Identity, Redacted, Registrar};
+use web::machines::Machines;
+use wire::machines::{Admission, Application, NewToken, Scope, Service};
+
+use super::machine::Machine;
+use super::settings::CLUSTER_SECRET;
+use crate::nodes::register;
+
+pub(super) const USER: &str = "admin";
+const TIMEOUT: Duration = Duration::from_secs(60);
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// A cluster that is ready to start.
+pub(super) struct Founded {
+    pub(super) cluster: String,
+    pub(super) authority: Fingerprint,
+    pub(super) admission: Admission,
+    pub(super) password: String,
+    /// The lines that join a master and an agent.
+    pub(super) lines: [String; 2],
+}
+
+pub(super) async fn found(machine: &Machine, application: &Application) -> Result<Founded> {
+    let settings = machine.master()?.flags;
+    let (flags, folder) = (&settings.mesos, machine.node(Service::Master).path().to_owned());
+    host::private::master_folder(&flags.work_dir)?;
+    let secret = Arc::new(ClusterSecret::read_or_create(&flags.work_dir.join(CLUSTER_SECRET))?);
+    let authority = Authority::open(&folder, Clock.wall())?.fingerprint();
+    let config = Config {
+        address: SocketAddr::new(application.address, flags.peer_port).to_string(),
+        timing: Timing { election_timeout: flags.election_timeout.0 },
+        ..Config::new(NodeId(1), &flags.work_dir, || Clock.wall())
+    };
+    let node = tokio::time::timeout(TIMEOUT, Box::pin(Node::start(config))).await.ok();
+    let node = node.with_context(|| {
+        format!("cannot write to {}; make room on its disk", flags.work_dir.display())
+    })??;
+    let accounts = Accounts::new(node.session(), Arc::clone(&secret));
+    let registrar = Registrar { accounts, election: Election::Mesos, cluster: node.cluster() };
+    let machines = Machines::new(
+        &node,
+        register::config(&settings, application.address, Some(secret), Some(folder)),
+    );
+    let founded = tokio::select! {
+        error = Box::pin(lead(&node)) => Err(error),
+        founded = Box::pin(write_records(&registrar, &machines, application, authority)) => founded,
+    };
+    Box::pin(node.shutdown()).await;
+    founded
+}
+
+/// Stands again whenever a stall of the machine has ended the leadership.
+async fn lead(node: &Node) -> anyhow::Error {
+    loop {
+        match node.session().campaign(Election::Mesos, Bytes::new()).await {
+            Ok(leadership) => leadership.lost().await,
+            Err(error) => return error.into(),
+        }
+    }
+}
+
+async fn write_records(
+    registrar: &Registrar,
+    machines: &Machines,
+    application: &Application,
+    authority: Fingerprint,
+) -> Result<Founded> {
+    let caller = Caller { identity: Identity::Cluster, acls: None };
+    let line = async |scope| {
+        let new = NewToken { scope, valid_for_seconds: None };
+        as_leader(|| machines.create_token(&caller, new)).await.map(|created| created.command.0)
+    };
+    let lines = [line(Scope::Master).await?, line(Scope::Agent).await?];
+    let password = format!("{:.20}", net::certificate::digest(uuid::Uuid::new_v4().as_bytes()));
+    let user = || NewUser {
+        name: USER.to_owned(),
+        password: Redacted(password.clone()),
+        role: "operator".to_owned(),
+        groups: Vec::new(),
+    };
+    as_leader(async || Ok(registrar.add(&caller, user()).await?)).await?;
+    let admission = as_leader(|| machines.admit_founder(application)).await?;
+    let cluster = machines.cluster_name().map_err(|error| anyhow!(error.message))?;
+    Ok(Founded { cluster, authority, admission, password, lines })
+}
+
+async fn as_leader<T>(change: impl AsyncFn() -> Result<T, ApiError>) -> Result<T> {
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        match change().await {
+            Err(error)
+                if error.status == StatusCode::SERVICE_UNAVAILABLE && Instant::now() < deadline =>
+            {
+                sleep(PAUSE).await
+            }
+            outcome => return outcome.map_err(|error| anyhow!(error.message)),
+        }
+    }
+}
