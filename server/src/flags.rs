@@ -76,6 +76,8 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     #[command(flatten)]
     Setup(crate::setup::SetupCommand),
+    /// Checks this machine and its cluster, and names the cure for each finding.
+    Doctor(crate::doctor::DoctorFlags),
     /// Runs a master node: ZooKeeper on 2181, the Mesos master on 5050 and Marathon on 8080.
     #[command(disable_help_flag = true)]
     Master(RawArgs),

@@ -4,6 +4,7 @@
 //! services of a master node or an agent, and `local.rs` runs a whole cluster.
 #![forbid(unsafe_code)]
 
+mod doctor;
 mod flags;
 mod local;
 mod memory;
@@ -71,6 +72,7 @@ pub fn main(embedded: Embedded) -> ExitCode {
         Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Service::Lb),
         Command::Local(flags) => Ok(Service::Local(flags)),
         Command::Setup(command) => return setup::run(command),
+        Command::Doctor(flags) => return doctor::run(flags),
         Command::Daily(command) => return cli::daily::main(command),
         Command::Cluster(command) => return manage(command),
         Command::Ca(flags) => Err(match cli::ca::run(flags, host::clock::Clock.wall()) {
