@@ -71,7 +71,7 @@ impl Fields {
             words.groups_hint,
             Content::Text(chosen.groups().join(", ")),
         );
-        view! { <fieldset class="roles"><legend>{words.role}</legend>{Vec::from(choices)}{groups}</fieldset> }.into_any()
+        view! { <fieldset class="roles explained-choices"><legend>{words.role}</legend>{Vec::from(choices)}{groups}</fieldset> }.into_any()
     }
 
     pub(crate) fn open_cluster() -> AnyView {

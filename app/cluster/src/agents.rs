@@ -9,7 +9,7 @@ use kit::format;
 use kit::live::{Live, Rows, live_page};
 use leptos::prelude::*;
 
-use super::{agent_actions, links};
+use super::{add_machine, agent_actions, links};
 use crate::api;
 use crate::i18n::ClusterWords;
 use crate::i18n::map::MapWords;
@@ -76,6 +76,7 @@ fn agents(live: Live<Page<AgentRow>>) -> impl IntoView {
                     <span class="grow"></span>
                     <Find links=links/>
                     {views(false)}
+                    {add_machine::link()}
                 </div>
                 <section class="panel">
                     <div class="scroll"><AgentTable links=links rows=rows/></div>
@@ -85,6 +86,7 @@ fn agents(live: Live<Page<AgentRow>>) -> impl IntoView {
             </main>
         </div>
         {agent_actions::list_dialogs(rows)}
+        {add_machine::dialog()}
     }
 }
 

@@ -2,6 +2,7 @@
 
 pub mod audit;
 pub mod deeds;
+pub mod machines;
 pub mod map;
 pub mod switches;
 pub mod what_if;

@@ -6,6 +6,7 @@
     reason = "the component macro generates `pub` items even for private components"
 )]
 
+mod add_machine;
 mod agent;
 mod agent_actions;
 mod agents;

@@ -8,6 +8,7 @@ use leptos_router::components::{Route, Routes};
 use leptos_router::path;
 use sandbox_pages::SandboxPage;
 
+use crate::add_machine::join_line_page;
 use crate::agent::AgentPage;
 use crate::agents::AgentsPage;
 use crate::audit::AuditPage;
@@ -41,6 +42,7 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/maintenance") view=lazy_page!(pages, MaintenancePage)/>
             <Route path=path!("/ui/users") view=lazy_page!(accounts, UsersPage)/>
             <Route path=path!("/ui/users/:name") view=lazy_page!(accounts, UserPage)/>
+            <Route path=path!("/ui/do/add-machine") view=lazy_page!(pages, join_line_page)/>
             <Route path=path!("/ui/do/:action") view=lazy_page!(accounts, form_result)/>
             <Route path=path!("/ui/zookeeper") view=lazy_page!(pages, ZooKeeperPage)/>
             <Route path=path!("/ui/audit") view=lazy_page!(pages, AuditPage)/>

@@ -6,6 +6,7 @@
 
 mod accounts;
 mod batch;
+mod machines;
 pub(super) mod secrets;
 mod switches;
 
@@ -220,6 +221,11 @@ pub(super) async fn post(
         site.config.registrar.clone().filter(|_| is_administration(&head.method, head.uri.path()));
     if let Some((registrar, form)) = registrar.zip(account_pages::Form::named(&action)) {
         return Box::pin(accounts::post(&registrar, site, boot, head, form, &fields)).await;
+    }
+    if let Some(register) =
+        site.config.machines.clone().filter(|_| head.uri.path() == wire::machines::FORM_PATH)
+    {
+        return Box::pin(machines::post(&register, site, boot, head, &fields)).await;
     }
     audit::note(
         Note::default().with_subjects(fields.app().ok().filter(|id| id == fields.get("subject"))),

@@ -74,6 +74,8 @@ pub struct ConsoleConfig {
     pub master: Option<master_service::MasterHandle>,
     /// Set on the console that has the pages of the accounts.
     pub registrar: Option<web::auth::Registrar>,
+    /// Makes the tokens of "Add a machine", on the cluster console.
+    pub machines: Option<web::machines::Machines>,
     /// Marathon's `--trust_deployers`, on the application console.
     pub trusts_deployers: bool,
     /// The cluster of masters that this process belongs to.

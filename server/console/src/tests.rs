@@ -28,6 +28,7 @@ pub(super) fn config() -> ConsoleConfig {
         marathon: None,
         master: None,
         registrar: None,
+        machines: None,
         trusts_deployers: false,
         masters: None,
         exposure: web::auth::Exposure::default(),

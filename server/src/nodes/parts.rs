@@ -268,6 +268,7 @@ impl<'a> Parts<'a> {
         let pages = ConsoleConfig {
             master: Some(service.handle.clone()),
             registrar: Some(self.registrar(Election::Mesos)),
+            machines: self.machines.clone(),
             ..self.consoles(None)
         };
         let console = console::cluster_router(backend, changes, pages);
@@ -404,6 +405,7 @@ impl<'a> Parts<'a> {
         ConsoleConfig {
             master: None,
             registrar: None,
+            machines: None,
             trusts_deployers: false,
             masters: Some(self.node.cluster()),
             cluster_port: self.ports.cluster,

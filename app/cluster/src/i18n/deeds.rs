@@ -23,6 +23,7 @@ enum Noun {
 const AGENT: Noun = Other("an agent", "节点");
 const CERTIFICATE: Noun = Other("a certificate", "证书");
 const FRAMEWORK: Noun = Other("a framework", "框架");
+const JOIN_TOKEN: Noun = Other("a join token", "加入令牌");
 const MACHINE: Noun = Other("a machine", "机器");
 const MASTER: Noun = Other("a master", "主节点");
 const ROLE: Noun = Other("a role", "角色");
@@ -105,6 +106,11 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("SUBSCRIBE", FRAMEWORK, "connected", "connect {}", "连接{}"),
     ("UPDATE_FRAMEWORK", FRAMEWORK, "changed", "change {}", "更改{}"),
     ("TEARDOWN", FRAMEWORK, "tore", "tear down {}", "注销{}"),
+    ("ADD_JOIN_TOKEN", JOIN_TOKEN, "created", "create {}", "创建{}"),
+    ("REVOKE_JOIN_TOKEN", JOIN_TOKEN, "revoked", "revoke {}", "吊销{}"),
+    ("ADD_MACHINE", MACHINE, "added", "add {}", "添加{}"),
+    ("REMOVE_MACHINE", MACHINE, "removed", "remove {}", "移除{}"),
+    ("RENEW_CERTIFICATE", MACHINE, "renewed", "renew the certificate of {}", "续期{}的证书"),
     ("ADD_MASTER", MASTER, "added", "add {}", "添加{}"),
     ("REPLACE_MASTER", MASTER, "replaced", "replace {}", "替换{}"),
     ("MOVE_MASTER", MASTER, "moved", "move {}", "迁移{}"),
