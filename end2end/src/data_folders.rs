@@ -5,6 +5,7 @@
 //! `README.md` next to the archives.
 
 mod groups;
+mod machines;
 mod pods;
 mod reservations;
 mod residents;
@@ -142,6 +143,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "reservations": reservations::describe(cluster).await?,
         "residents": residents::describe(cluster).await?,
         "copies": residents::describe_copies(cluster).await?,
+        "machines": machines::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
@@ -191,6 +193,7 @@ pub async fn make(name: &str) -> Result<()> {
     reservations::create(&cluster, "in-snapshot").await?;
     residents::create(&cluster, "in-snapshot").await?;
     pods::create(&cluster, "in-snapshot").await?;
+    machines::create(&cluster, 50).await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
     cluster.stop().await?;
@@ -203,6 +206,7 @@ pub async fn make(name: &str) -> Result<()> {
     reservations::create(&cluster, "in-log").await?;
     residents::create(&cluster, "in-log").await?;
     pods::create(&cluster, "in-log").await?;
+    machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;
     state["running"] = json!({

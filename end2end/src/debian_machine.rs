@@ -14,6 +14,7 @@ use tempfile::TempDir;
 
 use crate::{
     containers::{self, CLUSTER_LABEL, Container, docker},
+    hosts::Switch,
     network::Network,
     waiting::until,
 };
@@ -34,13 +35,24 @@ pub struct DebianMachine {
 impl DebianMachine {
     /// Starts a machine on which nothing is installed yet.
     pub async fn start() -> Result<Self> {
+        Self::on_network("host").await
+    }
+
+    /// The same in a network namespace of its own, as 192.0.2.`last`.
+    pub async fn start_at(switch: &Switch, last: u8) -> Result<Self> {
+        let machine = Self::on_network("none").await?;
+        let pid = docker(&["inspect", "--format", "{{.State.Pid}}", &machine.name]).await?;
+        switch.connect(pid.trim().parse()?, last).await.map(|()| machine)
+    }
+
+    async fn on_network(network: &str) -> Result<Self> {
         let image = tokio::task::spawn_blocking(xtask::images::make_debian).await??;
         let folder = TempDir::with_prefix("ekiden-")?;
         let name = folder.path().file_name().unwrap_or_default().to_string_lossy().into_owned();
         let machine = Self { name, network: Network::take()?, folder };
         let shared = format!("{0}:{0}", machine.folder().display());
         let socket = format!("/var/run/docker.sock:{DOCKER_SOCKET}");
-        let mut args = vec!["run", "--detach", "--name", &machine.name, "--network", "host"];
+        let mut args = vec!["run", "--detach", "--name", &machine.name, "--network", network];
         args.extend(["--volume", &shared, "--volume", &socket]);
         // systemd needs these options to mount file systems and create cgroups.
         args.extend(["--cap-add", "SYS_ADMIN", "--cgroupns", "private"]);

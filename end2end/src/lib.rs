@@ -20,6 +20,7 @@ pub mod debian_machine;
 pub mod engine_proxy;
 pub mod ensemble;
 pub mod guide_file_lock;
+pub mod hosts;
 pub mod hosts_file;
 pub mod isolated_machine;
 pub mod linearizability;

@@ -28,7 +28,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     }
     // Older fixtures have no recorded groups or settings to compare. For those fixtures, Marathon derives the groups
     // from the app ids.
-    for part in ["groups", "settings", "reservations", "residents", "copies", "pods"]
+    for part in ["groups", "settings", "reservations", "residents", "copies", "pods", "machines"]
         .into_iter()
         .filter(|part| recorded.get(*part).is_some())
     {

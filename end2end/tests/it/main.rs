@@ -29,6 +29,7 @@ mod health;
 mod http_clients;
 mod image_gc;
 mod java_drivers;
+mod joining;
 mod kill_points;
 mod libprocess;
 mod load_balancer;

@@ -12,6 +12,7 @@ use end2end::{
     cluster, commands,
     curl::{get, send},
     debian_machine::{DOCKER_SOCKET, DebianMachine},
+    hosts::{Switch, join_line},
     waiting::until,
 };
 use serde_json::json;
@@ -138,15 +139,24 @@ async fn start(machine: &DebianMachine) -> Result<()> {
     Ok(())
 }
 
-/// Starts the load balancer and name server units on unused ports below 1024. The balancer uses the host's HAProxy.
-async fn start_balancer_and_name_server(machine: &DebianMachine) -> Result<()> {
-    let (folder, ip) = (machine.folder().display(), machine.network().address(221));
+/// Copies the host's HAProxy.
+async fn install_haproxy(machine: &DebianMachine) -> Result<()> {
+    let folder = machine.folder().display();
     let copy = format!("cp /usr/sbin/haproxy $(ldd /usr/sbin/haproxy | grep -o '/[^ ]*') {folder}");
     let copied = tokio::process::Command::new("sh").args(["-c", &copy]).output().await?;
     ensure!(copied.status.success(), "{copied:?}");
+    machine
+        .run(&format!("cp {folder}/haproxy /usr/sbin; cp {folder}/lib*.so* /usr/lib"))
+        .await
+        .map(drop)
+}
+
+/// Starts the load balancer and name server units on unused ports below 1024.
+async fn start_balancer_and_name_server(machine: &DebianMachine) -> Result<()> {
+    install_haproxy(machine).await?;
+    let ip = machine.network().address(221);
     let script = format!(
-        "cp {folder}/haproxy /usr/sbin; cp {folder}/lib*.so* /usr/lib
-         echo {} > /etc/ekiden-lb/marathon
+        "echo {} > /etc/ekiden-lb/marathon
          echo {ip} | tee /etc/ekiden-lb/ip /etc/ekiden-dns/ip
          echo 980 > /etc/ekiden-lb/http_port; echo 954 > /etc/ekiden-dns/port
          systemctl enable --now ekiden-lb ekiden-dns || {{ journalctl --lines=50 >&2; false; }}",
@@ -216,6 +226,61 @@ async fn tasks_keep_running_when_the_package_is_upgraded_and_removed() -> Result
     );
     ensure!(machine.agent_folder().is_dir(), "a folder that was set by a flag is gone");
     Ok(())
+}
+
+#[tokio::test]
+async fn init_and_join_start_the_units_and_leave_undoes_it() -> Result<()> {
+    let switch = Switch::start().await?;
+    let (first, second) =
+        tokio::try_join!(DebianMachine::start_at(&switch, 1), DebianMachine::start_at(&switch, 2))?;
+    let package = pack(cluster::program()?, "0.1.0", first.folder()).await?;
+    for machine in [&first, &second] {
+        std::fs::hard_link(&package, machine.folder().join("a.deb"))?;
+        machine.run(&format!("dpkg --install {}/a.deb", machine.folder().display())).await?;
+    }
+    let output = first
+        .run("echo 2secs > /etc/mesos-master/election_timeout; ekiden init --no-agent")
+        .await?;
+    let settings = "find /etc/mesos* /etc/ekiden* /etc/marathon -type f -exec md5sum {} + | sort";
+    let (before, join) =
+        (second.run(settings).await?, format!("{} --lb --dns", join_line(&output, true)?));
+    let refusal = second.run(&join).await.err().context("it has joined without HAProxy")?;
+    ensure!(format!("{refusal:#}").contains("apt install haproxy"), "{refusal:#}");
+    install_haproxy(&second).await?;
+    second.run(&join).await?;
+
+    // Nothing here waits, because the commands have.
+    let units = "ekiden-master ekiden-agent ekiden-lb ekiden-dns";
+    let states = format!("systemctl is-enabled {units} | uniq; systemctl is-active {units} | uniq");
+    ensure!(second.run(&states).await?.split_whitespace().eq(["enabled", "active"]));
+    ensure!(first.run("ekiden agents list").await?.contains("192.0.2.2  active  yes"));
+    first
+        .run(r#"echo '{"id": "a", "cmd": "sleep 1000", "cpus": 0.1, "mem": 16}' | ekiden deploy -"#)
+        .await?;
+    let master = main_pid(&second, "ekiden-master").await?;
+    second.run(&join).await?;
+    ensure!(main_pid(&second, "ekiden-master").await? == master, "the master was restarted");
+    until("the confined units have written to their folders", TIMEOUT, async || {
+        second
+            .run(
+                "cd /var/lib/ekiden/nodes; grep :8080 lb/masters.json; grep :5050 dns/masters.json",
+            )
+            .await
+    })
+    .await?;
+
+    ensure!(first.run("ekiden init").await?.contains("Added to this machine: agent."));
+    second.run("ekiden leave").await?;
+    ensure!(second.run(&states).await?.split_whitespace().eq(["disabled", "inactive"]));
+    ensure!(second.run(settings).await? == before, "the settings are not as before");
+    let app = first.run("ekiden app status a").await?;
+    ensure!(app.contains("192.0.2.1"), "the task has not moved: {app}");
+    let left = first.run("ekiden machine list; ekiden member list; ekiden consumers list").await?;
+    ensure!(!left.contains("192.0.2.2"), "{left}");
+    first
+        .run("ekiden leave --force; test -f /var/lib/ekiden/master/left-*/ca-key.pem")
+        .await
+        .map(drop)
 }
 
 /// Makes both units slow to stop, so that the test notices if a command returns before they have stopped.

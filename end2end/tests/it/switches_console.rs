@@ -38,6 +38,7 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
         Box::pin(change_a_weight_and_a_quota(browser, &cluster)).await?;
         browser.ensure_not_reloaded().await?;
         Box::pin(page_through_many_roles(browser, &cluster)).await?;
+        Box::pin(add_a_machine(browser, &cluster)).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser reported {errors:?}");
         Ok(())
@@ -52,10 +53,28 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
         browser.click(&hook("open-cancel-window")).await?;
         browser.find_by_reloading(&hook("dialog-confirm")).await?;
         browser.submit(&hook("dialog-confirm")).await?;
-        browser.text_by_reloading(&hook("empty"), |text| text.contains("没有维护计划")).await
+        browser.text_by_reloading(&hook("empty"), |text| text.contains("没有维护计划")).await?;
+        browser.go(&cluster.master("/ui/agents?modal=add-machine")).await?;
+        browser.click("[name=master]").await?;
+        browser.submit(&hook("dialog-confirm")).await?;
+        browser.text(&hook("command"), |line| line.ends_with(" --master")).await.map(drop)
     }))
     .await?;
     balancer.stop().await
+}
+
+async fn add_a_machine(browser: &Browser, cluster: &Cluster) -> Result<()> {
+    browser.go(&cluster.master("/ui/agents")).await?;
+    browser.click(&hook("open-add-machine")).await?;
+    browser.click("[name=dns]").await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    let line = browser.text(&hook("command"), |line| line.ends_with(" --dns")).await?;
+    browser.keep_screenshot("add-a-machine").await?;
+    end2end::hosts::join_on_loopback(&line, cluster.network().address(50)).await?;
+    let listed = get(&cluster.master("/ekiden/v1/machines")).await?.expect(200)?;
+    ensure!(listed["machines"][0]["services"] == json!(["agent", "dns"]), "{listed}");
+    browser.press(Key::Escape).await?;
+    browser.gone(&hook("command"), TIMEOUT).await
 }
 
 /// Sends requests to `address` until `work` is done. Fails if any request fails.
