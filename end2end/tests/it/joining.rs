@@ -255,5 +255,32 @@ async fn a_cluster_that_was_set_up_by_hand_grows_with_tokens() -> Result<()> {
     old.machine.wait_for_log("agent", "192.0.2.2:5050, 192.0.2.3:5050").await?;
     prints(&second, "ekiden doctor", "the cluster has no TLS").await?;
     drop(first);
-    has_nodes(&second, &[2, 3], &[2, 3, 4]).await
+    has_nodes(&second, &[2, 3], &[2, 3, 4]).await?;
+    Box::pin(only_force_removes_a_machine_with_data(&switch, &second)).await
+}
+
+async fn only_force_removes_a_machine_with_data(switch: &Switch, master: &Host) -> Result<()> {
+    let mut host = switch.host(5).await?;
+    host.set_up(&master.run("ekiden token create").await?).await?;
+    let app = json!({
+        "id": "/db", "cpus": 0.1, "mem": 32, "cmd": "echo kept > data/row; exec sleep 1000",
+        "constraints": [["hostname", "CLUSTER", "192.0.2.5"]],
+        "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 1}}]},
+    });
+    master.write("db.json", &app.to_string())?;
+    master.run("ekiden deploy db.json --timeout 90s").await?;
+    host.refuses("ekiden leave", "has persistent volumes").await?;
+
+    host.stop("agent").await?;
+    master.run("ekiden machine remove 192.0.2.5 --force").await?;
+    host.start("ekiden agent")?;
+    host.machine.wait_for_log("agent", "does not belong to the cluster").await?;
+    host.stop("agent").await?;
+    let tasks = || end2end::commands::running(&host.machine.path("var/lib/ekiden"));
+    ensure!(!tasks().is_empty(), "the task has ended without its agent");
+    host.run("ekiden leave; grep -r kept var/lib/ekiden/agent/left-*/volumes").await?;
+    until("the task has ended", TIMEOUT, async || {
+        tasks().is_empty().then_some(()).context("it runs")
+    })
+    .await
 }

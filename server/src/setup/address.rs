@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use anyhow::{Context as _, Result, bail, ensure};
+use wire::machines::Service;
 
+use super::machine::Machine;
 use crate::nodes::address::{System, ThisMachine};
 
 /// Addresses for documentation, to which only a default route leads.
@@ -15,12 +17,19 @@ const ELSEWHERE: [IpAddr; 2] = [
 /// How the names of bridges for containers and virtual machines begin.
 const BRIDGES: [&str; 4] = ["docker", "br-", "virbr", "cni"];
 
-pub(super) fn given(ip: IpAddr) -> Result<IpAddr> {
+/// The address in `--ip`, or else the one to which the settings confine a new master or agent.
+pub(super) fn given(
+    flag: Option<IpAddr>,
+    machine: &Machine,
+    services: &BTreeSet<Service>,
+) -> Result<Option<IpAddr>> {
+    let set = || services.range(..=Service::Agent).find_map(|it| machine.profile(*it).ok()?.ip);
+    let Some(ip) = flag.or_else(set) else { return Ok(None) };
     ensure!(
         !ip.is_unspecified() && !ip.is_multicast() && ThisMachine.is_own(ip),
         "{ip} is not an address of this machine; give --ip one that `ip address` shows"
     );
-    Ok(ip)
+    Ok(Some(ip))
 }
 
 /// The address from which this machine reaches `master`.

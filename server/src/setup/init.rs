@@ -33,8 +33,8 @@ pub(super) async fn run(machine: &Machine, wishes: &Wishes) -> Result<()> {
         leave::put_master_aside(machine, true)?;
         journal.undo(machine)?;
     }
-    let given = wishes.ip.or(machine.profile(Service::Master)?.ip);
-    let address = given.map_or_else(address::of_first_machine, address::given)?;
+    let given = address::given(wishes.ip, machine, &wanted)?;
+    let address = given.map_or_else(address::of_first_machine, Ok)?;
     let mut plan = install::plan(machine, address, &wanted, wishes)?;
     checks::machine(machine, &plan, false)?;
     checks::own_ports(machine, &plan)?;

@@ -88,7 +88,7 @@ pub(super) async fn add(
     services: &BTreeSet<Service>,
     wishes: &Wishes,
 ) -> Result<()> {
-    let given = wishes.ip.map(address::given).transpose()?;
+    let given = address::given(wishes.ip, machine, services)?;
     let (host, authority) = (invitation.master.host.clone(), invitation.token.authority.clone());
     let exchange = Exchange::open(invitation).await?;
     let terms: Terms = exchange.ask(TERMS_PATH, services).await?;

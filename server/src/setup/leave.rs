@@ -86,7 +86,7 @@ async fn depart(
             Ok(()) => units.stop(service).await?,
             Err(_) if is_forced => drop(unconfirmed.insert(service)),
             Err(error) => {
-                bail!("the {service} cannot leave: {error:#}; to leave anyway, add --force")
+                bail!("{error:#}; to leave anyway, add --force")
             }
         }
     }

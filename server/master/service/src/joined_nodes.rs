@@ -14,6 +14,7 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::delete;
 use axum::{Extension, Json, Router};
 use master_core::{Snapshot, Switch};
+use model::AgentId;
 use proto::agent_list::{AgentState, ListedAgent};
 use proto::mesos::v1::DrainConfig;
 use tokio::time::{Instant, sleep};
@@ -78,6 +79,21 @@ fn agents_at(address: IpAddr, snapshot: &Snapshot) -> Vec<ListedAgent> {
     agents
 }
 
+/// A drain would kill a database at its deadline, and its data would leave with the machine.
+fn check_no_volumes(address: IpAddr, snapshot: &Snapshot) -> Result<(), ApiError> {
+    let agents = agents_at(address, snapshot);
+    let registered = agents.iter().filter_map(|it| snapshot.agents.get(&AgentId::named(&it.id)?));
+    match registered.flat_map(|agent| agent.ledger.total().volumes()).count() {
+        0 => Ok(()),
+        count => Err(ApiError::new(
+            StatusCode::CONFLICT,
+            format!(
+                "{address} has persistent volumes ({count}), which --force would give up; first move or remove them with `ekiden volume`"
+            ),
+        )),
+    }
+}
+
 async fn remove_machine(
     nodes: State<Nodes>,
     caller: Extension<Caller>,
@@ -120,6 +136,9 @@ impl Nodes {
         let is_forced = Query::of(uri).bool("force", false).map_err(|_| {
             ApiError::new(StatusCode::BAD_REQUEST, "`force` must be `true` or `false`")
         })?;
+        if !is_forced {
+            check_no_volumes(address, &*self.snapshot()?)?;
+        }
         let deadline = Instant::now() + PATIENCE;
         for service in services {
             while let Some(message) =
@@ -160,7 +179,7 @@ impl Nodes {
         let agents = agents_at(address, &snapshot);
         let cluster = Caller { identity: Identity::Cluster, acls: None };
         for agent in &agents {
-            let Some(id) = model::AgentId::named(&agent.id) else { continue };
+            let Some(id) = AgentId::named(&agent.id) else { continue };
             // An agent that is only disconnected, as after a failover, may still be serving.
             let is_lost = snapshot.unreachable_agents.contains_key(&id);
             let switch = match agent.state {
