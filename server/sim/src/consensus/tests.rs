@@ -268,6 +268,29 @@ fn a_hand_over_whose_message_is_lost_ends_in_an_election() -> Outcome {
     Ok(())
 }
 
+/// From that moment on its certificate is refused. With two masters, a moment too early would stop the cluster for good.
+#[test]
+fn a_removed_master_can_be_locked_out_as_soon_as_it_is_not_needed() -> Outcome {
+    for (seed, offset) in (0..8).zip([0, 1].into_iter().cycle()) {
+        let mut scenario = Scenario::new(seed, 2, Options::default());
+        scenario.converge()?;
+        let leader = scenario.masters.raft_leader().unwrap();
+        let (leaves, stays) = ((leader + offset) % 2, (leader + offset + 1) % 2);
+        let cluster = scenario.masters.cluster(leader).unwrap();
+        scenario.masters.spawn(leader, async move {
+            cluster.change(MemberChange::Remove(number(leaves))).await
+        });
+        scenario.operator = Operator::AwaitingStop(leaves);
+        scenario.run_until("the removed master is not needed", |scenario| {
+            let former = scenario.masters.cluster(stays).unwrap().former_members();
+            former.iter().any(|it| !it.is_needed)
+        })?;
+        scenario.sever(0, 1, FOREVER);
+        scenario.await_writes(5)?;
+    }
+    Ok(())
+}
+
 #[test]
 fn a_master_that_bootstrapped_alone_cannot_join_another_cluster() -> Outcome {
     let (mut scenario, mut alone) = (three_masters(9), Scenario::new(10, 1, Options::default()));
