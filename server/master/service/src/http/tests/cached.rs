@@ -30,7 +30,7 @@ async fn changes_are_visible_at_once_even_with_gzip_and_jsonp() {
     let response = cluster.send(request, Body::empty()).await;
     let length = response.headers()[header::CONTENT_LENGTH].clone();
     let compressed = body(response).await;
-    assert_eq!(length, HeaderValue::from(compressed.len()));
+    assert_eq!(length, http::HeaderValue::from(compressed.len()));
     let mut text = String::new();
     flate2::read::GzDecoder::new(&compressed[..]).read_to_string(&mut text).unwrap();
     let argument = text.strip_prefix("show(").unwrap().strip_suffix(");").unwrap();
