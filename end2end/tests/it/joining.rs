@@ -118,7 +118,22 @@ async fn six_commands_make_a_secure_cluster_that_outlives_its_first_master() -> 
     third.run("ekiden leave").await?;
     has_nodes(&second, &[2, 7], &[2, 4, 5, 6, 7]).await?;
     ensure!(third.run("find . -name cluster_secret -o -name '*.pem'").await?.is_empty());
-    edge.stop("lb").await
+    edge.stop("lb").await?;
+    Box::pin(a_backup_is_restored(&mut second, &mut seventh)).await
+}
+
+/// The restored master must work alone, or it could not let the others join.
+async fn a_backup_is_restored(master: &mut Host, other: &mut Host) -> Result<()> {
+    master.run("ekiden backup all").await?;
+    tokio::try_join!(master.stop("master"), other.stop("master"))?;
+    other.run("rm -r var/lib/ekiden/master").await?;
+    prints(other, "ekiden doctor", "has lost its data").await?;
+    master.run("find var/lib/ekiden/master -mindepth 1 ! -name cluster_secret -delete; ekiden restore all").await?;
+    master.start("ekiden master")?;
+    has_nodes(master, &[2], &[2, 4, 5, 6, 7]).await?;
+    other.run("ekiden leave --force").await?;
+    other.set_up(&master.run("ekiden token create --for master").await?).await?;
+    has_nodes(master, &[2, 7], &[2, 4, 5, 6, 7]).await
 }
 
 async fn is_closed_to_strangers(first: &Host, agent: &Host) -> Result<()> {

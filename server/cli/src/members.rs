@@ -6,6 +6,7 @@ use http::Method;
 use wire::members::{BACKUP_PATH, Member, Members, Move, NewMember, PATH, Replacement, Role};
 
 use crate::Client;
+use crate::cluster::OwnMaster;
 use crate::flags::{ClusterCommand, MemberCommand};
 
 pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
@@ -31,10 +32,16 @@ pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
             backups::of_stopped_master(&file, &work_dir).await
         }
         ClusterCommand::Recover { work_dir, others_are_gone } => {
-            backups::recover(&work_dir, others_are_gone).await
+            backups::recover(
+                &work_dir.unwrap_or_else(|| OwnMaster::read().work_dir),
+                others_are_gone,
+            )
+            .await
         }
         ClusterCommand::Restore { file, work_dir, myid } => {
-            backups::restore(&file, &work_dir, myid).await
+            let own = OwnMaster::read();
+            backups::restore(&file, &work_dir.unwrap_or(own.work_dir), myid.unwrap_or(own.myid))
+                .await
         }
     }
 }

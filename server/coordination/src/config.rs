@@ -40,6 +40,8 @@ pub struct Config {
     pub masters: Masters,
     /// Whether this node may take part in founding a cluster. If not, it waits until it can join one.
     pub may_found_cluster: bool,
+    /// Whether a new or restored cluster has all of `masters` as its members, and waits for a majority of them.
+    pub invites_listed_masters: bool,
     /// Whether to join as an observer, which copies the data but never votes or leads. `masters` lists only voters.
     pub is_observer: bool,
     /// How often expired container and TTL nodes are deleted.
@@ -92,6 +94,7 @@ impl Config {
             address: String::new(),
             masters: Masters::new(),
             may_found_cluster: true,
+            invites_listed_masters: true,
             is_observer: false,
             reap_interval: Duration::from_secs(60),
             waiting_for: watch::Sender::default(),

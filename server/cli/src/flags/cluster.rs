@@ -58,9 +58,9 @@ pub enum ClusterCommand {
     },
     /// Makes a stopped master a cluster of its own, after most masters have been lost for good.
     Recover {
-        /// The work directory of the master that has survived.
-        #[arg(long, default_value = "/var/lib/ekiden/master")]
-        work_dir: PathBuf,
+        /// The work directory of the master that has survived; by default that in this machine's settings.
+        #[arg(long)]
+        work_dir: Option<PathBuf>,
         /// Confirms that no other master runs. Without this flag, the command only says what it would do.
         #[arg(long)]
         others_are_gone: bool,
@@ -69,12 +69,12 @@ pub enum ClusterCommand {
     Restore {
         /// The file that `ekiden backup` wrote.
         file: PathBuf,
-        /// The master's work directory, which must not hold data yet.
-        #[arg(long, default_value = "/var/lib/ekiden/master")]
-        work_dir: PathBuf,
-        /// The master's number.
-        #[arg(long, default_value_t = 1, value_parser = master_number)]
-        myid: u8,
+        /// The master's work directory, which must not hold data yet; by default that in this machine's settings.
+        #[arg(long)]
+        work_dir: Option<PathBuf>,
+        /// The master's number; by default that in /etc/mesos-master/myid, or else 1.
+        #[arg(long, value_parser = master_number)]
+        myid: Option<u8>,
     },
 }
 

@@ -31,7 +31,7 @@ pub(super) async fn of_stopped_master(file: &Path, work_dir: &Path) -> Result<St
 pub(super) async fn restore(file: &Path, work_dir: &Path, myid: u8) -> Result<String> {
     let state = coordination::restore(file, &config(myid, work_dir)).await?;
     let mut text = format!(
-        "restored master {myid} in {} to the state of {}; start it first, then any other masters with --join and empty data folders\n",
+        "restored master {myid} in {} to the state of {}; start it first, then add any other masters anew, with `ekiden join` or with --join and empty data folders\n",
         work_dir.display(),
         state.time()
     );

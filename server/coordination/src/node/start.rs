@@ -215,7 +215,7 @@ async fn finish_founding(replica: &Replica, is_new: bool) -> Result<(), StartErr
         replica.check_for_other_cluster(network).await.map_err(StartError::Refused)?;
     }
     let invite = |roster: &mut Roster| *roster = Roster::founding(config.node, &config.masters);
-    while is_new && replica.edit_roster(invite).await.is_err() {
+    while is_new && config.invites_listed_masters && replica.edit_roster(invite).await.is_err() {
         if timeout(config.timing.heartbeat_interval() / 4, replica.stopped()).await.is_ok() {
             return Err(failed("it stopped while the cluster was being founded"));
         }
