@@ -1,5 +1,6 @@
 //! Examines the cluster as this machine sees it. The masters' ports, clocks and versions need no credentials.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result};
@@ -17,6 +18,7 @@ use proto::agent_list::{AgentList, AgentState};
 use serde_json::Value;
 use tokio::time::timeout;
 use wire::consumers::Consumers;
+use wire::machines::Machines;
 use wire::members::{self, LIST_PATH, MasterList, Members};
 
 use super::findings::{self, Finding, Greeting, ok, problem, some_of, warning};
@@ -47,13 +49,8 @@ pub(super) async fn examine(target: Target) -> Vec<Finding> {
     let masters =
         list.as_ref().map_or_else(|| client.addresses().to_vec(), |it| it.on_port(it.port));
     let (mut greetings, silent) = greet_all(masters).await;
-    let cure = "start the master there, and open that port in the firewall";
-    let mut all = vec![match silent.is_empty() {
-        true => ok("ports", "every master answers this machine"),
-        false => {
-            problem("ports", format!("these masters do not answer: {}", some_of(&silent)), cure)
-        }
-    }];
+    let mut all: Vec<_> = silent.iter().map(|it| findings::silent_master(it)).collect();
+    all.extend(silent.is_empty().then(|| ok("ports", "every master answers this machine")));
     if greetings.is_empty() {
         return all;
     }
@@ -64,29 +61,23 @@ pub(super) async fn examine(target: Target) -> Vec<Finding> {
             all.push(warning(
                 "ports",
                 format!("Marathon at {address} does not answer: {error}"),
-                cure,
+                "open that port in the firewall",
             ));
         }
     }
     all.extend(protection(&greetings[0].address).await);
-    match get(&greetings[0].address, "/health").await {
-        Ok((StatusCode::SERVICE_UNAVAILABLE, why)) => all.push(problem(
-            "masters",
-            format!(
-                "{} cannot work: {}",
-                greetings[0].address,
-                String::from_utf8_lossy(&why).trim()
-            ),
-            "start more than half of the masters; if they are lost, see `ekiden recover --help`",
-        )),
-        Ok(_) | Err(_) => {}
+    for Greeting { address, .. } in &greetings {
+        if let Ok((StatusCode::SERVICE_UNAVAILABLE, why)) = get(address, "/health").await {
+            let text = format!("{address} cannot work: {}", String::from_utf8_lossy(&why).trim());
+            all.push(problem("masters", text, findings::NO_MAJORITY));
+        }
     }
     if let Err(error) = Box::pin(with_credentials(&client, &mut greetings, &mut all)).await {
         let text = format!(
             "not all of the cluster could be examined: {}",
             format!("{error:#}").lines().next().unwrap_or_default()
         );
-        all.push(warning("cluster", text, "run `ekiden doctor` as root on a master"));
+        all.push(warning("cluster", text, "run `ekiden doctor` as root on a master that works"));
     }
     all.extend([
         findings::clocks(&greetings),
@@ -132,23 +123,14 @@ async fn with_credentials(
     }
     let mut agents = client.get::<AgentList>("/ekiden/v1/agents").await?.agents;
     agents.retain(|it| it.state != AgentState::Gone);
-    let lost: Vec<_> = agents
-        .iter()
-        .filter(|it| !it.connected)
-        .map(|it| it.machine.hostname().to_owned())
-        .collect();
-    all.push(match (agents.len(), lost.is_empty()) {
-        (0, _) => warning("agents", "there is no agent, so nothing can run", "`ekiden token create` prints the line that adds one"),
-        (count, true) => ok("agents", format!("agents connected: {count} of {count}")),
-        (_, false) => problem(
-            "agents",
-            format!("these agents are not connected: {}", some_of(&lost)),
-            "run `ekiden doctor` there; if one is lost, `ekiden machine remove ADDRESS` or `ekiden agents gone NAME`",
-        ),
-    });
+    // Older masters have no such list.
+    let joined = client.get::<Machines>(wire::machines::PATH).await.map(|it| it.machines);
+    all.extend(findings::agents(&agents, &joined.unwrap_or_default()));
+    let connected: BTreeSet<_> =
+        agents.iter().filter(|it| it.connected).map(|it| it.id.as_str()).collect();
     let listed: Value = client.get("/slaves").await?;
-    let active =
-        listed["slaves"].as_array().into_iter().flatten().filter(|it| it["active"] == true);
+    let listed = listed["slaves"].as_array().into_iter().flatten();
+    let active = listed.filter(|it| it["id"].as_str().is_some_and(|id| connected.contains(id)));
     let addresses = active.filter_map(|it| it["pid"].as_str()?.split_once('@')?.1.rsplit_once(':'));
     let (answered, silent) =
         greet_all(addresses.map(|(host, port)| host::address::authority(host, port)).collect())

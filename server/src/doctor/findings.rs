@@ -1,14 +1,15 @@
 //! Judges what has been measured. No I/O.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
 use driver::members::Schedule;
 use model::Timestamp;
 use net::joining::renewal_time;
+use proto::agent_list::{AgentState, ListedAgent};
 use serde::Serialize;
-use wire::machines::Service;
+use wire::machines::{Machine, Service};
 use wire::members::{Member, Role};
 
 const DAY_MS: i64 = 86_400_000;
@@ -18,6 +19,8 @@ const MAX_CLOCK_OFFSET_MS: i64 = 5_000;
 const SLACK_MS: i64 = 15 * 60_000;
 /// How many machines one finding names.
 const MAX_NAMES: usize = 5;
+pub(super) const NO_MAJORITY: &str =
+    "start more than half of the masters; if they are lost, see `ekiden recover --help`";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -188,6 +191,65 @@ pub(super) fn masters(members: &[Member]) -> Vec<Finding> {
     ailing.chain([count]).collect()
 }
 
+/// `failure` is a master's address, with the reason why it gave no greeting.
+pub(super) fn silent_master(failure: &str) -> Finding {
+    let known = [
+        ("(503", "masters", NO_MAJORITY),
+        ("(403", "certificates", "run `ekiden leave`, and join again with a new token"),
+        (
+            "expired",
+            "clocks",
+            "compare `date` here and there; if both are right, renew that certificate",
+        ),
+        ("not valid yet", "clocks", "run `timedatectl set-ntp true` here and there"),
+        (
+            "TLS",
+            "certificates",
+            "use the cluster's authority, with `ekiden login` or --ssl_ca_file",
+        ),
+        (
+            "(400",
+            "certificates",
+            "use the cluster's authority, with `ekiden login` or --ssl_ca_file",
+        ),
+    ];
+    let otherwise = ("", "ports", "start the master there, and open that port in the firewall");
+    let (_, topic, cure) =
+        known.into_iter().find(|(sign, ..)| failure.contains(sign)).unwrap_or(otherwise);
+    problem(topic, format!("cannot use the master at {failure}"), cure)
+}
+
+/// `joined` also has the machines whose agents have never started.
+pub(super) fn agents(listed: &[ListedAgent], joined: &[Machine]) -> Vec<Finding> {
+    let hosts = |is_meant: fn(&&ListedAgent) -> bool| -> Vec<_> {
+        listed.iter().filter(is_meant).map(|it| it.machine.hostname().to_owned()).collect()
+    };
+    let (mut lost, idle) = (hosts(|it| !it.connected), hosts(|it| it.state != AgentState::Active));
+    let known: BTreeSet<_> = listed.iter().map(|it| it.machine.ip()).collect();
+    let expected = joined.iter().filter(|it| it.services.contains(&Service::Agent));
+    lost.extend(
+        expected.map(|it| it.address.to_string()).filter(|it| !known.contains(it.as_str())),
+    );
+    let mut all = vec![match (listed.len(), lost.is_empty()) {
+        (0, true) => warning(
+            "agents",
+            "there is no agent, so nothing can run",
+            "`ekiden token create` prints the line that adds one",
+        ),
+        (count, true) => ok("agents", format!("agents connected: {count} of {count}")),
+        (_, false) => problem(
+            "agents",
+            format!("these agents are not connected: {}", some_of(&lost)),
+            "run `ekiden doctor` there; if one is lost, `ekiden machine remove ADDRESS` or `ekiden agents gone NAME`",
+        ),
+    }];
+    all.extend((!idle.is_empty()).then(|| {
+        let cure = "finish `ekiden leave` there, or run `ekiden agents cancel-drain NAME` or `reactivate NAME`";
+        warning("agents", format!("these agents take no new tasks: {}", some_of(&idle)), cure)
+    }));
+    all
+}
+
 pub(super) fn some_of(names: &[String]) -> String {
     let more = names.len().checked_sub(MAX_NAMES).filter(|more| *more > 0);
     names[..names.len().min(MAX_NAMES)].join(", ")
@@ -238,6 +300,16 @@ mod tests {
                 "{latest:?}"
             );
         }
+    }
+
+    #[test]
+    fn only_a_master_that_cannot_be_reached_is_blamed_on_its_port() {
+        let reasons = [
+            "m (503 Service Unavailable)",
+            "m (TLS: its certificate is not valid yet)",
+            "m:5030 (timed out)",
+        ];
+        assert_eq!(reasons.map(|it| silent_master(it).topic), ["masters", "clocks", "ports"]);
     }
 
     #[test]

@@ -1,11 +1,14 @@
 //! Examines the services of this machine, whether they have joined with a token or were set up by hand.
 
 use std::fs;
+use std::path::Path;
 
 use agent_service::Engine;
 use anyhow::Result;
 use host::clock::Clock;
+use model::Timestamp;
 use net::tls::authority::term_of;
+use net::tls::{Endpoint, Role, Settings};
 use wire::machines::Service;
 
 use super::findings::{self, Finding, ok, problem, warning};
@@ -55,7 +58,7 @@ async fn examine_service(machine: &Machine, service: Service) -> Result<Vec<Find
         all.extend(host::disk::used_percent(folder).map(|used| findings::disk(folder, used)));
     }
     if let Some(path) = &profile.certificate {
-        all.push(match term_of(path) {
+        all.push(match usable_term(machine, service, path) {
             Ok(term) => {
                 findings::certificate(service, term, machine.joined().contains(&service), now)
             }
@@ -81,6 +84,19 @@ async fn examine_service(machine: &Machine, service: Service) -> Result<Vec<Find
     Ok(all)
 }
 
+/// A running node goes on with damaged files, but would not start with them.
+fn usable_term(
+    machine: &Machine,
+    service: Service,
+    certificate: &Path,
+) -> Result<(Timestamp, Timestamp)> {
+    let (term, folder) = (term_of(certificate)?, machine.node(service));
+    if certificate == folder.certificate_file() {
+        Endpoint::new(Settings::of_folder(Role::Client, folder.path()), term.0)?;
+    }
+    Ok(term)
+}
+
 async fn running(machine: &Machine, service: Service, profile: &Profile) -> Result<Finding> {
     let log = format!("`journalctl -u ekiden-{service}`");
     let (mut open, mut closed) = (Vec::new(), Vec::new());
@@ -97,6 +113,11 @@ async fn running(machine: &Machine, service: Service, profile: &Profile) -> Resu
             "node",
             format!("this machine's {service} was removed from the cluster"),
             "run `ekiden leave`, and join again with a new token",
+        ),
+        _ if service == Service::Master && machine.has_lost_master() => problem(
+            "node",
+            "this machine's master has lost its data",
+            "run `ekiden leave --force`, and join again",
         ),
         _ if !closed.is_empty() => problem(
             "ports",
