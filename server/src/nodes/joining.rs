@@ -103,6 +103,8 @@ pub(super) fn config(
             .map(|(number, server)| (NodeId((*number).into()), server.to_string()))
             .collect(),
         may_found_cluster: !flags.join,
+        // After a restore the others join with tokens, which only a working cluster can accept.
+        invites_listed_masters: flags.node_dir.is_none(),
         is_observer: topology.observers.iter().any(|number| u64::from(*number) == position.node.0),
         reap_interval: settings
             .zookeeper

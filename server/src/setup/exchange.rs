@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use bytes::Bytes;
 use host::clock::Clock;
+use host::trouble::Trouble;
 use http::{Method, StatusCode};
 use net::certificate::seal::Purpose;
 use net::client;
@@ -17,7 +18,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::standing;
+use super::{standing, tell};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(500);
@@ -32,7 +33,7 @@ impl Exchange {
     pub(super) async fn open(Invitation { token, master }: Invitation) -> Result<Self> {
         let master = master.to_string();
         standing::connect(master.clone()).await.map_err(|error| {
-            anyhow!("cannot connect to {master} ({error}); open that port in the firewall, or name another master after the `@`")
+            anyhow!("cannot connect to {master} ({error}); start that master and open its port in the firewall, or name another master after the `@`")
         })?;
         let mut endpoint = None;
         if let Some(expected) = &token.authority {
@@ -54,6 +55,7 @@ impl Exchange {
         let (master, envelope) = (&self.master, self.token.close(Purpose::Joining(path), question));
         let (json, deadline) =
             (Bytes::from(serde_json::to_vec(&envelope)?), Instant::now() + TIMEOUT);
+        let mut trouble = Trouble::default();
         let (status, body) = loop {
             let answer = timeout(TIMEOUT, Box::pin(self.post(path, json.clone()))).await.ok();
             let answer = answer.with_context(|| {
@@ -61,6 +63,10 @@ impl Exchange {
             })??;
             if !matches!(answer.0.as_u16(), 502 | 503) || Instant::now() >= deadline {
                 break answer;
+            }
+            let reason = client::message(answer.0, &answer.1);
+            if trouble.failed(&reason) {
+                tell(format_args!("warning: trying again: {reason}"));
             }
             sleep(PAUSE).await;
         };
@@ -86,8 +92,12 @@ impl Exchange {
     async fn post(&self, path: &str, json: Bytes) -> Result<(StatusCode, Bytes)> {
         let stream = tls::connect_with(self.endpoint.clone(), &self.master, Role::Master).await;
         // Masters renew their certificates, so one that seems to be out of date points to this machine.
-        let stream = stream
-            .map_err(|error| anyhow!("{error} (this machine's clock says {})", Clock.wall()))?;
+        let stream = stream.map_err(|error| {
+            anyhow!(
+                "check the port after the `@`, and this machine's clock, which says {}: {error}",
+                Clock.wall()
+            )
+        })?;
         Ok(client::call(stream, Method::POST, path, json).await?)
     }
 }

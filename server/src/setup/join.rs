@@ -52,7 +52,9 @@ pub(super) async fn run(
     if missing.contains(&Service::Master)
         && machine.node(Service::Master).masters().is_some_and(|it| it.peers.len() == 2)
     {
-        print("Two masters do not survive the loss of either. Join a third.");
+        print(
+            "Until a third master runs, the cluster does not survive the loss of either of the two.",
+        );
     }
     units.print_lines().await
 }
@@ -67,6 +69,10 @@ pub(super) async fn check_again(
         wishes.ip.is_none_or(|ip| ip == journal.address),
         "this machine has joined with the address {}; to change that, run `ekiden leave` first",
         journal.address
+    );
+    ensure!(
+        !machine.has_lost_master(),
+        "this machine's master has lost its data; run `ekiden leave --force`, and join again"
     );
     for service in machine.joined() {
         if standing::in_cluster(&machine.node(service)).await == Standing::Removed {

@@ -107,7 +107,11 @@ async fn sign_off(folder: &NodeFolder, is_forced: bool) -> Result<()> {
                 (failing_since, shown) = (None, message);
             }
             Ok(Reply::Refused(reason)) => return Err(anyhow!(reason)),
-            Err(_) if failing_since.get_or_insert_with(Instant::now).elapsed() < patience => {
+            Err(_) if failing_since.is_none() => {
+                tell("waiting for a master");
+                failing_since = Some(Instant::now());
+            }
+            Err(_) if failing_since.is_some_and(|since| since.elapsed() < patience) => {
                 sleep(PAUSE).await
             }
             Err(error) => return Err(error),

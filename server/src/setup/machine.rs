@@ -58,7 +58,9 @@ impl Machine {
     pub(super) fn claim(&self) -> Result<File> {
         ensure!(self.is_open_to_this_user(), "only root may set this machine up; use sudo");
         let path = if self.has_other_root() { self.root.as_path() } else { Path::new("/var/lib") };
-        let folder = File::open(path).with_context(|| format!("cannot open {}", path.display()))?;
+        let folder = std::fs::create_dir_all(path)
+            .and_then(|()| File::open(path))
+            .with_context(|| format!("cannot open {}", path.display()))?;
         folder.try_lock().map_err(|_| {
             anyhow!("another `ekiden init`, `join` or `leave` is running; wait for it")
         })?;
@@ -80,6 +82,12 @@ impl Machine {
     /// The services that `init` or `join` has set up.
     pub(crate) fn joined(&self) -> BTreeSet<Service> {
         Service::ALL.into_iter().filter(|it| self.node(*it).token_file().exists()).collect()
+    }
+
+    /// Whether the work directory of a joined master has been deleted.
+    pub(crate) fn has_lost_master(&self) -> bool {
+        let secret = || self.master().ok()?.flags.mesos.cluster_secret_file;
+        self.joined().contains(&Service::Master) && secret().is_some_and(|path| !path.exists())
     }
 
     pub(crate) fn master(&self) -> Result<Read<MasterNode>> {

@@ -13,7 +13,7 @@ kit::words! {
         dns: "A name server", "域名服务器";
         dns_hint: "Answers for the names of tasks on port 53.", "在 53 端口解析任务的域名。";
         run: "Install Ekiden on the new machine, and run this as root:", "在新机器上安装 Ekiden，然后以 root 身份执行：";
-        valid: "The line is shown only once, and works for 24 hours on any number of machines. Keep it secret.", "这行命令只显示一次，24 小时内可用于任意数量的机器，请妥善保密。";
+        valid: "The line is shown only once, and works for 24 hours on any number of machines. Keep it secret; “ekiden token revoke” ends it early.", "这行命令只显示一次，24 小时内可用于任意数量的机器，请妥善保密；可用“ekiden token revoke”提前吊销。";
         back: "Back to the agents", "返回节点列表";
     }
 }

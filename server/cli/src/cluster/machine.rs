@@ -26,17 +26,14 @@ pub(super) struct Machine {
 
 impl Machine {
     pub(super) fn read() -> Result<Self> {
-        Self::below(
-            &Path::new("/").join(std::env::var_os("EKIDEN_CONFIG_ROOT").unwrap_or_default()),
-        )
+        Self::below(&root())
     }
 
     fn below(root: &Path) -> Result<Self> {
         let zk = setting(root, "etc/mesos/zk");
         let masters = MasterAddress::parse(zk.as_deref().unwrap_or("127.0.0.1"));
         let masters = masters.map_err(|problem| anyhow!("/etc/mesos/zk: {problem}"))?;
-        let work_dir = setting(root, "etc/mesos-master/work_dir")
-            .map_or_else(|| root.join("var/lib/ekiden/master"), PathBuf::from);
+        let work_dir = OwnMaster::below(root).work_dir;
         let is_configured = zk.is_some_and(|it| it != PACKAGED || work_dir.exists());
         let token = settings_file::secret(&work_dir.join("operator_token")).ok();
         let ssl_dir = own_ssl_dir(root);
@@ -55,6 +52,32 @@ impl Machine {
             has_credentials_file: credentials::default_file().is_some(),
         })
     }
+}
+
+/// What the settings say of this machine's master.
+pub(crate) struct OwnMaster {
+    pub(crate) work_dir: PathBuf,
+    pub(crate) myid: u8,
+}
+
+impl OwnMaster {
+    pub(crate) fn read() -> Self {
+        Self::below(&root())
+    }
+
+    fn below(root: &Path) -> Self {
+        let work_dir = setting(root, "etc/mesos-master/work_dir");
+        Self {
+            work_dir: work_dir.map_or_else(|| root.join("var/lib/ekiden/master"), PathBuf::from),
+            myid: setting(root, "etc/mesos-master/myid")
+                .and_then(|it| it.parse().ok())
+                .unwrap_or(1),
+        }
+    }
+}
+
+fn root() -> PathBuf {
+    Path::new("/").join(std::env::var_os("EKIDEN_CONFIG_ROOT").unwrap_or_default())
 }
 
 /// The masters that a joined node knows by now, if this user may read its folder.

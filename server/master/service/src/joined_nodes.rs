@@ -115,7 +115,11 @@ async fn remove_sender(
 ) -> Result<Response, ApiError> {
     audit::note(Note::new("REMOVE_MACHINE"));
     let name = nodes.machines.sender(&headers)?.name;
-    audit::note(Note::default().with_subject(name));
+    audit::note(
+        Note::default()
+            .with_subject(name.address)
+            .with_subject(format!("service={}", name.service)),
+    );
     nodes.remove(name.address, [name.service].into(), &uri).await
 }
 
@@ -145,6 +149,7 @@ impl Nodes {
                 Box::pin(self.step(NodeName { service, address }, is_forced)).await?
             {
                 if Instant::now() >= deadline {
+                    audit::note(Note::default().ended(wire::audit::Outcome::Unknown));
                     return Ok(answer(Some(message)));
                 }
                 sleep(PAUSE).await;
@@ -163,7 +168,8 @@ impl Nodes {
             && let Some(tasks) = self.retire_agents(name.address, is_forced).await?
         {
             return Ok(Some(format!(
-                "tasks that have yet to move to other agents: {tasks}; --force kills them"
+                "tasks that have yet to move to other agents: {tasks}. They are killed after the masters' --drain_timeout, or at once with --force. \
+                 On a master, `ekiden status` says what holds them up."
             )));
         }
         self.machines.revoke(name).await.map(|()| None)

@@ -158,13 +158,12 @@ impl Machines {
             try_join_all(application.ports.iter().map(|port| self.reach(address, *port))).await?;
             return Ok(());
         }
-        let is_taken = match address.is_loopback() {
-            true => !from.is_loopback(),
-            false => {
-                self.records().machine(address).is_some()
-                    || self.master_at(address).await?.is_some()
-            }
-        };
+        if address.is_loopback() {
+            let problem = format!("the cluster cannot reach a machine at {address}; correct --ip");
+            return if from.is_loopback() { Ok(()) } else { Err(Refusal::Invalid(problem).into()) };
+        }
+        let is_taken =
+            self.records().machine(address).is_some() || self.master_at(address).await?.is_some();
         if is_taken { Err(Refusal::AddressTaken { address, from }.into()) } else { Ok(()) }
     }
 

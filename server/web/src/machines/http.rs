@@ -99,6 +99,7 @@ async fn revoke_token(
 
 async fn terms(
     machines: State<Machines>,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
     body: Result<Json<Envelope>, JsonRejection>,
 ) -> Answer<Envelope> {
     let envelope = body?.0;
@@ -108,7 +109,7 @@ async fn terms(
         Ok(Json(token.close(Purpose::Answer(&envelope.sealed), &terms)))
     };
     // Most attempts that fail end here. The others get their entry when they apply.
-    answer.await.inspect_err(|_| note_attempt(&envelope))
+    answer.await.inspect_err(|_| note_attempt(&envelope, from))
 }
 
 async fn join(
@@ -117,18 +118,20 @@ async fn join(
     body: Result<Json<Envelope>, JsonRejection>,
 ) -> Answer<Envelope> {
     let envelope = body?.0;
-    note_attempt(&envelope);
+    note_attempt(&envelope, from);
     let (token, application): (_, Application) = machines.open(JOIN_PATH, &envelope)?;
-    let nodes = application.nodes.keys().map(|it| format!("{it}@{}", application.address));
+    let nodes = application.nodes.keys().map(|it| format!("{it}={}", application.address));
     audit::note(Note::default().with_subjects(nodes));
     let admission =
         Box::pin(machines.admit(&token.id, &application, from.ip().to_canonical())).await?;
     Ok(Json(token.close(Purpose::Answer(&envelope.sealed), &admission)))
 }
 
-fn note_attempt(Envelope { token, .. }: &Envelope) {
+fn note_attempt(Envelope { token, .. }: &Envelope, from: SocketAddr) {
     let token = JoinToken::is_id(token).then(|| format!("token={token}"));
-    audit::note(Note::new("ADD_MACHINE").with_subjects(token));
+    audit::note(
+        Note::new("ADD_MACHINE").with_subject(from.ip().to_canonical()).with_subjects(token),
+    );
 }
 
 async fn renew(machines: State<Machines>, headers: HeaderMap) -> Result<String, ApiError> {

@@ -288,7 +288,7 @@ async fn only_a_machine_itself_can_replace_its_nodes() {
     for taken in [ip(2), ip(3), [127, 0, 0, 1].into()] {
         assert_refused(
             master.admit(&token, Service::Agent, taken, ip(9)).await.map(drop),
-            "is in use",
+            "correct --ip",
         );
     }
     let again = application(Service::Agent, ip(2), &first.key);
