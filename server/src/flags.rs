@@ -110,6 +110,9 @@ pub(crate) enum Command {
         folder: PathBuf,
     },
     /// Prints the completion script for a shell.
+    #[command(
+        after_help = "Examples:\n  source <(ekiden completions bash)\n  ekiden completions fish | source"
+    )]
     Completions {
         /// The shell that reads the script.
         shell: clap_complete::Shell,

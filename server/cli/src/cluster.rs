@@ -20,6 +20,7 @@ pub(crate) use self::choice::Prefer;
 use self::choice::{Choice, Named};
 use self::contexts::Contexts;
 use self::machine::Machine;
+pub(crate) use self::machine::OwnMaster;
 pub(crate) use self::place::Place;
 use crate::Client;
 use crate::flags::Target;

@@ -171,6 +171,10 @@ async fn credentials(flags: &LoginFlags, cluster: &mut Cluster) -> Result<Option
         Some(password) => password,
         None => read_password(&format!("Password for {name}: "))?.0,
     };
+    ensure!(
+        !password.is_empty(),
+        "the password is empty; type it, pipe it in, or set EKIDEN_PASSWORD"
+    );
     cluster.login = Login::password(&name, &password);
     Ok(None)
 }

@@ -36,7 +36,7 @@ const BASH_IDS: &str = r#"
     local typed ids line=${COMP_LINE:0:COMP_POINT}
     read -ra typed <<< "${line% *}"
     if [[ ${line##* } != -* ]] && ids=$("$1" __ids -- "${typed[@]}" 2>/dev/null) && [[ $ids ]]; then
-        [[ $2 == [!/]* ]] && ids=$(cut -c2- <<< "$ids")
+        [[ $2 == [!/]* ]] && ids=$(sed 's,^/,,' <<< "$ids")
         COMPREPLY=($(compgen -W "$ids" -- "$2"))
         return 0
     fi
@@ -47,7 +47,7 @@ const ZSH_IDS: &str = r#"
     [[ $PREFIX == [^/]* ]] && ids=(${ids#/})
     (( $#ids )) && { compadd -a ids; return }
 "#;
-const FISH_IDS: &str = "complete -c ekiden -n '__fish_seen_subcommand_from app logs exec top' -f \
+const FISH_IDS: &str = "complete -c ekiden -n '__fish_seen_subcommand_from app context logs exec top' -f \
 -a '(ekiden __ids -- (commandline -opc) 2>/dev/null)'\n";
 
 /// The completion script for a shell.

@@ -28,8 +28,15 @@ impl Api {
     ) -> Result<Self> {
         let mut cluster = target.cluster(Prefer::Context, http_port)?;
         let mut client = cluster.marathon();
-        let overview: AppList =
-            client.read(Method::GET, &format!("{LIST}?size=1"), Vec::new()).await?;
+        let overview: AppList = client
+            .read(Method::GET, &format!("{LIST}?size=1"), Vec::new())
+            .await
+            .map_err(|error| match &cluster.context {
+                Some(name) => {
+                    error.context(format!("the context {name}, at {}", cluster.place.url()))
+                }
+                None => error,
+            })?;
         cluster.learn(&overview.masters);
         client.add(cluster.place.marathon_addresses());
         Ok(Self { cluster, client, overview })

@@ -1,6 +1,7 @@
 //! `ekiden app scale`, `restart`, `rollback`, `promote`, `pause`, `resume` and `destroy`.
 
 use anyhow::{Context as _, Result, bail, ensure};
+use console_data::Activity;
 use http::Method;
 use model::{PathId, Timestamp};
 use serde_json::json;
@@ -11,6 +12,9 @@ use super::wait::Wait;
 use super::{Api, Kind, diff};
 use crate::flags::{Changing, Waiting};
 use crate::output::{confirm, note};
+
+/// How many apps the question before a group's destruction names.
+const MAX_LISTED: usize = 20;
 
 pub(super) async fn scale(
     api: &Api,
@@ -42,7 +46,12 @@ pub(super) async fn destroy(
     ensure!(!id.is_root(), "/ is every app of the cluster; name an app or a group");
     let (kind, rows) = api.find(id).await?;
     if !is_confirmed {
-        rows.iter().for_each(|it| note(&format!("{}: {} running", it.id, it.tally.running)));
+        rows.iter()
+            .take(MAX_LISTED)
+            .for_each(|it| note(&format!("{}: {} running", it.id, it.tally.running)));
+        if rows.len() > MAX_LISTED {
+            note(&format!("and others, {} apps in all", rows.len()));
+        }
         let question = format!("Destroy the {} {id} at {}?", kind.name(), api.cluster.place.url());
         confirm(
             &question,
@@ -68,6 +77,10 @@ pub(super) async fn roll_back(
             let last = last_update(&all).with_context(|| {
                 format!("{id} has no update to take back; give --to a version of `ekiden app history {id}`")
             })?;
+            ensure!(
+                last.kind != changes::Kind::Rollback,
+                "the last update of {id} has been taken back already; give --to a version of `ekiden app history {id}`"
+            );
             (last.version.clone(), "before", Some(&last.deployment_id))
         }
     };
@@ -102,6 +115,10 @@ pub(super) async fn steer(
     waiting: Option<Waiting>,
 ) -> Result<()> {
     let (_, rows) = api.find(id).await?;
+    ensure!(
+        action != "promote" || rows.iter().all(|it| it.activity != Some(Activity::Paused)),
+        "the deployment of {id} is paused; first run `ekiden app resume {id}`"
+    );
     let running = api.deployments(id).await?;
     let deployment = match &running[..] {
         [only] => only,

@@ -1,4 +1,4 @@
-//! Completes the ids of apps for a shell, from the cluster that the words so far would ask.
+//! Completes the names of contexts for a shell, and the ids of apps from the cluster that the words so far would ask.
 
 use std::time::Duration;
 
@@ -7,14 +7,31 @@ use clap::{Command, FromArgMatches as _, Subcommand as _};
 use model::PathId;
 
 use super::{Api, reads};
+use crate::cluster::contexts::Contexts;
 use crate::cluster::credentials;
 use crate::flags::{DailyCommand, Format, MarathonTarget};
+use crate::output::print;
 
 /// The shell hangs meanwhile.
 const PATIENCE: Duration = Duration::from_secs(5);
 const MARK: &str = "/the-word-to-complete";
 
 pub(crate) async fn run(words: Vec<String>) -> Result<()> {
+    if let [.., "--context"] | [_, "context", "use" | "remove"] =
+        Vec::from_iter(words.iter().map(String::as_str))[..]
+    {
+        // The shell expands these words.
+        let is_plain =
+            |name: &String| name.chars().all(|it| it.is_alphanumeric() || "-_.:".contains(it));
+        return print(
+            &Contexts::load()?
+                .contexts
+                .into_keys()
+                .filter(is_plain)
+                .map(|it| it + "\n")
+                .collect::<String>(),
+        );
+    }
     let Some(target) = target(words).filter(|_| !credentials::would_ask()) else { return Ok(()) };
     let list = async {
         reads::list(&Api::connect(target).await?, &PathId::root(), true, Format { json: false })

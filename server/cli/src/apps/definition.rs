@@ -2,11 +2,13 @@
 
 mod file;
 
+use std::fmt::Display;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use model::PathId;
 use serde_json::Value;
+use wire::hidden::HIDDEN;
 use wording::unknown::{dropped, unknown, unknown_in_group};
 
 use super::Kind;
@@ -48,6 +50,11 @@ impl Definition {
         } else {
             Kind::App
         };
+        if let Some(pointer) = first_hidden(&json) {
+            bail!(
+                "{pointer} is `{HIDDEN}`, which stands for a password that a viewer may not read; write the real value there"
+            );
+        }
         let mut parts = Vec::new();
         collect(&mut json, kind, &PathId::root(), "", &mut parts)?;
         Ok(Self { json, parts })
@@ -165,6 +172,20 @@ fn members(json: &Value) -> Vec<(&str, &Value)> {
     objects.flatten().map(|(name, value)| (name.as_str(), value)).collect()
 }
 
+/// The place of a value that the cluster has hidden from its reader.
+pub(super) fn first_hidden(json: &Value) -> Option<String> {
+    let below = |name: &dyn Display, value| Some(format!("/{name}{}", first_hidden(value)?));
+    match json {
+        Value::Object(members) => members.iter().find_map(|(name, it)| below(name, it)),
+        Value::Array(items) => items.iter().enumerate().find_map(|(at, it)| below(&at, it)),
+        Value::String(text) => {
+            let rest = text.rsplit('=').next()?.strip_prefix(HIDDEN)?;
+            matches!(rest, "" | "•").then(String::new)
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) => None,
+    }
+}
+
 /// Removes what ties a definition to the moment at which it was read.
 pub(super) fn drop_state(json: &mut Value) {
     unwrap_status(json);
@@ -210,6 +231,14 @@ mod tests {
             "/shop/eu: `app` is unknown and has no effect; did you mean `apps`?",
         ];
         assert_eq!(shop().warnings(), expected);
+    }
+
+    #[test]
+    fn a_viewers_copy_does_not_overwrite_passwords() {
+        let app = json!({"id": "a", "env": {"DB_PASSWORD": "hunter2"}});
+        let group = json!({"id": "shop", "apps": [wire::hidden::without_secrets("", &app)]});
+        let problem = Definition::new(group).unwrap_err().to_string();
+        assert!(problem.starts_with("/apps/0/env/DB_PASSWORD is"), "{problem}");
     }
 
     #[test]

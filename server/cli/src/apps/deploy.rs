@@ -29,6 +29,9 @@ async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Resu
     let Part { id, kind, .. } = &definition.parts[0];
     let diffs =
         Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
+    if flags.dry_run && *kind != Kind::Group {
+        check_in_group(api, definition).await.with_context(|| format!("cannot deploy {id}"))?;
+    }
     let text: String = diffs.values().map(String::as_str).collect();
     if diffs.is_empty() {
         note(&if *kind == Kind::Group {
@@ -91,6 +94,15 @@ async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, Str
         diffs.extend(diff.map(|it| (id.to_owned(), it)));
     }
     Ok(diffs)
+}
+
+/// A review looks at a definition alone. The dry run of its group also finds a taken id, a missing secret or a lack of rights.
+async fn check_in_group(api: &Api, definition: &Definition) -> Result<()> {
+    let Part { id, kind, .. } = &definition.parts[0];
+    let Some(group) = id.parent() else { return Ok(()) };
+    let body = json!({(format!("{}s", kind.name())): [definition.json]});
+    let path = format!("{}?dryRun=true", Kind::Group.path(&group));
+    api.client.read::<Value>(Method::PUT, &path, serde_json::to_vec(&body)?).await.map(drop)
 }
 
 async fn update(

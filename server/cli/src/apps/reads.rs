@@ -42,6 +42,11 @@ pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
         }
     };
     definition::drop_state(&mut json);
+    if let Some(pointer) = definition::first_hidden(&json) {
+        warn(&format!(
+            "you may not read passwords such as {pointer}, so this cannot be deployed as it is"
+        ));
+    }
     print(&output::json(&json)?)
 }
 

@@ -1,7 +1,7 @@
 //! What the commands that read apps print.
 
 use anstyle::Style;
-use console_data::{AppDetail, AppList, AppRow, AppStatus, InstanceRow, Used};
+use console_data::{Activity, AppDetail, AppList, AppRow, AppStatus, InstanceRow, Used};
 use host::address::authority;
 use serde_json::json;
 use wire::changes::{Change, Outcome};
@@ -43,7 +43,12 @@ pub(super) fn apps(rows: &[AppRow]) -> String {
             plain(number(it.cpus)),
             plain(size(it.mem)),
             plain(if it.is_pod { "(pod)" } else { it.image.as_deref().unwrap_or_default() }),
-            it.concern.as_ref().map_or_else(|| plain(""), |it| (RED, brief(En, &it.cause))),
+            match (&it.concern, it.activity) {
+                (Some(concern), _) => (RED, brief(En, &concern.cause)),
+                (None, Some(Activity::AwaitingPromotion)) => plain("waiting for promotion"),
+                (None, Some(Activity::Paused)) => plain("paused"),
+                (None, _) => plain(""),
+            },
         ]
     };
     styled(

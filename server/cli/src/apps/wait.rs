@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use console_data::{AppRow, escape};
+use console_data::{Activity, AppRow, escape};
 use http::Method;
 use model::PathId;
 use tokio::time::{Instant, sleep, timeout};
@@ -62,7 +62,9 @@ impl<'a> Wait<'a> {
         tokio::select! {
             biased;
             Ok(_) = host::shutdown::requested(false) => bail!(Interrupted(format!(
-                "Stopped waiting. The deployment goes on; `ekiden app list {}` shows it.", self.scope
+                "Stopped waiting. The deployment goes on{}; `ekiden app list {}` shows it.",
+                if self.rolls_back { ", without --rollback" } else { "" },
+                self.scope
             ))),
             outcome = Box::pin(self.conclude(deployment)) => outcome,
         }
@@ -80,7 +82,13 @@ impl<'a> Wait<'a> {
             }
             Verdict::KeepsFailing => format!("{scope} keeps failing"),
             Verdict::TimedOut => {
-                format!("{scope} is not ready after {} s", self.flags.timeout.as_secs_f64())
+                let rows = self.api.rows(scope).await.unwrap_or_default();
+                let all_run = !rows.is_empty()
+                    && rows.iter().all(|it| {
+                        it.tally.running >= it.tally.wanted && it.activity != Some(Activity::Paused)
+                    });
+                let hint = if all_run { " (it runs, so its checks may need longer)" } else { "" };
+                format!("{scope} is not ready after {} s{hint}", self.flags.timeout.as_secs_f64())
             }
             Verdict::Ended(Outcome::Failed) => format!("the cluster has rolled {scope} back"),
             Verdict::Ended(_) => bail!(
@@ -99,7 +107,7 @@ impl<'a> Wait<'a> {
                 bail!("{problem}, so the change was rolled back")
             }
             _ => bail!(
-                "{problem}; the cluster keeps trying until you deploy a fix with --force, roll it back or destroy it"
+                "{problem}; the cluster keeps trying until you deploy a fix, roll back or destroy it, each with --force"
             ),
         }
     }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use http::{Response, StatusCode};
 use serde_json::Value;
 
+use crate::cluster::credentials;
 use crate::output::inert_lines;
 
 #[derive(Debug, thiserror::Error)]
@@ -19,15 +20,21 @@ impl Failure {
         let text = String::from_utf8_lossy(response.body());
         let json: Value = serde_json::from_str(&text).unwrap_or_default();
         let message = match (response.status(), json["message"].as_str().unwrap_or(text.trim())) {
-            (StatusCode::UNAUTHORIZED, message) => format!(
-                "{message}; run `ekiden login URL`, or set EKIDEN_USER, EKIDEN_TOKEN or EKIDEN_CREDENTIALS_FILE"
-            ),
+            (StatusCode::UNAUTHORIZED, message) => match credentials::variable_in_use() {
+                Some(name) => format!("{message}; correct {name}, or unset it"),
+                None => format!(
+                    "{message}; set EKIDEN_USER, EKIDEN_TOKEN or EKIDEN_CREDENTIALS_FILE, or run `ekiden login URL` and name no other address"
+                ),
+            },
             (status, "") => format!("the server returned {status}"),
             (_, message) => {
                 let reasons = json["details"].as_array().into_iter().flatten().filter_map(|it| {
                     let reason = it["explanations"][0].as_str().or(it["errors"][0].as_str())?;
                     Some(format!("\n  {}: {reason}", it["path"].as_str()?))
                 });
+                // The file may have been YAML.
+                let message =
+                    if message == "Invalid JSON" { "the definition is not valid" } else { message };
                 format!("{message}{}", reasons.collect::<String>())
             }
         };

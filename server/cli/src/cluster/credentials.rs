@@ -34,6 +34,13 @@ pub(super) fn of_variables() -> Result<Option<Login>> {
     variable("EKIDEN_CREDENTIALS_FILE").map(|path| Login::read(Path::new(&path))).transpose()
 }
 
+/// The variable from which they come, if any.
+pub(crate) fn variable_in_use() -> Option<&'static str> {
+    ["EKIDEN_TOKEN", "EKIDEN_USER", "EKIDEN_CREDENTIALS_FILE"]
+        .into_iter()
+        .find(|it| variable(it).is_some())
+}
+
 /// Whether reading them would ask for a password.
 pub(crate) fn would_ask() -> bool {
     variable("EKIDEN_USER").is_some()

@@ -179,6 +179,9 @@ pub struct Waiting {
 pub struct DeployFlags {
     /// The whole definition as JSON or YAML, or `-` for standard input.
     pub file: PathBuf,
+    /// Lets people write `-f FILE`, as in other tools.
+    #[arg(short = 'f', hide = true)]
+    pub names_file: bool,
     /// Checks the definition and prints what would change.
     #[arg(long, alias = "dry_run")]
     pub dry_run: bool,
@@ -208,7 +211,7 @@ pub struct LogsFlags {
     /// Begins with the last N lines, instead of all.
     #[arg(long, short = 'n', value_name = "N", value_parser = |text: &str| whole_number(text, 0..=1_000_000_usize))]
     pub tail: Option<usize>,
-    /// Shows only lines that contain this text, in either case. It is not a pattern.
+    /// Shows only lines that contain this text, with A to Z in either case. It is not a pattern.
     #[arg(long, value_name = "TEXT")]
     pub grep: Option<String>,
     #[command(flatten)]

@@ -183,7 +183,11 @@ fn check_env(errors: &mut Violations, posted: &PostedApp) {
         let is_secret = value.get("secret").is_some_and(Value::is_string);
         if !value.is_string() && !is_secret {
             // Compat: numbers are not converted to strings.
-            let explanation = format!("must be text: write it as {:?}", value.to_string());
+            let explanation = match value.is_f64() {
+                // It may have been written as 1.10.
+                true => "must be text: put it in quotes".to_owned(),
+                false => format!("must be text: write it as {:?}", value.to_string()),
+            };
             let no_text = Message::explained("error.expected.jsstring", explanation);
             errors.add(format!("/env/{name}"), no_text);
         }

@@ -31,9 +31,7 @@ fn parse(bytes: &[u8], extension: &str) -> Result<Value> {
     );
     ensure!(!text.trim().is_empty(), "it is empty, but must define an app, a pod or a group");
     // Damaged JSON is often valid YAML with another meaning, so one is never tried after the other.
-    if extension == "json"
-        || (!matches!(extension, "yaml" | "yml") && text.trim_start().starts_with(['{', '[']))
-    {
+    if extension == "json" || (!matches!(extension, "yaml" | "yml") && looks_like_json(&text)) {
         return wire::json_text::read(text.as_bytes()).map_err(|mistake| anyhow!("{mistake}"));
     }
     // `NO` is a country, and the lines around a mistake may hold a password.
@@ -51,6 +49,12 @@ fn parse(bytes: &[u8], extension: &str) -> Result<Value> {
     }
 }
 
+/// YAML can begin with a brace too, but then has no quotes around its first name.
+fn looks_like_json(text: &str) -> bool {
+    let inside = text.trim_start().strip_prefix(['{', '[']);
+    inside.is_some_and(|it| !it.trim_start().starts_with(char::is_alphabetic))
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -60,9 +64,11 @@ mod tests {
     #[test]
     fn files_are_read_as_people_save_them() {
         let expected = json!({"id": "NO", "cmd": "日\nb\n", "mem": 8});
-        for text in
-            [format!("{expected:#}"), "---\n# Ours\nid: NO\nmem: 8\ncmd: |\n  日\n  b\n".to_owned()]
-        {
+        for text in [
+            format!("{expected:#}"),
+            r#"{id: NO, mem: 8, cmd: "日\nb\n"}"#.to_owned(),
+            "---\n# Ours\nid: NO\nmem: 8\ncmd: |\n  日\n  b\n".to_owned(),
+        ] {
             let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
             let utf16 = |order: fn(u16) -> [u8; 2]| {
                 windows.encode_utf16().flat_map(order).collect::<Vec<_>>()

@@ -53,7 +53,8 @@ impl Judge {
         };
         if activities().next().is_some() && activities().all(|it| it == Activity::AwaitingPromotion)
         {
-            return Some(Verdict::AwaitsPromotion);
+            let is_proven = rows.iter().all(|it| it.tally.healthy >= it.tally.running);
+            return (is_proven || self.is_steady(now)).then_some(Verdict::AwaitsPromotion);
         }
         let is_up = |it: &AppRow| {
             it.step.is_none() && it.tally.running >= it.tally.wanted && it.tally.unhealthy == 0
@@ -63,7 +64,11 @@ impl Judge {
             return None;
         }
         let is_proven = rows.iter().all(|it| it.tally.healthy >= it.tally.wanted);
-        (is_proven || now >= *self.up_since.get_or_insert(now) + STEADY).then_some(Verdict::Done)
+        (is_proven || self.is_steady(now)).then_some(Verdict::Done)
+    }
+
+    fn is_steady(&mut self, now: Duration) -> bool {
+        now >= *self.up_since.get_or_insert(now) + STEADY
     }
 
     fn keeps_failing(&mut self, row: &AppRow) -> bool {
@@ -171,6 +176,17 @@ mod tests {
             Some((0, Verdict::KeepsFailing))
         );
         assert_eq!(verdict(Outcome::Succeeded, [40; 9].map(row)), Some((3, Verdict::Done)));
+    }
+
+    #[test]
+    fn a_canary_must_stay_up_too() {
+        let canary =
+            |attempt| AppRow { activity: Some(Activity::AwaitingPromotion), ..row(attempt) };
+        assert_eq!(
+            verdict(Outcome::Running, [0; 9].map(canary)),
+            Some((3, Verdict::AwaitsPromotion))
+        );
+        assert_eq!(verdict(Outcome::Running, [0, 0, 1, 1].map(canary)), None);
     }
 
     #[test]

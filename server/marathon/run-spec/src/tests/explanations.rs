@@ -25,6 +25,7 @@ fn error_keys_come_with_an_explanation() {
             json!({"killSelection": "OLDEST"}),
             "must be one of YOUNGEST_FIRST, OLDEST_FIRST, got `OLDEST`",
         ),
+        (json!({"env": {"VERSION": 1.10}}), "must be text: put it in quotes"),
         (json!({"env": {"PORT": 8080}}), "must be text: write it as \"8080\""),
         (json!({"id": 1}), "must be text in quotes, got `1`"),
         (json!({"instances": 1.5}), "must be a whole number, got `1.5`"),
