@@ -16,6 +16,7 @@ async fn daily_commands_work_in_pipes_in_terminals_and_through_a_failover() -> R
     cluster.run().await?;
     let shell = Shell::new(&cluster)?;
     shell.replay("login.txt").await?;
+    shell.replay("machines.txt").await?;
     shell.replay("apps.txt").await?;
     exec_has_a_terminal(&shell).await?;
     colours_and_questions(&shell).await?;
