@@ -16,6 +16,7 @@ pub mod identity;
 mod index;
 pub mod lacks;
 mod path_id;
+pub mod probe;
 mod ranges;
 mod record;
 mod resources;

@@ -1,18 +1,68 @@
 //! Sends one HTTP, HTTPS or TCP request to a task, for Marathon's health checks and the agent's checks.
 //!
-//! The caller opens the connection, sets the time limit and evaluates the response. As in Mesos and Marathon,
+//! The caller evaluates the response. As in Mesos and Marathon,
 //! certificates are not verified, because the purpose is to test a task's availability, not its identity.
 
 mod tls;
+
+use std::time::Duration;
 
 use bytes::Bytes;
 use host::address::authority;
 use http::header;
 use http_body_util::BodyExt as _;
+use model::probe::{Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse, Scheme};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use crate::{client, media};
+
+/// How much of a response body is kept for the readiness results, in bytes.
+const BODY_LIMIT: usize = 16 * 1_024;
+
+/// Sends a probe of one of Marathon's own checks, within its time limit.
+pub async fn run_probe(request: ProbeRequest) -> (ProbeId, Outcome) {
+    let outcome = tokio::time::timeout(request.timeout, send_probe(&request)).await;
+    (
+        request.id,
+        outcome.unwrap_or_else(|_elapsed| Outcome::Failed(timeout_message(request.timeout))),
+    )
+}
+
+fn timeout_message(timeout: Duration) -> String {
+    format!("no answer within {} s", timeout.as_secs_f64())
+}
+
+async fn send_probe(request: &ProbeRequest) -> Outcome {
+    let stream = match TcpStream::connect((request.host.as_str(), request.port)).await {
+        Ok(stream) => stream,
+        Err(error) => {
+            return Outcome::Failed(format!(
+                "no connection to {}:{}: {error}",
+                request.host, request.port
+            ));
+        }
+    };
+    let ProbeAction::Http { scheme, path, wants_body } = &request.action else {
+        return Outcome::Connected;
+    };
+    let http_request = HttpRequest {
+        is_tls: *scheme == Scheme::Https,
+        host: &request.host,
+        port: request.port,
+        path,
+        body_limit: if *wants_body { BODY_LIMIT } else { 0 },
+    };
+    match http_request.send(stream).await {
+        Ok(response) => Outcome::Responded(ProbeResponse {
+            status: response.status,
+            reason: response.reason,
+            content_type: response.content_type,
+            body: response.body,
+        }),
+        Err(error) => Outcome::Failed(error.to_string()),
+    }
+}
 
 /// Why a request got no answer.
 #[derive(Debug, thiserror::Error)]

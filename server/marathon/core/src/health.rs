@@ -6,8 +6,9 @@
 use std::time::Duration;
 
 use model::Timestamp;
+pub use model::probe::{Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse};
 
-use crate::run_spec::{HealthCheck, RunSpec, Scheme};
+use crate::run_spec::{HealthCheck, RunSpec};
 
 /// Identifies one of the checks in an instance's app definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,65 +17,6 @@ pub enum CheckId {
     Health(u32),
     /// The readiness check.
     Readiness,
-}
-
-/// Unique id of a probe.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ProbeId(pub u64);
-
-/// A probe to send to a task; its result comes back as `Command::Probed`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProbeRequest {
-    /// Id of the probe.
-    pub id: ProbeId,
-    /// What to send.
-    pub action: ProbeAction,
-    /// Agent's hostname or the container's address.
-    pub host: String,
-    /// The port.
-    pub port: u16,
-    /// How long to wait for the response.
-    pub timeout: Duration,
-}
-
-/// What a probe sends to a task.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ProbeAction {
-    /// A GET request; redirects are not followed, certificates are not verified.
-    Http {
-        /// HTTP or HTTPS.
-        scheme: Scheme,
-        /// Path of the request, beginning with `/`.
-        path: String,
-        /// Whether the response body is needed.
-        wants_body: bool,
-    },
-    /// A TCP connection.
-    Tcp,
-}
-
-/// The result of a probe.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Outcome {
-    /// The connection was accepted.
-    Connected,
-    /// An HTTP response.
-    Responded(ProbeResponse),
-    /// No response, with the cause.
-    Failed(String),
-}
-
-/// The response to an HTTP probe.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProbeResponse {
-    /// HTTP status.
-    pub status: u16,
-    /// The reason phrase, such as `Service Unavailable`.
-    pub reason: String,
-    /// The response's media type; empty if it has none.
-    pub content_type: String,
-    /// The body, if it was requested.
-    pub body: String,
 }
 
 /// How a health check interprets a probe result.
@@ -86,19 +28,21 @@ pub(crate) enum Finding {
     Nothing,
 }
 
-impl Outcome {
+impl Finding {
     /// Interprets the result for a health check: statuses 200 to 399 are good.
-    pub(crate) fn finding(self, ignores_1xx: bool) -> Finding {
-        match self {
-            Self::Connected => Finding::Good,
-            Self::Responded(response) if (200..400).contains(&response.status) => Finding::Good,
-            Self::Responded(response) if ignores_1xx && (100..200).contains(&response.status) => {
-                Finding::Nothing
+    pub(crate) fn of(outcome: Outcome, ignores_1xx: bool) -> Self {
+        match outcome {
+            Outcome::Connected => Self::Good,
+            Outcome::Responded(response) if (200..400).contains(&response.status) => Self::Good,
+            Outcome::Responded(response)
+                if ignores_1xx && (100..200).contains(&response.status) =>
+            {
+                Self::Nothing
             }
-            Self::Responded(response) => Finding::Bad(
-                format!("{} {}", response.status, response.reason).trim_end().to_owned(),
-            ),
-            Self::Failed(cause) => Finding::Bad(cause),
+            Outcome::Responded(response) => {
+                Self::Bad(format!("{} {}", response.status, response.reason).trim_end().to_owned())
+            }
+            Outcome::Failed(cause) => Self::Bad(cause),
         }
     }
 }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+pub use model::probe::Scheme;
+
 use super::ExecCommand;
 
 /// One element of `healthChecks`.
@@ -57,34 +59,6 @@ pub enum Prober {
     Marathon,
     /// The agent that runs the task.
     Mesos,
-}
-
-/// Plain HTTP or HTTP over TLS.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Scheme {
-    /// `http`.
-    Http,
-    /// `https`; certificates are not verified.
-    Https,
-}
-
-impl Scheme {
-    /// The values of `protocol` and `scheme` in a definition.
-    pub const PROTOCOLS: [&'static str; 2] = ["HTTP", "HTTPS"];
-
-    /// Parses a `protocol` or `scheme` value, ignoring case. Anything other than `HTTPS` means plain HTTP.
-    pub fn from_protocol(name: Option<&str>) -> Self {
-        let is_https = name.is_some_and(|name| name.eq_ignore_ascii_case("HTTPS"));
-        if is_https { Self::Https } else { Self::Http }
-    }
-
-    /// The scheme in URLs.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Http => "http",
-            Self::Https => "https",
-        }
-    }
 }
 
 /// Which port a check connects to.

@@ -110,7 +110,7 @@ fn http_statuses_from_200_to_399_are_healthy() {
         (Outcome::Connected, false, Finding::Good),
         (Outcome::Failed("refused".to_owned()), true, bad("refused")),
     ] {
-        assert_eq!(outcome.clone().finding(ignores), expected, "{outcome:?}");
+        assert_eq!(Finding::of(outcome.clone(), ignores), expected, "{outcome:?}");
     }
 }
 

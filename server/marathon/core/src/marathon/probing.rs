@@ -174,7 +174,12 @@ impl Marathon {
                     return;
                 }
                 let ignores = matches!(spec.probe, Probe::Http { ignore_1xx: true, .. });
-                self.apply_health_result(instance, number as usize, spec, outcome.finding(ignores));
+                self.apply_health_result(
+                    instance,
+                    number as usize,
+                    spec,
+                    Finding::of(outcome, ignores),
+                );
             }
             Some(LocalCheck::Readiness(spec)) => {
                 self.timers.arm(self.now + spec.interval, Timer::Probe(id, check));

@@ -1,5 +1,8 @@
+use std::time::Duration;
+
 use fixtures::http::{Closed, INFORMATIONAL, Served, serve_in_pieces};
 use fixtures::tls;
+use model::probe::{ProbeAction, Scheme};
 use tokio::net::TcpListener;
 
 use super::*;
