@@ -54,10 +54,8 @@ pub async fn run(
     let (leader, changes) = watch::channel(String::new());
     let follower = Follower { server: &server, login: &login, leader, trouble: Trouble::default() };
     let report = async |method: Method| {
-        let (master, heartbeat) = (
-            changes.borrow().clone(),
-            Heartbeat { problem: server.health().problem(), balancer: None },
-        );
+        let (master, heartbeat) =
+            (changes.borrow().clone(), Heartbeat { problem: server.problem(), balancer: None });
         let request = Request::builder()
             .method(method)
             .uri(&listed_at)

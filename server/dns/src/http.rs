@@ -65,7 +65,7 @@ async fn health(State(server): State<Arc<Server>>) -> (StatusCode, Json<Value>) 
     (
         status,
         Json(
-            json!({ "master_problem": health.master_problem, "resolver_problems": health.resolver_problems() }),
+            json!({ "master_problem": health.master_problem, "resolver_problems": server.forwarder.problems() }),
         ),
     )
 }
@@ -80,7 +80,7 @@ async fn metrics(State(server): State<Arc<Server>>) -> Exposition {
         &[],
         u8::from(health.master_problem.is_none()),
     );
-    text.add(Kind::Gauge, "ekiden_dns_resolvers_failing", &[], health.resolver_problems().len());
+    text.add(Kind::Gauge, "ekiden_dns_resolvers_failing", &[], server.forwarder.problems().len());
     text
 }
 

@@ -5,15 +5,14 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use hickory_proto::rr::Name;
 use model::AppId;
+use nameserver::name::{MAX_LABEL, is_valid};
+pub(super) use nameserver::name::{parse, text};
 use sha1::{Digest as _, Sha1};
 use wire::directory::{Entry, Task};
 
 use super::Domain;
 
-const MAX_LABEL: usize = 63;
-const MAX_NAME: usize = 253;
 const PROTOCOLS: [&str; 2] = ["tcp", "udp"];
 /// The name of this server inside its domain.
 pub(super) const NAME_SERVER: &str = "ns1";
@@ -179,27 +178,4 @@ fn label(text: &str) -> String {
 /// Like [`label`], but keeps the dots.
 fn labels(text: &str) -> String {
     text.split('.').map(label).filter(|label| !label.is_empty()).collect::<Vec<_>>().join(".")
-}
-
-/// Whether `name`, given without the trailing dot, is a valid DNS name.
-pub(super) fn is_valid(name: &str) -> bool {
-    name.len() <= MAX_NAME && name.split('.').all(|label| is_label(label.as_bytes()))
-}
-
-fn is_label(label: &[u8]) -> bool {
-    (1..=MAX_LABEL).contains(&label.len())
-        && label.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(byte))
-}
-
-/// Converts a name to the form used in DNS messages.
-pub(super) fn parse(name: &str) -> Option<Name> {
-    Name::from_labels(name.split_terminator('.').map(str::as_bytes)).ok()
-}
-
-/// Converts a DNS name to the text form that the zone uses. An invalid label is replaced with `?`. Such a label might
-/// contain dots, which would be mistaken for label separators.
-pub(super) fn text(name: &Name) -> String {
-    let labels = name.iter().map(|label| if is_label(label) { label } else { b"?" });
-    let bytes = labels.flat_map(|label| label.iter().chain(b"."));
-    bytes.map(|byte| char::from(byte.to_ascii_lowercase())).collect()
 }

@@ -7,13 +7,14 @@ use std::time::Duration;
 use hickory_proto::op::{Edns, Message, OpCode, Query, ResponseCode};
 use hickory_proto::rr::RecordType::{self, A, AAAA, AXFR, NS, SOA, SRV, TXT};
 use hickory_proto::rr::{Name, Record};
+use nameserver::{Decision, Transport};
 use tokio::net::{TcpListener, UdpSocket};
 use wire::directory::{Entry, Key, Port, Task, Update};
 
-use super::answer::{Decision, Transport, decide};
+use super::answer::decide;
 use super::names::{self, Records};
 use super::zone::Zone;
-use super::{Server, Settings, app_name, forward, sockets};
+use super::{Server, Settings, app_name, sockets};
 
 const WEB: &str = "web.marathon.mesos";
 const SERVICE: &str = "_web._tcp.marathon.mesos";
@@ -302,7 +303,7 @@ async fn an_unresponsive_resolver_is_skipped() {
             loop {
                 let decision = decide(&empty(), &server.settings, &packet, transport, 0);
                 let Some(Decision::Forward(query)) = decision else { panic!("{decision:?}") };
-                let reply = forward::forward(&server, query, transport).await;
+                let reply = server.forwarder.forward(query, transport).await;
                 let reply = Message::from_vec(&reply).unwrap();
                 if reply.response_code != ResponseCode::ServFail {
                     break reply;

@@ -4,52 +4,82 @@
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use hickory_proto::op::{Header, Message, MessageType, Query, ResponseCode};
 use hickory_proto::serialize::binary::{BinDecodable as _, BinDecoder};
 use host::clock::Clock;
 use tokio::net::{TcpStream, UdpSocket};
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use super::Server;
-use super::answer::{Forward, MAX_DATAGRAM, Transport};
+use super::health::Health;
+use super::query::{Forward, MAX_DATAGRAM, Transport};
 use super::sockets::{read_message, write_message};
 
-/// Forwards a query to the upstream resolvers, and returns the reply to send to the client.
-pub(super) async fn forward(server: &Server, query: Box<Forward>, transport: Transport) -> Vec<u8> {
-    let Forward { mut request, mut resolvers, failure } = *query;
-    let Ok(_permit) = server.forwarded.try_acquire() else { return failure };
-    let original_id = request.id.to_be_bytes();
-    if let Some(edns) = &mut request.edns {
-        edns.set_max_payload(edns.max_payload().min(MAX_DATAGRAM));
+/// Maximum number of concurrent queries to upstream resolvers. Each query holds a socket.
+const MAX_FORWARDED: usize = 256;
+
+/// Asks upstream resolvers, and remembers which of them fail.
+#[derive(Debug)]
+pub struct Forwarder {
+    timeout: Duration,
+    forwarded: Semaphore,
+    health: Mutex<Health>,
+}
+
+impl Forwarder {
+    /// `timeout` is for each resolver.
+    pub fn new(timeout: Duration) -> Self {
+        Self { timeout, forwarded: Semaphore::new(MAX_FORWARDED), health: Mutex::default() }
     }
-    server.health().order(&mut resolvers, Clock.now());
-    for resolver in resolvers {
-        request.metadata.id = rand::random();
-        let outcome =
-            timeout(server.settings.timeout, query_resolver(resolver, &request, transport)).await;
-        let reason = match &outcome {
-            Ok(Ok((ResponseCode::Refused, _))) => Some("it refuses queries".to_owned()),
-            Ok(Ok(_)) => None,
-            Ok(Err(error)) => Some(error.to_string()),
-            Err(_) => Some("it does not answer in time".to_owned()),
-        };
-        match (server.health().note(resolver, reason.clone(), Clock.now()), reason) {
-            (true, Some(reason)) => {
-                warn!("the resolver {resolver} is asked last for a while: {reason}")
+
+    /// The resolvers that keep failing, each with its reason.
+    pub fn problems(&self) -> Vec<String> {
+        self.health().resolver_problems()
+    }
+
+    /// Forwards a query to the upstream resolvers, and returns the reply to send to the client.
+    pub async fn forward(&self, query: Box<Forward>, transport: Transport) -> Vec<u8> {
+        let Forward { mut request, mut resolvers, failure } = *query;
+        let Ok(_permit) = self.forwarded.try_acquire() else { return failure };
+        let original_id = request.id.to_be_bytes();
+        if let Some(edns) = &mut request.edns {
+            edns.set_max_payload(edns.max_payload().min(MAX_DATAGRAM));
+        }
+        self.health().order(&mut resolvers, Clock.now());
+        for resolver in resolvers {
+            request.metadata.id = rand::random();
+            let outcome =
+                timeout(self.timeout, query_resolver(resolver, &request, transport)).await;
+            let reason = match &outcome {
+                Ok(Ok((ResponseCode::Refused, _))) => Some("it refuses queries".to_owned()),
+                Ok(Ok(_)) => None,
+                Ok(Err(error)) => Some(error.to_string()),
+                Err(_) => Some("it does not answer in time".to_owned()),
+            };
+            match (self.health().note(resolver, reason.clone(), Clock.now()), reason) {
+                (true, Some(reason)) => {
+                    warn!("the resolver {resolver} is asked last for a while: {reason}")
+                }
+                (true, None) => info!("the resolver {resolver} answers again"),
+                (false, _) => {}
             }
-            (true, None) => info!("the resolver {resolver} answers again"),
-            (false, _) => {}
+            if let Ok(Ok((code, mut reply))) = outcome
+                && !matches!(code, ResponseCode::ServFail | ResponseCode::Refused)
+            {
+                reply[..2].copy_from_slice(&original_id);
+                return reply;
+            }
         }
-        if let Ok(Ok((code, mut reply))) = outcome
-            && !matches!(code, ResponseCode::ServFail | ResponseCode::Refused)
-        {
-            reply[..2].copy_from_slice(&original_id);
-            return reply;
-        }
+        failure
     }
-    failure
+
+    fn health(&self) -> MutexGuard<'_, Health> {
+        self.health.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 async fn query_resolver(

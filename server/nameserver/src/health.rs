@@ -1,4 +1,4 @@
-//! What the name server knows about the masters and its resolvers. It has no I/O and no clock.
+//! What a name server knows about its resolvers. It has no I/O and no clock.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,10 +13,6 @@ const MAX_FAILURES: u32 = 3;
 
 #[derive(Debug, Default)]
 pub(super) struct Health {
-    /// Why no updates arrive.
-    pub(super) master_problem: Option<String>,
-    /// Whether the masters refuse this server's credentials.
-    pub(super) is_unauthorized: bool,
     failed: BTreeMap<SocketAddr, Failures>,
 }
 
@@ -65,10 +61,6 @@ impl Health {
             .map(|(resolver, it)| format!("the resolver {resolver} fails: {}", it.reason))
             .collect()
     }
-
-    pub(super) fn problem(&self) -> Option<String> {
-        self.master_problem.clone().or_else(|| self.resolver_problems().pop())
-    }
 }
 
 #[cfg(test)]
@@ -88,6 +80,6 @@ mod tests {
             resolvers[0]
         });
         assert_eq!(first, [living, dead, living]);
-        assert!(health.note(dead, None, now) && health.problem().is_none());
+        assert!(health.note(dead, None, now) && health.resolver_problems().is_empty());
     }
 }

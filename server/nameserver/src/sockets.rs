@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,9 +12,7 @@ use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use super::Server;
-use super::answer::{self, Decision, Transport};
-use super::forward::forward;
+use super::{Decision, Forwarder, Transport};
 
 /// Maximum number of TCP connections. At this limit, accepting a connection closes the oldest one, so that idle clients
 /// cannot lock out other clients.
@@ -25,8 +24,17 @@ const MAX_QUERY: usize = 4_096;
 /// Pause after a socket error, so that the loop does not spin.
 const PAUSE: Duration = Duration::from_millis(50);
 
+/// What stands behind the sockets.
+pub trait Server: Send + Sync + 'static {
+    /// Decides how to handle a packet from `client`; `None` if it is not a query.
+    fn decide(&self, packet: &[u8], client: IpAddr, transport: Transport) -> Option<Decision>;
+
+    /// Carries out [`Decision::Forward`].
+    fn forwarder(&self) -> &Forwarder;
+}
+
 /// Answers UDP queries; never returns. A reply that cannot be sent is dropped.
-pub async fn serve_udp(server: Arc<Server>, socket: UdpSocket) {
+pub async fn serve_udp(server: Arc<impl Server>, socket: UdpSocket) {
     let (socket, mut buffer) = (Arc::new(socket), vec![0; MAX_QUERY]);
     let forwarding = Tasks::default();
     loop {
@@ -38,12 +46,14 @@ pub async fn serve_udp(server: Arc<Server>, socket: UdpSocket) {
                 continue;
             }
         };
-        match decide(&server, &buffer[..length], Transport::Udp) {
+        match server.decide(&buffer[..length], client.ip(), Transport::Udp) {
             Some(Decision::Reply(reply)) => drop(socket.send_to(&reply, client).await),
             Some(Decision::Forward(query)) => {
                 let (server, socket) = (Arc::clone(&server), Arc::clone(&socket));
                 forwarding.spawn(async move {
-                    socket.send_to(&forward(&server, query, Transport::Udp).await, client).await
+                    socket
+                        .send_to(&server.forwarder().forward(query, Transport::Udp).await, client)
+                        .await
                 });
             }
             None => {}
@@ -52,7 +62,7 @@ pub async fn serve_udp(server: Arc<Server>, socket: UdpSocket) {
 }
 
 /// Serves TCP connections until the future is dropped. Dropping it closes the connections.
-pub async fn serve_tcp(server: Arc<Server>, listener: TcpListener) {
+pub async fn serve_tcp(server: Arc<impl Server>, listener: TcpListener) {
     let mut connections = VecDeque::new();
     loop {
         match listener.accept().await {
@@ -70,23 +80,20 @@ pub async fn serve_tcp(server: Arc<Server>, listener: TcpListener) {
     }
 }
 
-async fn serve_connection(server: Arc<Server>, mut stream: TcpStream) -> io::Result<()> {
+async fn serve_connection(server: Arc<impl Server>, mut stream: TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     loop {
         let mut packet = timeout(CLIENT_TIMEOUT, read_message(&mut stream)).await??;
         packet.truncate(MAX_QUERY);
-        let reply = match decide(&server, &packet, Transport::Tcp) {
+        let reply = match server.decide(&packet, stream.peer_addr()?.ip(), Transport::Tcp) {
             Some(Decision::Reply(reply)) => reply,
-            Some(Decision::Forward(query)) => forward(&server, query, Transport::Tcp).await,
+            Some(Decision::Forward(query)) => {
+                server.forwarder().forward(query, Transport::Tcp).await
+            }
             None => return Ok(()),
         };
         timeout(CLIENT_TIMEOUT, write_message(&mut stream, &reply)).await??;
     }
-}
-
-fn decide(server: &Server, packet: &[u8], transport: Transport) -> Option<Decision> {
-    let rotation = usize::from(rand::random::<u16>());
-    answer::decide(&server.zone.load(), &server.settings, packet, transport, rotation)
 }
 
 pub(super) async fn read_message(stream: &mut TcpStream) -> io::Result<Vec<u8>> {

@@ -7,7 +7,7 @@
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 20] = [
+const LOGGERS: [(&str, &str); 21] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
@@ -20,6 +20,7 @@ const LOGGERS: [(&str, &str); 20] = [
     ("lb", "ekiden::lb"),
     ("marathon_service", "ekiden::marathon"),
     ("master_service", "ekiden::master"),
+    ("nameserver", "ekiden::dns"),
     ("net", "ekiden"),
     ("net::detector", "ekiden::agent::link::detector"),
     ("program", "ekiden"),

@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 43] = [
+const MAY_USE: [(&str, &[&str]); 44] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -35,6 +35,7 @@ const MAY_USE: [(&str, &[&str]); 43] = [
     ("notation", &[]),
     ("host", &["notation", "runtime"]),
     ("coordination", &["host", "zookeeper-core"]),
+    ("nameserver", &["host"]),
     ("net", &["coordination", "wire"]),
     ("containerizer", &["agent-core", "executor", "net"]),
     ("web", &["console-data", "logs", "net", "store"]),
@@ -43,7 +44,7 @@ const MAY_USE: [(&str, &[&str]); 43] = [
     ("agent-service", &["containerizer", "driver"]),
     ("marathon-service", &["driver", "marathon-core"]),
     ("master-service", &["driver", "master-core"]),
-    ("dns", &["web"]),
+    ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),
     ("cli", &["marathon-core", "web", "wording"]),
     ("console", &["app", "dns", "lb", "marathon-service", "master-service"]),
