@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 44] = [
+const MAY_USE: [(&str, &[&str]); 45] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -24,9 +24,10 @@ const MAY_USE: [(&str, &[&str]); 44] = [
     ("runtime", &["model"]),
     ("allocator", &["model"]),
     ("logs", &["wire"]),
+    ("overlay", &["model"]),
     ("zookeeper-core", &["model"]),
-    ("agent-core", &["runtime", "wire"]),
-    ("run-spec", &["model", "wire"]),
+    ("agent-core", &["overlay", "runtime", "wire"]),
+    ("run-spec", &["overlay", "wire"]),
     ("marathon-core", &["run-spec", "runtime"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
@@ -41,7 +42,7 @@ const MAY_USE: [(&str, &[&str]); 44] = [
     ("web", &["console-data", "logs", "net", "store"]),
     ("driver", &["web"]),
     // The services. None knows another, except through its port.
-    ("agent-service", &["containerizer", "driver"]),
+    ("agent-service", &["containerizer", "driver", "nameserver"]),
     ("marathon-service", &["driver", "marathon-core"]),
     ("master-service", &["driver", "master-core"]),
     ("dns", &["nameserver", "web"]),

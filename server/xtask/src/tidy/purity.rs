@@ -5,11 +5,12 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 9] = [
+const PURE: [&str; 10] = [
     "server/runtime",
     "server/model",
     "server/allocator",
     "server/logs",
+    "server/overlay",
     "server/master/core",
     "server/agent/core",
     "server/marathon/core",
@@ -18,12 +19,13 @@ const PURE: [&str; 9] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 29] = [
+const ALLOWED: [&str; 31] = [
     "agent-core",
     "allocator",
     "master-core",
     "marathon-core",
     "model",
+    "overlay",
     "proto",
     "run-spec",
     "runtime",
@@ -34,6 +36,7 @@ const ALLOWED: [&str; 29] = [
     "foldhash",
     "imbl",
     "indexmap",
+    "ipnet",
     "jiff",
     "memchr",
     "percent-encoding",

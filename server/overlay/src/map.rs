@@ -1,0 +1,206 @@
+//! Everything that an agent has to know about the network.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use imbl::{OrdMap, OrdSet};
+use model::{AgentId, AppId, InstanceId};
+use serde::{Deserialize, Serialize};
+
+use crate::{Range, Ranges, Vip};
+
+/// The agents, the virtual addresses, and the instances behind those. It is cheap to clone.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Map {
+    ranges: Ranges,
+    machines: OrdMap<AgentId, Machine>,
+    services: OrdMap<Service, Ipv4Addr>,
+    endpoints: OrdMap<AppId, OrdMap<InstanceId, Endpoint>>,
+    /// Finds an endpoint by its address. Two have the same one while the end of the older is not known yet.
+    tenants: OrdMap<Ipv4Addr, OrdSet<InstanceId>>,
+}
+
+/// An agent that has, or has had, an endpoint.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Machine {
+    /// Where the others reach it.
+    pub address: IpAddr,
+    /// `None` if it only has host ports behind VIPs, and so has set nothing up.
+    pub subnet: Option<Range>,
+}
+
+/// What has a name and a virtual address.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Service {
+    /// An app or a pod on the network.
+    App(AppId),
+    /// The VIPs with this name.
+    Vip(String),
+}
+
+/// A launched instance that is on the network, or behind a VIP.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Endpoint {
+    /// Where it runs.
+    pub agent: AgentId,
+    /// Whether it is on the network.
+    pub is_attached: bool,
+    /// Its address there, once it has started.
+    pub address: Option<Ipv4Addr>,
+    /// Its share of new connections; 0 unless it is ready.
+    pub weight: u16,
+    /// The VIPs that lead to it.
+    pub forwards: Vec<Forward>,
+}
+
+/// The way from a VIP to an endpoint.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Forward {
+    /// From where.
+    pub vip: Vip,
+    /// For which packets.
+    pub transport: Transport,
+    /// The port of an attached container, or else of its machine.
+    pub port: u16,
+}
+
+/// A protocol with ports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Transport {
+    /// TCP.
+    Tcp,
+    /// UDP.
+    Udp,
+}
+
+/// The present value of one thing in the map; `None` if it is gone.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Entry {
+    /// An agent.
+    Machine(AgentId, Option<Machine>),
+    /// A virtual address.
+    Service(Service, Option<Ipv4Addr>),
+    /// An instance.
+    Endpoint(AppId, InstanceId, Option<Endpoint>),
+}
+
+/// What an [`Entry`] is about.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Key {
+    Machine(AgentId),
+    Service(Service),
+    Endpoint(AppId, InstanceId),
+}
+
+impl Entry {
+    pub(crate) fn key(&self) -> Key {
+        match self {
+            Self::Machine(agent, _) => Key::Machine(agent.clone()),
+            Self::Service(service, _) => Key::Service(service.clone()),
+            Self::Endpoint(app, id, _) => Key::Endpoint(app.clone(), id.clone()),
+        }
+    }
+
+    pub(crate) fn is_removal(&self) -> bool {
+        matches!(self, Self::Machine(_, None) | Self::Service(_, None) | Self::Endpoint(.., None))
+    }
+}
+
+impl Map {
+    /// An empty one.
+    pub fn new(ranges: Ranges) -> Self {
+        Self { ranges, ..Self::default() }
+    }
+
+    /// Where its addresses come from.
+    pub fn ranges(&self) -> Ranges {
+        self.ranges
+    }
+
+    /// The agents.
+    pub fn machines(&self) -> &OrdMap<AgentId, Machine> {
+        &self.machines
+    }
+
+    /// The subnet of an agent that is on the network.
+    pub fn subnet_of(&self, agent: &AgentId) -> Option<Range> {
+        self.machines.get(agent)?.subnet
+    }
+
+    /// The virtual addresses.
+    pub fn services(&self) -> &OrdMap<Service, Ipv4Addr> {
+        &self.services
+    }
+
+    /// The virtual address of an app that is on the network.
+    pub fn address_of(&self, app: &AppId) -> Option<Ipv4Addr> {
+        self.services.get(&Service::App(app.clone())).copied()
+    }
+
+    /// The instances of all apps.
+    pub fn endpoints(&self) -> impl Iterator<Item = (&AppId, &InstanceId, &Endpoint)> {
+        self.endpoints.iter().flat_map(|(app, all)| all.iter().map(move |(id, it)| (app, id, it)))
+    }
+
+    /// The instances of one app.
+    pub fn endpoints_of<'a>(
+        &'a self,
+        app: &AppId,
+    ) -> impl Iterator<Item = (&'a InstanceId, &'a Endpoint)> + use<'a> {
+        self.endpoints.get(app).into_iter().flatten()
+    }
+
+    /// One instance.
+    pub fn endpoint(&self, app: &AppId, instance: &InstanceId) -> Option<&Endpoint> {
+        self.endpoints.get(app)?.get(instance)
+    }
+
+    /// The instance that has this address, if that is certain.
+    pub fn tenant_of(&self, address: Ipv4Addr) -> Option<&InstanceId> {
+        self.tenants.get(&address).filter(|all| all.len() == 1)?.get_min()
+    }
+
+    /// Adds, replaces or removes one thing.
+    pub fn set(&mut self, entry: Entry) {
+        match entry {
+            Entry::Machine(agent, machine) => drop(put(&mut self.machines, agent, machine)),
+            Entry::Service(service, address) => drop(put(&mut self.services, service, address)),
+            Entry::Endpoint(app, id, endpoint) => {
+                let address = endpoint.as_ref().and_then(|it| it.address);
+                let mut all = self.endpoints.remove(&app).unwrap_or_default();
+                if let Some(old) = put(&mut all, id.clone(), endpoint).and_then(|it| it.address) {
+                    let others = self.tenants.get(&old).map(|it| it.without(&id));
+                    put(&mut self.tenants, old, others.filter(|it| !it.is_empty()));
+                }
+                if let Some(address) = address {
+                    self.tenants.entry(address).or_default().insert(id);
+                }
+                put(&mut self.endpoints, app, Some(all).filter(|it| !it.is_empty()));
+            }
+        }
+    }
+
+    pub(crate) fn get(&self, key: &Key) -> Entry {
+        match key {
+            Key::Machine(it) => Entry::Machine(it.clone(), self.machines.get(it).copied()),
+            Key::Service(it) => Entry::Service(it.clone(), self.services.get(it).copied()),
+            Key::Endpoint(app, id) => {
+                Entry::Endpoint(app.clone(), id.clone(), self.endpoint(app, id).cloned())
+            }
+        }
+    }
+
+    pub(crate) fn entries(&self) -> impl Iterator<Item = Entry> {
+        let machines = self.machines.keys().cloned().map(Key::Machine);
+        let services = self.services.keys().cloned().map(Key::Service);
+        let endpoints = self.endpoints().map(|(app, id, _)| Key::Endpoint(app.clone(), id.clone()));
+        machines.chain(services).chain(endpoints).map(|key| self.get(&key))
+    }
+}
+
+/// Returns what was there.
+fn put<K: Ord + Clone, V: Clone>(all: &mut OrdMap<K, V>, key: K, value: Option<V>) -> Option<V> {
+    match value {
+        Some(value) => all.insert(key, value),
+        None => all.remove(&key),
+    }
+}

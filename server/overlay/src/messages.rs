@@ -1,0 +1,65 @@
+//! What Marathon and an agent say to each other about the network.
+//!
+//! The messages travel as those between a framework and an executor do, so any of them may be lost.
+
+use std::net::SocketAddr;
+
+use model::probe::{Outcome, ProbeId, ProbeRequest};
+use serde::{Deserialize, Serialize};
+
+use crate::feed::{Position, Update};
+
+/// From Marathon to an agent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Notice {
+    /// Asks for a [`Report::Here`].
+    RollCall,
+    /// Answers one, as soon as there is news.
+    Update(Update),
+    /// Answers one with the reason why the agent gets no subnet.
+    Refused(String),
+    /// Has the agent check a container in Marathon's place. The number tells leaders apart.
+    Probe(u64, ProbeRequest),
+}
+
+/// From an agent to Marathon.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Report {
+    /// Where the agent is, and how far it has got if it follows the map.
+    Here(SocketAddr, Option<Progress>),
+    /// Answers [`Notice::Probe`].
+    Probed(u64, ProbeId, Outcome),
+}
+
+/// What an agent has made of the map.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    /// How much of it the agent has dealt with.
+    pub position: Option<Position>,
+    /// How that went.
+    pub condition: Condition,
+}
+
+/// Whether the network works on a machine.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Condition {
+    /// It does.
+    #[default]
+    Working,
+    /// It does, with this flaw.
+    Impaired(String),
+    /// It does not, for this reason.
+    Broken(String),
+}
+
+impl Condition {
+    /// Why no container can be attached.
+    pub fn failure(&self) -> Option<&str> {
+        if let Self::Broken(reason) = self { Some(reason) } else { None }
+    }
+
+    /// The flaw or the failure.
+    pub fn problem(&self) -> Option<&str> {
+        if let Self::Impaired(flaw) = self { Some(flaw) } else { self.failure() }
+    }
+}

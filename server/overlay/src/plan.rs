@@ -1,0 +1,91 @@
+//! The network as one agent sees it.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+
+use model::AgentId;
+
+use crate::{Map, Range};
+
+/// Where an agent answers names. The kernel leads port 53 there, which another server may hold on all addresses.
+pub const NAME_SERVER_PORT: u16 = 61_053;
+/// The UDP port of the tunnel, which is IANA's for VXLAN.
+pub(crate) const TUNNEL_PORT: u16 = 4_789;
+/// How the names of the agents' bridges and tunnels begin.
+pub(crate) const BRIDGES: &str = "ekb";
+pub(crate) const TUNNELS: &str = "ekv";
+
+/// A map in which the agent has a subnet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Plan {
+    /// The map.
+    pub map: Map,
+    /// The subnet.
+    pub subnet: Range,
+}
+
+impl Plan {
+    /// `None` if the agent is not on the network.
+    pub fn of(map: &Map, agent: &AgentId) -> Option<Self> {
+        map.subnet_of(agent).map(|subnet| Self { map: map.clone(), subnet })
+    }
+
+    /// Whether both need the same devices and routes.
+    pub fn has_links_of(&self, other: &Self) -> bool {
+        let links = |it: &Self| (it.map.ranges(), it.subnet, it.peers());
+        links(self) == links(other)
+    }
+
+    /// The subnets of the other agents, and where those are.
+    pub(crate) fn peers(&self) -> BTreeMap<Range, IpAddr> {
+        let all = self.map.machines().values().filter_map(|it| Some((it.subnet?, it.address)));
+        all.filter(|(subnet, _)| *subnet != self.subnet).collect()
+    }
+
+    /// The VXLAN id, which sets our packets apart from those of Swarm or another cluster on the same port.
+    pub(crate) fn tunnel_id(&self) -> u32 {
+        self.map.ranges().containers.nth(0).to_bits() >> 8
+    }
+}
+
+/// The names of what an agent sets up on its machine.
+///
+/// They follow from its socket, so the agents of one machine stay apart, and one that has lost its work directory finds
+/// what it left.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Site {
+    /// The agent's address on the machine.
+    pub address: IpAddr,
+    /// The engine's network, and the table of nftables.
+    pub name: String,
+    /// The device of that network.
+    pub bridge: String,
+    /// The device that leads to other machines. An agent on loopback has none.
+    pub tunnel: Option<String>,
+}
+
+impl Site {
+    /// That of the agent at `socket`.
+    pub fn new(socket: SocketAddr) -> Self {
+        // A device's name has at most 15 characters.
+        let (address, tag) =
+            (socket.ip(), format!("{:08x}{:04x}", Self::number(socket), socket.port()));
+        Self {
+            address,
+            name: format!("ekiden_{tag}"),
+            bridge: format!("{BRIDGES}{tag}"),
+            tunnel: (!address.is_loopback()).then(|| format!("{TUNNELS}{tag}")),
+        }
+    }
+
+    /// The last four bytes of an agent's address.
+    pub fn number(socket: SocketAddr) -> u32 {
+        match socket.ip() {
+            IpAddr::V4(address) => address.to_bits(),
+            IpAddr::V6(address) => {
+                let [.., a, b, c, d] = address.octets();
+                u32::from_be_bytes([a, b, c, d])
+            }
+        }
+    }
+}

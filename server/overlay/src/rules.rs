@@ -1,0 +1,279 @@
+//! The agent's table of nftables, which leads virtual addresses to ready instances.
+//!
+//! Only the first packet of a flow meets these rules, so changing them leaves open connections alone.
+
+mod frame;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
+
+use crate::{Endpoint, Map, NAME_SERVER_PORT, Plan, Site, Transport, VipHost};
+
+/// IANA has assigned it to nothing.
+const CLOSED_PORT: u16 = 4;
+
+/// What clients address: one port, or all of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Front(Ipv4Addr, Option<(Transport, u16)>);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Backend {
+    address: Ipv4Addr,
+    /// `None` keeps the one that the client has asked for.
+    port: Option<u16>,
+    weight: u16,
+}
+
+/// The content of the table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rules {
+    table: String,
+    frame: String,
+    fronts: BTreeMap<Front, Vec<Backend>>,
+}
+
+impl Rules {
+    /// Those of an agent.
+    pub fn of(plan: &Plan, site: &Site) -> Self {
+        let (table, frame) = (format!("inet {}", site.name), frame::of(plan, site));
+        let mut rules = Self { table, frame, fronts: BTreeMap::new() };
+        for (app, _, endpoint) in plan.map.endpoints() {
+            if let Some((front, address)) = plan.map.address_of(app).zip(endpoint.address) {
+                rules.add(
+                    Front(front, None),
+                    Backend { address, port: None, weight: endpoint.weight },
+                );
+            }
+            rules.add_vips(&plan.map, endpoint);
+        }
+        rules.add_name_servers(plan);
+        // The frame refuses what is left of the apps' range. A VIP with an address of its own would take the default route.
+        rules
+            .fronts
+            .retain(|front, it| !it.is_empty() || !plan.map.ranges().apps.contains(front.0));
+        for backends in rules.fronts.values_mut().filter(|it| it.is_empty()) {
+            backends.push(Backend {
+                address: plan.subnet.gateway(),
+                port: Some(CLOSED_PORT),
+                weight: 1,
+            });
+        }
+        rules
+    }
+
+    fn add(&mut self, front: Front, backend: Backend) {
+        self.fronts.entry(front).or_default().extend((backend.weight > 0).then_some(backend));
+    }
+
+    fn add_vips(&mut self, map: &Map, endpoint: &Endpoint) {
+        for forward in &endpoint.forwards {
+            let front = match forward.vip.host {
+                VipHost::Address(own) => Some(own).filter(|it| !map.ranges().contains(*it)),
+                VipHost::Name(_) => {
+                    forward.vip.service().and_then(|it| map.services().get(&it).copied())
+                }
+            };
+            let address = match map.machines().get(&endpoint.agent).map(|it| it.address) {
+                Some(IpAddr::V4(machine)) if !endpoint.is_attached => Some(machine),
+                Some(_) | None => endpoint.address,
+            };
+            if let Some((front, address)) = front.zip(address) {
+                let backend =
+                    Backend { address, port: Some(forward.port), weight: endpoint.weight };
+                self.add(Front(front, Some((forward.transport, forward.vip.port))), backend);
+            }
+        }
+    }
+
+    /// The spares are the next agents in a ring, so that each stands in for only two others. A small ring repeats,
+    /// because the engine passes on an error only if the last server answers.
+    fn add_name_servers(&mut self, plan: &Plan) {
+        let peers = plan.peers();
+        let others =
+            peers.range(plan.subnet..).chain(peers.range(..plan.subnet)).map(|(it, _)| *it);
+        let ring = [plan.subnet].into_iter().chain(others).cycle();
+        for (front, subnet) in plan.map.ranges().name_servers().into_iter().zip(ring) {
+            let backend =
+                Backend { address: subnet.gateway(), port: Some(NAME_SERVER_PORT), weight: 1 };
+            self.add(Front(front, Some((Transport::Udp, 53))), backend);
+            self.add(Front(front, Some((Transport::Tcp, 53))), backend);
+        }
+    }
+
+    /// The input for `nft -f`, which is one transaction. `present` is what the kernel has, if that is known.
+    pub fn script(&self, present: Option<&Self>) -> String {
+        let (table, none) = (&self.table, BTreeMap::new());
+        let (mut script, before) = match present.filter(|it| it.frame == self.frame) {
+            Some(present) => (String::new(), &present.fronts),
+            // Adding the table first keeps the deletion from failing.
+            None => (
+                format!(
+                    "add table {table}\ndelete table {table}\ntable {table} {{{}}}\n",
+                    self.frame
+                ),
+                &none,
+            ),
+        };
+        for front in before.keys().filter(|it| !self.fronts.contains_key(it)) {
+            let (map, key, chain) = front.names();
+            script += &format!("delete element {table} {map} {{ {key} }}\n");
+            script += &format!("flush chain {table} {chain}\ndelete chain {table} {chain}\n");
+        }
+        for (front, backends) in
+            self.fronts.iter().filter(|(front, it)| before.get(front) != Some(it))
+        {
+            let (map, key, chain) = front.names();
+            script += &if before.contains_key(front) {
+                format!("flush chain {table} {chain}\n")
+            } else {
+                format!(
+                    "add chain {table} {chain}\nadd element {table} {map} {{ {key} : goto {chain} }}\n"
+                )
+            };
+            script.extend(
+                front.choices(backends).map(|it| format!("add rule {table} {chain} {it}\n")),
+            );
+        }
+        script
+    }
+
+    /// Whether a VIP leads to a host port of `ekiden local`.
+    pub fn needs_loopback(&self) -> bool {
+        self.fronts.values().flatten().any(|it| it.address.is_loopback())
+    }
+
+    /// The UDP flows that lead to an instance which is no longer ready, each as its front and its backend. Such a flow
+    /// would last for as long as its client sends. `listing` is the output of `conntrack -L`.
+    pub fn stale_flows(
+        &self,
+        before: Option<&Self>,
+        plan: &Plan,
+        listing: &str,
+    ) -> BTreeSet<[SocketAddrV4; 2]> {
+        let stale = listing.lines().filter_map(flow).filter(|[client, to, backend]| {
+            let fronts = [Some((Transport::Udp, to.port())), None].map(|it| Front(*to.ip(), it));
+            let is_ours = plan.map.ranges().apps.contains(*to.ip())
+                || before.into_iter().chain([self]).any(|it| it.fronts.contains_key(&fronts[0]));
+            let mut ready = fronts.iter().filter_map(|it| self.fronts.get(it)).flatten();
+            is_ours
+                && plan.subnet.contains(*client.ip())
+                && !ready.any(|it| {
+                    SocketAddrV4::new(it.address, it.port.unwrap_or(to.port())) == *backend
+                })
+        });
+        stale.map(|[_, to, backend]| [to, backend]).collect()
+    }
+}
+
+/// Who sends, where to, and who answers. A line has each field twice, the second time for the answers.
+fn flow(line: &str) -> Option<[SocketAddrV4; 3]> {
+    let field = |name: &str, nth| line.split(' ').filter_map(|it| it.strip_prefix(name)).nth(nth);
+    let socket = |address, port, nth| {
+        Some(SocketAddrV4::new(field(address, nth)?.parse().ok()?, field(port, nth)?.parse().ok()?))
+    };
+    Some([socket("src=", "sport=", 0)?, socket("dst=", "dport=", 0)?, socket("src=", "sport=", 1)?])
+}
+
+impl Transport {
+    /// `tcp` or `udp`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Tcp => "tcp",
+            Self::Udp => "udp",
+        }
+    }
+}
+
+impl Front {
+    /// Its map, its key there, and its chain.
+    fn names(self) -> (&'static str, String, String) {
+        let (map, key) = match self {
+            Self(address, None) => ("apps", address.to_string()),
+            Self(address, Some((by, port))) => {
+                ("ports", format!("{address} . {} . {port}", by.name()))
+            }
+        };
+        let chain = format!("to_{}", key.replace(" . ", "_"));
+        (map, key, chain)
+    }
+
+    /// One rule for each backend, which takes its share of what the rules before it have left. A map for each front
+    /// would be shorter, but the kernel finds maps by a linear search.
+    fn choices(self, backends: &[Backend]) -> impl Iterator<Item = String> {
+        let mut left: u32 = backends.iter().map(|it| u32::from(it.weight)).sum();
+        backends.iter().map(move |Backend { address, port, weight }| {
+            let draw = format!("numgen random mod {left} < {weight} ");
+            left -= u32::from(*weight);
+            let draw = if left > 0 { &draw } else { "" };
+            match self.1.zip(*port) {
+                Some(((by, _), port)) => {
+                    format!("{draw}meta l4proto {} dnat ip to {address}:{port}", by.name())
+                }
+                None => format!("{draw}dnat ip to {address}"),
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Forward;
+    use crate::fixtures::{endpoint, instance, plan, site};
+
+    fn script_for(of: &str, endpoint: Endpoint) -> String {
+        let (mut plan, before) = (plan(), Rules::of(&plan(), &site()));
+        plan.map.set(instance(of, 4, Some(endpoint)));
+        Rules::of(&plan, &site()).script(Some(&before)).replace(" inet ekiden_c000020113bb", "")
+    }
+
+    #[test]
+    fn a_change_rewrites_one_chain_with_the_ready_instances_by_weight() {
+        assert_eq!(script_for("/shop/db", endpoint(1, 9, 0)), "");
+        let wanted = "flush chain to_10.80.0.10
+add rule to_10.80.0.10 numgen random mod 330 < 64 dnat ip to 10.64.1.2
+add rule to_10.80.0.10 numgen random mod 266 < 256 dnat ip to 10.64.2.2
+add rule to_10.80.0.10 dnat ip to 10.64.1.9
+";
+        assert_eq!(script_for("/shop/db", endpoint(1, 9, 10)), wanted);
+    }
+
+    #[test]
+    fn a_vip_leads_to_a_host_port_but_cannot_take_an_address_of_the_network() {
+        let script = |vip: &str, weight| {
+            let forwards = vec![Forward {
+                vip: vip.parse().unwrap(),
+                transport: Transport::Tcp,
+                port: 31_000,
+            }];
+            script_for(
+                "/old",
+                Endpoint { is_attached: false, address: None, forwards, ..endpoint(2, 0, weight) },
+            )
+        };
+        assert!(
+            script("/sql:80", 1)
+                .ends_with("to_10.80.0.20_tcp_80 meta l4proto tcp dnat ip to 192.0.2.2:31000\n")
+        );
+        assert!(
+            script("203.0.113.1:80", 0)
+                .ends_with("to_203.0.113.1_tcp_80 meta l4proto tcp dnat ip to 10.64.1.1:4\n")
+        );
+        assert_eq!(script("10.80.0.10:80", 1), "");
+    }
+
+    #[test]
+    fn only_own_flows_to_instances_that_are_not_ready_are_stale() {
+        let flows = [
+            ("10.64.1.5", "10.80.0.10", "10.64.2.3"),
+            ("10.64.1.5", "10.80.0.10", "10.64.2.2"),
+            ("10.64.2.5", "10.80.0.10", "10.64.2.4"),
+            ("10.64.1.5", "192.0.2.1", "172.17.0.2"),
+        ];
+        let lines = flows.map(|(client, to, backend)| {
+            format!("udp      17 29 src={client} dst={to} sport=9 dport=7 [UNREPLIED] src={backend} dst={client} sport=7 dport=9 use=1\n")
+        });
+        let stale = Rules::of(&plan(), &site()).stale_flows(None, &plan(), &lines.concat());
+        assert_eq!(format!("{stale:?}"), "{[10.80.0.10:7, 10.64.2.3:7]}");
+    }
+}

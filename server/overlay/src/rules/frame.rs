@@ -1,0 +1,78 @@
+//! The part of the table that does not depend on the apps.
+
+use crate::plan::{BRIDGES, TUNNEL_PORT, TUNNELS};
+use crate::{NAME_SERVER_PORT, Plan, Ranges, Site};
+
+/// The chains for translation run just before Docker's, which have the priorities -100 and 100.
+pub(super) fn of(plan: &Plan, site: &Site) -> String {
+    let Ranges { containers, apps } = plan.map.ranges();
+    let (subnet, gateway, bridge) = (plan.subnet, plan.subnet.gateway(), &site.bridge);
+    let tunnel = if site.tunnel.is_some() { of_tunnel(plan, site) } else { String::new() };
+    format!(
+        r#"
+map apps {{ type ipv4_addr : verdict; }}
+map ports {{ type ipv4_addr . inet_proto . inet_service : verdict; }}
+chain translate {{
+    ip daddr . meta l4proto . th dport vmap @ports
+    ip daddr vmap @apps
+}}
+chain refuse {{
+    meta l4proto tcp reject with tcp reset
+    reject
+}}
+chain admit {{
+    type filter hook prerouting priority -300;
+    iifname != "{BRIDGES}*" iifname != "{TUNNELS}*" iifname != "lo" ip daddr {{ {containers}, {apps} }} drop
+    iifname != "lo" ip daddr {containers} ip saddr != {containers} drop
+    iifname "{bridge}" ip saddr != {subnet} drop
+    iifname "{bridge}" ip daddr 127.0.0.0/8 drop
+}}
+chain from_containers {{
+    type nat hook prerouting priority -110;
+    iifname "{bridge}" jump translate
+}}
+chain from_machine {{
+    type nat hook output priority -110;
+    oifname "{bridge}" jump translate
+}}
+chain sources {{
+    type nat hook postrouting priority 90;
+    # A neighbour would answer directly, and so from an address that the client has not asked.
+    ip saddr {subnet} ip daddr {subnet} ct status dnat snat ip to {gateway}
+    # Docker would hide the client.
+    ip saddr {subnet} ip daddr {containers} snat ip to ip saddr
+}}
+chain unserved {{
+    type filter hook forward priority -10;
+    oifname "{bridge}" ip daddr {{ {containers}, {apps} }} ip daddr != {subnet} goto refuse
+}}
+chain unserved_here {{
+    type filter hook output priority -10;
+    ip daddr {apps} goto refuse
+    oifname "{bridge}" icmp type redirect drop
+}}
+chain name_server {{
+    type filter hook input priority -10;
+    # While the agent is down, a refusal sends a client on to a spare. The kernel's own come only once a second.
+    ip daddr {gateway} udp dport {NAME_SERVER_PORT} socket transparent 0 accept
+    ip daddr {gateway} udp dport {NAME_SERVER_PORT} reject
+}}
+{tunnel}"#
+    )
+}
+
+/// VXLAN proves nothing about its sender. So it is taken only from agents, and no container may send it in an agent's name.
+fn of_tunnel(plan: &Plan, site: &Site) -> String {
+    let family = if site.address.is_ipv4() { "ip" } else { "ip6" };
+    let agents = plan.peers().into_values().chain([site.address]);
+    let agents = Vec::from_iter(agents.map(|it| it.to_string())).join(", ");
+    let is_ours = format!("udp dport {TUNNEL_PORT} @th,96,24 {}", plan.tunnel_id());
+    format!(
+        "chain from_agents {{
+    type filter hook prerouting priority -310;
+    {is_ours} {family} saddr {{ {agents} }} accept
+    {is_ours} drop
+}}
+"
+    )
+}
