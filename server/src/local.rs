@@ -76,6 +76,9 @@ impl LocalCluster {
         // then, and the operating system would report the path as deleted.
         let program =
             std::env::current_exe().context("cannot determine the path of this program")?;
+        if let Some(problem) = flags.network_ranges().overlap() {
+            anyhow::bail!(problem);
+        }
         let data = DataFolder::open(&flags.data)?;
         let existing = data.masters().pop().filter(|_| !flags.fresh).unwrap_or(1);
         anyhow::ensure!(
@@ -96,6 +99,11 @@ impl LocalCluster {
                 }
             }
             containers::end_commands(&data).await?;
+            for ip in
+                data.agent_work_dirs().into_iter().filter_map(|it| agent_service::admitted_ip(&it))
+            {
+                containers::remove_network(&flags.docker_socket, (ip, 5051).into()).await;
+            }
             data.empty()?;
         }
         if let Err(reason) = &docker {

@@ -102,6 +102,12 @@ fn direct(port: &PortAddresses, endpoint: &str) -> String {
 fn lines(lang: Lang, all: &Addresses, newest: Option<String>) -> Vec<Line> {
     let words = TrafficWords::of(lang);
     let mut lines = Vec::new();
+    if !all.network.is_empty() {
+        lines.push(Line {
+            values: all.network.clone(),
+            ..Line::closed("network", words.network, &[], words.network_help)
+        });
+    }
     for (index, port) in all.ports.iter().enumerate() {
         let heading = || (all.ports.len() > 1).then(|| traffic::port(lang, index));
         lines.extend(

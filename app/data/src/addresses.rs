@@ -9,6 +9,9 @@ pub struct Addresses {
     pub ports: Vec<PortAddresses>,
     /// The name that `ekiden dns` gives the app in its default domain.
     pub dns_name: String,
+    /// Its names on the cluster's network, its address there, and its VIPs.
+    #[serde(default)]
+    pub network: Vec<String>,
     /// Number of registered load balancers, regardless of which groups they serve.
     pub balancers: usize,
     /// The groups of the balancers that have described themselves.

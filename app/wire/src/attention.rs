@@ -382,8 +382,10 @@ pub enum Shortage {
     NoDockerEngine,
     /// It runs a command without an image, and no agent does that.
     NoMesosContainerizer,
-    /// The agents are too old for pods, images of type MESOS and GPUs.
+    /// The agents are too old for pods, images of type MESOS, GPUs or the cluster's network.
     AgentTooOld,
+    /// The agents cannot set up the cluster's network.
+    NoClusterNetwork,
     /// The agents are in another region than the master, and no constraint names a region.
     RemoteRegion,
     /// The only suitable agents are being drained, or are due for maintenance.

@@ -32,6 +32,7 @@ pub mod machines;
 pub mod marathon;
 pub mod members;
 pub mod mesos;
+pub mod network;
 pub mod progress;
 pub mod routes;
 pub mod secrets;

@@ -15,6 +15,7 @@ mod inspect;
 mod live;
 mod log;
 mod mesos_defaults;
+mod networks;
 mod output;
 mod progress;
 mod pull;
@@ -49,6 +50,7 @@ pub use self::credentials::CredentialFiles;
 pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
+pub use self::networks::BridgeNetwork;
 pub use self::rotation::{KeptOutput, OutputLimit};
 use self::stagger::Stagger;
 use self::start::Facts;
@@ -347,6 +349,10 @@ impl Backoff {
 }
 
 impl Containerizer for Docker {
+    fn has_network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<bool, Error>> {
+        self.at_network("look up", http::Method::GET, name).boxed()
+    }
+
     fn probe(&self) -> BoxFuture<'_, Result<EngineInfo, Error>> {
         self.identify(self.config.call_timeout.min(Duration::from_secs(10))).boxed()
     }

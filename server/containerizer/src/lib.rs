@@ -29,7 +29,8 @@ use futures_util::future::BoxFuture;
 use model::Timestamp;
 
 pub use crate::docker::{
-    CredentialFiles, Docker, DockerConfig, KeptOutput, LocalImage, OutputLimit, Removal,
+    BridgeNetwork, CredentialFiles, Docker, DockerConfig, KeptOutput, LocalImage, OutputLimit,
+    Removal,
 };
 pub use crate::engines::Engines;
 pub use crate::error::Error;
@@ -169,4 +170,9 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
         name: &'a str,
         sandbox: &'a Path,
     ) -> BoxFuture<'a, Result<(), Error>>;
+
+    /// Whether the engine has a network with this name.
+    fn has_network<'a>(&'a self, _name: &'a str) -> BoxFuture<'a, Result<bool, Error>> {
+        Box::pin(std::future::ready(Ok(false)))
+    }
 }

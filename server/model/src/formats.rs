@@ -83,8 +83,12 @@ pub const PODS: Format =
 pub const MACHINES: Format =
     Format { level: 10, since: "0.17.0", feature: "joining with a token", data_folder: "0.17.0" };
 
+/// The cluster's network. Masters of earlier versions would leave the agents with outdated routes.
+pub const NETWORK: Format =
+    Format { level: 11, since: "0.18.0", feature: "the cluster's network", data_folder: "0.18.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 10] = [
+pub const ALL: [Format; 11] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -95,6 +99,7 @@ pub const ALL: [Format; 10] = [
     COPIES,
     PODS,
     MACHINES,
+    NETWORK,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

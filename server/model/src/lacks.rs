@@ -17,6 +17,8 @@ pub enum Lack {
     Commands,
     /// Its version runs neither task groups, nor images of type MESOS, nor anything with GPUs.
     TaskGroups,
+    /// Its version cannot join the cluster's network.
+    Network,
 }
 
 impl Lack {
@@ -26,6 +28,7 @@ impl Lack {
             Self::Docker => "docker",
             Self::Commands => "commands",
             Self::TaskGroups => "task-groups",
+            Self::Network => "network",
         }
     }
 

@@ -47,3 +47,11 @@ pub use time::{Instant, InvalidTimestamp, Timestamp};
 
 /// The name by which the MESOS containerizer knows the bridge network, which is the engine's own here.
 pub const MESOS_BRIDGE: &str = "mesos-bridge";
+
+/// The executor id under which an agent itself is addressed about the cluster's network.
+pub const NETWORK_ADDRESSEE: &str = "ekiden.network";
+
+/// Whether messages with this executor id are between Marathon and an agent itself.
+pub fn addresses_agent(executor: &str) -> bool {
+    [copying::ADDRESSEE, NETWORK_ADDRESSEE].contains(&executor)
+}

@@ -22,10 +22,14 @@ use super::sockets::{read_message, write_message};
 /// Maximum number of concurrent queries to upstream resolvers. Each query holds a socket.
 const MAX_FORWARDED: usize = 256;
 
+/// A flag in the third byte of a message.
+const AUTHORITATIVE: u8 = 0b100;
+
 /// Asks upstream resolvers, and remembers which of them fail.
 #[derive(Debug)]
 pub struct Forwarder {
     timeout: Duration,
+    has_final_denials: bool,
     forwarded: Semaphore,
     health: Mutex<Health>,
 }
@@ -33,7 +37,17 @@ pub struct Forwarder {
 impl Forwarder {
     /// `timeout` is for each resolver.
     pub fn new(timeout: Duration) -> Self {
-        Self { timeout, forwarded: Semaphore::new(MAX_FORWARDED), health: Mutex::default() }
+        Self {
+            timeout,
+            has_final_denials: false,
+            forwarded: Semaphore::new(MAX_FORWARDED),
+            health: Mutex::default(),
+        }
+    }
+
+    /// Marks NXDOMAIN as authoritative. Docker's resolver otherwise goes on to its next server, which may be down.
+    pub fn with_final_denials(self) -> Self {
+        Self { has_final_denials: true, ..self }
     }
 
     /// The resolvers that keep failing, each with its reason.
@@ -71,6 +85,9 @@ impl Forwarder {
                 && !matches!(code, ResponseCode::ServFail | ResponseCode::Refused)
             {
                 reply[..2].copy_from_slice(&original_id);
+                if self.has_final_denials && code == ResponseCode::NXDomain {
+                    reply[2] |= AUTHORITATIVE;
+                }
                 return reply;
             }
         }
@@ -127,6 +144,29 @@ fn code_of(reply: &[u8], request: &Message) -> Option<ResponseCode> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_denial_is_made_final_only_on_request() {
+        let upstream = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let plain = || Forwarder::new(Duration::from_secs(60));
+        for (forwarder, is_final) in [(plain(), false), (plain().with_final_denials(), true)] {
+            let mut request = Message::query();
+            request.add_query(Query::new());
+            let query = Forward {
+                request,
+                resolvers: vec![upstream.local_addr().unwrap()],
+                failure: Vec::new(),
+            };
+            let deny = async {
+                let mut packet = Vec::with_capacity(512);
+                let (_, client) = upstream.recv_buf_from(&mut packet).await.unwrap();
+                packet[2..4].copy_from_slice(&[0x80, 3]);
+                upstream.send_to(&packet, client).await.unwrap();
+            };
+            let (reply, ()) = tokio::join!(forwarder.forward(query.into(), Transport::Udp), deny);
+            assert_eq!(Message::from_vec(&reply).unwrap().authoritative, is_final);
+        }
+    }
 
     #[test]
     fn a_bare_header_counts_only_as_an_error_with_the_right_id() {

@@ -193,6 +193,7 @@ impl World {
             posted["unreachableStrategy"] = json!("disabled");
             posted["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
         }
+        self.vary_network(&mut posted);
         if self.check.has_pods && app.as_str() != "/batch" {
             return (crate::pods::like(&posted), Some((instances, mark)));
         }

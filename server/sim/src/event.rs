@@ -150,6 +150,8 @@ pub(crate) enum AgentEvent {
     Retry(JobId),
     /// An errand comes to its end.
     Errand(Arc<agent_core::errand::Errand>),
+    /// So does a set-up of the cluster's network.
+    SetUp(Option<Arc<overlay::Plan>>),
 }
 
 #[derive(Debug)]

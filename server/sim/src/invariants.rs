@@ -39,6 +39,7 @@ pub(crate) struct Checks {
     pub(crate) epochs: Epochs,
     pub(crate) residents: Option<Residents>,
     pub(crate) has_pods: bool,
+    pub(crate) names: Option<crate::names::Addresses>,
     pub(crate) started: Started,
     pub(crate) terminal: Terminal,
     pub(crate) updates: Updates,

@@ -53,6 +53,8 @@ pub(crate) struct Machine {
     pub(crate) journal: Journal,
     pub(crate) engine: Engine,
     pub(crate) leases: errands::Leases,
+    /// What it has of the cluster's network.
+    pub(crate) kernel: Option<std::sync::Arc<overlay::Plan>>,
 }
 
 /// Resources of every machine.
@@ -78,6 +80,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             }],
             runs_executors: Some(true),
             runs_task_groups: Some(true),
+            joins_network: Some(true),
             lacks_docker: None,
             lacks_commands: None,
             boot_id: Some(format!("boot-{machine}-{boot}")),
@@ -95,6 +98,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         limits_cpu: false,
         executor_environment: Vec::new(),
         java_library: None,
+        site: overlay::Site::new(([10, 0, 0, 11], 5_051).into()),
         gpus: Vec::new(),
         seccomp_folder: None,
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
@@ -169,6 +173,7 @@ impl World {
         state.paused_until = None;
         state.boot += 1;
         state.engine.power_off();
+        state.kernel = None;
         state.journal.lose_unsynced(&mut self.random);
         self.check.updates.machine_died(machine);
         if was_running {
@@ -182,6 +187,7 @@ impl World {
             AgentEvent::Connect => self.connect_agent(machine),
             AgentEvent::Engine(job, answer) => self.engine_answered(machine, job, answer),
             AgentEvent::Retry(job) => self.send_engine_call(machine, job),
+            AgentEvent::SetUp(plan) => self.end_set_up(machine, plan),
             AgentEvent::Errand(errand) => self.end_errand(machine, &errand),
         }
     }
@@ -319,6 +325,8 @@ impl World {
                 );
             }
             Effect::DeleteFolder(folder) => self.delete_folder(machine, folder),
+            Effect::SetUpNetwork { plan, .. } => self.begin_set_up(machine, plan),
+            Effect::RelayProbe(term, request) => self.relay_probe(machine, term, &request),
             Effect::Exit(reason) => {
                 self.fail("agents", format!("agent {machine} exits by itself: {reason}"));
             }

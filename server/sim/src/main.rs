@@ -1,7 +1,8 @@
 //! `sim --seeds A..B` runs many seeds and prints those that fail. `sim --seed N` replays one seed and prints its trace
 //! if it fails. To switch a bug on, put `--bug NAME` before either option. If the first argument is `consensus`, only
 //! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated. With `copies`, an app's
-//! volumes are copied, moved and restored. With `pods`, two of the three apps are pods.
+//! volumes are copied, moved and restored. With `pods`, two of the three apps are pods. With `names`, they are on the
+//! cluster's network.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -21,6 +22,7 @@ fn main() -> ExitCode {
         ["zookeeper", rest @ ..] => (sim::consensus::run_with_clients, rest),
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
+        ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
         args => (sim::run, args),
     };
     let (bug, args) = match args {
@@ -49,7 +51,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | copies | pods] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | copies | pods | names] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use clap::{Args, Subcommand};
 use cli::flags::whole_number;
+use overlay::{Range, Ranges};
 
 /// Flags of the whole cluster on one machine.
 #[derive(Debug, Clone, Args)]
@@ -33,6 +34,13 @@ pub(crate) struct LocalFlags {
     /// The /24 network from which the nodes take their addresses. It must be inside 127.0.0.0/8.
     #[arg(long, default_value = "127.0.0.0/24")]
     pub(crate) net: LoopbackNet,
+    /// Addresses for containers on the cluster's network; by default 10.N.0.0/16, where N is 64 plus the third number
+    /// of --net, modulo 32.
+    #[arg(long, env = "MARATHON_NETWORK_CONTAINER_RANGE")]
+    network_container_range: Option<Range>,
+    /// Addresses for apps on the cluster's network; by default like those for containers, but from 10.96.0.0/16.
+    #[arg(long, env = "MARATHON_NETWORK_APP_RANGE")]
+    network_app_range: Option<Range>,
     /// Directory for the cluster's data.
     #[arg(long, default_value = "ekiden-local")]
     pub(crate) data: PathBuf,
@@ -104,6 +112,15 @@ impl LocalFlags {
     /// The addresses of the masters.
     pub(crate) fn master_hosts(&self) -> impl Iterator<Item = Ipv4Addr> {
         (1..=self.masters.unwrap_or(1)).map(|number| self.net.host(number))
+    }
+
+    /// By default, the clusters of one machine have different ones.
+    pub(crate) fn network_ranges(&self) -> Ranges {
+        let own = |first: u8| Range::private(first + self.net.0[2] % 32);
+        Ranges {
+            containers: self.network_container_range.unwrap_or(own(64)),
+            apps: self.network_app_range.unwrap_or(own(96)),
+        }
     }
 
     /// The requested containerizers, or both by default.

@@ -126,6 +126,10 @@ flags! {
         mesos_role: AppRole = "*";
         /// Default network for apps that request a container network without naming it.
         default_network_name: Option<String>;
+        /// Addresses for containers on the cluster's network. Each agent gets a /24 of them.
+        network_container_range: overlay::Range = "10.64.0.0/12";
+        /// Addresses for apps on the cluster's network.
+        network_app_range: overlay::Range = "10.80.0.0/16";
         /// Prefix of the variables HOST, PORT, PORTS, PORT0 … that tasks get; other variables keep their names.
         env_vars_prefix: Option<VariablePrefix>;
         /// Deprecated features to enable: `marathon_1_4_fields` adds the Marathon 1.4 fields to apps in API responses.
@@ -183,6 +187,7 @@ impl MarathonFlags {
     /// Finds flags that contradict each other or are out of range.
     pub(super) fn problems(&self) -> Vec<String> {
         let mut problems = Vec::from_iter(self.mesos_login().err());
+        problems.extend(self.network_ranges().overlap());
         let (lowest, highest) = (self.local_port_min, self.local_port_max);
         if lowest > highest {
             problems.push(format!(
@@ -278,6 +283,10 @@ impl MarathonFlags {
         }
     }
 
+    fn network_ranges(&self) -> overlay::Ranges {
+        overlay::Ranges { containers: self.network_container_range, apps: self.network_app_range }
+    }
+
     /// Settings of the core.
     fn settings(&self) -> Settings {
         let time = Duration::from_millis;
@@ -295,6 +304,7 @@ impl MarathonFlags {
             min_revive_interval: time(self.min_revive_offers_interval),
             max_running_deployments: self.max_running_deployments,
             default_network_name: self.default_network_name.clone(),
+            network_ranges: self.network_ranges(),
             env_vars_prefix: Arc::from(
                 self.env_vars_prefix.as_ref().map_or("", |prefix| prefix.0.as_str()),
             ),

@@ -145,6 +145,7 @@ via_from_str_and_display!(
     super::FlagBytes,
     host::duration::FlagDuration,
     super::FlagContainerDns,
+    overlay::Range,
     super::FlagImageGc
 );
 

@@ -2,6 +2,7 @@
 //!
 //! A container is touched only if it has the label of this cluster or of one of this cluster's agents.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -43,6 +44,17 @@ pub(crate) async fn remove_of_agent(socket: &Path, work_dir: &Path) -> anyhow::R
             remove_labelled(socket, AGENT_FOLDER, identity.trim()).await
         }
         Ok(_) | Err(_) => Ok(0),
+    }
+}
+
+/// Removes what a stopped agent without containers has set up for the cluster's network. The next agent at its address
+/// takes over what is left, so a failure is only a warning.
+pub(crate) async fn remove_network(socket: &Path, agent: SocketAddr) {
+    if has_engine(socket).await
+        && let Err(error) =
+            agent_service::remove_network(&engine(socket), &overlay::Site::new(agent)).await
+    {
+        tracing::warn!("cannot remove the cluster's network from this machine: {error:#}");
     }
 }
 

@@ -144,6 +144,11 @@ impl Plan {
         if matches!(self.kind, Kind::Balancer { .. } | Kind::NameServer { .. }) {
             arguments.push(format!("--credentials_file={}", data.operator_token().display()));
         }
+        if self.kind == Kind::Master {
+            arguments.extend(
+                flags.network_ranges().by_flag().map(|(flag, range)| format!("{flag}={range}")),
+            );
+        }
         if self.kind == Kind::Master && flags.masters > Some(1) {
             arguments.push(format!("--zk=zk://{}/mesos", masters("", 2181)));
             arguments.push(format!("--join={}", !data.masters().is_empty()));

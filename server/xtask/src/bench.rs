@@ -39,6 +39,12 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         if is_selected(journeys.iter().any(|journey| journey == SPARK)) {
             packages::ensure(&["python3-venv", "default-jdk-headless"], "Spark")?;
         }
+        if is_selected(journeys.iter().any(|journey| journey == "network")) {
+            packages::ensure(
+                &["conntrack", "curl", "iperf3", "iproute2", "nftables"],
+                "the cluster's network",
+            )?;
+        }
         if is_selected(journeys.iter().any(|journey| journey == VOLUMES)) {
             packages::ensure(&["restic"], "copying volumes")?;
         }

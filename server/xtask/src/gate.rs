@@ -24,7 +24,9 @@ mod slowest;
 use run::Run;
 
 /// Debian packages for the tests with a browser or with containers.
-const HEAVY_PACKAGES: [&str; 5] = [
+const HEAVY_PACKAGES: [&str; 7] = [
+    "conntrack",
+    "nftables",
     "chromium",
     "chromium-headless-shell",
     "chromium-driver",

@@ -61,6 +61,7 @@ words! {
         host_network: "Host", "主机";
         user_network: "User", "自定义";
         network_name: "Network Name", "网络名称";
+        network_name_help: "With ekiden, apps reach each other by name on any machine. Other names are Docker networks.", "填 ekiden 后，应用可跨机器按名称互访。其他名称指 Docker 网络。";
         force_pull: "Force pull image on every launch", "每次启动都拉取镜像";
         privileged: "Extend runtime privileges", "扩展运行时权限";
         require_ports: "Use exactly these host ports", "必须使用这些主机端口";
@@ -212,6 +213,7 @@ impl FormWords {
         match place {
             Place::Field(Field::Cmd) => self.command_help,
             Place::Field(Field::Constraints) => self.constraints_help,
+            Place::Field(Field::NetworkName) => self.network_name_help,
             Place::Field(Field::Roles) => self.roles_help,
             Place::Field(Field::Executor) => self.executor_help,
             Place::Field(Field::MinimumHealthCapacity) => self.minimum_health_help,

@@ -303,6 +303,7 @@ pub fn reject_reason(lang: Lang, reason: &str) -> String {
         "NoDockerEngine" => ("it has no Docker engine", "没有 Docker 引擎"),
         "NoMesosContainerizer" => ("it runs only images", "只能运行镜像"),
         "AgentTooOld" => ("its version is too old", "版本过旧"),
+        "NoClusterNetwork" => ("it cannot join the cluster's network", "无法加入集群网络"),
         "RemoteRegion" => ("it is in another region", "位于其他区域"),
         "InsufficientPorts" => ("lacks the ports", "没有所需的端口"),
         "DeclinedScarceResources" => {

@@ -131,6 +131,9 @@ pub struct AgentDescription {
     /// Whether the agent was started without the mesos containerizer.
     #[prost(bool, optional, tag = "10")]
     pub lacks_commands: ::core::option::Option<bool>,
+    /// Whether the agent can join the cluster's network. Versions before 0.18.0 cannot.
+    #[prost(bool, optional, tag = "11")]
+    pub joins_network: ::core::option::Option<bool>,
 }
 /// Registers an agent that has no id yet.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -99,8 +99,13 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
         ),
         Shortage::AgentTooOld => say!(
             lang,
-            "The available agents are too old for pods, MESOS images and GPUs. Upgrade them.",
-            "可用节点的版本过旧，不支持 Pod、MESOS 镜像和 GPU。请升级节点。"
+            "The available agents are too old for it. Upgrade them.",
+            "可用节点的版本过旧。请升级节点。"
+        ),
+        Shortage::NoClusterNetwork => say!(
+            lang,
+            "No available agent can join the cluster's network. The last task failure says why.",
+            "没有能加入集群网络的可用节点。原因见最近一次任务失败。"
         ),
         Shortage::RemoteRegion => say!(
             lang,

@@ -25,6 +25,7 @@ mod leases;
 mod leftovers;
 mod link;
 mod mounts;
+mod network;
 mod operations;
 mod recovery;
 mod supply;
@@ -85,6 +86,7 @@ pub struct Agent {
     holdings: Holdings,
     errands: errands::Errands,
     leases: leases::Leases,
+    network: network::Network,
     checks: checking::Checks,
     launches: launch::Launches,
     /// Ended containers whose removal is already scheduled.
@@ -146,6 +148,7 @@ impl Agent {
         effects.extend(self.settle_groups(now));
         effects.extend(self.create_waiting_containers());
         effects.extend(self.start_errands(now));
+        effects.extend(self.tend_network(now));
         effects.extend(self.register_if_recovered(now));
         effects
     }
@@ -190,6 +193,12 @@ impl Agent {
             Command::FolderDeleted(folder) => self.folder_deleted(folder),
             Command::ErrandNews(id, news) => self.errand_news(now, id, news),
             Command::Guarded(folder, answer) => self.guarded(now, &folder, answer),
+            Command::NamesakeFound(name) => {
+                self.launches.use_namesake(&name);
+                Vec::new()
+            }
+            Command::NetworkSetUp(condition) => self.network_set_up(now, condition),
+            Command::ProbeRelayed(report) => Vec::from_iter(self.tell_keeper(&report)),
             Command::TimerFired(timer) => self.timer_fired(now, timer),
         }
     }
@@ -208,6 +217,7 @@ impl Agent {
             executors: self.executors.clone(),
             tasks: self.tasks.clone(),
             holdings: self.holdings.clone(),
+            network: self.network.directory(),
             counts: self.counts.clone(),
         }
     }
@@ -229,6 +239,8 @@ impl Agent {
             Timer::Shrink(name) => self.shrink(now, &name),
             Timer::PlanDeletions => self.plan_deletions(now),
             Timer::DeleteFolder(folder) => self.delete_folder(now, folder),
+            Timer::ReviewNetwork => self.review_network(),
+            Timer::AwaitNetwork(name) => self.network_overdue(now, &name),
             Timer::Rescan(kind) => vec![Effect::FindContainers(kind)],
             Timer::RemoveContainer(name) => {
                 self.removals.remove(&name);

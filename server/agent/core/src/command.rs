@@ -2,6 +2,7 @@
 //! container engine, from executors, and from timers.
 
 use model::{RequestId, Timestamp};
+use overlay::messages::{Condition, Report};
 use proto::link::{MasterFrame, UseReport};
 
 use crate::check::{CheckKind, Outcome};
@@ -81,6 +82,13 @@ pub enum Command {
     },
     /// The containers have been measured.
     UseMeasured(UseReport),
+    /// The engine has a network with the name of the cluster's, which this launch is to use instead. It comes before
+    /// the answer to [`Step::Prepare`].
+    NamesakeFound(ContainerName),
+    /// The set-up of the cluster's network has ended.
+    NetworkSetUp(Condition),
+    /// A probe for Marathon has ended.
+    ProbeRelayed(Report),
     /// A timer fired.
     TimerFired(Timer),
 }
@@ -113,6 +121,9 @@ impl Command {
             Self::FolderDeleted(_) => "FolderDeleted",
             Self::ErrandNews(..) => "ErrandNews",
             Self::Guarded(..) => "Guarded",
+            Self::NamesakeFound(_) => "NamesakeFound",
+            Self::NetworkSetUp(_) => "NetworkSetUp",
+            Self::ProbeRelayed(_) => "ProbeRelayed",
             Self::TimerFired(_) => "TimerFired",
         }
     }
@@ -164,6 +175,10 @@ pub enum Timer {
     PlanDeletions,
     /// A destroyed volume has been kept long enough.
     DeleteFolder(Folder),
+    /// Check the set-up of the cluster's network.
+    ReviewNetwork,
+    /// That network should be ready for this container by now.
+    AwaitNetwork(ContainerName),
     /// Remove an ended container.
     RemoveContainer(ContainerName),
 }

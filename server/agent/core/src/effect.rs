@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::probe::ProbeRequest;
 use model::{Instant, RequestId};
+use overlay::Plan;
 use proto::link::AgentFrame;
 use proto::mesos::v1::executor::Event;
 
@@ -94,6 +96,15 @@ pub enum Effect {
     },
     /// Call that off.
     Unguard(Folder),
+    /// Make the machine match the cluster's network. The answer is `NetworkSetUp`, and comes before the next of these.
+    SetUpNetwork {
+        /// `None` removes everything.
+        plan: Option<Arc<Plan>>,
+        /// Whether to look for what others have removed since the last time.
+        is_review: bool,
+    },
+    /// Probe a container for the leader of Marathon with this number. The answer is `ProbeRelayed`.
+    RelayProbe(u64, ProbeRequest),
     /// Deliver `timer` to the agent as a `TimerFired` command at time `at`.
     ArmTimer {
         /// When it fires.

@@ -189,6 +189,12 @@ impl Launch {
         }
     }
 
+    /// Whether it asks for the cluster's network, and has no address there yet.
+    #[must_use]
+    pub fn wants_network(&self) -> bool {
+        matches!(&self.spec, Spec::Docker(spec) if spec.network.mode() == overlay::NAME)
+    }
+
     /// Whether [`Step::Pull`] is among its steps.
     pub(crate) fn pulls(&self) -> bool {
         matches!(&self.spec, Spec::Docker(spec) if !spec.options.never_pulls)

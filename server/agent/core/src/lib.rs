@@ -29,6 +29,7 @@ pub mod holdings;
 mod image_task;
 mod launch;
 mod linux_info;
+pub mod network;
 mod network_dns;
 mod process_task;
 mod record;

@@ -29,10 +29,10 @@ pub enum DnsNetwork {
     AnyNamed,
 }
 
-/// Prepends the name servers configured for the container's network to those that the task specifies.
-pub(crate) fn add(configured: &[NetworkDns], network: &Network, options: &mut EngineOptions) {
+/// What is configured for a network.
+pub(crate) fn find<'a>(configured: &'a [NetworkDns], network: &Network) -> Option<&'a NetworkDns> {
     let lookup = |wanted: &DnsNetwork| configured.iter().find(|dns| dns.network == *wanted);
-    let found = match network {
+    match network {
         Network::Host => lookup(&DnsNetwork::Host),
         Network::Bridge => lookup(&DnsNetwork::Bridge),
         Network::None => None,
@@ -41,7 +41,12 @@ pub(crate) fn add(configured: &[NetworkDns], network: &Network, options: &mut En
         Network::Named(name) => {
             lookup(&DnsNetwork::Named(name.clone())).or_else(|| lookup(&DnsNetwork::AnyNamed))
         }
-    };
+    }
+}
+
+/// Prepends the name servers configured for the container's network to those that the task specifies.
+pub(crate) fn add(configured: &[NetworkDns], network: &Network, options: &mut EngineOptions) {
+    let found = find(configured, network);
     let Some(NetworkDns { servers, search, options: resolver, .. }) = found else { return };
     options.dns = [servers.as_slice(), &options.dns].concat();
     options.dns_search = [search.as_slice(), &options.dns_search].concat();

@@ -219,6 +219,12 @@ pub enum Entry {
         /// Their numbers.
         gpus: Vec<u32>,
     },
+    /// The agent follows this framework's map of the cluster's network, from nothing; or it has left the network.
+    NetworkKeeper(Option<FrameworkId>),
+    /// That map has changed.
+    NetworkUpdated(overlay::feed::Update),
+    /// A container has an address there.
+    Attached(crate::network::Tenant),
 }
 
 /// An encoded protobuf message.

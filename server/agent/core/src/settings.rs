@@ -5,8 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use proto::link::AgentDescription;
 
-use crate::container::Kind;
-use crate::network_dns::NetworkDns;
+use crate::container::{Kind, Network};
+use crate::network_dns::{self, NetworkDns};
 
 /// Settings and limits that do not change while the agent runs.
 #[derive(Debug, Clone)]
@@ -40,6 +40,8 @@ pub struct Settings {
     pub java_library: Option<String>,
     /// Name servers for Docker containers, per network. They are added to the name servers that a task specifies.
     pub container_dns: Vec<NetworkDns>,
+    /// The names of what the agent sets up for the cluster's network.
+    pub site: overlay::Site,
     /// The numbers of the GPUs that tasks may get.
     pub gpus: Vec<u32>,
     /// The folder of the seccomp profiles that images of type MESOS may name.
@@ -66,6 +68,13 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// The name servers that are configured for the cluster's network.
+    #[must_use]
+    pub fn upstream_dns(&self) -> &[String] {
+        network_dns::find(&self.container_dns, &Network::Named(overlay::NAME.to_owned()))
+            .map_or(&[], |it| &it.servers)
+    }
+
     /// Grace period for killing a task when neither the kill request nor the task specifies one.
     ///
     /// Compat: as in Mesos, a command task gets three seconds, regardless of the agent's flags.

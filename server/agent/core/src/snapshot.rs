@@ -10,6 +10,7 @@ use proto::mesos::v1;
 use crate::container::ContainerName;
 use crate::executor::Executor;
 use crate::holdings::Holdings;
+use crate::network::Directory;
 use crate::settings::Settings;
 use crate::task::{Task, TaskKey};
 
@@ -36,6 +37,8 @@ pub struct Snapshot {
     pub tasks: OrdMap<TaskKey, Arc<Task>>,
     /// Reservations and volumes.
     pub holdings: Holdings,
+    /// The cluster's network.
+    pub network: Directory,
     /// What has happened since the process started.
     pub counts: Counts,
 }

@@ -13,6 +13,7 @@ use super::copying::Copier;
 use super::engine::Containers;
 use super::executor_calls::ExecutorCalls;
 use super::link::Link;
+use super::network::Network;
 use super::prober::Prober;
 use super::volumes::Deleter;
 
@@ -21,6 +22,7 @@ pub(super) struct EffectRunner {
     pub(super) link: Link,
     pub(super) containers: Containers,
     pub(super) prober: Prober,
+    pub(super) network: Network,
     pub(super) deleter: Deleter,
     pub(super) copier: Arc<Copier>,
     pub(super) executors: ExecutorCalls,
@@ -64,6 +66,8 @@ impl EffectRunner {
                 self.copier.guards.guard(folder, until, is_in_use)
             }
             Effect::Unguard(folder) => self.copier.guards.release(folder),
+            Effect::SetUpNetwork { plan, is_review } => self.network.set_up(plan, is_review),
+            Effect::RelayProbe(term, request) => self.network.probe(term, request),
             Effect::Exit(message) => {
                 self.shutdown_reason.get_or_init(|| ShutDownByMaster(message));
                 self.stop.cancel();

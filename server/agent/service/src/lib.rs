@@ -23,6 +23,7 @@ mod line_times;
 mod link;
 mod machine;
 mod nested_output;
+mod network;
 mod prober;
 mod reconfiguration;
 mod sampling;
@@ -51,6 +52,7 @@ use tracing::{error, info, warn};
 pub use self::config::{AgentConfig, Commands, Engine, Executors, FetchConfig, ImageGc, Retention};
 pub use self::copying::{Offsite, SnapshotConfig};
 pub use self::java_library::JavaLibrary;
+pub use self::network::remove_network;
 pub use self::reconfiguration::{Policy, UnknownPolicy};
 pub use self::work_dir::admitted_ip;
 
@@ -177,7 +179,8 @@ async fn recover_and_start(
     }
     let task_access = task_access(&config, docker.clone(), process.clone());
     let sessions = Sessions::new(Arc::clone(&task_access), tracker.clone(), stop.clone());
-    let [meter, sampling] = [docker.clone(), docker].map(|it| Meter::new(it, process.clone()));
+    let [meter, sampling] =
+        [docker.clone(), docker.clone()].map(|it| Meter::new(it, process.clone()));
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
@@ -226,6 +229,12 @@ async fn recover_and_start(
         inbox: inbox.clone(),
         tracker: tracker.clone(),
     };
+    let network = network::Network {
+        wiring: Arc::new(network::Wiring::new(docker, snapshot.clone()).into()),
+        inbox: inbox.clone(),
+        tracker: tracker.clone(),
+        stop: stop.clone(),
+    };
     let containers = Containers::new(engines, services, inbox, tracker.clone(), stop.clone());
     let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
     let shutdown_reason = Arc::default();
@@ -233,6 +242,7 @@ async fn recover_and_start(
         link,
         containers,
         prober,
+        network,
         deleter,
         copier,
         executors: executors.calls.clone(),
@@ -321,6 +331,7 @@ fn settings(
         reregistration_timeout: config.executors.reregistration_timeout,
         recovery_timeout: config.executors.recovery_timeout,
         docker_stop_timeout: config.docker_stop_timeout,
+        site: overlay::Site::new((config.ip, config.port).into()),
         container_dns: config.container_dns.clone(),
         volume_removal_delay: config.volume_removal_delay,
         remove_delay: config.remove_delay,

@@ -135,6 +135,7 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
         version: MESOS_VERSION.to_owned(),
         runs_executors: Some(true),
         runs_task_groups: Some(true),
+        joins_network: Some(true),
         lacks_docker: Some(config.engine == Engine::None),
         lacks_commands: Some(!config.runs_commands()),
         capabilities: vec![

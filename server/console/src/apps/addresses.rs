@@ -28,6 +28,7 @@ impl AppsConsole {
             self.edge.as_ref().map(|it| it.consumers().count(Kind::NameServer)).unwrap_or_default();
         Some(Addresses {
             dns_name: dns::app_name(id, &self.marathon.framework_name()),
+            network: snapshot.network.addresses_of(&snapshot.apps.get(id)?.definition.spec),
             balancers: snapshot.documents_in(Collection::Balancers).count(),
             served_groups: groups.into_iter().cloned().collect(),
             name_servers: name_servers - failing,

@@ -101,6 +101,7 @@ fn wrong_kind(reason: RejectReason) -> Option<Shortage> {
         RejectReason::NoDockerEngine => Some(Shortage::NoDockerEngine),
         RejectReason::NoMesosContainerizer => Some(Shortage::NoMesosContainerizer),
         RejectReason::AgentTooOld => Some(Shortage::AgentTooOld),
+        RejectReason::NoClusterNetwork => Some(Shortage::NoClusterNetwork),
         RejectReason::RemoteRegion => Some(Shortage::RemoteRegion),
         _ => None,
     }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use model::identity::{app_of, instance_of};
 use model::{AppId, PathId, TaskId};
+use overlay::VipHost;
 use wire::volumes::Reason;
 
 use crate::change::Outcome;
@@ -55,6 +56,10 @@ pub enum Forbidden {
         "only operators may change `enforceRole` of the group '{0}', or delete it while that is set"
     )]
     EnforcedRole(PathId),
+    #[error(
+        "app '{0}' has a VIP that could take the traffic of others; begin its name with one of your groups ({1}), or ask an operator"
+    )]
+    ForeignVip(AppId, Scope),
     #[error("only operators may do this")]
     OperatorsOnly,
 }
@@ -172,7 +177,28 @@ impl Scope {
         {
             return Err(Forbidden::HostAccess(spec.id().clone(), access).into());
         }
-        Ok(())
+        self.check_vips(state, spec)
+    }
+
+    /// All apps with the same VIP share its traffic, and one with an address can take that of any machine.
+    fn check_vips(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
+        if self.may_access_agents || !(spec.is_attached() || state.network.is_in_use()) {
+            return Ok(());
+        }
+        let has = |spec: &RunSpec, host: &VipHost| spec.vips().any(|(.., it)| it.host == *host);
+        let is_kept =
+            |host: &VipHost| state.tree.get(spec.id()).is_some_and(|it| has(&it.spec, host));
+        let is_own = |host: &VipHost| {
+            let VipHost::Name(name) = host else { return false };
+            // Without their slashes, the names of `/shop` and `/shopping` can be the same.
+            self.groups.iter().any(|group| name.starts_with(&group.as_str().replace('/', "")))
+                && state
+                    .apps
+                    .iter()
+                    .all(|(id, it)| self.contains(id) || !has(&it.definition.spec, host))
+        };
+        let is_allowed = spec.vips().all(|(.., vip)| is_kept(&vip.host) || is_own(&vip.host));
+        require(is_allowed, || Forbidden::ForeignVip(spec.id().clone(), self.clone()))
     }
 
     fn check_plan(&self, state: &Snapshot, planned: &Planned, force: bool) -> Result<(), Refusal> {

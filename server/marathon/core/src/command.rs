@@ -89,6 +89,8 @@ pub enum Command {
     StatusUpdate(StatusUpdate),
     /// An agent reports on its jobs and leases.
     Reported(AgentId, Report),
+    /// An agent reports on the cluster's network.
+    NetworkReported(AgentId, overlay::messages::Report),
     /// The time requested by the last `Effect::WakeAt` has come. A tick at any other time is harmless.
     Tick,
     /// The result of an `Effect::Probe`. Ignored if the probe is no longer outstanding.

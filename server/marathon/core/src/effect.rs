@@ -95,6 +95,8 @@ pub enum Call {
     },
     /// Tell an agent which jobs and leases are wanted of it. The driver adds the keys.
     Volumes { agent: AgentId, request: Request },
+    /// Tell an agent about the cluster's network.
+    Network { agent: AgentId, notice: overlay::messages::Notice },
     /// Request the states of the listed tasks, or of all tasks if the list is empty.
     Reconcile(Vec<(TaskId, Option<AgentId>)>),
 }

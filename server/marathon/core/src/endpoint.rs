@@ -66,6 +66,6 @@ fn host(run: &Run) -> String {
     run.host.to_string()
 }
 
-fn host_port(run: &Run, index: usize) -> Option<u16> {
+pub(crate) fn host_port(run: &Run, index: usize) -> Option<u16> {
     run.ports.get(index).copied().filter(|port| *port != 0)
 }

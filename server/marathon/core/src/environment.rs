@@ -54,6 +54,12 @@ fn context(launch: &Launch, task: &TaskId, workload: &Workload) -> BTreeMap<Stri
         ("MARATHON_APP_VERSION", launch.definition.version.to_string()),
         ("MARATHON_APP_ENFORCE_GROUP_ROLE", is_enforced.to_owned()),
     ];
+    if launch.definition.spec.is_attached() {
+        all.push((
+            "EKIDEN_INSTANCE_NAME",
+            overlay::names::of_instance(&launch.instance.app, &launch.instance.id),
+        ));
+    }
     if let Some(name) = &workload.name {
         all.push(("MARATHON_CONTAINER_ID", name.clone()));
         all.push(("MESOS_EXECUTOR_ID", pod_executor_of(&launch.instance)));

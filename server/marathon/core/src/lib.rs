@@ -23,6 +23,7 @@ pub mod identity;
 pub mod instance;
 mod marathon;
 mod matching;
+pub mod network;
 pub mod offer;
 mod plan;
 mod posted_group;

@@ -12,6 +12,7 @@ mod draining;
 mod instances;
 mod kills;
 mod launches;
+mod network;
 mod offers;
 mod overdue;
 mod pending;
@@ -69,6 +70,7 @@ pub struct Marathon {
     vacating: vacating::Vacating,
     register: residences::Register,
     copying: copying::Copying,
+    network: network::Keeper,
     probes: probing::Probes,
     subscription: subscription::Subscription,
 }
@@ -162,6 +164,7 @@ impl Marathon {
             Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
             Command::StatusUpdate(update) => self.status_update(&update),
             Command::Reported(agent, report) => self.reported(&agent, report),
+            Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
         }
@@ -198,6 +201,7 @@ impl Marathon {
                 self.update_vacating(&app);
                 self.review_copies(&app);
                 self.review_role(&app);
+                self.review_network_of(&app);
             } else if let Some(label) = self.copying.next_due() {
                 self.tend(&label);
             } else if let Some(deployment) = self.rollouts.next_due() {
@@ -221,6 +225,9 @@ impl Marathon {
                 Timer::Launch(instance) => self.check_launch(&instance),
                 Timer::Unreachable(instance) => self.check_unreachable(&instance),
                 Timer::Probe(instance, check) => self.probe(&instance, check),
+                Timer::Relay(probe) => self.repeat_probe(probe),
+                Timer::Network => self.publish_network(),
+                Timer::NetworkReview => self.review_network(),
                 Timer::Reconcile => self.reconcile_tasks(),
                 Timer::App(app) => self.pending.touch(&app),
                 Timer::Drain(task) => self.end_drain(&task),

@@ -12,6 +12,8 @@ pub const REGION: &str = "@region";
 pub const ZONE: &str = "@zone";
 /// The attribute of an agent that is in another region than the master.
 pub(crate) const REMOTE: &str = "@remote";
+/// The attribute of an agent that has failed to set up the cluster's network.
+pub(crate) const DETACHED: &str = "@detached";
 
 /// Resources of one agent that are offered to one role.
 #[derive(Debug, Clone, PartialEq)]

@@ -35,8 +35,10 @@ pub enum RejectReason {
     NoDockerEngine,
     /// The agent runs no command without an image.
     NoMesosContainerizer,
-    /// The agent's version runs no pods, MESOS images or GPUs.
+    /// The agent's version runs no pods, MESOS images or GPUs, or lacks the cluster's network.
     AgentTooOld,
+    /// The agent has failed to set up the cluster's network.
+    NoClusterNetwork,
     /// The agent is in another region than the master, and no constraint names a region.
     RemoteRegion,
 }
@@ -72,6 +74,7 @@ impl RejectReason {
             Self::NoDockerEngine => "NoDockerEngine",
             Self::NoMesosContainerizer => "NoMesosContainerizer",
             Self::AgentTooOld => "AgentTooOld",
+            Self::NoClusterNetwork => "NoClusterNetwork",
             Self::RemoteRegion => "RemoteRegion",
         }
     }

@@ -11,6 +11,7 @@
 
 mod deployment;
 pub mod extensions;
+pub(crate) mod network;
 mod paths;
 mod stored;
 

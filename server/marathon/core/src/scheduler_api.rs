@@ -73,12 +73,11 @@ pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::
             Type::Acknowledge
         }
         Call::Volumes { agent, request } => {
-            let executor_id = v1::ExecutorId { value: copying::ADDRESSEE.to_owned() };
-            message.message = Some(call::Message {
-                agent_id: agent_id(agent),
-                executor_id,
-                data: copying::encode(request),
-            });
+            message.message = Some(to_agent(agent, copying::ADDRESSEE, request));
+            Type::Message
+        }
+        Call::Network { agent, notice } => {
+            message.message = Some(to_agent(agent, model::NETWORK_ADDRESSEE, notice));
             Type::Message
         }
         Call::Reconcile(tasks) => {
@@ -88,6 +87,11 @@ pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::
     };
     message.r#type = Some(kind.into());
     message
+}
+
+fn to_agent(agent: &AgentId, addressee: &str, content: &impl serde::Serialize) -> call::Message {
+    let executor_id = v1::ExecutorId { value: addressee.to_owned() };
+    call::Message { agent_id: agent_id(agent), executor_id, data: copying::encode(content) }
 }
 
 fn with_roles(
@@ -198,11 +202,14 @@ fn unavailability_from_v1(window: &v1::Unavailability) -> Unavailability {
     Unavailability { start: Timestamp::from_millis(start), end: end.map(Timestamp::from_millis) }
 }
 
-/// Converts a message that is an agent's report on volumes; `None` for that of an executor.
+/// Converts a message that is an agent's own report; `None` for that of an executor.
 pub fn report_from_v1(message: &v1::scheduler::event::Message) -> Option<Command> {
-    let agent = AgentId::named(&message.agent_id.value)
-        .filter(|_| message.executor_id.value == copying::ADDRESSEE)?;
-    Some(Command::Reported(agent, copying::decode(&message.data)?))
+    let (agent, data) = (AgentId::named(&message.agent_id.value)?, &message.data);
+    match &*message.executor_id.value {
+        copying::ADDRESSEE => Some(Command::Reported(agent, copying::decode(data)?)),
+        model::NETWORK_ADDRESSEE => Some(Command::NetworkReported(agent, copying::decode(data)?)),
+        _ => None,
+    }
 }
 
 /// Converts a status update; `None` if its state is unknown.

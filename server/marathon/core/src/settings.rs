@@ -69,6 +69,8 @@ pub struct Settings {
     pub write_behind: Duration,
     /// `--default_network_name`: the default for container networks that a definition leaves unnamed.
     pub default_network_name: Option<String>,
+    /// `--network_container_range` and `--network_app_range`.
+    pub network_ranges: overlay::Ranges,
     /// `--env_vars_prefix`: prefix added to the names of the port variables and of `HOST`; empty by default.
     pub env_vars_prefix: Arc<str>,
     /// Whether app responses also include the Marathon 1.4 fields, such as `ports`, `uris` and
@@ -117,6 +119,7 @@ impl Default for Settings {
             reconciliation_interval: Duration::from_secs(600),
             write_behind: Duration::from_millis(100),
             default_network_name: None,
+            network_ranges: overlay::Ranges::default(),
             env_vars_prefix: Arc::from(""),
             old_app_form: false,
             max_concurrent_probes: 256,

@@ -15,6 +15,7 @@ use crate::document::{Document, DocumentKey};
 use crate::effect::Refusal;
 use crate::identity::{DeploymentId, custom_executor_of};
 use crate::instance::{Counts, Goal, Instance};
+use crate::network::Network;
 use crate::queue::QueueEntry;
 use crate::residence::Residences;
 use crate::run_spec::VersionedRunSpec;
@@ -66,6 +67,8 @@ pub struct Snapshot {
     pub departures: OrdMap<AppId, Vec<Departure>>,
     /// Changes whenever the load balancers' routes may have changed, including after a leader change.
     pub traffic_revision: u64,
+    /// The cluster's network.
+    pub network: Network,
     /// Stored documents, such as webhooks and certificates.
     pub documents: OrdMap<DocumentKey, Document>,
     /// Converts monotonic time to wall-clock time.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use model::{AgentId, AppId, InstanceId, Instant, Role, TaskId};
 
-use crate::health::CheckId;
+use crate::health::{CheckId, ProbeId};
 
 /// What to check when the timer fires.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +39,12 @@ pub(crate) enum Timer {
     Confirm,
     /// A check of an instance is due.
     Probe(InstanceId, CheckId),
+    /// An agent should have reported the outcome of this probe.
+    Relay(ProbeId),
+    /// The map of the network may have changed, or a kill may no longer have to wait for it.
+    Network,
+    /// An agent on the network may have been silent for too long.
+    NetworkReview,
     /// Deferred changes are due to be written.
     WriteBehind,
     /// Resume decommissioning for apps that hit `max_instances_per_command`.

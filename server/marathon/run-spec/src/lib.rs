@@ -8,6 +8,7 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod check;
+mod cluster_network;
 mod constraint;
 mod container;
 mod default_network;

@@ -48,6 +48,11 @@ impl RunSpec {
     /// # Errors
     /// If the definition violates the schema or a rule, asks for something that is not supported, or can never run.
     pub fn parse(posted: PostedApp) -> Result<Self, InvalidDefinition> {
+        Self::parse_part(posted)?.check_network()
+    }
+
+    /// Like [`Self::parse`], for an app that stands for a part of a pod.
+    pub(super) fn parse_part(posted: PostedApp) -> Result<Self, InvalidDefinition> {
         let spec = Self::parse_without_limits(posted)?;
         let mut errors = Violations::default();
         limits::check_id(&spec, &mut errors);

@@ -51,7 +51,11 @@ impl RunSpec {
     ///
     /// # Errors
     /// If the definition violates the schema or a rule, or can never run.
-    pub fn parse_pod(mut posted: marathon::Pod) -> Result<Self, InvalidDefinition> {
+    pub fn parse_pod(posted: marathon::Pod) -> Result<Self, InvalidDefinition> {
+        Self::assemble_pod(posted)?.check_network()
+    }
+
+    pub(super) fn assemble_pod(mut posted: marathon::Pod) -> Result<Self, InvalidDefinition> {
         shape::check(&posted)?;
         shape::fill_in(&mut posted);
         let mut spec = as_apps::whole(&posted)?;

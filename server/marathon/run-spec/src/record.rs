@@ -24,7 +24,7 @@ impl RunSpec {
     pub fn restore(record: &[u8]) -> Result<Self, InvalidDefinition> {
         // Inside a string the quotes would be escaped, and no label or variable of an app has a list as its value.
         if str::from_utf8(record).is_ok_and(|text| text.contains(r#""containers":["#)) {
-            return Self::parse_pod(read(record)?);
+            return Self::assemble_pod(read(record)?);
         }
         // Try plain `serde_json` first. [`read`] gives better error messages, but it is ten times slower, which matters
         // because every record is parsed at startup.

@@ -29,6 +29,7 @@ mod logging;
 mod member;
 mod metrics;
 mod negotiate;
+mod network;
 mod pods;
 mod progress;
 mod queue;
@@ -242,6 +243,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/v2/tasks", any(tasks::collection))
         .route("/v2/deployments", any(deployments::collection))
         .route("/ekiden/v1/deployments/{id}/rollback", any(deployments::rollback))
+        .route(wire::network::PATH, any(network::state))
         .route(wire::routes::ROUTES_PATH, any(routes::feed))
         .route("/ekiden/v1/balancers/{name}", any(routes::balancer))
         .route("/v2/queue", any(queue::collection))

@@ -18,7 +18,7 @@ use marathon_core::scheduler_api::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
 use marathon_core::{Command, Marathon};
-use model::{FrameworkId, OfferId, Role, copying};
+use model::{FrameworkId, OfferId, Role};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::event::Type;
 use tokio::sync::watch;
@@ -192,7 +192,7 @@ async fn read(
                 .unwrap_or(idle_timeout);
         }
         if let Some(message) =
-            event.message.as_ref().filter(|it| it.executor_id.value != copying::ADDRESSEE)
+            event.message.as_ref().filter(|it| !model::addresses_agent(&it.executor_id.value))
         {
             events.publish(framework_message(message));
         }

@@ -68,6 +68,7 @@ pub(crate) fn description(port: i32, total: &str) -> AgentDescription {
         version: "1.11.0".into(),
         runs_executors: Some(true),
         runs_task_groups: Some(true),
+        joins_network: Some(true),
         ..AgentDescription::default()
     }
 }

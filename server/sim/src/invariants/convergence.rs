@@ -54,6 +54,7 @@ impl World {
         self.check_executors_booked(pods.map(|it| it.instances() as usize).sum())?;
         self.check_operations_settled()?;
         self.check_residences_settled(published)?;
+        self.check_names_settled(published)?;
         self.check_agents_settled()
     }
 

@@ -150,9 +150,15 @@ impl World {
             }
             EngineCall::Start(name) => self.start(machine, &name, job == NO_CALLER),
             EngineCall::Inspect(name) => match engine.containers.get(&name) {
-                Some(_) => EngineReply::Inspected(Inspection {
+                // A member of a group has no address of its own.
+                Some(it) if it.spec.network.mode().starts_with("container:") => {
+                    EngineReply::Inspected(Inspection::default())
+                }
+                Some(it) => EngineReply::Inspected(Inspection {
                     json: "[]".to_owned(),
-                    addresses: vec!["172.17.0.2".to_owned()],
+                    addresses: vec![
+                        it.spec.options.ip.as_deref().unwrap_or("172.17.0.2").to_owned(),
+                    ],
                 }),
                 None => EngineReply::Unknown,
             },

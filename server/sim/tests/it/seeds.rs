@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Report, run, run_with_copies, run_with_drains, run_with_pods, run_with_residents,
-    run_with_volumes,
+    Options, Report, run, run_with_copies, run_with_drains, run_with_names, run_with_pods,
+    run_with_residents, run_with_volumes,
 };
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
@@ -95,4 +95,12 @@ fn seeds_pass_while_data_is_moved_restored_and_rescued() {
         counts.iter().all(|it| *it >= 3),
         "too few have been moved, replaced or lost: {counts:?}"
     );
+}
+
+#[test]
+fn seeds_pass_on_the_clusters_network() {
+    let attached = (0..20).map(|seed| {
+        run_with_names(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
+    });
+    assert!(attached.sum::<usize>() > 100, "too few containers were on the network");
 }

@@ -174,7 +174,11 @@ impl Agent {
         if task.updates.bytes() >= MAX_BACKLOG && !update.state.is_terminal() {
             return Err(CallRefusal::Backlog(update.task));
         }
-        let own = container_status(executor.container_id(), vec![self.settings.ip.clone()]);
+        let attached = self.network.address_of(&executor.name).map(|it| it.to_string());
+        let own = container_status(
+            executor.container_id(),
+            vec![attached.unwrap_or_else(|| self.settings.ip.clone())],
+        );
         let mut reported = update.status.container_status.clone().unwrap_or_default();
         reported.container_id = own.container_id;
         if reported.network_infos.is_empty() {

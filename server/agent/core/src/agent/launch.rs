@@ -12,7 +12,7 @@ use proto::mesos::v1::task_status::Reason;
 
 use crate::Agent;
 use crate::command::LaunchFailure;
-use crate::container::{ContainerName, Inspection, Kind};
+use crate::container::{ContainerName, ContainerSpec, Inspection, Kind};
 use crate::docker_task::Unrunnable;
 use crate::effect::Effect;
 use crate::executor::{Phase, Sizing};
@@ -37,10 +37,12 @@ pub(super) struct Launches {
 #[derive(Debug)]
 struct Launching {
     launch: Arc<Launch>,
-    /// The step under way; `None` while the launch waits for its turn to create the container.
+    /// The step under way; `None` while the launch waits for the network, or for its turn to create the container.
     step: Option<Step>,
     /// Whether it waits for the rest of its group, before it waits for its turn.
     is_held: bool,
+    /// Whether the name of the cluster's network means one that somebody has made in the engine.
+    uses_namesake: bool,
     pulls: u32,
 }
 
@@ -62,6 +64,22 @@ impl Launches {
 
     pub(super) fn is_held(&self, name: &ContainerName) -> bool {
         self.all.get(name).is_some_and(|it| it.is_held)
+    }
+
+    pub(super) fn use_namesake(&mut self, name: &ContainerName) {
+        self.all.get_mut(name).into_iter().for_each(|it| it.uses_namesake = true);
+    }
+
+    pub(super) fn container_mut(&mut self, name: &ContainerName) -> Option<&mut ContainerSpec> {
+        let Spec::Docker(spec) = &mut Arc::make_mut(&mut self.all.get_mut(name)?.launch).spec
+        else {
+            return None;
+        };
+        Some(spec)
+    }
+
+    fn rest(&mut self, name: &ContainerName) {
+        self.all.get_mut(name).into_iter().for_each(|it| it.step = None);
     }
 
     fn end_turn(&mut self, name: &ContainerName) {
@@ -126,7 +144,13 @@ impl Agent {
         };
         match self.mount(now, name, &resources) {
             Ok(claim) => {
-                let launching = Launching { launch, step: None, is_held: false, pulls: 0 };
+                let launching = Launching {
+                    launch,
+                    step: None,
+                    is_held: false,
+                    uses_namesake: false,
+                    pulls: 0,
+                };
                 self.launches.all.insert(name.clone(), launching);
                 effects
                     .extend(claim.into_iter().chain(self.launches.take_step(name, Step::Prepare)));
@@ -165,6 +189,12 @@ impl Agent {
                 self.hold_member(name);
                 Vec::new()
             }
+            Step::Prepare | Step::Pull
+                if launching.launch.wants_network() && !launching.uses_namesake =>
+            {
+                self.launches.rest(name);
+                self.await_network(now, name)
+            }
             Step::Prepare | Step::Pull => self.wait_for_turn(now, name, Vec::new()),
             Step::Create => Vec::from_iter(self.launches.take_step(name, Step::Start)),
         }
@@ -195,15 +225,13 @@ impl Agent {
         self.wait_for_turn(now, name, addresses.to_vec())
     }
 
-    fn wait_for_turn(
+    pub(super) fn wait_for_turn(
         &mut self,
         now: Instant,
         name: &ContainerName,
         addresses: Vec<String>,
     ) -> Vec<Effect> {
-        if let Some(launching) = self.launches.all.get_mut(name) {
-            launching.step = None;
-        }
+        self.launches.rest(name);
         self.launches.turns.entry(name.kind()).or_default().waiting.push_back(name.clone());
         let Some(executor) = self.live_mut(name).filter(|it| it.phase == Phase::Pulling) else {
             return Vec::new();

@@ -365,6 +365,7 @@ impl Agent {
         let ends = std::mem::take(&mut self.unreported_ends).into_iter();
         effects.extend(ends.filter_map(|end| self.send(agent_frame::Body::ExecutorEnded(end))));
         effects.extend(self.report_use());
+        effects.extend(self.report_network());
         effects
     }
 
@@ -415,12 +416,11 @@ impl Agent {
                 let name = self.custom_named(&request.framework_id, &request.executor_id);
                 name.map(|name| self.end_custom(now, &name, Ending::Shutdown)).unwrap_or_default()
             }
-            Some(master_frame::Body::ExecutorMessage(it))
-                if it.executor_id.value == copying::ADDRESSEE =>
-            {
-                self.request_arrived(now, &it)
-            }
-            Some(master_frame::Body::ExecutorMessage(message)) => self.message_to_executor(message),
+            Some(master_frame::Body::ExecutorMessage(it)) => match &*it.executor_id.value {
+                copying::ADDRESSEE => self.request_arrived(now, &it),
+                model::NETWORK_ADDRESSEE => self.notice_arrived(now, &it),
+                _ => self.message_to_executor(it),
+            },
             Some(master_frame::Body::ApplyOperation(it)) => self.apply_operation(now, it.operation),
             Some(master_frame::Body::AcknowledgeOperation(it)) => {
                 self.acknowledge_operation(&it.uuid)

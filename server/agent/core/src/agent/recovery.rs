@@ -62,6 +62,7 @@ impl Agent {
             holdings: Default::default(),
             errands: Default::default(),
             leases: Default::default(),
+            network: Default::default(),
             checks: Default::default(),
             launches: Default::default(),
             removals: BTreeSet::new(),
@@ -151,6 +152,7 @@ impl Agent {
             entries.push(Entry::Follows { epoch: self.epoch });
         }
         entries.extend(self.holdings.checkpoint());
+        entries.extend(self.network.checkpoint());
         entries.extend(
             self.leases.keys().cloned().map(|folder| Entry::Leased { folder, is_leased: true }),
         );
@@ -300,6 +302,9 @@ impl Agent {
             Entry::Sentenced { name, sentence } => {
                 self.change(&name, |it| it.sentence = Some(sentence))
             }
+            Entry::NetworkKeeper(keeper) => self.network.follow(keeper),
+            Entry::NetworkUpdated(update) => drop(self.network.apply(update)),
+            Entry::Attached(tenant) => self.network.house(tenant),
             Entry::GpusAssigned { name, gpus } => self.change(&name, |it| it.gpus = gpus),
         }
         Ok(())

@@ -14,6 +14,7 @@ mod time_limits;
 
 mod launching;
 mod linking;
+mod network;
 mod property;
 mod restarting;
 mod secrets;

@@ -150,6 +150,11 @@ impl Containers {
         });
         created.await.map_err(text)?.map_err(text)?;
         self.protect(launch).await?;
+        if launch.wants_network()
+            && self.engine(&launch.name).has_network(overlay::NAME).await.map_err(text)?
+        {
+            self.report(Command::NamesakeFound(launch.name.clone())).await;
+        }
         for folder in launch.volumes.clone() {
             let create = move || {
                 volumes::create(Path::new(&folder))

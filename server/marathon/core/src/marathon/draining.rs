@@ -1,4 +1,5 @@
-//! Delays killing a task until every load balancer has finished its in-flight requests to that task.
+//! Delays killing a task until every load balancer has finished its in-flight requests to that task, and the
+//! cluster's network leads no new ones there.
 //!
 //! Marathon stores the load balancers' names, so that a new leader also waits for those balancers. It does not store
 //! which tasks each balancer has drained, because a balancer repeats that list in every report.
@@ -31,6 +32,7 @@ pub(super) struct Drains {
 #[derive(Debug)]
 struct Drain {
     awaited: OrdSet<Arc<str>>,
+    awaits_network: bool,
 }
 
 impl Drains {
@@ -45,7 +47,10 @@ impl Marathon {
         if self.state.draining.contains(run.lead()) {
             return self.drains.tasks.contains_key(run.lead());
         }
-        if self.drains.balancers.is_empty() || run.ports.is_empty() {
+        let awaited =
+            if run.ports.is_empty() { OrdSet::new() } else { self.drains.balancers.clone() };
+        let awaits_network = self.withdraw(run.lead());
+        if awaited.is_empty() && !awaits_network {
             return false;
         }
         let Some(instance) = self.state.instance_of_task(run.lead()) else { return false };
@@ -54,7 +59,7 @@ impl Marathon {
         self.state.draining.insert(run.lead().clone());
         self.reroute();
         if may_serve {
-            let drain = Drain { awaited: self.drains.balancers.clone() };
+            let drain = Drain { awaited, awaits_network };
             self.drains.tasks.insert(run.lead().clone(), drain);
             self.timers.arm(self.now + timeout, Timer::Drain(run.lead().clone()));
         }
@@ -114,11 +119,20 @@ impl Marathon {
 
     fn confirm_drained(&mut self, balancer: &str, tasks: &[TaskId]) {
         for task in tasks {
-            let Some(drain) = self.drains.tasks.get_mut(task) else { continue };
-            drain.awaited.remove(balancer);
-            if drain.awaited.is_empty() {
-                self.end_drain(task);
-            }
+            self.update_drain(task, |drain| drop(drain.awaited.remove(balancer)));
+        }
+    }
+
+    /// The agents have stopped leading connections to `task`.
+    pub(super) fn confirm_withdrawn(&mut self, task: &TaskId) {
+        self.update_drain(task, |drain| drain.awaits_network = false);
+    }
+
+    fn update_drain(&mut self, task: &TaskId, change: impl FnOnce(&mut Drain)) {
+        let Some(drain) = self.drains.tasks.get_mut(task) else { return };
+        change(drain);
+        if drain.awaited.is_empty() && !drain.awaits_network {
+            self.end_drain(task);
         }
     }
 

@@ -102,6 +102,11 @@ fn routing(instance: &Instance) -> Option<(ReconcilerInput, Condition, &[IpAddr]
         .then(|| (ReconcilerInput::of(instance), instance.condition, run.addresses.as_slice()))
 }
 
+/// What matters to the cluster's network, besides what touches the app anyway.
+fn whereabouts(instance: &Instance) -> (Condition, Option<&[IpAddr]>) {
+    (instance.condition, instance.run.as_ref().map(|run| &*run.addresses))
+}
+
 /// When to write a changed instance to storage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Write {
@@ -216,6 +221,9 @@ impl Marathon {
         if old.and_then(routing) != new.and_then(routing) {
             self.reroute();
         }
+        if self.network.publishes(app) && old.map(whereabouts) != new.map(whereabouts) {
+            self.review_network_of(app);
+        }
     }
 
     pub(super) fn change_app(&mut self, id: &AppId, change: impl FnOnce(&mut App)) {
@@ -322,7 +330,7 @@ impl Marathon {
     /// Stores the health of the replacement instances. Otherwise, after a failover, the new leader might see the old
     /// instances being stopped without knowing that their replacements are healthy.
     fn write_successors(&mut self, app: &AppId) {
-        if !self.drains.has_balancers() {
+        if !self.drains.has_balancers() && !self.network.publishes(app) {
             return;
         }
         let unwritten = self

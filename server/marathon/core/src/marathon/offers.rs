@@ -106,7 +106,8 @@ impl Launching<'_> {
 }
 
 impl Marathon {
-    pub(super) fn offers(&mut self, offers: Vec<Offer>) {
+    pub(super) fn offers(&mut self, mut offers: Vec<Offer>) {
+        offers.iter_mut().for_each(|it| self.mark_if_detached(it));
         self.stop_vacating_offered(&offers);
         self.start_moves(&offers);
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use model::{InstanceId, Instant, TaskId, TaskState};
+use overlay::messages::Notice;
 
 use super::Marathon;
 use super::instances::Write;
@@ -26,6 +27,9 @@ use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::{HealthCheck, Probe, Prober, ReadinessCheck, RunSpec};
 use crate::snapshot::TaskFailure;
 use crate::timers::Timer;
+
+/// How much longer than its time-out a probe may take if an agent sends it.
+const RELAY_ALLOWANCE: Duration = Duration::from_secs(2);
 
 /// The outstanding probes.
 #[derive(Debug, Clone, Default)]
@@ -141,9 +145,21 @@ impl Marathon {
             Some((host, port)) => {
                 let (action, timeout) = (local_check.action(), local_check.timeout());
                 let request = ProbeRequest { id: probe_id, action, host, port, timeout };
-                self.effects.push(Effect::Probe(Box::new(request)));
+                if self.state.network.hides(run, &request.host) {
+                    self.tell(&run.agent, Notice::Probe(self.network.term(), request));
+                    self.timers.arm(self.now + timeout + RELAY_ALLOWANCE, Timer::Relay(probe_id));
+                } else {
+                    self.effects.push(Effect::Probe(Box::new(request)));
+                }
             }
             None => self.probed(probe_id, Outcome::Failed("Invalid port index".to_owned())),
+        }
+    }
+
+    /// An agent's silence says nothing about its container, so the probe does not count.
+    pub(super) fn repeat_probe(&mut self, id: ProbeId) {
+        if let Some((instance, check, _)) = self.probes.complete(id) {
+            self.probe(&instance, check);
         }
     }
 
@@ -155,6 +171,7 @@ impl Marathon {
 
     /// Handles the result of a probe.
     pub(super) fn probed(&mut self, id: ProbeId, outcome: Outcome) {
+        self.timers.disarm(&Timer::Relay(id));
         let Some((id, check, sent)) = self.probes.complete(id) else { return };
         let Some(instance) = self.instance(&id).map(|instance| (**instance).clone()) else {
             return;

@@ -208,6 +208,11 @@ impl Marathon {
         let replacements = self.moves.running.values().filter_map(|it| it.replacement.as_ref());
         let arriving: OrdSet<InstanceId> = replacements.map(|(id, _)| id.clone()).collect();
         if arriving != self.state.arriving {
+            let changed = arriving.clone().symmetric_difference(self.state.arriving.clone());
+            changed
+                .iter()
+                .filter_map(model::identity::app_of)
+                .for_each(|app| self.review_network_of(&app));
             self.state.arriving = arriving;
             self.reroute();
         }

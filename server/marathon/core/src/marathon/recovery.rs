@@ -48,6 +48,7 @@ pub(super) struct Records {
     /// The stored deployments, oldest first.
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
     extensions: records::extensions::Extensions,
+    network: records::network::StoredNetwork,
     heads: BTreeMap<DeploymentId, Head>,
     parts: BTreeMap<(DeploymentId, u32), Part>,
 }
@@ -83,6 +84,7 @@ impl Marathon {
             vacating: Default::default(),
             register: Default::default(),
             copying: Default::default(),
+            network: Default::default(),
             probes: Default::default(),
             subscription: Default::default(),
         }
@@ -123,6 +125,7 @@ impl Marathon {
         core.restore_vacating(&vacating);
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));
+        core.restore_network(records.network);
         let Snapshot { instances, versions, locks, .. } = &core.state;
         for app in instances.keys().chain(versions.keys()).chain(locks.keys()) {
             core.pending.touch(app);
@@ -137,6 +140,7 @@ impl Marathon {
         records: &mut Records,
     ) -> Result<(), DamagedRecord> {
         if path.starts_with(records::extensions::PREFIX) {
+            records.network.add(path, value)?;
             return records.extensions.add(path, value);
         }
         match Path::parse(path) {

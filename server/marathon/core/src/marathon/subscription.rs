@@ -78,6 +78,7 @@ impl Marathon {
         }
         self.await_inverse_offers();
         self.resume_talks();
+        self.call_roll();
         self.resend_kills();
         self.watch_launches();
         self.reconcile_tasks();

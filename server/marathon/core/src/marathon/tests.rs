@@ -19,6 +19,7 @@ mod grouping;
 mod histories;
 mod keeping;
 mod large;
+mod networking;
 mod offering;
 mod operator;
 mod pods;

@@ -3,7 +3,7 @@
 use model::lacks::Lack;
 use model::{Resources, Scalar};
 
-use crate::offer::{Offer, REGION, REMOTE};
+use crate::offer::{DETACHED, Offer, REGION, REMOTE};
 use crate::queue::RejectReason;
 use crate::run_spec::RunSpec;
 
@@ -19,8 +19,12 @@ pub(super) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
         Some(RejectReason::NoDockerEngine)
     } else if lacks(Lack::Commands) && has_command() {
         Some(RejectReason::NoMesosContainerizer)
-    } else if lacks(Lack::TaskGroups) && spec.needs_task_groups() {
+    } else if (lacks(Lack::TaskGroups) && spec.needs_task_groups())
+        || (lacks(Lack::Network) && spec.is_attached())
+    {
         Some(RejectReason::AgentTooOld)
+    } else if spec.is_attached() && offer.attributes.get(DETACHED).is_some() {
+        Some(RejectReason::NoClusterNetwork)
     } else if offer.attributes.get(REMOTE).is_some() && !names_region() {
         Some(RejectReason::RemoteRegion)
     } else {

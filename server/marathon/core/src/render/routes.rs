@@ -80,7 +80,8 @@ fn target(
     // another definition, with a different network and different ports.
     let launched = snapshot.definition_of(&to.instance).map_or(routed, |it| &it.spec);
     let index = same_port(&routed.service_ports(), index, &launched.service_ports())?;
-    let (host, port) = endpoint::of_port(launched, run, index)?;
+    let (host, port) = endpoint::of_port(launched, run, index)
+        .filter(|(host, _)| !snapshot.network.hides(run, host))?;
     Some(Target { task: run.lead().to_string(), host, port, weight: to.weight })
 }
 

@@ -104,7 +104,7 @@ pub(super) fn whole(pod: &Pod) -> Result<RunSpec, InvalidDefinition> {
         role: pod.role.clone(),
         ..PostedApp::default()
     };
-    RunSpec::parse(app).map_err(|invalid| {
+    RunSpec::parse_part(app).map_err(|invalid| {
         let volumes = persistent().map(|(index, _): (usize, _)| format!("/volumes({index})"));
         let containers = pod.containers.iter().flatten().enumerate();
         let ports = containers.flat_map(|(container, it)| {
@@ -160,7 +160,7 @@ pub(super) fn container(
         tty: container.tty,
         ..PostedApp::default()
     };
-    RunSpec::parse(app).map_err(|invalid| {
+    RunSpec::parse_part(app).map_err(|invalid| {
         let mounts = own().map(|(at, _)| format!("/volumeMounts({at})"));
         let elements: Vec<_> = numbered("/container/volumes", mounts).collect();
         invalid.renamed(|path| {

@@ -70,6 +70,7 @@ const READABLE: &[&str] = &[
     "/ekiden/v1/history/deployments",
     "/ekiden/v1/history/versions",
     "/ekiden/v1/openapi.json",
+    wire::network::PATH,
     wire::routes::ROUTES_PATH,
     wire::secrets::PATH,
     "/help",

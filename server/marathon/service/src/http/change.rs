@@ -96,7 +96,9 @@ impl Api {
 
     /// Refuses a definition that some master could not load.
     fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
-        let format = if app.is_pod() {
+        let format = if app.is_attached() {
+            formats::NETWORK
+        } else if app.is_pod() {
             formats::PODS
         } else if app.needs_task_groups() || *app.role() != Role::any() {
             Format {

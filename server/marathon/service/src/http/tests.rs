@@ -9,6 +9,7 @@ mod cost;
 mod definitions;
 mod description;
 mod groups;
+mod network;
 mod pods;
 mod reads;
 mod roles;

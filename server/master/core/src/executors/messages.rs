@@ -73,18 +73,19 @@ impl Master {
         }
     }
 
-    /// Whether a message is between an agent itself and a framework that may have the volumes of apps copied.
-    fn is_about_volumes(&self, framework: &FrameworkId, executor: &pb::ExecutorId) -> bool {
+    /// Whether a message is between an agent itself and a framework that may direct its volumes and its network.
+    fn is_with_agent(&self, framework: &FrameworkId, executor: &pb::ExecutorId) -> bool {
         let has_role =
             |it: &Arc<Framework>| it.roles().iter().any(|role| role.as_str() == copying::ROLE);
-        executor.value == copying::ADDRESSEE && self.frameworks.get(framework).is_some_and(has_role)
+        model::addresses_agent(&executor.value)
+            && self.frameworks.get(framework).is_some_and(has_role)
     }
 
     /// Handles MESSAGE. The built-in executors ignore messages, so theirs are only counted.
     pub(crate) fn message_executor(&mut self, framework: &FrameworkId, call: call::Message) {
         let call::Message { agent_id, executor_id, data } = call;
         let link = AgentId::named(&agent_id.value).and_then(|id| self.agents.link(&id));
-        if self.is_about_volumes(framework, &executor_id) {
+        if self.is_with_agent(framework, &executor_id) {
             let (is_small, framework_id) =
                 (data.len() <= MAX_PAYLOAD, pb::FrameworkId { value: framework.to_string() });
             let message = master_frame::Body::ExecutorMessage(ExecutorMessage {
@@ -113,7 +114,7 @@ impl Master {
     pub(crate) fn message_framework(&mut self, link: LinkId, message: ExecutorMessage) {
         let ExecutorMessage { framework_id, executor_id, data } = message;
         if let Some(framework) = FrameworkId::named(&framework_id.value)
-            .filter(|it| self.is_about_volumes(it, &executor_id))
+            .filter(|it| self.is_with_agent(it, &executor_id))
         {
             let stream = self.frameworks.get(&framework).and_then(|it| it.stream()).cloned();
             if let Some((agent, stream)) = self.agents.of_link(link).zip(stream) {

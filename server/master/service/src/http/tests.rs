@@ -253,6 +253,7 @@ impl TestService {
             capabilities,
             runs_executors: Some(true),
             runs_task_groups: Some(true),
+            joins_network: Some(true),
             ..link::AgentDescription::default()
         };
         let register = link::Register {

@@ -18,6 +18,7 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
         | Call::AcceptInverseOffer { .. }
         | Call::SetRoles(_)
         | Call::Volumes { .. }
+        | Call::Network { .. }
         | Call::Revive(_)
         | Call::Suppress(_)
         | Call::Kill { .. }
@@ -84,6 +85,7 @@ fn offers_not_tried_with_every_app_are_declined_only_briefly() {
             | Call::AcceptInverseOffer { .. }
             | Call::SetRoles(_)
             | Call::Volumes { .. }
+            | Call::Network { .. }
             | Call::Revive(_)
             | Call::Suppress(_)
             | Call::Kill { .. }

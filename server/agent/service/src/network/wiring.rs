@@ -1,0 +1,196 @@
+//! Makes the machine match a plan: the engine's network, the tunnel, the routes and the rules.
+//!
+//! Every step can be repeated, and what is right already is left alone. The engine is asked only when the bridge has to
+//! change, so that one which hangs delays no rule.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use agent_core::Snapshot;
+use anyhow::{Context as _, Result, ensure};
+use containerizer::{BridgeNetwork, Docker};
+use overlay::links::{self, Links};
+use overlay::messages::Condition;
+use overlay::rules::Rules;
+use overlay::{Plan, Site};
+use serde_json::Value;
+use tokio::sync::watch;
+use tracing::{debug, info};
+
+use super::name_server::{self, NameServer};
+use super::programs::{BRIDGE, CONNTRACK, IP, IPTABLES, NFT};
+
+pub(crate) struct Wiring {
+    site: Site,
+    /// `None` if the agent only pretends to run containers.
+    docker: Option<Docker>,
+    name_server: NameServer,
+    /// What the kernel has; unknown after a start or a failure.
+    present: Option<(Arc<Plan>, Rules)>,
+    /// Why the stale flows could not be ended the last time.
+    flaw: Option<String>,
+}
+
+impl Wiring {
+    pub(crate) fn new(docker: Option<Docker>, snapshot: watch::Receiver<Arc<Snapshot>>) -> Self {
+        let site = snapshot.borrow().settings.site.clone();
+        Self { site, docker, name_server: NameServer::new(snapshot), present: None, flaw: None }
+    }
+
+    pub(super) async fn set_up(&mut self, plan: Option<Arc<Plan>>, is_review: bool) -> Condition {
+        let Some(docker) = self.docker.clone() else { return Condition::Working };
+        let outcome = if let Some(plan) = plan {
+            self.apply(&docker, plan, is_review).await
+        } else {
+            (self.present, self.flaw) = (None, None);
+            remove_network(&docker, &self.site).await.map(|()| self.name_server.stop())
+        };
+        match outcome {
+            Ok(()) => self.flaw.clone().map_or(Condition::Working, Condition::Impaired),
+            Err(error) => Condition::Broken(format!("{error:#}")),
+        }
+    }
+
+    async fn apply(&mut self, docker: &Docker, plan: Arc<Plan>, is_review: bool) -> Result<()> {
+        let (before, mut old) = self.present.take().unzip();
+        let (site, rules) = (&self.site, Rules::of(&plan, &self.site));
+        let mut links = None;
+        if is_review || before.as_ref().is_none_or(|it| !it.has_links_of(&plan)) {
+            links = Some(provide_bridge(docker, &plan, site).await?);
+            self.name_server.serve(plan.subnet.gateway()).await?;
+            let chain = NFT.run(&format!("list chain inet {} translate", site.name)).await;
+            old = old.filter(|_| chain.is_ok_and(|it| it.contains("vmap")));
+        }
+        let script = rules.script(old.as_ref());
+        if !script.is_empty() {
+            allow_hairpins(site).await?;
+        }
+        // The rules guard the tunnel and the loopback, so they come first.
+        NFT.script("-f", &script).await?;
+        if let Some(links) = links {
+            let commands = links.commands(&plan, site, before.as_deref());
+            IP.script("-batch", &commands.ip).await?;
+            BRIDGE.script("-batch", &commands.bridge).await?;
+            set_exceptions(site, true).await?;
+        }
+        if !script.is_empty() && site.tunnel.is_none() {
+            IP.script("-batch", &links::range_routes(&plan, site)).await?;
+            let path = format!("/proc/sys/net/ipv4/conf/{}/route_localnet", site.bridge);
+            let written =
+                tokio::fs::write(&path, if rules.needs_loopback() { "1" } else { "0" }).await;
+            written.with_context(|| format!("cannot write {path}"))?;
+        }
+        if !script.is_empty() || self.flaw.is_some() {
+            let ended = end_stale_flows(&rules, old.as_ref(), &plan).await;
+            self.flaw = ended
+                .err()
+                .map(|it| format!("UDP clients stay with instances that are gone: {it:#}"));
+        }
+        self.present = Some((plan, rules));
+        Ok(())
+    }
+}
+
+/// Removes what the agent of `site` has set up for the cluster's network, if anything.
+///
+/// # Errors
+/// While a container runs there. Nothing has changed then.
+pub async fn remove_network(docker: &Docker, site: &Site) -> Result<()> {
+    if check_means().is_err() {
+        return Ok(());
+    }
+    docker.remove_network(&site.name).await?;
+    let links = look().await?;
+    if let Some(tunnel) = site.tunnel.as_ref().filter(|it| links.has(it)) {
+        IP.run(&format!("link delete {tunnel}")).await?;
+    }
+    set_exceptions(site, false).await?;
+    if NFT.run("list tables").await.is_ok_and(|it| it.contains(&site.name)) {
+        NFT.run(&format!("delete table inet {}", site.name)).await?;
+        info!("left the cluster's network");
+    }
+    Ok(())
+}
+
+fn check_means() -> Result<()> {
+    ensure!(rustix::process::geteuid().is_root(), "only root can set it up; run the agent as root");
+    [IP, BRIDGE, NFT].iter().try_for_each(|it| it.find().map(drop))
+}
+
+async fn look() -> Result<Links> {
+    Ok(Links {
+        devices: IP.json("address").await?,
+        routes: IP.json("-4 route show table all").await?,
+        resolvers: name_server::of_machine().await,
+    })
+}
+
+/// Returns the machine's links, with the bridge among them.
+async fn provide_bridge(docker: &Docker, plan: &Plan, site: &Site) -> Result<Links> {
+    check_means()?;
+    let links = look().await?;
+    // A route that appears later is no reason to leave running containers with outdated rules.
+    if !links.has_ranges(plan) || !links.has_bridge(plan, site) {
+        links.check(plan, site).map_err(anyhow::Error::msg)?;
+    }
+    if links.has_bridge(plan, site) {
+        return Ok(links);
+    }
+    remove_network(docker, site).await?;
+    let (subnet, gateway) = (plan.subnet.to_string(), plan.subnet.gateway());
+    let network = BridgeNetwork {
+        name: &site.name,
+        device: &site.bridge,
+        subnet,
+        gateway,
+        mtu: links.mtu(site),
+    };
+    docker.create_network(&network).await?;
+    let links = look().await?;
+    ensure!(
+        links.has_bridge(plan, site),
+        "the agent does not see the engine's bridge; run it in the same network namespace as the Docker Engine"
+    );
+    info!("joined the cluster's network with {}", plan.subnet);
+    Ok(links)
+}
+
+/// Lets a container's packet return through the port that it came from, for when an app calls itself.
+async fn allow_hairpins(site: &Site) -> Result<()> {
+    let ports: Vec<Value> = IP.json(&format!("-details link show master {}", site.bridge)).await?;
+    let closed = ports.iter().filter(|it| it["linkinfo"]["info_slave_data"]["hairpin"] != true);
+    let lines = closed
+        .filter_map(|it| Some(format!("link set dev {} hairpin on\n", it["ifname"].as_str()?)));
+    if let Err(error) = BRIDGE.script("-force -batch", &lines.collect::<String>()).await {
+        debug!("a container seems to have just ended: {error:#}");
+    }
+    Ok(())
+}
+
+async fn set_exceptions(site: &Site, are_wanted: bool) -> Result<()> {
+    for (chain, rules) in links::exceptions(site) {
+        // An engine that does not use iptables has no such chain, and needs no exception.
+        let Ok(listing) = IPTABLES.run(&format!("-w -S {chain}")).await else { continue };
+        let present: BTreeSet<_> = listing.lines().collect();
+        for rule in
+            rules.iter().filter(|it| present.contains(&*format!("-A {chain} {it}")) != are_wanted)
+        {
+            IPTABLES
+                .run(&format!("-w {} {chain} {rule}", if are_wanted { "-I" } else { "-D" }))
+                .await?;
+        }
+    }
+    Ok(())
+}
+
+async fn end_stale_flows(rules: &Rules, before: Option<&Rules>, plan: &Plan) -> Result<()> {
+    let listing = CONNTRACK.run("-L -p udp --dst-nat").await?;
+    for [front, backend] in rules.stale_flows(before, plan, &listing) {
+        let to = format!("--orig-dst {} --orig-port-dst {}", front.ip(), front.port());
+        let from = format!("--reply-src {} --reply-port-src {}", backend.ip(), backend.port());
+        if let Err(error) = CONNTRACK.run(&format!("-D -p udp {to} {from}")).await {
+            debug!("a flow seems to have just expired: {error:#}");
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,139 @@
+//! The cluster's network as readers see it, and what an app contributes to its map.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use imbl::OrdMap;
+use model::{AgentId, AppId, InstanceId};
+use overlay::messages::Condition;
+use overlay::{Endpoint, Forward, Map, Service, Transport, VipHost, names};
+
+use crate::endpoint;
+use crate::instance::{Instance, Run};
+use crate::run_spec::{CheckPort, RunSpec};
+use crate::snapshot::Snapshot;
+
+/// The state of the network.
+#[derive(Debug, Clone, Default)]
+pub struct Network {
+    /// What the agents are told. It is empty while no app is on the network.
+    pub map: Map,
+    /// How it is on the agents that follow the map. Kept in memory only.
+    pub conditions: OrdMap<AgentId, Condition>,
+}
+
+impl Network {
+    /// Whether any app is on the network.
+    pub fn is_in_use(&self) -> bool {
+        !self.map.services().is_empty()
+    }
+
+    /// Whether `host` is the address of a container that only machines on the network can reach.
+    pub(crate) fn hides(&self, run: &Run, host: &str) -> bool {
+        self.map
+            .subnet_of(&run.agent)
+            .is_some_and(|it| host.parse().is_ok_and(|host| it.contains(host)))
+    }
+
+    /// What clients can connect to for the VIPs of `spec`.
+    pub(crate) fn vips_of(&self, spec: &RunSpec) -> BTreeSet<String> {
+        let all = spec.vips().filter(|_| self.is_in_use()).map(|(.., vip)| match vip.host {
+            VipHost::Name(name) => format!("{}:{}", Service::Vip(name).name(), vip.port),
+            VipHost::Address(address) => format!("{address}:{}", vip.port),
+        });
+        all.collect()
+    }
+
+    /// Why a name or a VIP of `spec` leads nowhere.
+    pub(crate) fn problems_of(&self, spec: &RunSpec) -> Vec<String> {
+        let (mut all, ranges) = (spec.vip_problems(), self.map.ranges());
+        let mut services =
+            BTreeSet::from_iter(spec.is_attached().then(|| Service::App(spec.id().clone())));
+        for (.., vip) in spec.vips() {
+            services.extend(vip.service());
+            if let VipHost::Address(it) = vip.host
+                && ranges.contains(it)
+            {
+                all.push(format!(
+                    "the VIP {it} is one of the network's own addresses; choose another"
+                ));
+            }
+        }
+        if self.map.services().len() >= ranges.address_count() as usize {
+            services.retain(|it| !self.map.services().contains_key(it));
+            all.extend(
+                services
+                    .iter()
+                    .map(|it| format!("{} has no address; enlarge --network_app_range", it.name())),
+            );
+        }
+        all
+    }
+
+    /// The names of an app, its address and its VIPs.
+    pub fn addresses_of(&self, spec: &RunSpec) -> Vec<String> {
+        let mut all = Vec::new();
+        if let Some(address) = self.map.address_of(spec.id()) {
+            all.extend(names::bare(spec.id()).map(str::to_owned));
+            all.extend([Service::App(spec.id().clone()).name(), address.to_string()]);
+        }
+        all.extend(self.vips_of(spec));
+        all
+    }
+}
+
+impl Snapshot {
+    /// The instances of `app` that may have a container, with their runs and definitions.
+    fn launched(&self, app: &AppId) -> impl Iterator<Item = (&Instance, &Run, &RunSpec)> {
+        let all = self
+            .instances_of(app)
+            .filter(|it| it.condition.is_active() || it.condition.is_unreachable());
+        all.filter_map(|it| {
+            let definition = self.definition_of(it).or_else(|| self.tree.get(&it.app))?;
+            Some((&**it, it.run.as_ref()?, &definition.spec))
+        })
+    }
+
+    /// Whether `app` is on the network, by its definition or by an instance of an earlier one.
+    pub(crate) fn is_attached(&self, app: &AppId) -> bool {
+        self.tree.get(app).is_some_and(|it| it.spec.is_attached())
+            || self.launched(app).any(|(.., spec)| spec.is_attached())
+    }
+
+    /// The instances of `app` that belong in `map`.
+    pub(crate) fn endpoints_of(&self, app: &AppId, map: &Map) -> BTreeMap<InstanceId, Endpoint> {
+        // A balancer has checks of its own, and so is also given instances that are known not to be ready.
+        let ready =
+            self.traffic_of(app).into_iter().filter(|it| !it.instance.checks.blocks_traffic());
+        let weights: BTreeMap<_, _> = ready.map(|it| (it.instance.id.clone(), it.weight)).collect();
+        let all = self.launched(app).map(|(instance, run, spec)| {
+            let subnet = map.subnet_of(&run.agent);
+            let address = run.addresses.iter().find_map(|it| match *it {
+                IpAddr::V4(address) => subnet?.contains(address).then_some(address),
+                IpAddr::V6(_) => None,
+            });
+            let endpoint = Endpoint {
+                agent: run.agent.clone(),
+                is_attached: spec.is_attached(),
+                address,
+                weight: weights.get(&instance.id).copied().unwrap_or(0),
+                forwards: forwards(spec, run),
+            };
+            (instance.id.clone(), endpoint)
+        });
+        all.filter(|(_, it)| it.is_attached || !it.forwards.is_empty()).collect()
+    }
+}
+
+fn forwards(spec: &RunSpec, run: &Run) -> Vec<Forward> {
+    let mut all = Vec::new();
+    for (index, protocol, vip) in spec.vips() {
+        let own = || endpoint::local_port(spec, run, CheckPort::Index(index.try_into().ok()?));
+        let port = if spec.is_attached() { own() } else { endpoint::host_port(run, index) };
+        for transport in [Transport::Tcp, Transport::Udp] {
+            let port = port.filter(|_| protocol.transports().contains(&transport.name()));
+            all.extend(port.map(|port| Forward { vip: vip.clone(), transport, port }));
+        }
+    }
+    all
+}

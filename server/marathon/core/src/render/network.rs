@@ -1,0 +1,64 @@
+//! Renders the state of the cluster's network.
+
+use overlay::{Ranges, Service, names};
+use wire::network::{Agent, App, Instance, Network};
+
+use crate::run_spec::RunSpec;
+use crate::snapshot::Snapshot;
+
+/// `GET /ekiden/v1/network`. `wanted` is what the leader's flags say.
+pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
+    let (map, conditions) = (&snapshot.network.map, &snapshot.network.conditions);
+    let ranges = if snapshot.network.is_in_use() { map.ranges() } else { wanted };
+    let pending = wanted.by_flag().into_iter().filter(|it| !ranges.by_flag().contains(it));
+    let mut problems = Vec::from_iter(pending.map(|(flag, range)| {
+        format!("{flag}={range} is not in force yet; suspend all apps on the network for a moment")
+    }));
+    problems.extend(
+        conditions.iter().filter_map(|(id, it)| Some(format!("agent {id}: {}", it.problem()?))),
+    );
+    let specs = || snapshot.apps.values().map(|it| &it.definition.spec);
+    for spec in specs().filter(|_| snapshot.network.is_in_use()) {
+        problems.extend(
+            snapshot.network.problems_of(spec).iter().map(|it| format!("{}: {it}", spec.id())),
+        );
+    }
+    let agents = map.machines().iter().filter_map(|(id, it)| {
+        let state =
+            conditions.get(id).map_or("silent", |it| it.failure().map_or("working", |_| "broken"));
+        Some(Agent {
+            id: id.to_string(),
+            address: it.address,
+            subnet: it.subnet?.to_string(),
+            state,
+        })
+    });
+    Network {
+        container_range: ranges.containers.to_string(),
+        app_range: ranges.apps.to_string(),
+        problems,
+        agents: agents.collect(),
+        apps: specs()
+            .map(|it| app(snapshot, it))
+            .filter(|it| it.address.is_some() || !it.vips.is_empty())
+            .collect(),
+    }
+}
+
+fn app(snapshot: &Snapshot, spec: &RunSpec) -> App {
+    let (map, app) = (&snapshot.network.map, spec.id());
+    let instances = map.endpoints_of(app).map(|(id, it)| Instance {
+        id: id.to_string(),
+        agent: it.agent.to_string(),
+        name: it.is_attached.then(|| names::of_instance(app, id)),
+        address: it.address,
+        ready: it.weight > 0,
+    });
+    App {
+        id: app.to_string(),
+        name: map.address_of(app).map(|_| Service::App(app.clone()).name()),
+        address: map.address_of(app),
+        vips: Vec::from_iter(snapshot.network.vips_of(spec)),
+        instances: instances.collect(),
+    }
+}
