@@ -23,6 +23,7 @@ mod log_tail;
 mod logs;
 mod lost_containers;
 mod machine;
+mod network;
 mod open_tab;
 mod placement;
 mod pods;
@@ -73,6 +74,7 @@ enum Journey {
     Placement,
     Find,
     AppList,
+    Network,
     Volumes,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
@@ -81,7 +83,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 25] = [
+    const ALL: [Self; 26] = [
         Self::NoOp,
         Self::Docker,
         Self::Pods,
@@ -105,6 +107,7 @@ impl Journey {
         Self::Placement,
         Self::Find,
         Self::AppList,
+        Self::Network,
         Self::Volumes,
         Self::ZooKeeper,
     ];
@@ -134,6 +137,7 @@ impl Journey {
             Self::Placement => "placement",
             Self::Find => "find",
             Self::AppList => "app-list",
+            Self::Network => "network",
             Self::Volumes => "volumes",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
@@ -165,6 +169,7 @@ impl Journey {
             Self::Placement => Box::pin(placement::rows()).await,
             Self::Find => Box::pin(find::rows()).await,
             Self::AppList => Box::pin(app_list::rows()).await,
+            Self::Network => Box::pin(network::rows()).await,
             Self::Volumes => Box::pin(volumes::rows()).await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),

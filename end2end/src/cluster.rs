@@ -36,7 +36,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a node may take to exit when its cluster is dropped.
 const EXIT_TIMEOUT: Timespec = Timespec { tv_sec: 5, tv_nsec: 0 };
 /// Other tests can keep a leader from the processor or the disk for longer than the default of `--election_timeout`.
-pub(crate) const STEADY_ELECTION_TIMEOUT: &str = "2secs";
+pub const STEADY_ELECTION_TIMEOUT: &str = "2secs";
 
 /// A running cluster; dropping it stops its processes and removes its containers.
 #[derive(Debug)]

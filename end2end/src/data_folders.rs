@@ -6,6 +6,7 @@
 
 mod groups;
 mod machines;
+mod names;
 mod pods;
 mod reservations;
 mod residents;
@@ -144,6 +145,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "residents": residents::describe(cluster).await?,
         "copies": residents::describe_copies(cluster).await?,
         "machines": machines::describe(cluster).await?,
+        "names": names::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
@@ -193,6 +195,7 @@ pub async fn make(name: &str) -> Result<()> {
     reservations::create(&cluster, "in-snapshot").await?;
     residents::create(&cluster, "in-snapshot").await?;
     pods::create(&cluster, "in-snapshot").await?;
+    names::create(&cluster, "in-snapshot").await?;
     machines::create(&cluster, 50).await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
@@ -206,6 +209,7 @@ pub async fn make(name: &str) -> Result<()> {
     reservations::create(&cluster, "in-log").await?;
     residents::create(&cluster, "in-log").await?;
     pods::create(&cluster, "in-log").await?;
+    names::create(&cluster, "in-log").await?;
     machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;

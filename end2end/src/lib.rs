@@ -17,6 +17,7 @@ pub mod containers;
 pub mod curl;
 pub mod data_folders;
 pub mod debian_machine;
+pub mod engine_hosts;
 pub mod engine_proxy;
 pub mod ensemble;
 pub mod guide_file_lock;

@@ -17,6 +17,7 @@ use tokio::process::{Child, Command};
 
 use crate::{
     containers::{self, Container},
+    isolated_machine::IsolatedMachine,
     waiting::until,
 };
 
@@ -36,8 +37,19 @@ pub struct PrivateEngine {
 impl PrivateEngine {
     /// Starts an isolated Docker Engine with the extra `flags`, and copies `image` into it from the host's engine.
     pub async fn start(flags: &[&str], image: &str) -> Result<Self> {
-        let namespace = Command::new("unshare")
-            .args(["--net", "sh", "-c", "ip link set lo up && echo up && exec sleep infinity"])
+        let mut unshare = Command::new("unshare");
+        Self::start_through(unshare.arg("--net"), flags, image).await
+    }
+
+    /// Like [`Self::start`], in the namespace of a machine.
+    pub async fn start_on(machine: &IsolatedMachine, image: &str) -> Result<Self> {
+        Self::start_through(&mut machine.command("env"), &[], image).await
+    }
+
+    /// `entrance` runs its arguments in the engine's namespace.
+    async fn start_through(entrance: &mut Command, flags: &[&str], image: &str) -> Result<Self> {
+        let namespace = entrance
+            .args(["sh", "-c", "ip link set lo up && echo up && exec sleep infinity"])
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())

@@ -37,6 +37,7 @@ mod log_viewer;
 mod logs;
 mod master_killed;
 mod masters;
+mod names;
 mod operations;
 mod other_machine;
 mod overview;

@@ -1,0 +1,27 @@
+//! The cluster's network in a data folder. Nothing runs on it, because that would change the routes of the real machine.
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::curl::{get, send};
+use crate::waiting::until;
+
+/// Leaves a suspended app with an address and a VIP.
+pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
+    let app = json!({
+        "id": format!("/named/{name}"), "cmd": "true", "instances": 0, "networks": [{"name": "ekiden"}],
+        "container": {"type": "MESOS", "portMappings": [{"labels": {"VIP_0": format!("/{name}:80")}}]},
+    });
+    send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
+    until("the app has an address", super::TIMEOUT, async || {
+        let network = describe(cluster).await?.to_string();
+        ensure!(network.contains(&format!("{name}.named.ekiden")), "{network}");
+        Ok(())
+    })
+    .await
+}
+
+pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
+    get(&cluster.marathon(wire::network::PATH)).await?.expect(200)
+}
