@@ -99,10 +99,8 @@ impl LocalCluster {
                 }
             }
             containers::end_commands(&data).await?;
-            for ip in
-                data.agent_work_dirs().into_iter().filter_map(|it| agent_service::admitted_ip(&it))
-            {
-                containers::remove_network(&flags.docker_socket, (ip, 5051).into()).await;
+            for work_dir in data.agent_work_dirs() {
+                containers::remove_network(&flags.docker_socket, &work_dir).await;
             }
             data.empty()?;
         }

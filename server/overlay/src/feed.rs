@@ -6,6 +6,7 @@
 //! **Invariant:** a replica only ever shows a map that a feed has had as a whole.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +25,8 @@ pub struct Position {
     revision: u64,
     /// The feed's revision when the replica started from nothing. No earlier removal concerns it.
     began: u64,
+    /// That of the map, if the replica has a whole one.
+    digest: Option<u64>,
 }
 
 /// The way from one position to a later one.
@@ -35,6 +38,13 @@ pub struct Update {
     ranges: Ranges,
     entries: Vec<Entry>,
     is_last: bool,
+}
+
+impl Update {
+    /// How many entries it has.
+    pub fn size(&self) -> usize {
+        self.entries.len()
+    }
 }
 
 /// The map, with the order of its changes.
@@ -49,12 +59,26 @@ pub struct Feed {
     removals: BTreeSet<u64>,
     /// The latest removal that has been forgotten.
     horizon: u64,
+    /// The same for equal maps.
+    digest: u64,
+    /// Where replicas of an earlier feed can go on from.
+    origin: Option<Position>,
 }
 
 impl Feed {
     /// `id` must differ from that of every earlier feed.
     pub fn new(id: u64, ranges: Ranges) -> Self {
-        Self { id, map: Map::new(ranges), ..Self::default() }
+        Self { id, map: Map::new(ranges), digest: hash(&ranges), ..Self::default() }
+    }
+
+    /// Lets whoever has the present map from an earlier feed go on from here. After a failover, that is nearly everybody.
+    pub fn mark_origin(&mut self) {
+        self.origin = Some(Position {
+            feed: self.id,
+            revision: self.revision,
+            began: 0,
+            digest: Some(self.digest),
+        });
     }
 
     /// Its id.
@@ -80,9 +104,11 @@ impl Feed {
     /// Changes the map, unless it already says so.
     pub fn set(&mut self, entry: Entry) {
         let key = entry.key();
-        if self.map.get(&key) == entry {
+        let old = self.map.get(&key);
+        if old == entry {
             return;
         }
+        self.digest ^= hash(&old) ^ hash(&entry);
         self.revision += 1;
         if let Some(before) = self.revisions.insert(key.clone(), self.revision) {
             self.changes.remove(&before);
@@ -102,24 +128,39 @@ impl Feed {
 
     /// The next update for a replica at `position`; `None` if it has everything.
     pub fn after(&self, position: Option<Position>) -> Option<Update> {
-        let from =
-            position.filter(|it| it.feed == self.id && it.revision.max(it.began) >= self.horizon);
-        if from.is_some_and(|it| it.revision >= self.revision) {
+        let translate = |it: Position| {
+            if it.feed == self.id {
+                Some(it)
+            } else {
+                self.origin.filter(|own| own.digest == it.digest)
+            }
+        };
+        let start =
+            position.and_then(translate).filter(|it| it.revision.max(it.began) >= self.horizon);
+        if start == position && start.is_some_and(|it| it.revision >= self.revision) {
             return None;
         }
-        let mut to = from.unwrap_or(Position { feed: self.id, revision: 0, began: self.revision });
+        let mut to = start.unwrap_or(Position {
+            feed: self.id,
+            revision: 0,
+            began: self.revision,
+            digest: None,
+        });
         let entries = page(&mut self.changes.range(to.revision + 1..).map(|(revision, key)| {
             to.revision = *revision;
             self.map.get(key)
         }));
-        Some(Update {
-            from,
-            to,
-            ranges: self.map.ranges(),
-            entries,
-            is_last: to.revision == self.revision,
-        })
+        let is_last = to.revision == self.revision;
+        to.digest = is_last.then_some(self.digest);
+        Some(Update { from: start.and(position), to, ranges: self.map.ranges(), entries, is_last })
     }
+}
+
+/// Another build may hash differently, which only costs a start from nothing.
+fn hash(value: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 fn page(all: &mut impl Iterator<Item = Entry>) -> Vec<Entry> {
@@ -216,6 +257,14 @@ mod tests {
         instance("/db", number, (value > 0).then(|| endpoint(1, value, 1)))
     }
 
+    /// The feed of a new leader that has lost some entries.
+    fn successor(old: &Feed, lost: usize) -> Feed {
+        let mut feed = Feed::new(old.id + 1, Ranges::default());
+        old.map.entries().skip(lost).for_each(|it| feed.set(it));
+        feed.mark_origin();
+        feed
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(128) })]
 
@@ -225,7 +274,7 @@ mod tests {
             let (mut seen, mut under_way) = (vec![Map::default()], VecDeque::new());
             for (step, number, value) in steps {
                 match step {
-                    0 => feed = Feed::new(feed.id + 1, Ranges::default()),
+                    0 | 39 => feed = successor(&feed, value.into()),
                     1..3 => drop(under_way.pop_front()),
                     3..6 => {
                         let before = std::mem::take(&mut replica);
@@ -248,7 +297,7 @@ mod tests {
 
     #[test]
     fn churn_leaves_nothing_behind_and_an_update_has_only_the_news() {
-        let mut feed = Feed::default();
+        let mut feed = Feed::new(1, Ranges::default());
         for number in 0..200 {
             feed.set(entry(number, number));
             feed.set(entry(number, 0));
@@ -258,5 +307,10 @@ mod tests {
         let position = feed.after(None).map(|it| it.to);
         [entry(1, 1), entry(2, 1), entry(2, 2)].into_iter().for_each(|it| feed.set(it));
         assert_eq!(feed.after(position).unwrap().entries, [entry(2, 2)]);
+        let position = feed.after(position).map(|it| it.to);
+        assert_eq!(
+            [0, 1].map(|lost| successor(&feed, lost).after(position).unwrap().size()),
+            [0, 1]
+        );
     }
 }

@@ -36,7 +36,7 @@ pub(crate) fn plan() -> Plan {
         let subnet = Some(map.ranges().subnet(number.into()));
         map.set(Entry::Machine(
             agent(number),
-            Some(Machine { address: [192, 0, 2, number].into(), subnet }),
+            Some(Machine { is_mute: false, address: [192, 0, 2, number].into(), subnet }),
         ));
     }
     for (last, id) in

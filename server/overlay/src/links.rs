@@ -20,6 +20,8 @@ pub struct Links {
     pub routes: Vec<Route>,
     /// From `/etc/resolv.conf`.
     pub resolvers: Vec<IpAddr>,
+    /// The leading master. Cut off from that, the agent could never learn of a better range.
+    pub master: Option<IpAddr>,
 }
 
 /// A network device.
@@ -108,7 +110,8 @@ impl Links {
                 .iter()
                 .find(is_inside)
                 .map(|it| format!("the machine's name server {it}"));
-            if let Some(what) = route.or(resolver) {
+            let master = self.master.iter().find(is_inside).map(|it| format!("the master at {it}"));
+            if let Some(what) = route.or(resolver).or(master) {
                 return Err(format!(
                     "{range} collides with {what}; start the masters with another {flag}"
                 ));
@@ -183,13 +186,14 @@ pub fn range_routes(plan: &Plan, site: &Site) -> String {
 
 /// What `iptables` has to accept, by chain. No other table can overrule Docker's isolation or the machine's firewall.
 pub fn exceptions(site: &Site) -> [(&'static str, Vec<String>); 2] {
-    let sources = || [&site.bridge].into_iter().chain(&site.tunnel);
-    let passing = sources().map(|from| format!("-i {from} -o {BRIDGES}+ -j ACCEPT"));
-    let asking = sources().flat_map(|from| {
+    let sources = [&site.bridge].into_iter().chain(&site.tunnel);
+    let passing = sources.map(|from| format!("-i {from} -o {BRIDGES}+ -j ACCEPT"));
+    let translated = format!("-i {} -m conntrack --ctstate DNAT -j ACCEPT", site.bridge);
+    let asking = site.tunnel.iter().flat_map(|from| {
         ["udp", "tcp"]
             .map(|by| format!("-i {from} -p {by} -m {by} --dport {NAME_SERVER_PORT} -j ACCEPT"))
     });
-    [("DOCKER-USER", passing.collect()), ("INPUT", asking.collect())]
+    [("DOCKER-USER", passing.collect()), ("INPUT", asking.chain([translated]).collect())]
 }
 
 /// The address of a tunnel's end. It follows from the subnet, so that nobody has to learn it.
@@ -212,7 +216,7 @@ mod tests {
         Links {
             devices: from_value(uplink).unwrap(),
             routes: from_value(routes).unwrap(),
-            resolvers: Vec::new(),
+            ..Links::default()
         }
     }
 
@@ -238,6 +242,8 @@ mod tests {
         }
         let links = Links { resolvers: vec![[10, 64, 0, 2].into()], ..Links::default() };
         assert!(links.check(&plan(), &site()).unwrap_err().contains("name server 10.64.0.2"));
+        let links = Links { master: Some([10, 70, 0, 1].into()), ..Links::default() };
+        assert!(links.check(&plan(), &site()).unwrap_err().contains("master at 10.70.0.1"));
     }
 
     #[test]

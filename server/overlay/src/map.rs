@@ -1,6 +1,6 @@
 //! Everything that an agent has to know about the network.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 use imbl::{OrdMap, OrdSet};
 use model::{AgentId, AppId, InstanceId};
@@ -20,25 +20,29 @@ pub struct Map {
 }
 
 /// An agent that has, or has had, an endpoint.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Machine {
     /// Where the others reach it.
     pub address: IpAddr,
     /// `None` if it only has host ports behind VIPs, and so has set nothing up.
     pub subnet: Option<Range>,
+    /// Whether it is silent or has failed to set up, and so cannot answer names for others.
+    pub is_mute: bool,
 }
 
-/// What has a name and a virtual address.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// What has a virtual address.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Service {
     /// An app or a pod on the network.
     App(AppId),
     /// The VIPs with this name.
     Vip(String),
+    /// The VIPs that have chosen this address and port themselves.
+    Fixed(SocketAddrV4),
 }
 
 /// A launched instance that is on the network, or behind a VIP.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Endpoint {
     /// Where it runs.
     pub agent: AgentId,
@@ -53,7 +57,7 @@ pub struct Endpoint {
 }
 
 /// The way from a VIP to an endpoint.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Forward {
     /// From where.
     pub vip: Vip,
@@ -64,7 +68,7 @@ pub struct Forward {
 }
 
 /// A protocol with ports.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Transport {
     /// TCP.
     Tcp,
@@ -73,7 +77,7 @@ pub enum Transport {
 }
 
 /// The present value of one thing in the map; `None` if it is gone.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Entry {
     /// An agent.
     Machine(AgentId, Option<Machine>),

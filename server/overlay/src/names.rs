@@ -27,11 +27,12 @@ pub enum Meaning {
 }
 
 impl Service {
-    /// Its full name, such as `db.shop.ekiden`.
+    /// What clients call it, such as `db.shop.ekiden`.
     pub fn name(&self) -> String {
         match self {
             Self::App(app) => format!("{}.{NAME}", app.hostname()),
             Self::Vip(name) => format!("{name}{VIP_DOMAIN}"),
+            Self::Fixed(socket) => socket.ip().to_string(),
         }
     }
 }
@@ -101,7 +102,7 @@ fn within<'a>(map: &'a Map, group: &'a PathId) -> impl Iterator<Item = (&'a AppI
     let from = first.into_iter().flat_map(|first| map.services().range(first..));
     from.map_while(|(service, address)| match service {
         Service::App(app) if app.is_within(group) => Some((app, *address)),
-        Service::App(_) | Service::Vip(_) => None,
+        Service::App(_) | Service::Vip(_) | Service::Fixed(_) => None,
     })
 }
 

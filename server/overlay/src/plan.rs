@@ -56,6 +56,8 @@ impl Plan {
 pub struct Site {
     /// The agent's address on the machine.
     pub address: IpAddr,
+    /// Its port.
+    pub port: u16,
     /// The engine's network, and the table of nftables.
     pub name: String,
     /// The device of that network.
@@ -72,6 +74,7 @@ impl Site {
             (socket.ip(), format!("{:08x}{:04x}", Self::number(socket), socket.port()));
         Self {
             address,
+            port: socket.port(),
             name: format!("ekiden_{tag}"),
             bridge: format!("{BRIDGES}{tag}"),
             tunnel: (!address.is_loopback()).then(|| format!("{TUNNELS}{tag}")),

@@ -12,7 +12,7 @@ const SUBNET_PREFIX: u8 = 24;
 const RESERVED: u32 = 8;
 
 /// A block of unicast addresses, from a /8 to a /24.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Range(Ipv4Net);
 
@@ -93,7 +93,7 @@ impl fmt::Display for Range {
 }
 
 /// Where the network's addresses come from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Ranges {
     /// Each agent gets a /24 of it for its containers.
     pub containers: Range,

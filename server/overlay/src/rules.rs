@@ -7,7 +7,8 @@ mod frame;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
-use crate::{Endpoint, Map, NAME_SERVER_PORT, Plan, Site, Transport, VipHost};
+pub use self::frame::quick_refusals;
+use crate::{Endpoint, Map, NAME_SERVER_PORT, Plan, Service, Site, Transport};
 
 /// IANA has assigned it to nothing.
 const CLOSED_PORT: u16 = 4;
@@ -29,6 +30,8 @@ struct Backend {
 pub struct Rules {
     table: String,
     frame: String,
+    /// Who may send into the tunnel.
+    agents: BTreeSet<IpAddr>,
     fronts: BTreeMap<Front, Vec<Backend>>,
 }
 
@@ -36,7 +39,8 @@ impl Rules {
     /// Those of an agent.
     pub fn of(plan: &Plan, site: &Site) -> Self {
         let (table, frame) = (format!("inet {}", site.name), frame::of(plan, site));
-        let mut rules = Self { table, frame, fronts: BTreeMap::new() };
+        let agents = plan.peers().into_values().filter(|_| site.tunnel.is_some()).collect();
+        let mut rules = Self { table, frame, agents, fronts: BTreeMap::new() };
         for (app, _, endpoint) in plan.map.endpoints() {
             if let Some((front, address)) = plan.map.address_of(app).zip(endpoint.address) {
                 rules.add(
@@ -47,32 +51,32 @@ impl Rules {
             rules.add_vips(&plan.map, endpoint);
         }
         rules.add_name_servers(plan);
-        // The frame refuses what is left of the apps' range. A VIP with an address of its own would take the default route.
-        rules
-            .fronts
-            .retain(|front, it| !it.is_empty() || !plan.map.ranges().apps.contains(front.0));
-        for backends in rules.fronts.values_mut().filter(|it| it.is_empty()) {
-            backends.push(Backend {
-                address: plan.subnet.gateway(),
-                port: Some(CLOSED_PORT),
-                weight: 1,
-            });
-        }
+        rules.close_idle_vips(plan);
         rules
     }
 
     fn add(&mut self, front: Front, backend: Backend) {
-        self.fronts.entry(front).or_default().extend((backend.weight > 0).then_some(backend));
+        if backend.weight > 0 {
+            self.fronts.entry(front).or_default().push(backend);
+        }
+    }
+
+    /// The frame refuses what is left of the apps' range, but these would take the default route.
+    fn close_idle_vips(&mut self, plan: &Plan) {
+        let closed = Backend { address: plan.subnet.gateway(), port: Some(CLOSED_PORT), weight: 1 };
+        for service in plan.map.services().keys() {
+            let Service::Fixed(vip) = service else { continue };
+            for by in [Transport::Tcp, Transport::Udp] {
+                self.fronts
+                    .entry(Front(*vip.ip(), Some((by, vip.port()))))
+                    .or_insert_with(|| vec![closed]);
+            }
+        }
     }
 
     fn add_vips(&mut self, map: &Map, endpoint: &Endpoint) {
         for forward in &endpoint.forwards {
-            let front = match forward.vip.host {
-                VipHost::Address(own) => Some(own).filter(|it| !map.ranges().contains(*it)),
-                VipHost::Name(_) => {
-                    forward.vip.service().and_then(|it| map.services().get(&it).copied())
-                }
-            };
+            let front = map.services().get(&forward.vip.service()).copied();
             let address = match map.machines().get(&endpoint.agent).map(|it| it.address) {
                 Some(IpAddr::V4(machine)) if !endpoint.is_attached => Some(machine),
                 Some(_) | None => endpoint.address,
@@ -88,9 +92,9 @@ impl Rules {
     /// The spares are the next agents in a ring, so that each stands in for only two others. A small ring repeats,
     /// because the engine passes on an error only if the last server answers.
     fn add_name_servers(&mut self, plan: &Plan) {
-        let peers = plan.peers();
-        let others =
-            peers.range(plan.subnet..).chain(peers.range(..plan.subnet)).map(|(it, _)| *it);
+        let able = plan.map.machines().values().filter(|it| !it.is_mute).filter_map(|it| it.subnet);
+        let spares: BTreeSet<_> = able.filter(|it| *it != plan.subnet).collect();
+        let others = spares.range(plan.subnet..).chain(spares.range(..plan.subnet)).copied();
         let ring = [plan.subnet].into_iter().chain(others).cycle();
         for (front, subnet) in plan.map.ranges().name_servers().into_iter().zip(ring) {
             let backend =
@@ -103,7 +107,8 @@ impl Rules {
     /// The input for `nft -f`, which is one transaction. `present` is what the kernel has, if that is known.
     pub fn script(&self, present: Option<&Self>) -> String {
         let (table, none) = (&self.table, BTreeMap::new());
-        let (mut script, before) = match present.filter(|it| it.frame == self.frame) {
+        let present = present.filter(|it| it.frame == self.frame);
+        let (mut script, before) = match present {
             Some(present) => (String::new(), &present.fronts),
             // Adding the table first keeps the deletion from failing.
             None => (
@@ -114,6 +119,10 @@ impl Rules {
                 &none,
             ),
         };
+        for agent in &self.agents ^ present.map_or(&BTreeSet::new(), |it| &it.agents) {
+            let verb = if self.agents.contains(&agent) { "add" } else { "delete" };
+            script += &format!("{verb} element {table} agents {{ {agent} }}\n");
+        }
         for front in before.keys().filter(|it| !self.fronts.contains_key(it)) {
             let (map, key, chain) = front.names();
             script += &format!("delete element {table} {map} {{ {key} }}\n");
@@ -218,12 +227,16 @@ impl Front {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Forward;
-    use crate::fixtures::{endpoint, instance, plan, site};
+    use crate::fixtures::{agent, endpoint, instance, plan, site};
+    use crate::{Entry, Forward, Machine};
 
     fn script_for(of: &str, endpoint: Endpoint) -> String {
+        script_after(instance(of, 4, Some(endpoint)))
+    }
+
+    fn script_after(change: Entry) -> String {
         let (mut plan, before) = (plan(), Rules::of(&plan(), &site()));
-        plan.map.set(instance(of, 4, Some(endpoint)));
+        plan.map.set(change);
         Rules::of(&plan, &site()).script(Some(&before)).replace(" inet ekiden_c000020113bb", "")
     }
 
@@ -239,27 +252,45 @@ add rule to_10.80.0.10 dnat ip to 10.64.1.9
     }
 
     #[test]
-    fn a_vip_leads_to_a_host_port_but_cannot_take_an_address_of_the_network() {
-        let script = |vip: &str, weight| {
-            let forwards = vec![Forward {
-                vip: vip.parse().unwrap(),
-                transport: Transport::Tcp,
-                port: 31_000,
-            }];
-            script_for(
-                "/old",
-                Endpoint { is_attached: false, address: None, forwards, ..endpoint(2, 0, weight) },
-            )
+    fn a_vip_leads_to_a_host_port() {
+        let forwards = vec![Forward {
+            vip: "/sql:80".parse().unwrap(),
+            transport: Transport::Tcp,
+            port: 31_000,
+        }];
+        let script = script_for(
+            "/old",
+            Endpoint { is_attached: false, address: None, forwards, ..endpoint(2, 0, 1) },
+        );
+        assert!(
+            script.ends_with("to_10.80.0.20_tcp_80 meta l4proto tcp dnat ip to 192.0.2.2:31000\n")
+        );
+    }
+
+    #[test]
+    fn a_vip_without_any_instance_stays_on_the_machine() {
+        let vip: SocketAddrV4 = "203.0.113.1:80".parse().unwrap();
+        let script = script_after(Entry::Service(Service::Fixed(vip), Some(*vip.ip())));
+        assert!(
+            script.ends_with("to_203.0.113.1_udp_80 meta l4proto udp dnat ip to 10.64.1.1:4\n")
+        );
+    }
+
+    #[test]
+    fn a_new_agent_costs_one_element_and_is_a_spare_only_if_it_answers() {
+        let script = |is_mute| {
+            let machine = Machine {
+                address: [192, 0, 2, 3].into(),
+                subnet: "10.64.3.0/24".parse().ok(),
+                is_mute,
+            };
+            script_after(Entry::Machine(agent(3), Some(machine)))
         };
+        assert_eq!(script(true), "add element agents { 192.0.2.3 }\n");
         assert!(
-            script("/sql:80", 1)
-                .ends_with("to_10.80.0.20_tcp_80 meta l4proto tcp dnat ip to 192.0.2.2:31000\n")
+            script(false)
+                .ends_with("to_10.80.0.3_udp_53 meta l4proto udp dnat ip to 10.64.3.1:61053\n")
         );
-        assert!(
-            script("203.0.113.1:80", 0)
-                .ends_with("to_203.0.113.1_tcp_80 meta l4proto tcp dnat ip to 10.64.1.1:4\n")
-        );
-        assert_eq!(script("10.80.0.10:80", 1), "");
     }
 
     #[test]

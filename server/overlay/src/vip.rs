@@ -1,6 +1,6 @@
 //! The port labels `VIP_0`, `VIP_1` … of DC/OS.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use crate::ranges::is_routable;
 const MAX_NAME: usize = 220;
 
 /// One port of a virtual address.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Vip {
     /// What clients connect to.
     pub host: VipHost,
@@ -21,7 +21,7 @@ pub struct Vip {
 }
 
 /// How a VIP is addressed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum VipHost {
     /// By this name in the domain of VIPs.
     Name(String),
@@ -35,11 +35,11 @@ impl Vip {
         name.strip_prefix("VIP_").is_some_and(|number| number.parse::<u32>().is_ok())
     }
 
-    /// What needs an address for it.
-    pub fn service(&self) -> Option<Service> {
+    /// What stands for it in the map.
+    pub fn service(&self) -> Service {
         match &self.host {
-            VipHost::Name(name) => Some(Service::Vip(name.clone())),
-            VipHost::Address(_) => None,
+            VipHost::Name(name) => Service::Vip(name.clone()),
+            VipHost::Address(address) => Service::Fixed(SocketAddrV4::new(*address, self.port)),
         }
     }
 }

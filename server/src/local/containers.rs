@@ -2,7 +2,6 @@
 //!
 //! A container is touched only if it has the label of this cluster or of one of this cluster's agents.
 
-use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -49,11 +48,8 @@ pub(crate) async fn remove_of_agent(socket: &Path, work_dir: &Path) -> anyhow::R
 
 /// Removes what a stopped agent without containers has set up for the cluster's network. The next agent at its address
 /// takes over what is left, so a failure is only a warning.
-pub(crate) async fn remove_network(socket: &Path, agent: SocketAddr) {
-    if has_engine(socket).await
-        && let Err(error) =
-            agent_service::remove_network(&engine(socket), &overlay::Site::new(agent)).await
-    {
+pub(crate) async fn remove_network(socket: &Path, work_dir: &Path) {
+    if let Err(error) = agent_service::remove_network(&engine(socket), work_dir).await {
         tracing::warn!("cannot remove the cluster's network from this machine: {error:#}");
     }
 }

@@ -136,9 +136,7 @@ async fn clear_agent(machine: &Machine) -> Result<()> {
     let flags = machine.agent()?.flags;
     containers::kill_commands(&flags.work_dir).await?;
     containers::remove_of_agent(&flags.docker_socket, &flags.work_dir).await?;
-    if let Some(ip) = flags.ip.or_else(|| agent_service::admitted_ip(&flags.work_dir)) {
-        containers::remove_network(&flags.docker_socket, (ip, flags.port).into()).await;
-    }
+    containers::remove_network(&flags.docker_socket, &flags.work_dir).await;
     remove_folder(&flags.work_dir.join("secrets"))?;
     put_aside(
         "The agent's sandboxes and volumes are",

@@ -37,11 +37,8 @@ impl Network {
 
     /// What clients can connect to for the VIPs of `spec`.
     pub(crate) fn vips_of(&self, spec: &RunSpec) -> BTreeSet<String> {
-        let all = spec.vips().filter(|_| self.is_in_use()).map(|(.., vip)| match vip.host {
-            VipHost::Name(name) => format!("{}:{}", Service::Vip(name).name(), vip.port),
-            VipHost::Address(address) => format!("{address}:{}", vip.port),
-        });
-        all.collect()
+        let all = spec.vips().filter(|_| self.is_in_use());
+        all.map(|(.., vip)| format!("{}:{}", vip.service().name(), vip.port)).collect()
     }
 
     /// Why a name or a VIP of `spec` leads nowhere.
@@ -50,7 +47,7 @@ impl Network {
         let mut services =
             BTreeSet::from_iter(spec.is_attached().then(|| Service::App(spec.id().clone())));
         for (.., vip) in spec.vips() {
-            services.extend(vip.service());
+            services.insert(vip.service());
             if let VipHost::Address(it) = vip.host
                 && ranges.contains(it)
             {

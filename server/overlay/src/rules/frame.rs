@@ -51,28 +51,36 @@ chain unserved_here {{
     ip daddr {apps} goto refuse
     oifname "{bridge}" icmp type redirect drop
 }}
-chain name_server {{
-    type filter hook input priority -10;
-    # While the agent is down, a refusal sends a client on to a spare. The kernel's own come only once a second.
-    ip daddr {gateway} udp dport {NAME_SERVER_PORT} socket transparent 0 accept
-    ip daddr {gateway} udp dport {NAME_SERVER_PORT} reject
-}}
 {tunnel}"#
     )
 }
 
 /// VXLAN proves nothing about its sender. So it is taken only from agents, and no container may send it in an agent's name.
 fn of_tunnel(plan: &Plan, site: &Site) -> String {
-    let family = if site.address.is_ipv4() { "ip" } else { "ip6" };
-    let agents = plan.peers().into_values().chain([site.address]);
-    let agents = Vec::from_iter(agents.map(|it| it.to_string())).join(", ");
+    let (family, kind) =
+        if site.address.is_ipv4() { ("ip", "ipv4_addr") } else { ("ip6", "ipv6_addr") };
     let is_ours = format!("udp dport {TUNNEL_PORT} @th,96,24 {}", plan.tunnel_id());
     format!(
-        "chain from_agents {{
+        "set agents {{ type {kind}; }}
+chain from_agents {{
     type filter hook prerouting priority -310;
-    {is_ours} {family} saddr {{ {agents} }} accept
+    {is_ours} {family} saddr @agents accept
     {is_ours} drop
 }}
+"
+    )
+}
+
+/// Input for `nft -f` that refuses lookups while the agent is down, which sends a client on to a spare. The kernel's own
+/// refusals come only once a second. It is apart from the rest, because not every kernel can match sockets.
+pub fn quick_refusals(plan: &Plan, site: &Site) -> String {
+    let chain = format!("inet {} name_server", site.name);
+    let is_lookup = format!("ip daddr {} udp dport {NAME_SERVER_PORT}", plan.subnet.gateway());
+    format!(
+        "add chain {chain} {{ type filter hook input priority -10; }}
+flush chain {chain}
+add rule {chain} {is_lookup} socket transparent 0 accept
+add rule {chain} {is_lookup} reject
 "
     )
 }

@@ -4,6 +4,8 @@
 //! change, so that one which hangs delays no rule.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 
 use agent_core::Snapshot;
@@ -11,7 +13,7 @@ use anyhow::{Context as _, Result, ensure};
 use containerizer::{BridgeNetwork, Docker};
 use overlay::links::{self, Links};
 use overlay::messages::Condition;
-use overlay::rules::Rules;
+use overlay::rules::{Rules, quick_refusals};
 use overlay::{Plan, Site};
 use serde_json::Value;
 use tokio::sync::watch;
@@ -20,8 +22,11 @@ use tracing::{debug, info};
 use super::name_server::{self, NameServer};
 use super::programs::{BRIDGE, CONNTRACK, IP, IPTABLES, NFT};
 
+/// The file in the work directory with the socket that the set-up is named after. The next start may have another.
+const NOTE: &str = "meta/network";
+
 pub(crate) struct Wiring {
-    site: Site,
+    snapshot: watch::Receiver<Arc<Snapshot>>,
     /// `None` if the agent only pretends to run containers.
     docker: Option<Docker>,
     name_server: NameServer,
@@ -33,17 +38,25 @@ pub(crate) struct Wiring {
 
 impl Wiring {
     pub(crate) fn new(docker: Option<Docker>, snapshot: watch::Receiver<Arc<Snapshot>>) -> Self {
-        let site = snapshot.borrow().settings.site.clone();
-        Self { site, docker, name_server: NameServer::new(snapshot), present: None, flaw: None }
+        Self {
+            docker,
+            name_server: NameServer::new(snapshot.clone()),
+            snapshot,
+            present: None,
+            flaw: None,
+        }
     }
 
     pub(super) async fn set_up(&mut self, plan: Option<Arc<Plan>>, is_review: bool) -> Condition {
         let Some(docker) = self.docker.clone() else { return Condition::Working };
+        let agent = Arc::clone(&self.snapshot.borrow());
         let outcome = if let Some(plan) = plan {
-            self.apply(&docker, plan, is_review).await
+            self.apply(&docker, &agent, plan, is_review).await
         } else {
             (self.present, self.flaw) = (None, None);
-            remove_network(&docker, &self.site).await.map(|()| self.name_server.stop())
+            remove_network(&docker, agent.settings.work_dir.as_ref())
+                .await
+                .map(|()| self.name_server.stop())
         };
         match outcome {
             Ok(()) => self.flaw.clone().map_or(Condition::Working, Condition::Impaired),
@@ -51,12 +64,18 @@ impl Wiring {
         }
     }
 
-    async fn apply(&mut self, docker: &Docker, plan: Arc<Plan>, is_review: bool) -> Result<()> {
+    async fn apply(
+        &mut self,
+        docker: &Docker,
+        agent: &Snapshot,
+        plan: Arc<Plan>,
+        is_review: bool,
+    ) -> Result<()> {
         let (before, mut old) = self.present.take().unzip();
-        let (site, rules) = (&self.site, Rules::of(&plan, &self.site));
+        let (site, rules) = (&agent.settings.site, Rules::of(&plan, &agent.settings.site));
         let mut links = None;
         if is_review || before.as_ref().is_none_or(|it| !it.has_links_of(&plan)) {
-            links = Some(provide_bridge(docker, &plan, site).await?);
+            links = Some(provide_bridge(docker, &plan, agent).await?);
             self.name_server.serve(plan.subnet.gateway()).await?;
             let chain = NFT.run(&format!("list chain inet {} translate", site.name)).await;
             old = old.filter(|_| chain.is_ok_and(|it| it.contains("vmap")));
@@ -72,6 +91,11 @@ impl Wiring {
             IP.script("-batch", &commands.ip).await?;
             BRIDGE.script("-batch", &commands.bridge).await?;
             set_exceptions(site, true).await?;
+            if !script.is_empty()
+                && let Err(error) = NFT.script("-f", &quick_refusals(&plan, site)).await
+            {
+                debug!("lookups will be slow while this agent is down: {error:#}");
+            }
         }
         if !script.is_empty() && site.tunnel.is_none() {
             IP.script("-batch", &links::range_routes(&plan, site)).await?;
@@ -91,14 +115,20 @@ impl Wiring {
     }
 }
 
-/// Removes what the agent of `site` has set up for the cluster's network, if anything.
+/// Removes what the agent of `work_dir` has set up for the cluster's network, if anything.
 ///
 /// # Errors
 /// While a container runs there. Nothing has changed then.
-pub async fn remove_network(docker: &Docker, site: &Site) -> Result<()> {
-    if check_means().is_err() {
-        return Ok(());
+pub async fn remove_network(docker: &Docker, work_dir: &Path) -> Result<()> {
+    let note = work_dir.join(NOTE);
+    if let Ok(Ok(socket)) = tokio::fs::read_to_string(&note).await.map(|it| it.parse()) {
+        remove_site(docker, &Site::new(socket)).await?;
+        tokio::fs::remove_file(note).await?;
     }
+    Ok(())
+}
+
+async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
     docker.remove_network(&site.name).await?;
     let links = look().await?;
     if let Some(tunnel) = site.tunnel.as_ref().filter(|it| links.has(it)) {
@@ -122,13 +152,24 @@ async fn look() -> Result<Links> {
         devices: IP.json("address").await?,
         routes: IP.json("-4 route show table all").await?,
         resolvers: name_server::of_machine().await,
+        master: None,
     })
 }
 
 /// Returns the machine's links, with the bridge among them.
-async fn provide_bridge(docker: &Docker, plan: &Plan, site: &Site) -> Result<Links> {
+async fn provide_bridge(docker: &Docker, plan: &Plan, agent: &Snapshot) -> Result<Links> {
     check_means()?;
-    let links = look().await?;
+    let (site, work_dir) = (&agent.settings.site, Path::new(&agent.settings.work_dir));
+    let (note, socket) =
+        (work_dir.join(NOTE), SocketAddr::new(site.address, site.port).to_string());
+    if tokio::fs::read_to_string(&note).await.ok().as_ref() != Some(&socket) {
+        remove_network(docker, work_dir).await?;
+        tokio::fs::write(&note, socket)
+            .await
+            .with_context(|| format!("cannot write {}", note.display()))?;
+    }
+    let master = agent.master.as_ref().and_then(|it| it.address.as_ref()?.ip().parse().ok());
+    let links = Links { master, ..look().await? };
     // A route that appears later is no reason to leave running containers with outdated rules.
     if !links.has_ranges(plan) || !links.has_bridge(plan, site) {
         links.check(plan, site).map_err(anyhow::Error::msg)?;
@@ -136,7 +177,7 @@ async fn provide_bridge(docker: &Docker, plan: &Plan, site: &Site) -> Result<Lin
     if links.has_bridge(plan, site) {
         return Ok(links);
     }
-    remove_network(docker, site).await?;
+    remove_site(docker, site).await?;
     let (subnet, gateway) = (plan.subnet.to_string(), plan.subnet.gateway());
     let network = BridgeNetwork {
         name: &site.name,
@@ -184,7 +225,7 @@ async fn set_exceptions(site: &Site, are_wanted: bool) -> Result<()> {
 }
 
 async fn end_stale_flows(rules: &Rules, before: Option<&Rules>, plan: &Plan) -> Result<()> {
-    let listing = CONNTRACK.run("-L -p udp --dst-nat").await?;
+    let listing = CONNTRACK.run(&format!("-L -p udp --orig-src {}", plan.subnet)).await?;
     for [front, backend] in rules.stale_flows(before, plan, &listing) {
         let to = format!("--orig-dst {} --orig-port-dst {}", front.ip(), front.port());
         let from = format!("--reply-src {} --reply-port-src {}", backend.ip(), backend.port());

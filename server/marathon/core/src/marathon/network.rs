@@ -44,6 +44,7 @@ pub(super) struct Keeper {
     /// The apps whose part of the map may be outdated.
     stale: BTreeSet<AppId>,
     agents: BTreeMap<AgentId, agents::Peer>,
+    pace: agents::Pace,
     withdrawals: withdrawals::Withdrawals,
 }
 
@@ -63,8 +64,13 @@ impl Keeper {
             .name()
             .bytes()
             .fold(0_u32, |sum, it| sum.wrapping_mul(31).wrapping_add(it.into()));
-        let address =
-            self.addresses.claim(service, wish).map(|it| self.feed.map().ranges().address(it));
+        let ranges = self.feed.map().ranges();
+        let address = match service {
+            Service::Fixed(own) => Some(*own.ip()).filter(|it| !ranges.contains(*it)),
+            Service::App(_) | Service::Vip(_) => {
+                self.addresses.claim(service, wish).map(|it| ranges.address(it))
+            }
+        };
         self.feed.set(Entry::Service(service.clone(), address));
         address.is_some()
     }
@@ -77,7 +83,7 @@ impl Marathon {
         if ranges.is_none() && !self.state.apps.keys().any(|it| self.state.is_attached(it)) {
             return;
         }
-        self.network = Keeper { subnets, addresses, ..Keeper::default() };
+        (self.network.subnets, self.network.addresses) = (subnets, addresses);
         sockets.into_iter().for_each(|(agent, socket)| self.restore_peer(&agent, socket));
         self.found_network(ranges.unwrap_or(self.settings.network_ranges));
         let wall = self.wall();
@@ -100,6 +106,7 @@ impl Marathon {
         self.republish_peers();
         self.mark_all_stale();
         self.update_map();
+        self.network.feed.mark_origin();
         self.call_roll();
     }
 
@@ -182,10 +189,9 @@ impl Marathon {
         if !self.network.attached.is_empty() {
             endpoints = self.state.endpoints_of(app, self.network.feed.map());
             let declared = self.state.tree.get(app).into_iter().flat_map(|it| it.spec.vips());
-            services.extend(declared.filter_map(|(.., vip)| vip.service()));
-            services.extend(
-                endpoints.values().flat_map(|it| &it.forwards).filter_map(|it| it.vip.service()),
-            );
+            services.extend(declared.map(|(.., vip)| vip.service()));
+            services
+                .extend(endpoints.values().flat_map(|it| &it.forwards).map(|it| it.vip.service()));
             services.extend(self.network.attached.get(app).cloned().map(Service::App));
         }
         let before = self.network.published.remove(app).unwrap_or_default();
@@ -209,10 +215,7 @@ impl Marathon {
         for service in after.difference(before) {
             *keeper.needs.entry(service.clone()).or_default() += 1;
             if !keeper.give_address(service) {
-                tracing::warn!(
-                    "`{}` gets no address, because --network_app_range is full",
-                    service.name()
-                );
+                tracing::warn!("`{}` gets no address; /ekiden/v1/network says why", service.name());
             }
         }
     }

@@ -185,7 +185,8 @@ impl Marathon {
         resources: Resources,
     ) -> Launch {
         let (mut instance, wall) = (instance.clone(), self.wall());
-        let is_gated = self.state.locks.contains_key(&instance.app)
+        let is_gated = definition.spec.is_attached()
+            || self.state.locks.contains_key(&instance.app)
             || self.vacating.concerns(&instance.app)
             || (instance.condition == Condition::Scheduled && instance.checks.blocks_traffic());
         instance.incarnation += 1;

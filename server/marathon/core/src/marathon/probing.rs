@@ -31,6 +31,9 @@ use crate::timers::Timer;
 /// How much longer than its time-out a probe may take if an agent sends it.
 const RELAY_ALLOWANCE: Duration = Duration::from_secs(2);
 
+/// How soon it is tried again while that agent has not reported, as after a failover.
+const RELAY_RETRY: Duration = Duration::from_millis(250);
+
 /// The outstanding probes.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Probes {
@@ -145,11 +148,13 @@ impl Marathon {
             Some((host, port)) => {
                 let (action, timeout) = (local_check.action(), local_check.timeout());
                 let request = ProbeRequest { id: probe_id, action, host, port, timeout };
-                if self.state.network.hides(run, &request.host) {
+                if !self.state.network.hides(run, &request.host) {
+                    self.effects.push(Effect::Probe(Box::new(request)));
+                } else if self.state.network.conditions.contains_key(&run.agent) {
                     self.tell(&run.agent, Notice::Probe(self.network.term(), request));
                     self.timers.arm(self.now + timeout + RELAY_ALLOWANCE, Timer::Relay(probe_id));
                 } else {
-                    self.effects.push(Effect::Probe(Box::new(request)));
+                    self.timers.arm(self.now + RELAY_RETRY, Timer::Relay(probe_id));
                 }
             }
             None => self.probed(probe_id, Outcome::Failed("Invalid port index".to_owned())),

@@ -26,8 +26,11 @@ impl Harness {
     /// Delivers a map with these instances, and ends the set-up for it.
     fn publish(&mut self, numbers: &[u8], condition: Condition) -> Vec<Effect> {
         let (mut feed, app) = (Feed::default(), AppId::parse("/shop/web").unwrap());
-        let machine =
-            Machine { address: [127, 0, 0, 11].into(), subnet: "10.64.5.0/24".parse().ok() };
+        let machine = Machine {
+            is_mute: false,
+            address: [127, 0, 0, 11].into(),
+            subnet: "10.64.5.0/24".parse().ok(),
+        };
         feed.set(Entry::Machine("S5".into(), Some(machine)));
         feed.set(Entry::Service(Service::App(app.clone()), Some([10, 80, 0, 9].into())));
         for number in numbers {

@@ -10,6 +10,7 @@ use overlay::feed::Position;
 use overlay::messages::{Condition, Notice, Progress, Report};
 use overlay::{Endpoint, Entry, Machine, Site};
 
+use super::GATHERING;
 use crate::effect::Call;
 use crate::marathon::Marathon;
 use crate::offer::{self, Offer};
@@ -31,6 +32,28 @@ pub(super) struct Peer {
     pub(super) position: Option<Position>,
     /// Whether its latest report has not been answered.
     is_waiting: bool,
+    pub(super) is_mute: bool,
+}
+
+/// Keeps updates from crowding out launches and kills, which wait in the same queue for the master.
+#[derive(Debug, Default)]
+pub(super) struct Pace {
+    since: Instant,
+    /// In entries.
+    spent: usize,
+}
+
+impl Pace {
+    /// What may be sent in each [`GATHERING`]: two full updates, or fifty small ones.
+    const BUDGET: usize = 4_000;
+    const LEAST_COST: usize = 80;
+
+    fn allows(&mut self, now: Instant) -> bool {
+        if now >= self.since + GATHERING {
+            *self = Self { since: now, spent: 0 };
+        }
+        self.spent < Self::BUDGET
+    }
 }
 
 impl Marathon {
@@ -56,10 +79,15 @@ impl Marathon {
     }
 
     fn publish_peer(&mut self, agent: &AgentId) {
-        let (socket, keeper) = (self.peer(agent).socket, &mut self.network);
+        let Peer { socket, is_mute, .. } = *self.peer(agent);
+        let keeper = &mut self.network;
         let subnet =
             |it| keeper.subnets.slot_of(&it).map(|slot| keeper.feed.map().ranges().subnet(slot));
-        let machine = socket.map(|it| Machine { address: it.ip(), subnet: subnet(it) });
+        let machine = socket.map(|it| Machine {
+            address: it.ip(),
+            subnet: subnet(it),
+            is_mute: is_mute && subnet(it).is_some(),
+        });
         keeper.feed.set(Entry::Machine(agent.clone(), machine));
     }
 
@@ -192,6 +220,11 @@ impl Marathon {
     }
 
     fn set_condition(&mut self, agent: &AgentId, condition: Option<Condition>) {
+        let is_mute = condition.as_ref().is_none_or(|it| it.failure().is_some());
+        if std::mem::replace(&mut self.peer(agent).is_mute, is_mute) != is_mute {
+            self.publish_peer(agent);
+            self.publish_network_soon();
+        }
         let all = &mut self.state.network.conditions;
         if all.get(agent) != condition.as_ref() {
             self.subscription.wants_offers |=
@@ -214,16 +247,20 @@ impl Marathon {
 
     pub(super) fn send_news(&mut self) {
         let waiting = self.network.agents.iter().filter(|(_, it)| it.is_waiting);
-        for agent in Vec::from_iter(waiting.map(|(id, _)| id.clone())) {
+        for (_, agent) in BTreeSet::from_iter(waiting.map(|(id, it)| (it.heard_at, id.clone()))) {
             self.answer_peer(&agent);
         }
     }
 
     fn answer_peer(&mut self, agent: &AgentId) {
+        if !self.network.pace.allows(self.now) {
+            return self.publish_network_soon();
+        }
         if let Some(peer) = self.network.agents.get_mut(agent).filter(|it| it.is_waiting)
             && let Some(update) = self.network.feed.after(peer.position)
         {
             peer.is_waiting = false;
+            self.network.pace.spent += update.size().max(Pace::LEAST_COST);
             self.tell(agent, Notice::Update(update));
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use model::{Instant, TaskId};
+use model::{Instant, TaskId, TaskState};
 
 use crate::marathon::Marathon;
 
@@ -19,11 +19,14 @@ pub(super) struct Withdrawals {
 }
 
 impl Marathon {
-    /// Returns whether `task` gets connections, and so has to wait for [`Self::confirm_withdrawn`].
+    /// Returns whether `task` may get connections, and so has to wait for [`Self::confirm_withdrawn`].
     pub(in crate::marathon) fn withdraw(&mut self, task: &TaskId) -> bool {
         let Some(instance) = self.state.instance_of_task(task).cloned() else { return false };
-        let endpoint = self.network.feed.map().endpoint(&instance.app, &instance.id);
-        let is_served = endpoint.is_some_and(|it| it.weight > 0);
+        // Whatever the map says of it, an agent may still have that of an earlier leader.
+        let is_attached =
+            self.state.definition_of(&instance).is_some_and(|it| it.spec.is_attached());
+        let is_served = instance.task_state() == Some(TaskState::Running)
+            && (is_attached || self.network.publishes(&instance.app));
         if is_served {
             self.network.withdrawals.unpublished.push(task.clone());
             self.review_network_of(&instance.app);
@@ -37,7 +40,8 @@ impl Marathon {
         let Withdrawals { unpublished, published } = &mut self.network.withdrawals;
         published
             .extend(unpublished.drain(..).map(|it| (it, feed.revision(), self.now + PATIENCE)));
-        let followers = self.state.network.conditions.keys().filter_map(|it| agents.get(it));
+        let members = agents.iter().filter(|(id, _)| feed.map().subnet_of(id).is_some());
+        let followers = members.map(|(_, it)| it).filter(|it| !it.is_mute);
         let slowest = followers.map(|it| feed.progress(it.position)).min().unwrap_or(u64::MAX);
         let is_over =
             |(_, revision, until): &&(_, u64, Instant)| *revision <= slowest || *until <= self.now;

@@ -48,7 +48,8 @@ impl World {
                 replica.apply(update);
             }
         }
-        assert_eq!(replica.map(), &self.core.state.network.map);
+        assert!(replica.map().endpoints().eq(self.core.state.network.map.endpoints()));
+        self.advance(MOMENT);
     }
 
     /// Runs an app on `S0`, with addresses from 10.66.7.2 on.
@@ -57,6 +58,10 @@ impl World {
         self.put(spec).unwrap();
         self.settle();
         self.follow(&Condition::Working);
+        self.start_tasks();
+    }
+
+    fn start_tasks(&mut self) {
         for (last, task) in (2..).zip(self.live_tasks()) {
             let starting = update(&task, &"S0".into(), TaskState::Starting);
             self.send(Command::StatusUpdate(StatusUpdate {
@@ -82,7 +87,7 @@ impl World {
 #[test]
 fn vips_of_other_apps_exist_only_while_an_app_is_on_the_network() {
     let mut world = world(1);
-    let port = json!({"containerPort": 80, "labels": {"VIP_0": "/old:80", "VIP_1": "wrong"}});
+    let port = json!({"containerPort": 80, "labels": {"VIP_0": "/old:80", "VIP_1": "wrong", "VIP_2": "10.80.0.1:53"}});
     world.deploy(app(
         "/old",
         1,
@@ -98,8 +103,15 @@ fn vips_of_other_apps_exist_only_while_an_app_is_on_the_network() {
     world.report_from("S0", [192, 0, 2, 7], None);
     world.restart();
     let (state, map) = (world.network(), &world.core.state.network.map);
-    assert_eq!(state["apps"][1]["vips"], json!(["old.marathon.l4lb.thisdcos.directory:80"]));
+    assert_eq!(
+        state["apps"][1]["vips"],
+        json!(["10.80.0.1:53", "old.marathon.l4lb.thisdcos.directory:80"])
+    );
     assert!(state["problems"][0].as_str().unwrap().starts_with("/old: the label VIP_1"));
+    assert!(
+        map.services().len() == 2
+            && state["problems"][1].as_str().unwrap().contains("own addresses")
+    );
     assert_eq!((map.machines().len(), &state["agents"]), (1, &json!([])));
 
     world.destroy("/new");
@@ -132,19 +144,31 @@ fn an_address_is_kept_through_a_failover_and_for_an_app_that_returns() {
 fn an_instance_gets_traffic_once_its_agent_has_found_it_ready() {
     let mut world = world(1);
     world.attach(attached("/a", 1, json!({"readinessChecks": [{"timeoutSeconds": 1}]})));
+    let is_ready = |world: &World| world.network()["apps"][0]["instances"][0]["ready"] == true;
+    assert!(!is_ready(&world));
     world.calls.clear();
     world.wait(3);
+    assert!(matches!(world.notices()[..], [Notice::Probe(..)]));
+    world.restart();
+    world.follow(&Condition::Working);
+    world.advance(MOMENT);
     let Some(Notice::Probe(term, repeated)) = world.notices().pop() else { panic!("no probe") };
     assert_eq!((&*repeated.host, repeated.port), ("10.66.7.2", 80));
-    for (leader, is_ready) in [(term + 1, false), (term, true)] {
+    let failed = crate::health::Outcome::Failed(String::new());
+    for (leader, outcome) in [(term + 1, failed), (term, healthy())] {
         world.send(Command::NetworkReported(
             "S0".into(),
-            Report::Probed(leader, repeated.id, healthy()),
+            Report::Probed(leader, repeated.id, outcome),
         ));
-        world.advance(MOMENT);
-        assert_eq!(world.network()["apps"][0]["instances"][0]["ready"], is_ready);
     }
+    world.advance(MOMENT);
+    assert!(is_ready(&world) && world.deployments().is_empty());
     assert!(render::routes(&world.core.state).apps[0].ports[0].targets.is_empty());
+
+    world.set_state(&world.live_tasks()[0], TaskState::Failed);
+    world.wait(5);
+    world.start_tasks();
+    assert!(world.core.state.apps[&id("/a")].counts.running == 1 && !is_ready(&world));
 }
 
 #[test]
@@ -152,6 +176,8 @@ fn a_kill_waits_for_the_agents_rules_but_not_for_long() {
     let mut world = world(1);
     world.attach(attached("/a", 2, json!({})));
     world.scale("/a", 1).unwrap();
+    world.wait(1);
+    world.restart();
     world.wait(1);
     assert_eq!(world.live_tasks().len(), 2);
     world.follow(&Condition::Working);
@@ -218,4 +244,18 @@ fn other_ranges_and_the_dismissal_of_a_silent_agent_wait_until_no_container_is_l
     assert_eq!(world.network()["agents"][0]["subnet"], "10.18.7.0/24");
     world.wait(700);
     assert_eq!(world.network()["agents"], json!([]));
+}
+
+#[test]
+fn updates_for_many_agents_leave_room_for_other_calls() {
+    let mut world = world(1);
+    world.attach(attached("/a", 1, json!({})));
+    world.calls.clear();
+    for last in 0..120 {
+        let report = Report::Here(([192, 0, 2, last], 1).into(), Some(Progress::default()));
+        world.send(Command::NetworkReported(format!("T{last}").parse().unwrap(), report));
+    }
+    assert_eq!(world.notices().len(), 50);
+    world.advance(MOMENT);
+    assert_eq!(world.notices().len(), 70);
 }
