@@ -219,6 +219,7 @@ impl Bench {
             | Call::Acknowledge { .. }
             | Call::SetRoles(_)
             | Call::Volumes { .. }
+            | Call::Network { .. }
             | Call::Reconcile(_) => {}
         }
     }

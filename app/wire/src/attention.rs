@@ -242,6 +242,11 @@ pub enum Cause {
         /// When.
         expires_ms: u64,
     },
+    /// An agent cannot set up all of the cluster's network.
+    NetworkFailing {
+        /// Why, with the cure.
+        reason: String,
+    },
     /// The disk with the work directory is nearly full.
     DiskNearlyFull {
         /// How much of it is in use.

@@ -166,6 +166,9 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::MayLeaveData { .. } => {
             say!(lang, "could restart away from its data", "重启后可能找不到自己的数据")
         }
+        Cause::NetworkFailing { .. } => {
+            say!(lang, "has a problem with the cluster's network", "的集群网络有问题")
+        }
         Cause::DiskNearlyFull { used_percent } => {
             say!(lang, "has used {used_percent} % of its disk", "的磁盘已使用 {used_percent}%")
         }
@@ -332,6 +335,7 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "证书过期后，浏览器将拒绝访问该主机。请续期或更换证书。"
             )
         }
+        Cause::NetworkFailing { reason } => reason.clone(),
         Cause::DiskNearlyFull { .. } if matches!(concern.subject, Subject::Master { .. }) => {
             say!(
                 lang,

@@ -66,10 +66,15 @@ async fn apps_reach_each_other_across_machines_whatever_restarts() -> Result<()>
         let app = cluster.marathon().get("/v2/apps/shop/web").await?;
         let words = "route to 10.80.7.0/24; start the masters with another --network_app_range";
         ensure!(text(&app["app"]["lastTaskFailure"]["message"]).ends_with(words), "{app}");
+        let (_, status, _) =
+            cluster.master.attempt("EKIDEN_URL=http://192.0.2.1:8080 ekiden status").await?;
+        ensure!(status.contains("192.0.2.11 has a problem") && status.contains(words), "{status}");
         Ok(())
     })
     .await?;
     are_wired_as(&cluster, &untouched).await?;
+    // As a failed `docker network create` leaves it.
+    cluster.agents[1].host.run("ip link add ekbc000020c13bb type bridge; ip address add 10.66.12.1/24 dev ekbc000020c13bb").await?;
     cluster.master.stop("master").await?;
     cluster.master.write("etc/marathon/conf/network_app_range", "10.81.0.0/16")?;
     cluster.start_master().await?;
@@ -139,6 +144,9 @@ async fn names_lead_to_ready_instances(cluster: &TwoAgents) -> Result<()> {
     ensure!(from_machine == "/blog/db\n", "{from_machine}");
     let page = marathon.get("/ui/apps/shop/db").await?;
     ensure!(text(&page).contains(">db.shop.ekiden<"), "the app's page lacks its name");
+    let status =
+        cluster.master.run("EKIDEN_URL=http://192.0.2.1:8080 ekiden app status shop/db").await?;
+    ensure!(status.contains("db, db.shop.ekiden") && !status.contains(".12:0"), "{status}");
     Ok(())
 }
 
@@ -162,9 +170,10 @@ async fn strangers_stay_out(cluster: &TwoAgents) -> Result<()> {
 }
 
 async fn restarts_break_nothing(cluster: &mut TwoAgents) -> Result<()> {
-    // Both names are newer than this container, and so not in its hosts file.
+    // Both names are newer than this container, and so not in its hosts file. Lookups that wait for a time-out would
+    // not finish.
     let lookups =
-        "for _ in $(seq 20); do echo | nc db 5432 | grep first; wget -qO- db.blog.ekiden; done";
+        "for _ in $(seq 50); do echo | nc db 5432 | grep first; wget -qO- db.blog.ekiden; done";
     cluster.master.stop("master").await?;
     let [one, two] = &mut cluster.agents;
     one.host.stop("agent").await?;

@@ -10,6 +10,7 @@ pub mod edge;
 pub(crate) mod failure;
 mod join;
 pub mod masters;
+pub(crate) mod network;
 mod peer;
 pub(crate) mod shortage;
 

@@ -29,6 +29,8 @@ pub struct Links {
 pub struct Device {
     ifname: String,
     mtu: u32,
+    /// The bridge of which it is a port.
+    master: Option<String>,
     #[serde(default)]
     addr_info: Vec<Address>,
 }
@@ -66,6 +68,11 @@ impl Links {
     /// Whether the agent's bridge is there, with the right subnet.
     pub fn has_bridge(&self, plan: &Plan, site: &Site) -> bool {
         self.device_with(plan.subnet.gateway().into()).is_some_and(|it| it.ifname == site.bridge)
+    }
+
+    /// Whether any container is on the agent's bridge.
+    pub fn has_containers(&self, site: &Site) -> bool {
+        self.devices.iter().any(|it| it.master.as_ref() == Some(&site.bridge))
     }
 
     /// Whether both ranges already lead to an agent's bridge.

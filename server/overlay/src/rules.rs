@@ -7,7 +7,6 @@ mod frame;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
-pub use self::frame::quick_refusals;
 use crate::{Endpoint, Map, NAME_SERVER_PORT, Plan, Service, Site, Transport};
 
 /// IANA has assigned it to nothing.

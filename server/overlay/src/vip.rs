@@ -54,9 +54,10 @@ impl FromStr for Vip {
         let port = port.parse().ok().filter(|port| *port != 0).ok_or_else(invalid)?;
         // Compat: DC/OS drops the slashes, so `/shop/db` is `shopdb`.
         let name = host.replace('/', "").to_ascii_lowercase();
+        let is_numeric = host.bytes().all(|it| it.is_ascii_digit() || it == b'.');
         let host = match host.parse() {
             Ok(address) if is_routable(address) => VipHost::Address(address),
-            Err(_) if name.len() <= MAX_NAME && name.split('.').all(is_label) => {
+            Err(_) if !is_numeric && name.len() <= MAX_NAME && name.split('.').all(is_label) => {
                 VipHost::Name(name)
             }
             Ok(_) | Err(_) => return Err(invalid()),
@@ -79,7 +80,17 @@ mod tests {
         let host = |text: &str| text.parse::<Vip>().ok().map(|it| it.host);
         assert_eq!(host("/Shop/my_db:1"), Some(VipHost::Name("shopmy_db".into())));
         assert_eq!(host("192.0.2.9:65535"), Some(VipHost::Address([192, 0, 2, 9].into())));
-        for text in ["", "/db", "/:80", "/db:0", "/db:65536", "/a b:1", "/a..b:1", "127.0.0.1:1"] {
+        for text in [
+            "",
+            "/db",
+            "/:80",
+            "/db:0",
+            "/db:65536",
+            "/a b:1",
+            "/a..b:1",
+            "127.0.0.1:1",
+            "300.1.1.1:1",
+        ] {
             assert_eq!(host(text), None, "{text}");
         }
     }

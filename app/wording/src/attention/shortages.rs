@@ -104,8 +104,8 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
         ),
         Shortage::NoClusterNetwork => say!(
             lang,
-            "No available agent can join the cluster's network. The last task failure says why.",
-            "没有能加入集群网络的可用节点。原因见最近一次任务失败。"
+            "An agent that it might use cannot join the cluster's network.",
+            "它可能用到的节点无法加入集群网络。"
         ),
         Shortage::RemoteRegion => say!(
             lang,

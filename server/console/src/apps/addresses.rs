@@ -26,13 +26,20 @@ impl AppsConsole {
         let groups: BTreeSet<_> = described.iter().flat_map(|(_, it)| &it.groups).collect();
         let (name_servers, failing) =
             self.edge.as_ref().map(|it| it.consumers().count(Kind::NameServer)).unwrap_or_default();
+        let (spec, mut balanced) =
+            (&snapshot.apps.get(id)?.definition.spec, lb::addresses(&routes, &balancers));
+        balanced.warnings.extend(snapshot.network.problems_of(spec));
+        let mut mappings = spec.networking().port_mappings().into_iter().flatten();
+        if spec.is_attached() && mappings.all(|it| it.host_port.is_none()) {
+            balanced.ports.clear();
+        }
         Some(Addresses {
             dns_name: dns::app_name(id, &self.marathon.framework_name()),
-            network: snapshot.network.addresses_of(&snapshot.apps.get(id)?.definition.spec),
+            network: snapshot.network.addresses_of(spec),
             balancers: snapshot.documents_in(Collection::Balancers).count(),
             served_groups: groups.into_iter().cloned().collect(),
             name_servers: name_servers - failing,
-            ..lb::addresses(&routes, &balancers)
+            ..balanced
         })
     }
 

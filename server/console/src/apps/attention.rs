@@ -8,7 +8,7 @@ use wire::attention::{Attention, Concern, Leader, Subject};
 
 use super::{AppsConsole, task_files};
 use crate::attention::apps::latest_failure;
-use crate::attention::{About, Diagnose, Reader, Request, failure, hide_output};
+use crate::attention::{About, Diagnose, Reader, Request, failure, hide_output, network};
 
 /// For so many failed tasks of a list, the last lines are read.
 const WITH_OUTPUT: usize = 100;
@@ -64,6 +64,7 @@ impl AppsConsole {
         };
         all.sort_by_key(|concern| concern.severity);
         self.add_output(snapshot, all.iter_mut().collect()).await;
+        all.extend(network::concerns(&snapshot.network));
         if *about == About::Cluster {
             all.extend(self.edge.iter().flat_map(|it| it.concerns(snapshot, snapshot.wall(now))));
             all.extend(self.masters.as_ref().and_then(|it| it.own_disk(Leader::Marathon)));

@@ -108,7 +108,7 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
         follows: false,
         host: run.host.to_string(),
         agent: run.agent.to_string(),
-        ports: if instance.condition.is_active() { run.ports.clone() } else { Vec::new() },
+        ports: if instance.condition.is_active() { run.host_ports().collect() } else { Vec::new() },
         state: run.state().name().to_owned(),
         condition: instance.condition.name().to_owned(),
         draining: snapshot.draining.contains(run.lead()),
@@ -139,8 +139,8 @@ fn container_rows<'a>(
             .get(at)
             .map(|it| (it.ports.clone(), it.health_checks.clone()))
             .unwrap_or_default();
-        let ports =
-            whole.ports.get(ports).into_iter().flatten().filter(|port| is_live && **port != 0);
+        let ports = instance.run.iter().filter_map(|run| run.ports.get(ports.clone())).flatten();
+        let ports = ports.filter(|port| is_live && whole.ports.contains(port));
         let result = instance
             .checks
             .results

@@ -66,7 +66,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         ready.filter_map(|instance| instance.run.as_ref())
     };
     let endpoints = tasks().flat_map(|task| {
-        task.ports.iter().map(|port| Endpoint { host: task.host.to_string(), port: *port })
+        task.host_ports().map(|port| Endpoint { host: task.host.to_string(), port })
     });
     let [cpus, mem, _] = spec.footprint().map(|amount| amount.to_f64() * instance_count);
     AppRow {
@@ -92,7 +92,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
             .and_then(|deployment| activity(snapshot, deployment, &app.definition)),
         status,
         tally: tally(app),
-        endpoint_count: count(tasks().map(|task| task.ports.len()).sum()),
+        endpoint_count: count(tasks().map(|task| task.host_ports().count()).sum()),
         endpoints: endpoints.take(AppRow::ENDPOINTS).collect(),
         version: app.definition.version.to_rfc3339_millis(),
         trouble: trouble(snapshot, now, app),

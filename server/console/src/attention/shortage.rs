@@ -82,6 +82,11 @@ pub(crate) fn among<'a>(
             Resources::disk,
         ),
         Some(RejectReason::InsufficientPorts) => ports(spec, &closest),
+        Some(RejectReason::UnfulfilledConstraint)
+            if closest.iter().any(|it| it.reasons.contains(&RejectReason::NoClusterNetwork)) =>
+        {
+            (Shortage::NoClusterNetwork, None)
+        }
         Some(RejectReason::UnfulfilledConstraint) => {
             // An agent that is the wrong kind of machine has a second reason, which says so.
             let kinds = closest.iter().map(|it| it.reasons.iter().find_map(|it| wrong_kind(*it)));
@@ -101,7 +106,6 @@ fn wrong_kind(reason: RejectReason) -> Option<Shortage> {
         RejectReason::NoDockerEngine => Some(Shortage::NoDockerEngine),
         RejectReason::NoMesosContainerizer => Some(Shortage::NoMesosContainerizer),
         RejectReason::AgentTooOld => Some(Shortage::AgentTooOld),
-        RejectReason::NoClusterNetwork => Some(Shortage::NoClusterNetwork),
         RejectReason::RemoteRegion => Some(Shortage::RemoteRegion),
         _ => None,
     }

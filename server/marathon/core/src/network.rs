@@ -6,7 +6,8 @@ use std::net::IpAddr;
 use imbl::OrdMap;
 use model::{AgentId, AppId, InstanceId};
 use overlay::messages::Condition;
-use overlay::{Endpoint, Forward, Map, Service, Transport, VipHost, names};
+use overlay::names::{self, Meaning};
+use overlay::{Endpoint, Forward, Map, Service, Transport};
 
 use crate::endpoint;
 use crate::instance::{Instance, Run};
@@ -42,19 +43,19 @@ impl Network {
     }
 
     /// Why a name or a VIP of `spec` leads nowhere.
-    pub(crate) fn problems_of(&self, spec: &RunSpec) -> Vec<String> {
+    pub fn problems_of(&self, spec: &RunSpec) -> Vec<String> {
+        if !self.is_in_use() {
+            return Vec::new();
+        }
         let (mut all, ranges) = (spec.vip_problems(), self.map.ranges());
         let mut services =
             BTreeSet::from_iter(spec.is_attached().then(|| Service::App(spec.id().clone())));
-        for (.., vip) in spec.vips() {
-            services.insert(vip.service());
-            if let VipHost::Address(it) = vip.host
-                && ranges.contains(it)
-            {
-                all.push(format!(
-                    "the VIP {it} is one of the network's own addresses; choose another"
-                ));
-            }
+        services.extend(spec.vips().map(|(.., vip)| vip.service()));
+        all.extend(spec.vip_collision(ranges));
+        let (name, own) = (Service::App(spec.id().clone()).name(), self.map.address_of(spec.id()));
+        if own.is_some_and(|it| names::look_up(&self.map, &name, None) != Meaning::Found(vec![it]))
+        {
+            all.push(format!("{name} is the name of another app; choose an id without a dot"));
         }
         if self.map.services().len() >= ranges.address_count() as usize {
             services.retain(|it| !self.map.services().contains_key(it));

@@ -1,6 +1,6 @@
 //! What a definition asks of the cluster's network.
 
-use overlay::Vip;
+use overlay::{Ranges, Vip, VipHost};
 
 use crate::{InvalidDefinition, Networking, Protocol, RunSpec, Violations};
 
@@ -37,6 +37,17 @@ impl RunSpec {
         let excess = (count > MAX_VIPS)
             .then(|| format!("there can be at most {MAX_VIPS} VIPs, got {count}"));
         invalid.take(MAX_VIPS).chain(excess).collect()
+    }
+
+    /// What is wrong if a VIP has an address of these ranges.
+    pub fn vip_collision(&self, ranges: Ranges) -> Option<String> {
+        let (.., vip) = self
+            .vips()
+            .find(|(.., it)| matches!(it.host, VipHost::Address(own) if ranges.contains(own)))?;
+        Some(format!(
+            "the VIP {} is one of the network's own addresses; choose another",
+            vip.service().name()
+        ))
     }
 
     /// Refuses what could not work on the network. A stored definition may be from before the name had this meaning.

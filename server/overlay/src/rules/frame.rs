@@ -1,18 +1,26 @@
 //! The part of the table that does not depend on the apps.
 
+use super::Front;
 use crate::plan::{BRIDGES, TUNNEL_PORT, TUNNELS};
-use crate::{NAME_SERVER_PORT, Plan, Ranges, Site};
+use crate::{Plan, Ranges, Site, Transport};
 
 /// The chains for translation run just before Docker's, which have the priorities -100 and 100.
 pub(super) fn of(plan: &Plan, site: &Site) -> String {
     let Ranges { containers, apps } = plan.map.ranges();
     let (subnet, gateway, bridge) = (plan.subnet, plan.subnet.gateway(), &site.bridge);
+    let [own, spare, _] = plan.map.ranges().name_servers();
+    let (.., to_spare) = Front(spare, Some((Transport::Udp, 53))).names();
     let tunnel = if site.tunnel.is_some() { of_tunnel(plan, site) } else { String::new() };
     format!(
         r#"
 map apps {{ type ipv4_addr : verdict; }}
 map ports {{ type ipv4_addr . inet_proto . inet_service : verdict; }}
+# While the agent is down, a refusal sends a client on to its next name server. But the kernel refuses only once a second,
+# so each refusal also diverts the lookups that follow it.
+set down {{ type ipv4_addr; flags dynamic, timeout; timeout 3s; size 4; }}
+chain {to_spare} {{ }}
 chain translate {{
+    ip daddr @down udp dport 53 goto {to_spare}
     ip daddr . meta l4proto . th dport vmap @ports
     ip daddr vmap @apps
 }}
@@ -50,6 +58,7 @@ chain unserved_here {{
     type filter hook output priority -10;
     ip daddr {apps} goto refuse
     oifname "{bridge}" icmp type redirect drop
+    oifname "{bridge}" icmp type destination-unreachable ct original ip daddr {own} add @down {{ ct original ip daddr }}
 }}
 {tunnel}"#
     )
@@ -67,20 +76,6 @@ chain from_agents {{
     {is_ours} {family} saddr @agents accept
     {is_ours} drop
 }}
-"
-    )
-}
-
-/// Input for `nft -f` that refuses lookups while the agent is down, which sends a client on to a spare. The kernel's own
-/// refusals come only once a second. It is apart from the rest, because not every kernel can match sockets.
-pub fn quick_refusals(plan: &Plan, site: &Site) -> String {
-    let chain = format!("inet {} name_server", site.name);
-    let is_lookup = format!("ip daddr {} udp dport {NAME_SERVER_PORT}", plan.subnet.gateway());
-    format!(
-        "add chain {chain} {{ type filter hook input priority -10; }}
-flush chain {chain}
-add rule {chain} {is_lookup} socket transparent 0 accept
-add rule {chain} {is_lookup} reject
 "
     )
 }

@@ -1,7 +1,7 @@
 //! Makes the machine match a plan: the engine's network, the tunnel, the routes and the rules.
 //!
-//! Every step can be repeated, and what is right already is left alone. The engine is asked only when the bridge has to
-//! change, so that one which hangs delays no rule.
+//! Every step can be repeated, and what is right already is left alone. The engine is asked only while no container is
+//! on the bridge, so that one which hangs delays no rule that matters.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -9,11 +9,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use agent_core::Snapshot;
-use anyhow::{Context as _, Result, ensure};
-use containerizer::{BridgeNetwork, Docker};
+use anyhow::{Context as _, Result, anyhow, ensure};
+use containerizer::{BridgeNetwork, Containerizer as _, Docker};
 use overlay::links::{self, Links};
 use overlay::messages::Condition;
-use overlay::rules::{Rules, quick_refusals};
+use overlay::rules::Rules;
 use overlay::{Plan, Site};
 use serde_json::Value;
 use tokio::sync::watch;
@@ -91,11 +91,6 @@ impl Wiring {
             IP.script("-batch", &commands.ip).await?;
             BRIDGE.script("-batch", &commands.bridge).await?;
             set_exceptions(site, true).await?;
-            if !script.is_empty()
-                && let Err(error) = NFT.script("-f", &quick_refusals(&plan, site)).await
-            {
-                debug!("lookups will be slow while this agent is down: {error:#}");
-            }
         }
         if !script.is_empty() && site.tunnel.is_none() {
             IP.script("-batch", &links::range_routes(&plan, site)).await?;
@@ -131,8 +126,8 @@ pub async fn remove_network(docker: &Docker, work_dir: &Path) -> Result<()> {
 async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
     docker.remove_network(&site.name).await?;
     let links = look().await?;
-    if let Some(tunnel) = site.tunnel.as_ref().filter(|it| links.has(it)) {
-        IP.run(&format!("link delete {tunnel}")).await?;
+    for device in site.tunnel.iter().chain([&site.bridge]).filter(|it| links.has(it)) {
+        IP.run(&format!("link delete {device}")).await?;
     }
     set_exceptions(site, false).await?;
     if NFT.run("list tables").await.is_ok_and(|it| it.contains(&site.name)) {
@@ -144,7 +139,11 @@ async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
 
 fn check_means() -> Result<()> {
     ensure!(rustix::process::geteuid().is_root(), "only root can set it up; run the agent as root");
-    [IP, BRIDGE, NFT].iter().try_for_each(|it| it.find().map(drop))
+    let missing = Vec::from_iter(
+        [IP, BRIDGE, NFT].iter().filter_map(|it| Some(it.find().err()?.to_string())),
+    );
+    ensure!(missing.is_empty(), missing.join("; "));
+    Ok(())
 }
 
 async fn look() -> Result<Links> {
@@ -174,7 +173,10 @@ async fn provide_bridge(docker: &Docker, plan: &Plan, agent: &Snapshot) -> Resul
     if !links.has_ranges(plan) || !links.has_bridge(plan, site) {
         links.check(plan, site).map_err(anyhow::Error::msg)?;
     }
-    if links.has_bridge(plan, site) {
+    // An engine that has failed to create a network may leave its bridge behind.
+    if links.has_bridge(plan, site)
+        && (links.has_containers(site) || docker.has_network(&site.name).await?)
+    {
         return Ok(links);
     }
     remove_site(docker, site).await?;
@@ -186,7 +188,10 @@ async fn provide_bridge(docker: &Docker, plan: &Plan, agent: &Snapshot) -> Resul
         gateway,
         mtu: links.mtu(site),
     };
-    docker.create_network(&network).await?;
+    docker
+        .create_network(&network)
+        .await
+        .map_err(|error| anyhow!("{error}; if the firewall was reset, restart Docker"))?;
     let links = look().await?;
     ensure!(
         links.has_bridge(plan, site),

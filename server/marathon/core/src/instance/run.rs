@@ -69,6 +69,11 @@ impl Task {
 }
 
 impl Run {
+    /// The ports of its agent that lead to it.
+    pub fn host_ports(&self) -> impl Iterator<Item = u16> {
+        self.ports.iter().copied().filter(|port| *port != 0)
+    }
+
     /// The id of the first task. It stands for the whole run in routes, drains and probes.
     pub fn lead(&self) -> &TaskId {
         &self.tasks[0].id

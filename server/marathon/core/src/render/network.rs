@@ -18,7 +18,7 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
         conditions.iter().filter_map(|(id, it)| Some(format!("agent {id}: {}", it.problem()?))),
     );
     let specs = || snapshot.apps.values().map(|it| &it.definition.spec);
-    for spec in specs().filter(|_| snapshot.network.is_in_use()) {
+    for spec in specs() {
         problems.extend(
             snapshot.network.problems_of(spec).iter().map(|it| format!("{}: {it}", spec.id())),
         );

@@ -60,6 +60,8 @@ impl Agent {
             self.network.follow(Some(framework.clone()));
             effects.push(Self::journal(Entry::NetworkKeeper(Some(framework))));
         }
+        // `docker network prune` removes a network without containers.
+        self.network.is_review_due |= !self.has_tenants() && self.network.waiting.is_empty();
         self.network.waiting.insert(name.clone());
         effects.extend(self.attach_waiting(now));
         effects
@@ -84,7 +86,9 @@ impl Agent {
     }
 
     pub(super) fn attach_waiting(&mut self, now: Instant) -> Vec<Effect> {
-        let is_ready = !self.network.is_busy && self.network.condition.failure().is_none();
+        let Network { is_busy, is_review_due, condition, .. } = &self.network;
+        let is_ready =
+            !is_busy && (!is_review_due || self.has_tenants()) && condition.failure().is_none();
         let (plan, mut effects) = (self.network.plan.clone().filter(|_| is_ready), Vec::new());
         for name in self.take_waiting() {
             if let Some((plan, (app, instance))) = plan.as_ref().zip(self.instance_in(&name))

@@ -94,7 +94,12 @@ fn a_container_waits_for_its_map_and_its_address_is_not_reused_even_after_a_rest
     harness.reconnect();
     harness.apply(Command::NetworkSetUp(Condition::Working));
     let second = harness.run_attached(2, copying::ROLE);
-    assert_eq!(created(&harness.prepared(&second)).unwrap().options.ip.unwrap(), "10.64.5.3");
+    assert!(matches!(
+        harness.prepared(&second).pop(),
+        Some(Effect::SetUpNetwork { is_review: true, .. })
+    ));
+    let reviewed = harness.apply(Command::NetworkSetUp(Condition::Working));
+    assert_eq!(created(&reviewed).unwrap().options.ip.unwrap(), "10.64.5.3");
 }
 
 #[test]

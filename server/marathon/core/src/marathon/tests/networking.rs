@@ -259,3 +259,15 @@ fn updates_for_many_agents_leave_room_for_other_calls() {
     world.advance(MOMENT);
     assert_eq!(world.notices().len(), 70);
 }
+
+#[test]
+fn an_app_whose_name_means_another_is_told_so() {
+    let mut world = world(1);
+    ["/web.shop", "/shop/web"].into_iter().for_each(|it| {
+        world.deploy(attached(it, 0, json!({})));
+    });
+    world.advance(MOMENT);
+    let problem =
+        "/web.shop: web.shop.ekiden is the name of another app; choose an id without a dot";
+    assert_eq!(world.network()["problems"], json!([problem]));
+}

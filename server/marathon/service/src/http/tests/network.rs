@@ -20,6 +20,7 @@ fn with_vip(vip: &str) -> Value {
 #[tokio::test]
 async fn a_deployer_cannot_take_the_vips_of_others() {
     let operator = routes().await;
+    expect(&operator, "PUT /v2/apps/a", with_vip("10.80.0.1:53"), 422).await;
     expect(&operator, "PUT /v2/apps/shopping/db", with_vip("/shopping/db:1"), 201).await;
     expect(&operator, "PUT /v2/apps/shop/granted", with_vip("/db:1"), 201).await;
     let dana = with_role(&operator, deployer("/shop"));
