@@ -15,7 +15,12 @@ const NAMES: usize = 1_000;
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let cluster = TwoAgents::start().await?;
     for batch in 0..NAMES / 100 {
-        let idle = |it| json!({"id": format!("/idle-{batch}/a{it}"), "cmd": "true", "instances": 0, "networks": [{"name": "ekiden"}]});
+        let idle = |it| {
+            json!({
+                "id": format!("/idle-{batch}/a{it}"), "cmd": "true", "instances": 0,
+                "networks": [{"name": "ekiden"}],
+            })
+        };
         cluster.marathon().deploy((0..100).map(idle).collect()).await?;
     }
     Ok(vec![throughput(&cluster).await?, first_traffic(&cluster).await?])

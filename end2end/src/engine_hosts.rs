@@ -59,7 +59,9 @@ impl EngineHost {
 
     /// Everything that the network could change on the host.
     pub async fn wiring(&self) -> Result<String> {
-        self.host.run("ip -o link | cut -d: -f2 | grep -v veth; ip route | cut -d' ' -f1; nft list tables inet; iptables -S INPUT; iptables -S DOCKER-USER").await
+        let script = "ip -o link | cut -d: -f2 | grep -v veth; ip route | cut -d' ' -f1
+                      nft list tables inet; iptables -S INPUT; iptables -S DOCKER-USER";
+        self.host.run(script).await
     }
 }
 

@@ -18,7 +18,8 @@ fn peer() -> String {
 /// It declares no port, and only its agent can run its check.
 fn database(name: &str, last: u8) -> Value {
     let mut app = command("/shop/db", last, &format!("exec {} serve {name}", peer()));
-    app["healthChecks"] = json!([{"protocol": "TCP", "port": 5432, "intervalSeconds": 2, "timeoutSeconds": 1, "maxConsecutiveFailures": 0}]);
+    app["healthChecks"] = json!([{"protocol": "TCP", "port": 5432,
+        "intervalSeconds": 2, "timeoutSeconds": 1, "maxConsecutiveFailures": 0}]);
     app
 }
 
@@ -108,7 +109,8 @@ async fn names_lead_to_ready_instances(cluster: &TwoAgents) -> Result<()> {
     let labels = json!({"VIP_0": "/blog/db:8080", "VIP_1": "10.200.0.1:82"});
     blog["container"]["portMappings"] =
         json!([{"containerPort": 80, "hostPort": 31_999, "labels": labels}]);
-    blog["healthChecks"] = json!([{"port": 80, "path": "/ready", "intervalSeconds": 2, "timeoutSeconds": 1, "maxConsecutiveFailures": 0}]);
+    blog["healthChecks"] = json!([{"port": 80, "path": "/ready",
+        "intervalSeconds": 2, "timeoutSeconds": 1, "maxConsecutiveFailures": 0}]);
     marathon
         .put(json!([database("first", 12), blog, command("/shop/client", 11, &asks.join(" & "))]))
         .await?;
@@ -181,7 +183,9 @@ async fn restarts_break_nothing(cluster: &mut TwoAgents) -> Result<()> {
     two.host.stop("agent").await?;
     two.exec("blog/db", "wget -qO- db").await.context("without any agent")?;
 
-    two.host.run("ip link delete ekvc000020c13bb; nft delete table inet ekiden_c000020c13bb; iptables -F DOCKER-USER; iptables -A DOCKER-USER -j RETURN").await?;
+    let vandalism = "ip link delete ekvc000020c13bb; nft delete table inet ekiden_c000020c13bb
+                     iptables -F DOCKER-USER; iptables -A DOCKER-USER -j RETURN";
+    two.host.run(vandalism).await?;
     one.host.start("ekiden agent")?;
     one.sees(WEB, "nslookup -type=a db.", "10.81.").await?;
     two.host.start("ekiden agent")?;
@@ -206,9 +210,11 @@ async fn a_local_cluster_has_names_too_and_leaves_a_network_of_the_same_name_alo
     let marathon = Marathon(&machine.host, "127.0.0.1");
     marathon.idle().await?;
     let app = web("/shop/pod", 12);
-    let container = json!({"name": "a", "resources": {"cpus": 0.1, "mem": 32}, "image": {"id": IMAGE}, "exec": {"command": {"shell": app["cmd"]}}});
+    let container = json!({"name": "a", "resources": {"cpus": 0.1, "mem": 32}, "image": {"id": IMAGE},
+        "exec": {"command": {"shell": app["cmd"]}}});
     let constraint = json!({"fieldName": "hostname", "operator": "LIKE", "value": ".*12"});
-    let pod = json!({"id": app["id"], "networks": app["networks"], "containers": [container], "scheduling": {"placement": {"constraints": [constraint]}}});
+    let pod = json!({"id": app["id"], "networks": app["networks"], "containers": [container],
+        "scheduling": {"placement": {"constraints": [constraint]}}});
     marathon.send("POST", "/v2/pods", &pod).await?;
     marathon.deploy(json!([web(WEB, 11), bridged(12)])).await?;
     machine.sees(WEB, "wget -qO- pod", "/shop/pod").await?;

@@ -94,6 +94,7 @@ impl Links {
     /// # Errors
     /// With the flag to change.
     pub fn check(&self, plan: &Plan, site: &Site) -> Result<(), String> {
+        let own = plan.map.ranges().name_servers();
         for (flag, range) in plan.map.ranges().by_flag() {
             let collides = |route: &&Route| {
                 let to =
@@ -111,7 +112,7 @@ impl Links {
                 .iter()
                 .find(collides)
                 .map(|it| format!("the machine's route to {}", it.dst));
-            let is_inside = |it: &&IpAddr| matches!(it, IpAddr::V4(it) if range.contains(*it) && !plan.map.ranges().name_servers().contains(it));
+            let is_inside = |it: &&IpAddr| matches!(it, IpAddr::V4(it) if range.contains(*it) && !own.contains(it));
             let resolver = self
                 .resolvers
                 .iter()

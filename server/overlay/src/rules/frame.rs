@@ -52,7 +52,8 @@ chain sources {{
 }}
 chain unserved {{
     type filter hook forward priority -10;
-    oifname "{bridge}" ip daddr {{ {containers}, {apps} }} ip daddr != {subnet} goto refuse
+    # An open connection outlasts a tunnel that is missing for a moment.
+    oifname "{bridge}" ip daddr {{ {containers}, {apps} }} ip daddr != {subnet} ct state new goto refuse
 }}
 chain unserved_here {{
     type filter hook output priority -10;

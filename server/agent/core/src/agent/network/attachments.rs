@@ -49,7 +49,9 @@ impl Agent {
             .get(&framework)
             .is_some_and(|it| it.roles.iter().any(|it| it == copying::ROLE));
         if self.instance_in(name).is_none() || !(is_keeper || has_role) {
-            return self.refuse(now, name, "it is only for Marathon's apps and pods, and the master must allow Marathon the role `marathon`");
+            let reason = "it is only for Marathon's apps and pods, and the master must allow Marathon \
+                          the role `marathon`";
+            return self.refuse(now, name, reason);
         }
         let mut effects =
             vec![Effect::ArmTimer { at: now + TIMEOUT, timer: Timer::AwaitNetwork(name.clone()) }];
