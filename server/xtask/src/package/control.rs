@@ -13,7 +13,7 @@ Architecture: {architecture}
 Maintainer: Ekiden maintainers <maintainers@ekiden.invalid>
 Installed-Size: {installed_kibibytes}
 Depends: {packages}
-Recommends: docker.io | docker-ce, ca-certificates, conntrack, iproute2, nftables
+Recommends: docker.io | docker-ce, ca-certificates, conntrack, nftables
 Suggests: haproxy (>= 2.6), restic (>= 0.14)
 Conflicts: mesos, marathon
 Replaces: mesos, marathon
