@@ -127,10 +127,10 @@ impl Endpoint {
             }
             Err(error) => {
                 // Log the error here, because most callers ignore the error and move on to the next master.
-                let message =
-                    format!("could not open a TLS connection to {address}: {}", explained(error));
+                let error = explained(error);
+                let message = format!("could not open a TLS connection to {address}: {error}");
                 self.warn(message.clone());
-                Err(io::Error::other(message))
+                Err(io::Error::new(error.kind(), message))
             }
         }
     }

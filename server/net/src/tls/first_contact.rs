@@ -3,6 +3,7 @@
 //! Anybody can present any authority, so the first connection proves nothing, and nothing is sent on it. The caller
 //! compares the fingerprint with one that it got another way, and then connects again, trusting only that authority.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,9 +38,9 @@ impl Presented {
 pub async fn authority(address: &str) -> Result<Presented> {
     let settings = Settings { servers: ServerCheck::Nothing, ..Settings::new(Role::Client) };
     let endpoint = Endpoint::new(settings, Clock.wall())?;
-    let chain = timeout(TIMEOUT, Box::pin(endpoint.chain_of(address))).await.ok();
-    let mut chain =
-        chain.with_context(|| format!("no answer within {} s", TIMEOUT.as_secs()))??;
+    let silence = format!("no answer within {} s", TIMEOUT.as_secs());
+    let chain = timeout(TIMEOUT, Box::pin(endpoint.chain_of(address))).await;
+    let mut chain = chain.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, silence))??;
     let certificate = chain.pop().context("it sent no certificate")?;
     let lines: String =
         certificate.chunks(48).map(|it| BASE64_STANDARD.encode(it) + "\n").collect();
