@@ -1,7 +1,7 @@
 //! A cluster's containers as the Docker Engine reports them, through the `docker` command.
 
 use std::collections::BTreeMap;
-use std::process::Stdio;
+use std::process::{Output, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -15,14 +15,6 @@ pub const CLUSTER_LABEL: &str = "ekiden.cluster";
 pub struct Container(Value);
 
 impl Container {
-    /// Parses the output of `docker inspect`; the containers are sorted by name.
-    pub fn all_of(inspected: &str) -> Result<Vec<Self>> {
-        let mut found: Vec<Self> =
-            serde_json::from_str::<Vec<Value>>(inspected)?.into_iter().map(Self).collect();
-        found.sort_by(|one, other| one.name().cmp(other.name()));
-        Ok(found)
-    }
-
     /// The name without Docker's leading slash.
     pub fn name(&self) -> &str {
         self.text("/Name").trim_start_matches('/')
@@ -76,24 +68,42 @@ impl Container {
 pub async fn labelled(label: &str, value: &str) -> Result<Vec<Container>> {
     let filter = format!("label={label}={value}");
     let ids = docker(&["ps", "--all", "--quiet", "--no-trunc", "--filter", &filter]).await?;
+    inspect(&[], &ids).await
+}
+
+/// The containers whose ids `docker ps` has printed, sorted by name. An agent may have removed some since, which are left
+/// out. `engine` holds the flags that choose the engine.
+pub async fn inspect(engine: &[&str], ids: &str) -> Result<Vec<Container>> {
     if ids.trim().is_empty() {
         return Ok(Vec::new());
     }
-    let args: Vec<&str> = ["inspect"].into_iter().chain(ids.split_whitespace()).collect();
-    Container::all_of(&docker(&args).await?)
+    let mut args = [engine, &["container", "inspect"]].concat();
+    args.extend(ids.split_whitespace());
+    let output = output_of(&args).await?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(
+        output.status.success() || errors.lines().all(|it| it.contains("No such container")),
+        "`docker {}` failed: {}",
+        args.join(" "),
+        errors.trim()
+    );
+    let found: Vec<Value> = serde_json::from_slice(&output.stdout)?;
+    let mut found = Vec::from_iter(found.into_iter().map(Container));
+    found.sort_by(|one, other| one.name().cmp(other.name()));
+    Ok(found)
 }
 
 /// Runs `docker` and returns its output.
 pub async fn docker(args: &[&str]) -> Result<String> {
-    let output = Command::new("docker")
-        .args(args)
-        .stdin(Stdio::null())
-        .output()
-        .await
-        .context("could not start `docker`")?;
+    let output = output_of(args).await?;
     let errors = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "`docker {}` failed: {}", args.join(" "), errors.trim());
     Ok(String::from_utf8(output.stdout)?)
+}
+
+async fn output_of(args: &[&str]) -> Result<Output> {
+    let output = Command::new("docker").args(args).stdin(Stdio::null()).output().await;
+    output.context("could not start `docker`")
 }
 
 /// Removes the containers with this label at the end of a test. Blocks, and ignores errors.

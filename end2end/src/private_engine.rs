@@ -142,11 +142,7 @@ impl PrivateEngine {
     /// All containers of this engine, including exited ones.
     pub async fn containers(&self) -> Result<Vec<Container>> {
         let ids = self.docker(&["ps", "--all", "--quiet", "--no-trunc"]).await?;
-        if ids.trim().is_empty() {
-            return Ok(Vec::new());
-        }
-        let args: Vec<&str> = ["inspect"].into_iter().chain(ids.split_whitespace()).collect();
-        Container::all_of(&self.docker(&args).await?)
+        containers::inspect(&["--host", &self.host()], &ids).await
     }
 
     async fn copy_image(&self, image: &str) -> Result<()> {
