@@ -1,8 +1,9 @@
 //! The address at which a check reaches a task. This is the agent's hostname and the host port; if there is no host
 //! port, it is the container's own address and port.
 
+use matching::ports;
+
 use crate::instance::Run;
-use crate::matching::ports;
 use crate::run_spec::{CheckPort, HealthCheck, Networking, Probe, RunSpec};
 
 /// The address that Marathon probes; `None` when the task has no such port.
@@ -31,7 +32,9 @@ pub(crate) fn local_port(spec: &RunSpec, run: &Run, port: CheckPort) -> Option<u
             let (declared, _) = *spec.networking().declared_ports().get(index)?;
             let is_host = matches!(spec.networking(), Networking::Host { .. });
             let own = Some(declared).filter(|port| *port != 0 && !is_host);
-            own.or_else(|| ports::effective(spec.networking(), run).get(index).copied())
+            own.or_else(|| {
+                ports::effective(spec.networking(), run.lead(), &run.ports).get(index).copied()
+            })
         }
     }
 }
@@ -49,7 +52,7 @@ pub(crate) fn of_port(spec: &RunSpec, run: &Run, index: usize) -> Option<(String
     if let Some(port) = host_port(run, index) {
         return Some((host(run), port));
     }
-    let port = *ports::effective(spec.networking(), run).get(index)?;
+    let port = *ports::effective(spec.networking(), run.lead(), &run.ports).get(index)?;
     has_own_address(spec).then(|| own_address(run)).flatten().map(|address| (address, port))
 }
 

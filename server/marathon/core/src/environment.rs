@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use matching::ports;
 use model::TaskId;
 
 use crate::effect::Launch;
 use crate::identity::pod_executor_of;
 use crate::instance::Run;
-use crate::matching::ports;
 use crate::run_spec::{Containerizer, RunSpec, Workload};
 
 /// A label becomes an environment variable only if its value is shorter than this. As in the original Marathon, the
@@ -34,7 +34,11 @@ pub(crate) fn variables(
     if spec.is_pod() {
         add_endpoints(&mut host_and_ports, spec, run);
     } else {
-        add_ports(&mut host_and_ports, spec, &ports::effective(spec.networking(), run));
+        add_ports(
+            &mut host_and_ports,
+            spec,
+            &ports::effective(spec.networking(), run.lead(), &run.ports),
+        );
     }
     let prefix = &launch.env_vars_prefix;
     variables
@@ -116,7 +120,8 @@ fn sanitised(name: &str) -> String {
 /// Every container learns the endpoints of its whole pod.
 fn add_endpoints(variables: &mut BTreeMap<String, String>, spec: &RunSpec, run: &Run) {
     let has_own_network = spec.networking().port_mappings().is_some();
-    let numbers = ports::effective(spec.networking(), run).into_iter().zip(&run.ports);
+    let numbers =
+        ports::effective(spec.networking(), run.lead(), &run.ports).into_iter().zip(&run.ports);
     for ((declared, name), (port, host)) in
         spec.networking().declared_ports().into_iter().zip(numbers)
     {

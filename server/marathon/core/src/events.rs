@@ -1,5 +1,6 @@
 //! Converts the core's internal types into events for Marathon's event stream.
 
+use matching::ports;
 use model::{AppId, InstanceId, Timestamp};
 use wire::marathon::{
     AddHealthCheck, ApiPost, AppTerminated, DeploymentFailed, DeploymentSuccess, Event,
@@ -11,7 +12,6 @@ use wire::marathon::{
 use crate::command::{self, Caller};
 use crate::deployment::{DeploymentPlan, Intent};
 use crate::instance::{Condition, Instance, Run};
-use crate::matching::ports;
 use crate::render;
 use crate::run_spec::{HealthCheck, VersionedRunSpec};
 

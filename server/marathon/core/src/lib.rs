@@ -1,4 +1,4 @@
-//! Marathon's pure core: groups, instances, deployments, offer matching.
+//! Marathon's pure core: groups, instances, deployments, the launch queue.
 //!
 //! Synchronous and deterministic: no I/O, no clock, no randomness; time and ids come in as parameters.
 #![forbid(unsafe_code)]
@@ -14,7 +14,6 @@ pub mod document;
 pub mod edit;
 pub mod effect;
 mod endpoint;
-mod entropy;
 mod environment;
 mod events;
 pub mod forecast;
@@ -22,9 +21,7 @@ pub mod health;
 pub mod identity;
 pub mod instance;
 mod marathon;
-mod matching;
 pub mod network;
-pub mod offer;
 mod plan;
 mod posted_group;
 pub mod queue;
@@ -37,6 +34,7 @@ pub mod scheduler_api;
 pub mod secret;
 mod settings;
 pub mod snapshot;
+mod spread;
 pub mod strategy;
 pub mod task_info;
 mod timers;
@@ -49,9 +47,10 @@ pub use effect::Effect;
 pub use entropy::Entropy;
 pub use identity::DeploymentId;
 pub use marathon::{Marathon, Start};
-pub use matching::disks::has_disk_without;
 pub use matching::ports::fixed_ports;
+pub use matching::{entropy, offer};
 pub use posted_group::parse_group;
+pub use residence::has_disk_without;
 pub use run_spec::{self, difference};
 pub use settings::{OLD_APP_FORM, Settings};
 pub use snapshot::Snapshot;

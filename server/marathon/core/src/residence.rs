@@ -10,10 +10,12 @@ pub(crate) mod operations;
 use std::sync::Arc;
 
 use imbl::OrdMap;
+pub use matching::LocalVolume;
+use matching::{Home, disks};
 use model::identity::task_of;
 use model::{
-    AgentId, AppId, Attributes, InstanceId, Resources, Role, Scalar, Source, TaskState, Timestamp,
-    VolumeId,
+    AgentId, AppId, Attributes, InstanceId, Kind, Quantity, Resources, Role, Scalar, TaskState,
+    Timestamp,
 };
 use serde::{Deserialize, Serialize};
 use wire::volumes::{Reason, State};
@@ -21,7 +23,6 @@ use wire::volumes::{Reason, State};
 use crate::copies::Copies;
 use crate::health::Checks;
 use crate::instance::{Condition, Goal, Instance, Run, Task};
-use crate::matching;
 use crate::offer::Offer;
 use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
@@ -88,18 +89,6 @@ pub struct Residence {
     pub copies: Arc<Copies>,
 }
 
-/// One persistent volume of a residence.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LocalVolume {
-    /// Compat: `<app>#<name>#<uuid>`, with the app and the name that it had at first.
-    pub id: VolumeId,
-    /// Its `containerPath`.
-    pub name: String,
-    pub size: Scalar,
-    /// Its disk, unless that is the one of the work directory.
-    pub source: Option<Source>,
-}
-
 /// Whether a residence belongs to its app.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Standing {
@@ -111,13 +100,6 @@ pub enum Standing {
     Kept { reason: Reason, since: Timestamp, until: Timestamp },
     /// Its volumes go with the next offer that has them. Marathon waits for that `until` then.
     Deleting { until: Timestamp },
-}
-
-impl LocalVolume {
-    /// The last part of its id, by which clients name it.
-    pub fn uuid(&self) -> &str {
-        self.id.as_str().rsplit('#').next().unwrap_or_default()
-    }
 }
 
 impl Residence {
@@ -147,6 +129,10 @@ impl Residence {
     /// Whether it belongs to its app.
     pub fn is_held(&self) -> bool {
         self.standing == Standing::Held
+    }
+
+    pub(crate) fn home(&self) -> Home<'_> {
+        Home { volumes: &self.volumes, ports: &self.ports }
     }
 
     pub(crate) fn volume(&self, name: &str) -> Option<&LocalVolume> {
@@ -280,4 +266,21 @@ impl Snapshot {
             (Standing::Deleting { .. }, _) => State::Deleting,
         }
     }
+}
+
+/// Whether `offer` would have the disk for an instance of `spec` if the volumes of `kept` were deleted.
+pub fn has_disk_without(
+    spec: &RunSpec,
+    home: Option<&Residence>,
+    offer: &Offer,
+    kept: &[&Residence],
+) -> bool {
+    let volumes = kept.iter().flat_map(|it| &it.volumes);
+    let freed =
+        volumes.map(|it| Resources::of(Kind::disk(it.source.clone()), Quantity::Scalar(it.size)));
+    let more = freed.chain(home.map(Residence::room));
+    let free = more.fold(offer.resources.unreserved(), |all, it| all.reported_with(&it));
+    let [_, _, sandbox] = spec.footprint();
+    disks::choose(spec, home.map(Residence::home), &free)
+        .is_some_and(|(_, rest)| rest.filter(Kind::is_fungible).disk() >= sandbox)
 }

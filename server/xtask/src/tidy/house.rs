@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 45] = [
+const MAY_USE: [(&str, &[&str]); 46] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -28,7 +28,8 @@ const MAY_USE: [(&str, &[&str]); 45] = [
     ("zookeeper-core", &["model"]),
     ("agent-core", &["overlay", "runtime", "wire"]),
     ("run-spec", &["overlay", "wire"]),
-    ("marathon-core", &["run-spec", "runtime"]),
+    ("matching", &["run-spec", "runtime"]),
+    ("marathon-core", &["matching"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
     ("executor", &[]),

@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 10] = [
+const PURE: [&str; 11] = [
     "server/runtime",
     "server/model",
     "server/allocator",
@@ -14,16 +14,18 @@ const PURE: [&str; 10] = [
     "server/master/core",
     "server/agent/core",
     "server/marathon/core",
+    "server/marathon/matching",
     "server/marathon/run-spec",
     "server/zookeeper",
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 31] = [
+const ALLOWED: [&str; 32] = [
     "agent-core",
     "allocator",
     "master-core",
     "marathon-core",
+    "matching",
     "model",
     "overlay",
     "proto",

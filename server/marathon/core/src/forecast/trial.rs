@@ -3,19 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use matching::Spread;
+use matching::pass::{Pass, Placed, Queue, Turns};
 use model::{AgentId, AppId, Resources, Timestamp};
 
 use super::pool::Pool;
 use super::{Landing, Outlook, Room, TooLarge};
 use crate::entropy::Entropy;
 use crate::instance::Instance;
-use crate::matching::pass::{Pass, Placed, Queue, Turns};
-use crate::matching::{self, Spread};
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
 use crate::residence::Residence;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Snapshot;
+use crate::spread::{spread_of, spread_of_residents};
 
 pub(super) struct Trial {
     pass: Pass<AppId>,
@@ -109,7 +110,7 @@ impl Trial {
         definition: &Arc<VersionedRunSpec>,
         present: impl Iterator<Item = &'a Instance>,
     ) {
-        let spread = Spread::of(definition, present.filter(|it| !self.displaces(it)));
+        let spread = spread_of(definition, present.filter(|it| !self.displaces(it)));
         let batch = Batch { definition: Arc::clone(definition), spread, waiting: 0, placed: 0 };
         self.waiting.batches.entry(definition.spec.id().clone()).or_default().push(batch);
     }
@@ -130,7 +131,7 @@ impl Trial {
                 definition,
                 &matching.offer,
                 &room,
-                home,
+                home.home(),
                 &mut self.waiting.entropy,
             ) {
                 Ok(placement) => {
@@ -147,7 +148,7 @@ impl Trial {
                 }
             }
         }
-        let spread = Spread::of_residents(definition, state);
+        let spread = spread_of_residents(definition, state);
         let batch = Batch { definition: Arc::clone(definition), spread, waiting: 0, placed };
         self.waiting.batches.insert(app.clone(), vec![batch]);
         placed

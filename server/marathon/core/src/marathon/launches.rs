@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use matching::pass::Turns;
 use model::{AppId, InstanceId, Role};
 
-use crate::matching::pass::Turns;
 use crate::queue::OfferStatistics;
 
 /// The state from which the launch queue is derived. Every change marks the app's queue entry as stale.

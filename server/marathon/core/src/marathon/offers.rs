@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
+use matching::{Placement, Spread};
 use model::{AppId, OfferId, Resources, Role, Timestamp, identity};
 use proto::mesos::v1::offer::Operation;
 
@@ -14,13 +16,12 @@ use super::instances::Write;
 use crate::effect::{Call, Launch};
 use crate::health::Checks;
 use crate::instance::{Condition, Instance, Run, Task};
-use crate::matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
-use crate::matching::{self, Placement, Spread};
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
 use crate::residence;
 use crate::roles::role_of;
 use crate::run_spec::VersionedRunSpec;
+use crate::spread::{spread_of, spread_of_residents};
 
 /// How long the rest of an offer is withheld that was only used to give something back. If the master refuses that,
 /// this is the pause before the next try.
@@ -148,13 +149,13 @@ impl Marathon {
     /// The spread of the app's instances, without those that are about to move.
     fn spread(&self, definition: &VersionedRunSpec) -> Spread {
         if definition.spec.is_resident() {
-            return Spread::of_residents(definition, &self.state);
+            return spread_of_residents(definition, &self.state);
         }
         let app = definition.spec.id();
         let leaving = self.moves.of(app).map(|planned| &planned.leaving);
         let all = self.state.instances_of(app).map(|instance| &**instance);
         let stays = |it: &&Instance| leaving != Some(&it.id) && !self.vacating.displaces(it);
-        Spread::of(definition, all.filter(stays))
+        spread_of(definition, all.filter(stays))
     }
 
     /// The instance of `app` to launch next, of those that may go to any agent.

@@ -8,14 +8,15 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use imbl::OrdSet;
+use matching::field_value;
 use model::{AgentId, AppId, Attributes, InstanceId, Instant};
 
 use super::Marathon;
 use crate::instance::{Condition, Goal, Instance};
-use crate::matching::{self, Spread, field_value};
 use crate::offer::Offer;
 use crate::rollout;
 use crate::run_spec::{Operator, VersionedRunSpec};
+use crate::spread::spread_of;
 use crate::timers::Timer;
 
 /// How long a replacement instance waits for an offer from the chosen agent.
@@ -118,7 +119,7 @@ impl Marathon {
         let mut emptier =
             usable.into_iter().filter(|offer| count(offer) + 2 <= fullest.len()).peekable();
         emptier.peek()?;
-        let staying = Spread::of(definition, all().filter(|instance| instance.id != *leaving));
+        let staying = spread_of(definition, all().filter(|instance| instance.id != *leaving));
         let fitting = emptier.filter(|offer| {
             matching::place(definition, offer, &offer.resources, &staying, &mut self.entropy)
                 .is_ok()

@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 use std::net::IpAddr;
 
+use matching::ports;
 use wire::marathon::{HealthCheckResult, IpAddress, ReadinessCheckResult, ReadinessResponse, Task};
 
 use crate::health::Health;
 use crate::instance::{self, Condition, Instance};
-use crate::matching::ports;
 use crate::offer::{REGION, ZONE};
 use crate::residence::LocalVolume;
 use crate::run_spec::RunSpec;

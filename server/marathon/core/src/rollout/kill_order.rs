@@ -2,8 +2,9 @@
 
 use std::cmp::Reverse;
 
+use matching::field_value;
+
 use crate::instance::{Condition, Instance};
-use crate::matching::field_value;
 use crate::run_spec::{KillSelection, Operator, VersionedRunSpec};
 
 /// Sorts instances into the order in which they should be killed.

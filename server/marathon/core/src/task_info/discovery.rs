@@ -1,10 +1,10 @@
 //! The name and the ports by which DNS and other tools find a task.
 
+use matching::ports;
 use proto::mesos::v1;
 
 use super::labels;
 use crate::instance::Run;
-use crate::matching::ports;
 use crate::run_spec::{Networking, RunSpec, Workload};
 
 pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> v1::DiscoveryInfo {
@@ -31,7 +31,8 @@ fn ports_of(spec: &RunSpec, run: &Run, workload: &Workload) -> Vec<v1::Port> {
             all.map(|it| (&it.name, it.protocol, &it.labels, it.network_names.first())).collect()
         }
     };
-    let numbers = ports::effective(spec.networking(), run).into_iter().zip(&run.ports);
+    let numbers =
+        ports::effective(spec.networking(), run.lead(), &run.ports).into_iter().zip(&run.ports);
     let own = declared.into_iter().zip(numbers).take(workload.ports.end).skip(workload.ports.start);
     let mut all = Vec::new();
     for ((name, protocol, port_labels, network), (number, host_port)) in own {

@@ -7,8 +7,8 @@ use super::share;
 use crate::effect::Launch;
 use crate::identity::custom_executor_of;
 use crate::instance::Run;
+use crate::render;
 use crate::run_spec::Executor;
-use crate::{matching, render};
 
 /// Moves the command, the container and the executor's resources from `info` to an executor of its own. Checks and the
 /// kill policy stay with the task, for the executor to carry out.

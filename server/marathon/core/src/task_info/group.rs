@@ -10,7 +10,6 @@ use proto::mesos::v1::offer::operation::LaunchGroup;
 use super::{container, labels, of_workload, share};
 use crate::effect::Launch;
 use crate::identity::pod_executor_of;
-use crate::matching;
 
 /// Builds the operation that launches a pod; `None` for an app, and if the instance has no tasks.
 pub fn task_group(launch: &Launch, framework: Option<&v1::FrameworkId>) -> Option<LaunchGroup> {

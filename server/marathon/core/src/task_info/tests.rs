@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::instance::{Condition, Goal, Instance};
-use crate::matching;
 use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 fn variables_of(launch: &Launch) -> BTreeMap<String, String> {

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use matching::{Placement, Spread};
 use model::InstanceId;
 use proto::mesos::v1::offer::Operation;
 
 use crate::copies::{Purpose, Transfer};
 use crate::identity::new_instance_id;
 use crate::marathon::Marathon;
-use crate::matching::{self, Placement, Spread};
 use crate::offer::Offer;
 use crate::queue::RejectReason;
 use crate::residence::{Residence, Standing};
@@ -140,7 +140,7 @@ impl Marathon {
             self.register
                 .get(&self.register.get(label)?.copies.transfer.as_ref()?.target.as_ref()?.0)
         });
-        let mut spread = Spread::of(definition, std::iter::empty());
+        let mut spread = Spread::new(definition);
         staying.chain(coming).for_each(|it| spread.add(definition, &it.host, &it.attributes));
         matching::place(definition, offer, &offer.resources, &spread, &mut self.entropy)
     }

@@ -4,13 +4,13 @@
 
 use std::sync::Arc;
 
+use matching::Placement;
 use model::{AppId, InstanceId, Resources, Scalar, VolumeId};
 use proto::mesos::v1::offer::Operation;
 
 use crate::effect::Launch;
 use crate::instance::Instance;
 use crate::marathon::Marathon;
-use crate::matching::{self, Placement};
 use crate::offer::Offer;
 use crate::queue::RejectReason;
 use crate::residence::operations::{RESIDENCE_LABEL, Reserved, reservation};
@@ -52,7 +52,7 @@ impl Marathon {
         let Reserved { volumes, rest } = Reserved::within(left, &home.label);
         let others = left.checked_sub(&volumes)?.checked_sub(&rest)?;
         let room = others.checked_add(&rest.with_reservation(None)?)?;
-        Some(matching::place_at_home(definition, offer, &room, home, &mut self.entropy))
+        Some(matching::place_at_home(definition, offer, &room, home.home(), &mut self.entropy))
     }
 
     /// Stores the residence as `placement` makes it, and returns the launch with the operations that must precede it.

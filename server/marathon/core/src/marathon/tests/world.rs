@@ -25,7 +25,7 @@ use crate::offer::{Offer, Unavailability};
 use crate::queue::RejectReason;
 use crate::records::DamagedRecord;
 use crate::run_spec::RunSpec;
-use crate::{Command, Marathon, Settings, Start, matching};
+use crate::{Command, Marathon, Settings, Start};
 
 /// The wall clock at the start of every world.
 pub(super) const START_MILLIS: i64 = 1_700_000_000_000;

@@ -1,36 +1,44 @@
 //! Whether an offer can host one more instance of an app, and on which ports.
+//!
+//! It knows definitions and offers, but no instances and no deployments.
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
 
 mod constraints;
-pub(crate) mod disks;
-pub(crate) mod pass;
-pub(crate) mod ports;
+pub mod disks;
+pub mod entropy;
+mod home;
+pub mod offer;
+pub mod pass;
+pub mod ports;
+mod reason;
 mod suitability;
 
 use model::{Kind, Resources, Role, Scalar};
+use run_spec::{RunSpec, VersionedRunSpec};
 
-pub(crate) use constraints::{Spread, field_value};
+pub use constraints::{Spread, field_value};
+pub use home::{Home, LocalVolume};
+pub use reason::RejectReason;
 
 use crate::entropy::Entropy;
 use crate::offer::Offer;
-use crate::queue::RejectReason;
-use crate::residence::Residence;
-use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 /// The ports and resources that one instance uses from an offer.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Placement {
+pub struct Placement {
     /// The host port of each declared port, in order; 0 if the port has no host port.
-    pub(crate) ports: Vec<u16>,
+    pub ports: Vec<u16>,
     /// The resources that the instance uses, with the same reservations as in the offer.
-    pub(crate) used: Resources,
+    pub used: Resources,
     /// For each persistent volume, the disk that it is made of or grows by.
-    pub(crate) disks: Vec<Resources>,
+    pub disks: Vec<Resources>,
     /// What is left of the offer.
-    pub(crate) left: Resources,
+    pub left: Resources,
 }
 
 /// Fits one instance into `left`, the offer's remaining resources, or returns all the reasons why it does not fit.
-pub(crate) fn place(
+pub fn place(
     definition: &VersionedRunSpec,
     offer: &Offer,
     left: &Resources,
@@ -41,23 +49,20 @@ pub(crate) fn place(
 }
 
 /// Like [`place`], for an instance that has its volumes on this agent. `left` includes the rest of its residence.
-pub(crate) fn place_at_home(
+pub fn place_at_home(
     definition: &VersionedRunSpec,
     offer: &Offer,
     left: &Resources,
-    home: &Residence,
+    home: Home<'_>,
     entropy: &mut Entropy,
 ) -> Result<Placement, Vec<RejectReason>> {
     // It cannot make way for its neighbours, so only the constraints on the agent itself apply.
-    let alone = Spread::of(definition, std::iter::empty());
+    let alone = Spread::new(definition);
     fit(definition, offer, left, &alone, Some(home), entropy)
 }
 
 /// Finds the disk for a second set of volumes of an instance, and nothing else.
-pub(crate) fn place_volumes(
-    spec: &RunSpec,
-    left: &Resources,
-) -> Result<Placement, Vec<RejectReason>> {
+pub fn place_volumes(spec: &RunSpec, left: &Resources) -> Result<Placement, Vec<RejectReason>> {
     let chosen = disks::choose(spec, None, &left.unreserved()).and_then(|(disks, _)| {
         let left = disks.iter().try_fold(left.clone(), |left, it| left.checked_sub(it))?;
         Some(Placement { ports: Vec::new(), used: Resources::new(), disks, left })
@@ -70,7 +75,7 @@ fn fit(
     offer: &Offer,
     left: &Resources,
     spread: &Spread,
-    home: Option<&Residence>,
+    home: Option<Home<'_>>,
     entropy: &mut Entropy,
 ) -> Result<Placement, Vec<RejectReason>> {
     let spec = &definition.spec;
@@ -107,7 +112,7 @@ fn fit(
     let Some((disks, _)) = chosen.filter(|_| reasons.is_empty()) else { return Err(reasons) };
     let no_ports = || vec![RejectReason::InsufficientPorts];
     let (networking, free) = (spec.networking(), usable.ports());
-    let same = home.map(|it| it.ports.clone()).filter(|it| ports::will_do(it, networking, &free));
+    let same = home.map(|it| it.ports.to_vec()).filter(|it| ports::will_do(it, networking, &free));
     let ports = same.or_else(|| ports::choose(networking, &free, entropy)).ok_or_else(no_ports)?;
     let used = usable.pick(&wanted(definition, &ports)).ok_or_else(no_ports)?;
     let mut placement = Placement { ports, used, disks, left: Resources::new() };
@@ -117,27 +122,29 @@ fn fit(
 
 impl Placement {
     /// All that it takes from the offer.
-    pub(crate) fn taken(&self) -> Resources {
+    pub fn taken(&self) -> Resources {
         self.disks.iter().fold(self.used.clone(), |all, disk| all.reported_with(disk))
     }
 }
 
 /// The resources that a task and its executor need, given the definition and host ports. Reservations are ignored.
-pub(crate) fn wanted(definition: &VersionedRunSpec, ports: &[u16]) -> Resources {
+pub fn wanted(definition: &VersionedRunSpec, ports: &[u16]) -> Resources {
     resources(definition.spec.footprint(), ports).with_scalar("gpus", definition.spec.gpus())
 }
 
-pub(crate) fn resources(footprint: [Scalar; 3], ports: &[u16]) -> Resources {
+/// So many CPUs, and MiB of memory and disk, with these host ports.
+pub fn resources(footprint: [Scalar; 3], ports: &[u16]) -> Resources {
     scalars(footprint).with_ports(ports::as_ranges(ports))
 }
 
 /// The part of [`wanted`] that is for the custom executor.
-pub(crate) fn wanted_by_executor(spec: &RunSpec) -> Resources {
+pub fn wanted_by_executor(spec: &RunSpec) -> Resources {
     let own = spec.executor_resources();
     scalars([own.cpus, own.mem, own.disk])
 }
 
-pub(crate) fn scalars([cpus, mem, disk]: [Scalar; 3]) -> Resources {
+/// So many CPUs, and MiB of memory and disk.
+pub fn scalars([cpus, mem, disk]: [Scalar; 3]) -> Resources {
     Resources::new().with_scalar("cpus", cpus).with_scalar("mem", mem).with_scalar("disk", disk)
 }
 

@@ -3,15 +3,14 @@
 use std::cmp::Reverse;
 
 use model::{Kind, Quantity, Resources, Scalar};
+use run_spec::{Persistent, RunSpec};
 
-use crate::offer::Offer;
-use crate::residence::{LocalVolume, Residence};
-use crate::run_spec::{Persistent, RunSpec};
+use crate::{Home, LocalVolume};
 
 /// What each volume takes of `free`, and what is left then. One that `home` has takes only what it lacks.
-pub(super) fn choose(
+pub fn choose(
     spec: &RunSpec,
-    home: Option<&Residence>,
+    home: Option<Home<'_>>,
     free: &Resources,
 ) -> Option<(Vec<Resources>, Resources)> {
     let mut wanted: Vec<_> = spec.persistent_volumes().enumerate().collect();
@@ -20,29 +19,12 @@ pub(super) fn choose(
     let (mut disks, mut rest) = (vec![Resources::new(); wanted.len()], free.clone());
     for (at, (name, volume)) in wanted {
         disks[at] = match home {
-            Some(home) => growth(volume, home.volume(name)?, &rest)?,
+            Some(home) => growth(volume, home.volumes.iter().find(|it| it.name == name)?, &rest)?,
             None => smallest(volume, &rest)?,
         };
         rest = rest.checked_sub(&disks[at])?;
     }
     Some((disks, rest))
-}
-
-/// Whether `offer` would have the disk for an instance of `spec` if the volumes of `kept` were deleted.
-pub fn has_disk_without(
-    spec: &RunSpec,
-    home: Option<&Residence>,
-    offer: &Offer,
-    kept: &[&Residence],
-) -> bool {
-    let volumes = kept.iter().flat_map(|it| &it.volumes);
-    let freed =
-        volumes.map(|it| Resources::of(Kind::disk(it.source.clone()), Quantity::Scalar(it.size)));
-    let more = freed.chain(home.map(Residence::room));
-    let free = more.fold(offer.resources.unreserved(), |all, it| all.reported_with(&it));
-    let [_, _, sandbox] = spec.footprint();
-    choose(spec, home, &free)
-        .is_some_and(|(_, rest)| rest.filter(Kind::is_fungible).disk() >= sandbox)
 }
 
 fn growth(wanted: &Persistent, present: &LocalVolume, free: &Resources) -> Option<Resources> {

@@ -11,9 +11,9 @@ pub const REGION: &str = "@region";
 /// The same for its zone.
 pub const ZONE: &str = "@zone";
 /// The attribute of an agent that is in another region than the master.
-pub(crate) const REMOTE: &str = "@remote";
+pub const REMOTE: &str = "@remote";
 /// The attribute of an agent that has failed to set up the cluster's network.
-pub(crate) const DETACHED: &str = "@detached";
+pub const DETACHED: &str = "@detached";
 
 /// Resources of one agent that are offered to one role.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,7 +36,7 @@ pub struct Offer {
 
 impl Offer {
     /// Whether its agent should run no tasks at `wall`. See [`Unavailability::avoided`] for `lead`.
-    pub(crate) fn is_avoided(&self, lead: Option<Duration>, wall: Timestamp) -> bool {
+    pub fn is_avoided(&self, lead: Option<Duration>, wall: Timestamp) -> bool {
         self.unavailability.and_then(|it| it.avoided(lead)).is_some_and(|it| it.contains(&wall))
     }
 }
@@ -62,7 +62,7 @@ impl Unavailability {
     ///
     /// An unavailability is a maintenance window if it has an end time, and a drain if it has none. If `lead` is
     /// `None`, maintenance windows are ignored and only drains count.
-    pub(crate) fn avoided(self, lead: Option<Duration>) -> Option<Range<Timestamp>> {
+    pub fn avoided(self, lead: Option<Duration>) -> Option<Range<Timestamp>> {
         let lead = if self.end.is_some() { lead? } else { lead.unwrap_or_default() };
         let lead = i64::try_from(lead.as_millis()).unwrap_or(i64::MAX);
         let start = Timestamp::from_millis(self.start.as_millis().saturating_sub(lead));

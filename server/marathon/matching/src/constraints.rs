@@ -2,39 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use model::{Attributes, Timestamp};
+use model::Attributes;
+use run_spec::{Constraint, Operator, VersionedRunSpec};
 
-use crate::instance::{Condition, Instance};
 use crate::offer::Offer;
-use crate::run_spec::{Constraint, Operator, VersionedRunSpec};
-use crate::snapshot::Snapshot;
-
-/// Whether `instance` counts when constraints are evaluated: it must be placed on an agent, and its version must not be
-/// older than `configuration`, the time of the app's last configuration change.
-fn is_counted(instance: &Instance, configuration: Timestamp) -> bool {
-    let is_placed = match instance.condition {
-        Condition::Scheduled
-        | Condition::Unreachable
-        | Condition::Gone
-        | Condition::Unknown
-        | Condition::Dropped => false,
-        Condition::Provisioned
-        | Condition::Staging
-        | Condition::Starting
-        | Condition::Running
-        | Condition::Killing
-        | Condition::UnreachableInactive
-        | Condition::Finished
-        | Condition::Killed
-        | Condition::Failed
-        | Condition::Error => !instance.waits_for_launch(),
-    };
-    is_placed && instance.version >= configuration
-}
 
 /// How the instances of an app are spread over the values of its constraints' fields.
 #[derive(Debug)]
-pub(crate) struct Spread {
+pub struct Spread {
     /// One for each constraint, in order.
     tallies: Vec<Tally>,
 }
@@ -49,39 +24,13 @@ struct Tally {
 }
 
 impl Spread {
-    /// Counts those of `instances` that matter to the constraints of `definition`.
-    pub(crate) fn of<'a>(
-        definition: &VersionedRunSpec,
-        instances: impl Iterator<Item = &'a Instance>,
-    ) -> Self {
-        let constraints = definition.spec.constraints();
-        let mut spread = Self { tallies: constraints.iter().map(|_| Tally::default()).collect() };
-        if !constraints.is_empty() {
-            let counted =
-                instances.filter(|it| is_counted(it, definition.info.last_config_change_at));
-            for run in counted.filter_map(|it| it.run.as_ref()) {
-                spread.add(definition, &run.host, &run.attributes);
-            }
-        }
-        spread
-    }
-
-    /// Counts the residences of an app, since their instances come back to them whatever their state and version.
-    pub(crate) fn of_residents(definition: &VersionedRunSpec, state: &Snapshot) -> Self {
-        let mut spread = Self::of(definition, std::iter::empty());
-        for home in state.residences_of(definition.spec.id()).filter(|it| it.is_held()) {
-            spread.add(definition, &home.host, &home.attributes);
-        }
-        spread
+    /// That of an app without instances.
+    pub fn new(definition: &VersionedRunSpec) -> Self {
+        Self { tallies: definition.spec.constraints().iter().map(|_| Tally::default()).collect() }
     }
 
     /// Counts one more instance, on an agent with this name and these attributes.
-    pub(crate) fn add(
-        &mut self,
-        definition: &VersionedRunSpec,
-        host: &str,
-        attributes: &Attributes,
-    ) {
+    pub fn add(&mut self, definition: &VersionedRunSpec, host: &str, attributes: &Attributes) {
         for (constraint, tally) in definition.spec.constraints().iter().zip(&mut self.tallies) {
             if let Some(value) = field_value(&constraint.field, host, attributes) {
                 tally.add(value);
@@ -90,7 +39,7 @@ impl Spread {
     }
 
     /// Whether the constraints allow another instance on the offer's agent.
-    pub(super) fn allows(&self, definition: &VersionedRunSpec, offer: &Offer) -> bool {
+    pub(crate) fn allows(&self, definition: &VersionedRunSpec, offer: &Offer) -> bool {
         definition.spec.constraints().iter().zip(&self.tallies).all(|(constraint, tally)| {
             let offered = field_value(&constraint.field, &offer.host, &offer.attributes);
             tally.allows(constraint, offered.as_deref(), definition.spec.instances())
@@ -143,7 +92,7 @@ impl Tally {
 }
 
 /// The agent's value for the field that a constraint refers to; `None` if the agent does not have that field.
-pub(crate) fn field_value(field: &str, host: &str, attributes: &Attributes) -> Option<String> {
+pub fn field_value(field: &str, host: &str, attributes: &Attributes) -> Option<String> {
     match field {
         "hostname" | "@hostname" => Some(host.to_owned()),
         name => attributes.get(name).map(|value| value.to_string().replace(", ", ",")),

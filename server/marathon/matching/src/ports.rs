@@ -1,10 +1,9 @@
 //! Host ports of a task.
 
 use model::Ranges;
+use run_spec::Networking;
 
 use crate::entropy::Entropy;
-use crate::instance::Run;
-use crate::run_spec::Networking;
 
 /// The range from which ports are generated for tasks in a container network, given as (first port, number of ports).
 const OWN_PORTS: (u16, u32) = (1_025, 64_511);
@@ -25,7 +24,7 @@ enum Wanted {
 ///
 /// Ports are taken in sequence from a random starting point, so that a recently released port is not reused
 /// immediately. Returns `None` if the offer lacks a fixed port or has too few ports.
-pub(super) fn choose(
+pub(crate) fn choose(
     networking: &Networking,
     offered: &Ranges,
     entropy: &mut Entropy,
@@ -55,7 +54,7 @@ pub(super) fn choose(
 }
 
 /// Whether the host ports of an earlier run are among those `offered`, and are what the declared ports need.
-pub(super) fn will_do(earlier: &[u16], networking: &Networking, offered: &Ranges) -> bool {
+pub(crate) fn will_do(earlier: &[u16], networking: &Networking, offered: &Ranges) -> bool {
     let wanted = wanted(networking);
     let suits = |(wanted, port): (&Wanted, &u16)| match wanted {
         Wanted::Nothing => *port == 0,
@@ -95,14 +94,14 @@ fn wanted(networking: &Networking) -> Vec<Wanted> {
 /// For each declared port, returns the port at which the task is reachable (the values of `$PORT0` and so on).
 ///
 /// This is the host port if there is one, else the container port, else a number derived from the task's id.
-pub(crate) fn effective(networking: &Networking, run: &Run) -> Vec<u16> {
+pub fn effective(networking: &Networking, task: &model::TaskId, ports: &[u16]) -> Vec<u16> {
     let mappings = networking.port_mappings().unwrap_or_default();
     let declared = |index: usize| mappings.get(index).map_or(0, |port| port.container_port);
     let mut taken: Vec<u16> = mappings.iter().map(|port| port.container_port).collect();
-    let mut all = Vec::with_capacity(run.ports.len());
-    for (index, host_port) in run.ports.iter().enumerate() {
+    let mut all = Vec::with_capacity(ports.len());
+    for (index, host_port) in ports.iter().enumerate() {
         let port = match (*host_port, declared(index)) {
-            (0, 0) => own_port(run.lead(), &taken),
+            (0, 0) => own_port(task, &taken),
             (0, declared) => declared,
             (host_port, _) => host_port,
         };
@@ -128,12 +127,12 @@ fn own_port(task: &model::TaskId, taken: &[u16]) -> u16 {
 }
 
 /// Returns a task's host ports. Entries of 0, which mark ports that need no host port, are skipped.
-pub(crate) fn host_ports(ports: &[u16]) -> Vec<u16> {
+pub fn host_ports(ports: &[u16]) -> Vec<u16> {
     ports.iter().copied().filter(|port| *port != 0).collect()
 }
 
 /// The host ports among `ports`, as the ranges that Mesos uses.
-pub(super) fn as_ranges(ports: &[u16]) -> Ranges {
+pub(crate) fn as_ranges(ports: &[u16]) -> Ranges {
     Ranges::from_pairs(host_ports(ports).into_iter().map(|port| (u64::from(port), u64::from(port))))
 }
 

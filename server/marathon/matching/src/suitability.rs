@@ -2,16 +2,16 @@
 
 use model::lacks::Lack;
 use model::{Resources, Scalar};
+use run_spec::RunSpec;
 
+use crate::RejectReason;
 use crate::offer::{DETACHED, Offer, REGION, REMOTE};
-use crate::queue::RejectReason;
-use crate::run_spec::RunSpec;
 
 /// With this label set to `restricted`, what needs no GPU stays off the agents that have a free one.
 const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
 
 /// Why the agent cannot run `spec`, or should not.
-pub(super) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
+pub(crate) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
     let lacks = |lack: Lack| lack.is_in(&offer.attributes);
     let has_command = || spec.workloads().iter().any(|it| it.image().is_none());
     let names_region = || spec.constraints().iter().any(|it| it.field == REGION);
@@ -32,7 +32,7 @@ pub(super) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
     }
 }
 
-pub(super) fn wastes_gpus(spec: &RunSpec, free: &Resources) -> bool {
+pub(crate) fn wastes_gpus(spec: &RunSpec, free: &Resources) -> bool {
     free.gpus() > Scalar::ZERO
         && spec.gpus() == Scalar::ZERO
         && spec.labels().get(GPU_LABEL).is_some_and(|it| it == "restricted")

@@ -1,11 +1,9 @@
 use std::sync::Arc;
 
-use model::{AgentId, Attributes, InstanceId, OfferId, Resources, Role, Timestamp, identity};
+use model::{AgentId, Attributes, OfferId, Resources, Role, Timestamp};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::instance::{Condition, Goal, Instance, Run, Task};
-use crate::run_spec::RunSpec;
 
 const CONFIGURATION: Timestamp = Timestamp::from_millis(1_000);
 
@@ -34,33 +32,9 @@ fn offer(host: &str, attributes: &str) -> Offer {
     }
 }
 
-/// An instance that runs on the agent of `offer`.
-fn on(offer: &Offer) -> Instance {
-    let id = InstanceId::from("a.instance-1");
-    let run = Run {
-        agent: offer.agent.clone(),
-        host: Arc::clone(&offer.host),
-        attributes: Arc::clone(&offer.attributes),
-        role: Role::any(),
-        staged_at: CONFIGURATION,
-        started_at: None,
-        ports: Vec::new(),
-        addresses: Vec::new(),
-        tasks: vec![Task::new(identity::task_of(&id, 1), Condition::Running, None, CONFIGURATION)],
-    };
-    Instance {
-        app: identity::app_of(&id).unwrap(),
-        id,
-        version: CONFIGURATION,
-        goal: Goal::Running,
-        condition: Condition::Running,
-        since: CONFIGURATION,
-        incarnation: 1,
-        run: Some(run),
-        healthy: None,
-        checks: Default::default(),
-        volumes: Vec::new(),
-    }
+/// Stands for an instance that runs on the agent of `offer`.
+fn on(offer: &Offer) -> Offer {
+    offer.clone()
 }
 
 /// Matches against these instances of the app.
@@ -68,13 +42,15 @@ fn place<'a>(
     definition: &VersionedRunSpec,
     offer: &Offer,
     left: &Resources,
-    placed: impl Iterator<Item = &'a Instance>,
+    placed: impl Iterator<Item = &'a Offer>,
     entropy: &mut Entropy,
 ) -> Result<Placement, Vec<RejectReason>> {
-    super::place(definition, offer, left, &Spread::of(definition, placed), entropy)
+    let mut spread = Spread::new(definition);
+    placed.for_each(|it| spread.add(definition, &it.host, &it.attributes));
+    super::place(definition, offer, left, &spread, entropy)
 }
 
-fn fits(definition: &VersionedRunSpec, offer: &Offer, placed: &[Instance]) -> bool {
+fn fits(definition: &VersionedRunSpec, offer: &Offer, placed: &[Offer]) -> bool {
     let left = &offer.resources;
     place(definition, offer, left, placed.iter(), &mut Entropy::new(1)).is_ok()
 }
@@ -108,7 +84,7 @@ fn host_ports(network: Value, mappings: Value, offered: &str) -> Option<Vec<u16>
 fn assigned_ports(definition: &VersionedRunSpec, offered: &str) -> Option<Vec<u16>> {
     let resources = format!("cpus:2;mem:64;ports:[{offered}]");
     let offer = Offer { resources: Resources::parse(&resources).unwrap(), ..offer("h", "") };
-    let none: [Instance; 0] = [];
+    let none: [Offer; 0] = [];
     let assigned =
         place(definition, &offer, &offer.resources, none.iter(), &mut Entropy::new(7)).ok()?;
     let used = offer.resources.ports().checked_sub(&assigned.left.ports()).unwrap();
@@ -272,23 +248,6 @@ fn unique_and_max_per_count_the_instances_of_the_same_value() {
 }
 
 #[test]
-fn constraints_count_only_placed_instances_of_the_current_configuration() {
-    let here = offer("h", "");
-    let unique = constrained(json!(["hostname", "UNIQUE"]));
-    let with = |change: fn(&mut Instance)| {
-        let mut instance = on(&here);
-        change(&mut instance);
-        fits(&unique, &here, &[instance])
-    };
-    assert!(with(|i| i.version = Timestamp::from_millis(999)));
-    assert!(with(|i| i.condition = Condition::Unreachable));
-    assert!(with(|i| i.condition = Condition::Failed), "it waits for launch");
-    assert!(with(|i| i.condition = Condition::Gone));
-    assert!(!with(|i| i.condition = Condition::UnreachableInactive));
-    assert!(!with(|i| i.goal = Goal::Decommissioned));
-}
-
-#[test]
 fn cluster_places_all_instances_on_one_value() {
     let (a, b) = (offer("h1", "rack:a"), offer("h2", "rack:b"));
     assert!(fits(&constrained(json!(["rack", "CLUSTER", "b"])), &b, &[]));
@@ -317,7 +276,7 @@ fn group_by_spreads_evenly_over_the_groups_given() {
     let placed = [on(&racks[0])];
     assert_eq!(racks.each_ref().map(|rack| fits(&three, rack, &placed)), [false, true, true]);
     let four = definition(json!({"instances": 4, "constraints": [["rack", "GROUP_BY", "3"]]}));
-    let all: Vec<Instance> = racks.iter().map(on).collect();
+    let all: Vec<Offer> = racks.iter().map(on).collect();
     assert!(
         racks.iter().all(|rack| fits(&four, rack, &all)),
         "any rack may take the fourth instance"
@@ -396,7 +355,7 @@ proptest::proptest! {
         let text = format!("cpus:2;mem:64;ports:[{}]", ports.join(","));
         let resources = if free.is_empty() { "cpus:2;mem:64".to_owned() } else { text };
         let offer = Offer { resources: Resources::parse(&resources).unwrap(), ..offer("h", "") };
-        let none: [Instance; 0] = [];
+        let none: [Offer; 0] = [];
         let placed =
             place(&definition, &offer, &offer.resources, none.iter(), &mut Entropy::new(seed.into()));
         proptest::prop_assert_eq!(placed.is_ok(), free.len() >= usize::from(wanted));

@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 use model::{AppId, Resources};
 
+use crate::RejectReason;
 use crate::offer::Offer;
-use crate::queue::RejectReason;
 
 /// The instances that wait for an offer.
-pub(crate) trait Queue {
+pub trait Queue {
     /// What is kept of an instance that has been placed.
     type Launch;
 
@@ -30,18 +30,19 @@ pub(crate) trait Queue {
 }
 
 /// An instance that has found its place.
-pub(crate) struct Placed<L> {
-    pub(crate) launch: L,
+#[derive(Debug)]
+pub struct Placed<L> {
+    pub launch: L,
     /// What is left of the offer.
-    pub(crate) left: Resources,
+    pub left: Resources,
     /// Whether its app has a GROUP_BY constraint, so that offers which the app has refused may suit it now.
-    pub(crate) spreads: bool,
+    pub spreads: bool,
 }
 
 /// The apps that could use an offer. They take turns, so that none starves.
 #[derive(Debug, Default)]
-pub(crate) struct Turns {
-    pub(crate) apps: BTreeSet<AppId>,
+pub struct Turns {
+    pub apps: BTreeSet<AppId>,
     last_placed: Option<AppId>,
 }
 
@@ -55,19 +56,21 @@ impl Turns {
 }
 
 /// An offer while it is being matched.
-pub(crate) struct OfferInMatching<L> {
-    pub(crate) offer: Arc<Offer>,
-    pub(crate) left: Resources,
-    pub(crate) launches: Vec<L>,
-    pub(crate) refused: BTreeMap<AppId, Vec<RejectReason>>,
+#[derive(Debug)]
+pub struct OfferInMatching<L> {
+    pub offer: Arc<Offer>,
+    pub left: Resources,
+    pub launches: Vec<L>,
+    pub refused: BTreeMap<AppId, Vec<RejectReason>>,
     /// Whether every app has been tried and none fits the offer's remaining resources.
-    pub(crate) is_done: bool,
+    pub is_done: bool,
 }
 
 /// The offers being matched, and the remaining budget of match attempts.
-pub(crate) struct Pass<L> {
-    pub(crate) offers: Vec<OfferInMatching<L>>,
-    pub(crate) attempts_left: usize,
+#[derive(Debug)]
+pub struct Pass<L> {
+    pub offers: Vec<OfferInMatching<L>>,
+    pub attempts_left: usize,
     max_per_offer: usize,
     /// The positions of the offers that may take another instance.
     open: BTreeSet<usize>,
@@ -78,7 +81,7 @@ pub(crate) struct Pass<L> {
 }
 
 impl<L> Pass<L> {
-    pub(crate) fn new(offers: Vec<Offer>, attempts: usize, max_per_offer: usize) -> Self {
+    pub fn new(offers: Vec<Offer>, attempts: usize, max_per_offer: usize) -> Self {
         let matching = |offer: Offer| OfferInMatching {
             left: offer.resources.clone(),
             offer: Arc::new(offer),
@@ -97,7 +100,7 @@ impl<L> Pass<L> {
     }
 
     /// Places instances until none waits, none fits, or the attempts are used up.
-    pub(crate) fn run(&mut self, queue: &mut impl Queue<Launch = L>) {
+    pub fn run(&mut self, queue: &mut impl Queue<Launch = L>) {
         while !queue.turns().apps.is_empty() {
             let Some(&at) = self.open.range(self.next..).next().or(self.open.first()) else {
                 return;
@@ -112,12 +115,7 @@ impl<L> Pass<L> {
     }
 
     /// Tries `app` on an offer that has its volumes. Taking turns could use up the attempts before the two meet.
-    pub(crate) fn out_of_turn(
-        &mut self,
-        at: usize,
-        app: &AppId,
-        queue: &mut impl Queue<Launch = L>,
-    ) {
+    pub fn out_of_turn(&mut self, at: usize, app: &AppId, queue: &mut impl Queue<Launch = L>) {
         if queue.turns().apps.contains(app) && self.offers[at].launches.len() < self.max_per_offer {
             self.attempt(at, app, queue);
         }
@@ -172,7 +170,7 @@ impl<L> Pass<L> {
     }
 
     /// Has the offer tried again.
-    pub(crate) fn reopen(&mut self, at: usize) -> &mut OfferInMatching<L> {
+    pub fn reopen(&mut self, at: usize) -> &mut OfferInMatching<L> {
         self.open.insert(at);
         self.offers[at].is_done = false;
         &mut self.offers[at]
