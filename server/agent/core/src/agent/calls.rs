@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use imbl::OrdSet;
 use model::{Instant, RequestId, TaskId, TaskState};
 use proto::link::{ExecutorMessage, agent_frame};
 use proto::mesos::v1;
@@ -79,9 +80,11 @@ impl Agent {
         let mut effects = Vec::from_iter(custom.stream().map(Effect::CloseStream));
         (custom.session, custom.subscribe_by) = (Session::Open(stream), None);
         let is_ending = custom.ending.is_some();
+        // Each step below may send these, which must not then be taken for missed.
+        let unsent = custom.queued.clone();
         effects.extend(self.subscribed(name).and_then(|event| self.notify(name, event)));
         effects.extend(self.take_repeated_updates(now, name, updates));
-        effects.extend(self.catch_up(now, name, &held.into_iter().collect()));
+        effects.extend(self.catch_up(now, name, &held.into_iter().collect(), &unsent));
         if is_ending {
             effects.extend(self.notify(name, events::bare(event::Type::Shutdown)));
         }
@@ -138,12 +141,14 @@ impl Agent {
         now: Instant,
         name: &ContainerName,
         held: &BTreeSet<TaskId>,
+        unsent: &OrdSet<u64>,
     ) -> Vec<Effect> {
         let mut effects = Vec::new();
         for task in self.live_tasks(name) {
             if let Some(custom) = self.custom_mut(name)
                 && task.state == TaskState::Staging
                 && !held.contains(&task.key.task)
+                && !unsent.contains(&task.number)
             {
                 custom.queued.insert(task.number);
             }

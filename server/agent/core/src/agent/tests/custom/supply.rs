@@ -229,3 +229,13 @@ fn an_executor_remembers_its_last_200_tasks() {
         (201, false, true)
     );
 }
+
+#[test]
+fn a_task_that_waited_for_a_new_stream_is_sent_once() {
+    let (mut harness, name) = Harness::with_busy_executor();
+    harness.restart_beside(&name);
+    harness.give("b");
+    harness.resized(&name);
+    let effects = harness.call(subscribe(&[], &[reported("a", TaskState::Finished, 2)]));
+    assert_eq!(told(&effects), ["SUBSCRIBED", "ACKNOWLEDGED a", "LAUNCH b"]);
+}
