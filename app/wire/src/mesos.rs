@@ -10,3 +10,9 @@ pub const PROGRESS_LABEL: &str = "ekiden.launch-progress";
 /// A framework sets this label to `true` to declare that it responds to an inverse offer by moving its own tasks off
 /// the draining agent.
 pub const MOVES_TASKS_LABEL: &str = "ekiden.moves-tasks";
+
+/// A framework that sets this label to `true` is told which agents there are, whether or not they have anything to offer.
+pub const FOLLOWS_AGENTS_LABEL: &str = "ekiden.follows-agents";
+
+/// A drain kills a task with this label set to `true` only after the tasks without it have ended.
+pub const LEAVES_LAST_LABEL: &str = "ekiden.leaves-last";

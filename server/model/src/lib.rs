@@ -21,6 +21,7 @@ mod ranges;
 mod record;
 mod resources;
 mod role;
+pub mod roster;
 mod scalar;
 mod task_state;
 mod time;

@@ -20,7 +20,7 @@ use model::{
 };
 use proto::mesos::v1::framework_info::capability;
 use proto::mesos::v1::{AgentInfo, FrameworkInfo, MasterInfo};
-use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
+use wire::mesos::{FOLLOWS_AGENTS_LABEL, MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use crate::command::StreamId;
 use crate::convert::Form;
@@ -190,6 +190,10 @@ impl Framework {
     /// Whether the framework declares, through a label, that it moves its own tasks off draining agents.
     pub fn moves_tasks(&self) -> bool {
         self.has_label(MOVES_TASKS_LABEL)
+    }
+
+    pub(crate) fn follows_agents(&self) -> bool {
+        self.has_label(FOLLOWS_AGENTS_LABEL)
     }
 
     fn has_label(&self, key: &str) -> bool {

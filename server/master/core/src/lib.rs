@@ -37,6 +37,7 @@ mod offers;
 mod operations;
 pub mod record;
 mod recover;
+mod roster;
 mod snapshot;
 mod storage_full;
 mod subscribers;

@@ -18,6 +18,7 @@ use crate::effect::{Effect, Refusal, Reply};
 use crate::frameworks::Frameworks;
 use crate::offers::Offer;
 use crate::operations::Operations;
+use crate::roster::Roster;
 use crate::snapshot::Snapshot;
 use crate::switches::{InverseOfferNotices, Switches};
 
@@ -51,6 +52,7 @@ pub struct Master {
     pub(crate) notices: InverseOfferNotices,
     /// Agents whose drain or inverse offers need to be rechecked, because the current command may have affected them.
     pub(crate) to_review: BTreeSet<AgentId>,
+    pub(crate) roster: Roster,
     pub(crate) allocator: Allocator,
     pub(crate) counters: Counters,
     pub(crate) id_counters: IdCounters,
@@ -142,6 +144,7 @@ impl Master {
             switches: Switches::default(),
             notices: InverseOfferNotices::default(),
             to_review: BTreeSet::new(),
+            roster: Roster::default(),
             counters: Counters::default(),
             id_counters: IdCounters::default(),
             elected_at: wall,

@@ -20,7 +20,7 @@ use crate::master::Master;
 use crate::update::events;
 
 pub(crate) use self::accept::Accepted;
-pub(crate) use self::allocate::message as offer_message;
+pub(crate) use self::allocate::{attributes_of, message as offer_message};
 pub(crate) use self::decline::refusal_of;
 
 /// Free resources of one agent, offered to one framework in one role.

@@ -145,12 +145,16 @@ impl Master {
         }
     }
 
-    /// For each agent affected by the current command, advances its drain and updates its inverse offers.
+    /// For each agent affected by the current command, advances its drain, and updates its inverse offers and the roster.
     pub(crate) fn review_agents(&mut self) {
         while let Some(agent) = self.to_review.pop_first() {
             self.finish_drain(&agent);
             self.update_inverse_offers(&agent);
+            if self.review_standing(&agent) && self.live_tasks_on(&agent).next().is_some() {
+                self.resume_drain(&agent);
+            }
         }
+        self.send_roster_changes();
     }
 
     /// Handles a change to an agent. If the change may affect a drain or maintenance, queues the agent for

@@ -168,6 +168,7 @@ impl Master {
             self.agents.by_address.remove(&old_address);
             self.agents.by_address.insert(address, id.clone());
             self.publish_agent_added(id);
+            self.roster.note(id);
         }
         info!(agent.id = %id, "agent `{id}` reconnected");
     }
@@ -220,6 +221,7 @@ impl Master {
         self.allocator.add_agent(id.clone(), agent.ledger.total().clone());
         self.agents.registered.insert(id.clone(), Arc::new(agent));
         self.publish_agent_added(&id);
+        self.roster.note(&id);
     }
 
     /// Removes any other agent registered at the same address, since two agents cannot listen on the same host and

@@ -126,6 +126,9 @@ impl Master {
             master_info: Some(self.config.master.clone()),
         };
         self.send_event(&stream, events::subscribed(subscribed));
+        if framework.follows_agents() {
+            self.send_roster(id);
+        }
         self.resend_updates(id);
         self.resend_outcomes(id);
         self.set_roles(&framework, suppressed);

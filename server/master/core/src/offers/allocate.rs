@@ -84,6 +84,11 @@ impl Master {
     }
 }
 
+/// The attributes of an agent, as frameworks see them.
+pub(crate) fn attributes_of(agent: &AgentDescription) -> Vec<pb::Attribute> {
+    agent.info.attributes.iter().cloned().chain(lacks_of(agent)).collect()
+}
+
 /// The attribute that tells frameworks what an agent cannot run; `None` if it can run everything.
 fn lacks_of(agent: &AgentDescription) -> Option<pb::Attribute> {
     let all = [
@@ -112,13 +117,7 @@ pub(crate) fn message(offer: &Offer, framework: &Framework, agent: &Agent) -> pb
         hostname: agent.hostname().to_owned(),
         url: Some(agent.url()),
         resources: write_resources(&offer.resources, form),
-        attributes: agent
-            .info()
-            .attributes
-            .iter()
-            .cloned()
-            .chain(lacks_of(&agent.description))
-            .collect(),
+        attributes: attributes_of(&agent.description),
         executor_ids: executors.map(|executor| executor.info.executor_id.clone()).collect(),
         domain: agent.info().domain.clone(),
         allocation_info: form

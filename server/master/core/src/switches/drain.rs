@@ -2,7 +2,8 @@
 //!
 //! The master itself kills the tasks on a draining agent, and resends the kills whenever the agent reconnects.
 //! Frameworks that move their own tasks get an inverse offer instead, and their tasks are killed only when the drain
-//! time-out has passed. A custom executor is shut down as soon as it has no tasks left.
+//! time-out has passed. Tasks that leave last are spared while any other runs. A custom executor is shut down as soon as it
+//! has no tasks left.
 
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use proto::mesos::v1 as pb;
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{DrainState, KillPolicy, agent_info};
 use tracing::info;
+use wire::mesos::LEAVES_LAST_LABEL;
 
 use crate::agents::Agent;
 use crate::command::{LinkId, Timer};
@@ -111,6 +113,7 @@ impl Master {
     fn store_deactivated(&mut self, id: &AgentId, drain: Option<Drain>) {
         self.effects.push(Effect::Persist(SwitchRecord::Deactivated(id.clone(), drain).put()));
         self.switches.deactivated.insert(id.clone(), drain);
+        self.review_later(id);
         self.allocator.set_agent_active(id, false);
         self.rescind_agents_offers(id);
     }
@@ -136,14 +139,16 @@ impl Master {
         let elapsed = self.wall.as_millis().saturating_sub(drain.started_at.as_millis());
         let elapsed = Duration::from_millis(u64::try_from(elapsed).unwrap_or(0));
         let remaining = self.config.drain_timeout.saturating_sub(elapsed);
-        let mut is_waiting = false;
+        let (is_emptying, mut is_waiting) = (self.is_emptying(id), false);
         for (framework, task) in &agent.tasks {
-            if self.frameworks.task(framework, task).is_none_or(|task| task.state.is_terminal()) {
+            let Some(live) =
+                self.frameworks.task(framework, task).filter(|it| !it.state.is_terminal())
+            else {
                 continue;
-            }
+            };
             if !remaining.is_zero() && self.frameworks.moves_tasks(framework) {
                 is_waiting = true;
-            } else {
+            } else if !(is_emptying && leaves_last(live)) {
                 self.send_kill(link, framework, task, None);
             }
         }
@@ -151,6 +156,18 @@ impl Master {
         if is_waiting {
             self.arm(self.now + remaining, Timer::DrainDeadline { link });
         }
+    }
+
+    /// Whether the agent's drain waits for tasks that do not leave last. One that is not back after a failover may have some.
+    pub(crate) fn is_emptying(&self, id: &AgentId) -> bool {
+        self.switches.drain(id).is_some()
+            && (self.agents.get(id).is_none() || !self.live_tasks_on(id).all(leaves_last))
+    }
+
+    pub(super) fn live_tasks_on(&self, id: &AgentId) -> impl Iterator<Item = &Task> {
+        let keys = self.agents.get(id).into_iter().flat_map(|agent| &agent.tasks);
+        let tasks = keys.filter_map(|(framework, task)| self.frameworks.task(framework, task));
+        tasks.map(|task| &**task).filter(|task| !task.state.is_terminal())
     }
 
     /// Kills the remaining tasks of a draining agent when the drain's deadline timer fires. Does nothing if the agent
@@ -222,6 +239,11 @@ impl Master {
             }
         }
     }
+}
+
+fn leaves_last(task: &Task) -> bool {
+    let mut labels = task.description.labels.iter().flat_map(|it| &it.labels);
+    labels.any(|it| it.key == LEAVES_LAST_LABEL && it.value() == "true")
 }
 
 fn supports_draining(agent: &Agent) -> bool {

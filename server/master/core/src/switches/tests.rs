@@ -5,6 +5,7 @@ mod allocation;
 mod maintenance;
 mod possible_offers;
 mod quota;
+mod roster;
 
 use std::sync::Arc;
 

@@ -22,7 +22,7 @@ fn kills(effects: &[Effect]) -> Vec<Option<i64>> {
 }
 
 /// Reports task `t` as killed and acknowledges the update.
-fn end_task(cluster: &mut TestMaster) -> Vec<Effect> {
+pub(super) fn end_task(cluster: &mut TestMaster) -> Vec<Effect> {
     let mut effects = cluster.update("m-S0", "t", TaskState::Killed, 2);
     assert!(!is_drained(cluster), "the update has not been acknowledged yet");
     let acknowledge = Some(call::Acknowledge {

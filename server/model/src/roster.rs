@@ -1,0 +1,40 @@
+//! What the master tells a framework that follows the agents. Offers cannot tell it, since a full agent makes none.
+//!
+//! The notices are JSON in MESSAGE events. Those right after SUBSCRIBED list all agents, and later ones what has changed.
+
+use proto::mesos::v1::{AgentInfo, Unavailability};
+use serde::{Deserialize, Serialize};
+
+use crate::AgentId;
+
+/// The id of the executor, and of the agent, that the notices come from.
+pub const SENDER: &str = "ekiden.roster";
+
+/// News of some agents.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Notice {
+    /// An agent without an entry is unreachable or gone.
+    pub agents: Vec<(AgentId, Option<Entry>)>,
+    /// Whether the framework now knows all agents.
+    pub is_complete: bool,
+}
+
+/// An agent that is registered, or expected back after a failover.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Entry {
+    /// Its host name, domain and attributes, as in its offers.
+    pub info: AgentInfo,
+    /// What operators have done to it.
+    pub standing: Standing,
+}
+
+/// What operators have done to an agent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub struct Standing {
+    /// Whether it gets no new tasks, as during and after a drain.
+    pub is_deactivated: bool,
+    /// Whether its drain still waits for tasks that do not leave last.
+    pub is_emptying: bool,
+    /// Its maintenance window.
+    pub window: Option<Unavailability>,
+}
