@@ -20,9 +20,9 @@ use super::volumes::DataOfDestroyed;
 use crate::api::batch::parent_of;
 use crate::api::{Change, Outcome, curl, send};
 use crate::definition::MAX_INSTANCES;
-use crate::i18n::AppWords;
 use crate::i18n::phrases::{self, Done};
 use crate::i18n::timeline::TimelineWords;
+use crate::i18n::{AppWords, FormWords};
 use action::{Action, last_part};
 use preview::{Preview, allows};
 
@@ -74,14 +74,21 @@ pub(super) fn ActionDialogs(
     let action = Memo::new(move |_| {
         let subject = subject.get();
         let facts = untrack(|| facts.run(subject.clone()));
-        let is_pod = facts.is_pod;
+        let Facts { is_pod, is_on_every_agent, .. } = facts;
         let action =
             search.with(|query| Action::from_query(query.trim_start_matches('?'), facts))?;
-        (is_allowed && !subject.is_empty()).then_some((action, subject, is_pod))
+        (is_allowed && !subject.is_empty()).then_some((action, subject, is_pod, is_on_every_agent))
     });
     move || {
-        let (action, subject, is_pod) = action.get()?;
-        let props = ActionDialogProps { action, subject, is_pod, close: modal.closing(), preview };
+        let (action, subject, is_pod, is_on_every_agent) = action.get()?;
+        let props = ActionDialogProps {
+            action,
+            subject,
+            is_pod,
+            is_on_every_agent,
+            close: modal.closing(),
+            preview,
+        };
         Some(lazy_dialog!(dialogs, ActionDialog(props: ActionDialogProps)))
     }
 }
@@ -92,6 +99,7 @@ fn ActionDialog(
     /// Id of the app or the deployment.
     subject: String,
     is_pod: bool,
+    is_on_every_agent: bool,
     close: Callback<()>,
     preview: Signal<Option<RollbackPreview>>,
 ) -> impl IntoView {
@@ -196,6 +204,7 @@ fn ActionDialog(
                 <div class="body">
                     {problem}
                     <p>{action.question(lang, &subject)}</p>
+                    {(is_scale && is_on_every_agent).then(|| view! { <p>{FormWords::of(lang).scale_per_agent}</p> })}
                     {(action == Action::Destroy).then(|| view! { <DataOfDestroyed within=vec![subject.clone()]/> })}
                     {is_rollback.then(|| view! { <Preview preview=preview/> })}
                     <ActionInput action=action.clone() subject=subject.clone() typed=typed/>

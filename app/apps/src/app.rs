@@ -207,6 +207,7 @@ pub(super) fn facts_of(detail: Memo<AppDetail>) -> Callback<String, Facts> {
                 detail.deployment.clone().filter(|it| it.id == subject).unwrap_or_default();
             Facts {
                 is_pod: detail.row.is_pod,
+                is_on_every_agent: detail.row.per_agent.is_some(),
                 instances: detail.row.tally.wanted,
                 apps: deployment.apps,
                 created: deployment.created,

@@ -13,6 +13,7 @@ use super::new::text as json;
 use super::secrets::MoveToSecret;
 use super::urls::{self, Tab};
 use crate::api::secrets::MOVE;
+use crate::definition::without_files;
 use crate::i18n::history::HistoryWords;
 use crate::i18n::{AppWords, FormWords, InstanceWords, PodWords, SecretWords, phrases};
 use crate::json_editor::JsonLines;
@@ -97,6 +98,11 @@ fn facts(lang: Lang, app: &App) -> Facts {
     let env =
         app.env.iter().filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)));
     let labels = app.labels.iter().map(|(key, value)| format!("{key}={}", shortened(value)));
+    let instances = if app.on_every_agent && app.instances > 0 {
+        form.on_every_agent.to_owned()
+    } else {
+        app.instances.to_string()
+    };
     let command = app.cmd.clone().or_else(|| (!app.args.is_empty()).then(|| app.args.join(" ")));
     vec![
         (words.id, app.id.clone()),
@@ -107,7 +113,7 @@ fn facts(lang: Lang, app: &App) -> Facts {
         (words.cpus, format::number(app.cpus)),
         (words.environment, env.collect::<Vec<_>>().join("\n")),
         (form.executor, executor(app)),
-        (words.instances, app.instances.to_string()),
+        (words.instances, instances),
         (words.memory, format!("{} MiB", format::number(app.mem))),
         (
             words.network,
@@ -219,8 +225,28 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                 <div class="code" tabindex="0" role="group" aria-label="JSON" data-testid="definition"><JsonLines text=text/></div>
             </section>
         </div>
+        {move || shown.with(config_files)}
         <ForDeployers><MoveToSecret app=app/></ForDeployers>
     }
+}
+
+/// The text of each config file. Of several, none is unfolded at first.
+fn config_files(definition: &Definition) -> Option<AnyView> {
+    let (_, files) = without_files(definition.json());
+    let count = files.len();
+    let file = |(path, text): (String, String)| {
+        let label = path.clone();
+        view! { <details open=count == 1><summary class="file-name">{path}</summary><pre tabindex="0" role="group" aria-label=label>{text}</pre></details> }
+    };
+    (count > 0).then(|| {
+        view! {
+            <section class="panel config-files" data-testid="config-files">
+                <div class="panel-head"><h2>{FormWords::here().config_files}</h2></div>
+                {files.into_iter().map(file).collect_view()}
+            </section>
+        }
+        .into_any()
+    })
 }
 
 /// Offers to show the values that look like passwords, and to move each into a secret.

@@ -7,6 +7,7 @@
 mod compare;
 mod constraints;
 mod fields;
+mod files;
 mod fix;
 mod form;
 mod lists;
@@ -21,8 +22,9 @@ mod unknown;
 mod update;
 mod volumes;
 
-pub use compare::{Change, Line, changes, lines};
+pub use compare::{Change, changes};
 pub use fields::{Field, Kind, MAX_INSTANCES};
+pub use files::without_files;
 pub use fix::fixed;
 pub use form::{Form, Place};
 pub use lists::{Column, List};

@@ -94,9 +94,9 @@ impl Section {
     }
 }
 
-/// The form's sections. They match the sections of the original Marathon form, in the same order. There is one extra
-/// section, for secrets.
-fn sections(words: &FormWords) -> [Section; 9] {
+/// The form's sections. They match the sections of the original Marathon form, in the same order. There are two extra
+/// sections, for config files and secrets.
+fn sections(words: &FormWords) -> [Section; 10] {
     let section = |name, title, fields, lists| Section { name, title, fields, lists };
     [
         section(
@@ -108,6 +108,7 @@ fn sections(words: &FormWords) -> [Section; 9] {
                 (Field::Mem, 3),
                 (Field::Disk, 3),
                 (Field::Instances, 3),
+                (Field::OnEveryAgent, 12),
                 (Field::Cmd, 12),
             ],
             &[],
@@ -134,6 +135,7 @@ fn sections(words: &FormWords) -> [Section; 9] {
         section("labels", words.labels, &[], &[List::Labels]),
         section("health", words.health_checks, &[], &[List::Checks]),
         section("volumes", words.volumes, &[], &[List::Persistent, List::Volumes, List::External]),
+        section("files", words.config_files, &[], &[List::Files]),
         section("secrets", words.secrets, &[], &[List::Secrets]),
         section(
             "optional",
@@ -272,7 +274,7 @@ mod tests {
             ));
             let sections = form.split("</fieldset>").filter(|part| part.contains("<fieldset"));
             let sections: Vec<_> = sections.collect();
-            assert_eq!(sections.len(), 9);
+            assert_eq!(sections.len(), 10);
             for section in sections {
                 let (heading, content) = section.split_once("</h3>").unwrap();
                 let mut texts = content.split('>').filter_map(|part| part.split('<').next());

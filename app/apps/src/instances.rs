@@ -98,7 +98,7 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
     };
     view! {
         <section class="panel">
-            <div class="panel-head"><ForDeployers><KillButtons tasks=tasks/></ForDeployers><span class="grow"></span><Find links=links/></div>
+            <div class="panel-head"><ForDeployers><KillButtons tasks=tasks detail=detail/></ForDeployers><span class="grow"></span><Find links=links/></div>
             <form class="scroll" id=FORM method="get" action=use_location().pathname>
                 <table class="tbl to-cards tall instances" data-testid="table-instances">
                     <caption class="sr">{words.instances_tab}</caption>
@@ -159,7 +159,7 @@ pub(super) fn NewestInstances(detail: Memo<AppDetail>) -> impl IntoView {
 /// The kill buttons for the selected instances. They open the kill dialog; without JavaScript, they do so by submitting
 /// the form.
 #[component]
-fn KillButtons(tasks: Memo<Vec<String>>) -> impl IntoView {
+fn KillButtons(tasks: Memo<Vec<String>>, detail: Memo<AppDetail>) -> impl IntoView {
     let words = InstanceWords::here();
     let lang = Boot::here().lang;
     let modal = Modal::here();
@@ -167,6 +167,8 @@ fn KillButtons(tasks: Memo<Vec<String>>) -> impl IntoView {
     let is_none = move || tasks.with(Vec::is_empty);
     let button = |kind: &'static str, label: &'static str, testid: &'static str| {
         let navigate = navigate.clone();
+        let is_hidden =
+            move || kind == "kill-scale" && detail.with(|it| it.row.per_agent.is_some());
         let open_dialog = move |event: MouseEvent| {
             event.prevent_default();
             let url = untrack(|| modal.href(kind, ""));
@@ -174,7 +176,7 @@ fn KillButtons(tasks: Memo<Vec<String>>) -> impl IntoView {
             navigate(&url, NavigateOptions { scroll: false, ..NavigateOptions::default() });
         };
         view! {
-            <button type="submit" form=FORM name="modal" value=kind class="btn sm danger" data-testid=testid prop:disabled=is_none on:click=open_dialog>
+            <button type="submit" form=FORM name="modal" value=kind class="btn sm danger" data-testid=testid hidden=is_hidden prop:disabled=is_none on:click=open_dialog>
                 {label}
             </button>
         }

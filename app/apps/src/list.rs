@@ -175,7 +175,8 @@ fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -
         rows.with(|rows| {
             let row = rows.iter().find(|row| row.id == app);
             let (is_pod, instances) = row.map_or((false, 1), |row| (row.is_pod, row.tally.wanted));
-            Facts { is_pod, instances, ..Facts::default() }
+            let is_on_every_agent = row.is_some_and(|row| row.per_agent.is_some());
+            Facts { is_pod, is_on_every_agent, instances, ..Facts::default() }
         })
     });
     let groups =

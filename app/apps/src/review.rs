@@ -1,13 +1,16 @@
 //! Compares two definitions and shows what a change does to the instances.
 
-use console_data::{Effect, FieldChange, Review, RunningTask};
+use std::collections::BTreeSet;
+
+use console_data::{FieldChange, Review, RunningTask};
 use kit::boot::Boot;
 use kit::components::Icon;
 use kit::format;
 use leptos::prelude::*;
+use wording::diff::{Line, lines};
 
 use super::new::text;
-use crate::definition::{Change, Line, changes, lines};
+use crate::definition::{Change, changes, without_files};
 use crate::i18n::definition::phrases;
 use crate::i18n::{FormWords, deployments, overview};
 
@@ -22,10 +25,10 @@ pub(super) fn ReviewPanel(
     /// Number of running instances.
     running: u32,
 ) -> impl IntoView {
-    let Review { before, after, running: tasks, strategy } = review;
+    let effect = review.effect(running);
+    let Review { before, after, running: tasks, strategy, .. } = review;
     let words = FormWords::here();
     let lang = Boot::here().lang;
-    let effect = Effect::between(before.as_ref(), &after, running);
     let after = after.masked(before.as_ref().unwrap_or(&after));
     let before = before.map(|it| it.masked(&it));
     let all: Vec<Change> =
@@ -66,8 +69,31 @@ pub(super) fn ReviewPanel(
     }
 }
 
-/// Renders a side-by-side diff of two definitions, below the `heads` of its two columns.
+/// Renders a side-by-side diff of two definitions, below the `heads` of its two columns. Each config file that differs has
+/// one of its own.
 pub(super) fn diff(heads: [&'static str; 2], before: &str, after: &str) -> AnyView {
+    let [(old, old_files), (new, new_files)] =
+        [before, after].map(|it| without_files(serde_json::from_str(it).unwrap_or_default()));
+    if old_files.is_empty() && new_files.is_empty() {
+        return text_diff(heads, before, after);
+    }
+    let rest = (old != new).then(|| {
+        let [old, new] =
+            [old, new].map(|it| if it.is_null() { String::new() } else { format!("{it:#}") });
+        text_diff(heads, &old, &new)
+    });
+    let paths = BTreeSet::from_iter(old_files.keys().chain(new_files.keys()));
+    let changed =
+        paths.into_iter().filter(|it| old_files.get(*it) != new_files.get(*it)).map(|path| {
+            let [old, new] =
+                [&old_files, &new_files].map(|it| it.get(path).map_or("", String::as_str));
+            view! { <h3 class="file-name">{path.clone()}</h3>{text_diff(heads, old, new)} }
+                .into_any()
+        });
+    rest.into_iter().chain(changed).collect::<Vec<_>>().into_any()
+}
+
+fn text_diff(heads: [&'static str; 2], before: &str, after: &str) -> AnyView {
     let words = FormWords::here();
     let lang = Boot::here().lang;
     let rows = lines(before, after).into_iter().map(move |line| row(lang, line));

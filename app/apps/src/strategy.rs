@@ -15,6 +15,7 @@ use leptos::prelude::*;
 
 use self::draft::Draft;
 use self::fields::{Kinds, Number, Rebalance, Steps};
+use crate::i18n::FormWords;
 use crate::i18n::traffic::TrafficWords;
 use crate::strategy_form::Field;
 
@@ -41,6 +42,7 @@ fn Sheet(detail: Memo<AppDetail>, app: String) -> impl IntoView {
     view! {
         <form class="panel strategy" method="post" action="/ui/do/strategy" data-testid="strategy" on:submit=submit>
             <h2>{words.strategy}</h2>
+            {move || detail.with(|it| it.row.per_agent).map(|_| view! { <p class="fitline"><Icon name="info"/>{FormWords::of(lang).always_rolling}</p> })}
             <FormFields fields=hidden/>
             <fieldset class="all-fields" disabled=is_read_only>
                 <Kinds draft=draft/>

@@ -336,6 +336,9 @@ pub struct AppRow {
     /// Whether it is a pod.
     #[serde(default)]
     pub is_pod: bool,
+    /// If it runs on every agent: 1, or 0 while it is suspended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub per_agent: Option<u32>,
     /// Docker image. For a pod, what each container runs.
     pub image: Option<String>,
     /// Shell command.

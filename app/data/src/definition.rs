@@ -6,8 +6,9 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 use wire::hidden::masked;
 use wire::marathon::App;
+use wire::marathon::additions::ON_EVERY_AGENT;
 
-/// A definition as `/v2/apps` or `/v2/pods` has it, without runtime fields.
+/// A whole definition, without runtime fields.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Definition {
@@ -47,6 +48,13 @@ impl Definition {
         match self {
             Self::App(app) => &app.id,
             Self::Pod(pod) => pod["id"].as_str().unwrap_or_default(),
+        }
+    }
+
+    pub fn is_on_every_agent(&self) -> bool {
+        match self {
+            Self::App(app) => app.on_every_agent,
+            Self::Pod(pod) => pod[ON_EVERY_AGENT] == true,
         }
     }
 

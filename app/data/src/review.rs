@@ -15,6 +15,9 @@ pub struct Review {
     pub before: Option<Definition>,
     /// The definition after the update. Service ports that Marathon has yet to assign are 0.
     pub after: Definition,
+    /// If it is to run on every agent: on how many.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub agents: Option<u32>,
     /// All running tasks.
     pub running: Vec<RunningTask>,
     /// The app's strategy, which says how instances are replaced.
@@ -42,6 +45,16 @@ pub struct Effect {
     pub stopped: u32,
 }
 
+impl Review {
+    /// What the update does to an app with so many `running` instances.
+    pub fn effect(&self, running: u32) -> Effect {
+        if self.after.is_on_every_agent() && self.before.as_ref() != Some(&self.after) {
+            return Effect::replacing(running, self.agents.unwrap_or(running));
+        }
+        Effect::between(self.before.as_ref(), &self.after, running)
+    }
+}
+
 impl Effect {
     /// Computes the effect on an app, where `running` is its running instance count. Both definitions must be in the
     /// form that Marathon returns.
@@ -57,6 +70,10 @@ impl Effect {
                 stopped: had.saturating_sub(wanted),
             };
         }
+        Self::replacing(running, wanted)
+    }
+
+    fn replacing(running: u32, wanted: u32) -> Self {
         Self {
             restarted: running.min(wanted),
             started: wanted.saturating_sub(running),

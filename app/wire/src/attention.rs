@@ -340,6 +340,13 @@ pub enum Shortage {
         /// What it lacks there; `None` if the agent does not offer the volumes.
         why: Option<Box<Shortage>>,
     },
+    /// Every agent should run an instance, and this one does not.
+    MissingOn {
+        /// That agent.
+        host: String,
+        /// What it lacks; `None` if it offers nothing.
+        why: Option<Box<Shortage>>,
+    },
     /// No agent offers a port that the app insists on.
     PortOutside {
         /// The port.

@@ -1,9 +1,13 @@
 //! The one rule by which the values of a definition that look like passwords are hidden, in the API's differences and on
 //! every page of the consoles.
 
+mod in_files;
+
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+
+pub use in_files::{has_hidden_line, masked_file};
 
 /// If an environment variable's name contains one of these words, the variable's value is hidden.
 const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
@@ -17,9 +21,17 @@ pub fn child_path(path: &str, name: &str) -> String {
 
 /// The name of the variable at `path`, which may be one of an app, of a pod, or of a pod's container.
 pub fn variable_of(path: &str) -> Option<&str> {
-    let in_container = || Some(path.strip_prefix("containers.")?.split_once('.')?.1);
-    path.strip_prefix("env.")
-        .or_else(|| in_container().unwrap_or(path).strip_prefix("environment."))
+    path.strip_prefix("env.").or_else(|| in_workload(path).strip_prefix("environment."))
+}
+
+/// The name of the config file at `path`.
+pub fn file_of(path: &str) -> Option<&str> {
+    in_workload(path).strip_prefix("configFiles.")
+}
+
+/// `path` from the container of a pod that it leads into, if any.
+pub fn in_workload(path: &str) -> &str {
+    path.strip_prefix("containers.").and_then(|it| it.split_once('.')).map_or(path, |it| it.1)
 }
 
 /// Returns `value` with all secrets redacted, including nested ones. Nested values matter because a diff may contain a
@@ -47,6 +59,7 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
             };
             Value::Array(items.iter().enumerate().map(item).collect())
         }
+        Value::String(text) if file_of(path).is_some() => masked_file(text, None).into(),
         // `--env NAME=VALUE` among the options of `docker run` sets a variable too.
         Value::String(text) if path.starts_with("container.docker.parameters.") => {
             match text.split_once('=') {
@@ -69,20 +82,24 @@ pub fn is_secret(name: &str) -> bool {
 pub fn masked<T: Serialize + DeserializeOwned + Default>(definition: &T, other: &T) -> T {
     let [real, other] = [definition, other].map(|it| serde_json::to_value(it).unwrap_or_default());
     let mut shown = without_secrets("", &real);
-    mark_changed(&mut shown, &real, &other);
+    mark_changed("", &mut shown, &real, &other);
     serde_json::from_value(shown).unwrap_or_default()
 }
 
-fn mark_changed(shown: &mut Value, real: &Value, other: &Value) {
+fn mark_changed(path: &str, shown: &mut Value, real: &Value, other: &Value) {
     match shown {
         Value::Object(members) => {
-            members.iter_mut().for_each(|(name, it)| mark_changed(it, &real[name], &other[name]));
+            members.iter_mut().for_each(|(name, it)| {
+                mark_changed(&child_path(path, name), it, &real[name], &other[name])
+            });
         }
         Value::Array(items) => {
-            items
-                .iter_mut()
-                .enumerate()
-                .for_each(|(at, it)| mark_changed(it, &real[at], &other[at]));
+            items.iter_mut().enumerate().for_each(|(at, it)| {
+                mark_changed(&child_path(path, &at.to_string()), it, &real[at], &other[at])
+            });
+        }
+        Value::String(text) if file_of(path).is_some() => {
+            *text = masked_file(real.as_str().unwrap_or_default(), other.as_str());
         }
         Value::String(text) if real != text.as_str() && other.is_string() && real != other => {
             text.push('•')

@@ -6,6 +6,7 @@
 //!
 //! Source: d2iq-archive/marathon: docs/docs/rest-api/public/api/v2/types/*.raml.
 
+pub mod additions;
 mod app;
 mod check;
 mod container;

@@ -1,4 +1,4 @@
-//! What the consoles and the command line both tell people: causes, amounts, times, and misspelt names.
+//! What the consoles and the command line both tell people: causes, amounts, times, differences, and misspelt names.
 //!
 //! **Invariant.** It knows neither pages nor terminals, and never reads the clock.
 #![forbid(unsafe_code)]
@@ -15,6 +15,7 @@ macro_rules! say {
 }
 
 pub mod attention;
+pub mod diff;
 pub mod format;
 mod lang;
 pub mod phrases;

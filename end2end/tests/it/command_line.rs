@@ -2,7 +2,7 @@
 //!
 //! `EKIDEN_BLESS=1` rewrites the transcripts in `fixtures/command-line`.
 
-mod shell;
+pub(crate) mod shell;
 
 use anyhow::{Result, ensure};
 use end2end::cluster::Cluster;

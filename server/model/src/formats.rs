@@ -87,8 +87,16 @@ pub const MACHINES: Format =
 pub const NETWORK: Format =
     Format { level: 11, since: "0.18.0", feature: "the cluster's network", data_folder: "0.18.0" };
 
+/// Config files, and instances on every agent. Masters of earlier versions would start such an app once, without its files.
+pub const ADDITIONS: Format = Format {
+    level: 12,
+    since: "0.19.0",
+    feature: "`configFiles` or `onEveryAgent`",
+    data_folder: "0.19.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 11] = [
+pub const ALL: [Format; 12] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -100,6 +108,7 @@ pub const ALL: [Format; 11] = [
     PODS,
     MACHINES,
     NETWORK,
+    ADDITIONS,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -175,7 +175,7 @@ impl World {
     fn new_definition(&mut self, app: &AppId) -> (RunSpec, AppState) {
         self.client.marks += 1;
         let mark = format!("m{}", self.client.marks);
-        let instances = u32::try_from(self.random.between(1, 4)).unwrap_or(1);
+        let mut instances = u32::try_from(self.random.between(1, 4)).unwrap_or(1);
         let capacities = [(1.0, 1.0), (0.5, 0.5), (0.5, 0.0), (0.0, 0.0), (1.0, 0.0)];
         let capacities = self.random.pick(&capacities).unwrap_or((1.0, 1.0));
         let after = |inactive: u32, expunge: u32| json!({"inactiveAfterSeconds": inactive, "expungeAfterSeconds": expunge});
@@ -194,6 +194,7 @@ impl World {
             posted["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
         }
         self.vary_network(&mut posted);
+        self.vary_spread(&mut posted, &mut instances);
         if self.check.has_pods && app.as_str() != "/batch" {
             return (crate::pods::like(&posted), Some((instances, mark)));
         }

@@ -20,14 +20,21 @@ use crate::{AFTEREFFECT_PERIOD, CONVERGENCE_TIMEOUT, Failure, Options, settle};
 /// # Errors
 /// When an invariant is violated.
 pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure>> {
-    let (mut world, mut random, mut finished) = (World::new(seed, options), Random::new(!seed), 0);
+    let mut world = World::new(seed, options);
+    let finished = operate(seed, &mut world);
+    settle(seed, world).map(|_| finished)
+}
+
+/// Acts until the faults are over and all agents are active. Returns how many drains have finished.
+pub(crate) fn operate(seed: u64, world: &mut World) -> usize {
+    let (mut random, mut finished) = (Random::new(!seed), 0);
     let healed = world.faults.ends_at;
     while world.violation.is_none() {
         world.run_until(world.now + Duration::from_secs(2));
         if world.now > healed + CONVERGENCE_TIMEOUT {
             world.fail("convergence", "the operator cannot reactivate all agents".to_owned());
         }
-        let Some((node, state)) = reachable_leader(&world) else { continue };
+        let Some((node, state)) = reachable_leader(world) else { continue };
         let switch = match state.switches.deactivated.iter().next() {
             Some((agent, Some(drain))) if drain.is_drained => {
                 finished += 1;
@@ -48,7 +55,7 @@ pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure
         // No pending call has this request id, so the master's reply is dropped.
         world.enqueue_for_master(node, Command::Operate { request: RequestId(u64::MAX), switch });
     }
-    settle(seed, world).map(|_| finished)
+    finished
 }
 
 /// Returns the node whose master can currently accept a drain or a reactivation, along with that master's published

@@ -39,6 +39,8 @@ pub(crate) struct Checks {
     pub(crate) epochs: Epochs,
     pub(crate) residents: Option<Residents>,
     pub(crate) has_pods: bool,
+    /// How many instances for every agent have been launched, in a run that has such an app.
+    pub(crate) every_agent: Option<usize>,
     pub(crate) names: Option<crate::names::Addresses>,
     pub(crate) started: Started,
     pub(crate) terminal: Terminal,
@@ -61,6 +63,7 @@ impl World {
                 residents.published(&marathon.published, self.now);
             }
             self.check_capacity(node, before);
+            self.check_one_per_agent(node, before);
         }
     }
 

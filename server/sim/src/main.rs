@@ -2,7 +2,7 @@
 //! if it fails. To switch a bug on, put `--bug NAME` before either option. If the first argument is `consensus`, only
 //! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated. With `copies`, an app's
 //! volumes are copied, moved and restored. With `pods`, two of the three apps are pods. With `names`, they are on the
-//! cluster's network.
+//! cluster's network. With `every-agent`, two run on every agent.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -23,6 +23,9 @@ fn main() -> ExitCode {
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
         ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
+        ["every-agent", rest @ ..] => {
+            (|seed, options| Ok(sim::run_on_every_agent(seed, options)?.0), rest)
+        }
         args => (sim::run, args),
     };
     let (bug, args) = match args {
@@ -51,7 +54,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | copies | pods | names] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | copies | pods | names | every-agent] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -32,7 +32,7 @@ pub(crate) fn like(app: &Value) -> RunSpec {
     }
     let pod = json!({
         "id": app["id"], "scaling": {"instances": app["instances"]}, "environment": app["env"],
-        "containers": [web, container("side")],
+        "containers": [web, container("side")], "onEveryAgent": app["onEveryAgent"],
         "networks": is_grouped.then(|| &app["networks"]), "role": is_grouped.then_some("group"),
         "scheduling": {
             "backoff": {"maxLaunchDelay": app["maxLaunchDelaySeconds"]},

@@ -12,6 +12,7 @@ use crate::i18n::{AppWords, InstanceWords, deployments, instances};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Facts {
     pub(crate) is_pod: bool,
+    pub(crate) is_on_every_agent: bool,
     /// Desired number of instances of the app.
     pub(crate) instances: u32,
     /// Apps that the deployment changes.
@@ -65,7 +66,8 @@ impl Action {
         match values("modal").next()?.as_str() {
             "scale" => {
                 let requested = values("instances").next().and_then(|text| text.parse().ok());
-                Some(Self::Scale(requested.unwrap_or(facts.instances)))
+                let usual = if facts.is_on_every_agent { 1 } else { facts.instances };
+                Some(Self::Scale(requested.unwrap_or(usual)))
             }
             "restart" => Some(Self::Restart),
             "suspend" => Some(Self::Suspend),

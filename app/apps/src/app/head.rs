@@ -25,7 +25,6 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
             ..it.row.clone()
         })
     });
-    let tally = Memo::new(move |_| row.with(|row| row.tally));
     let status = Memo::new(move |_| row.with(|row| row.status));
     let reset = move || {
         (status.get() == AppStatus::Delayed).then(|| {
@@ -43,7 +42,15 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
             ),
         })
     };
-    let has_instances = Memo::new(move |_| tally.with(|tally| tally.wanted > 0));
+    let has_instances =
+        Memo::new(move |_| row.with(|row| row.per_agent.unwrap_or(row.tally.wanted) > 0));
+    // What runs on every agent can only be suspended and resumed.
+    let can_scale = Memo::new(move |_| row.with(|row| row.per_agent != Some(1)));
+    let scale = move || {
+        can_scale.get().then(|| {
+            view! { <a class="btn" href=move || modal.href("scale", "") data-noscroll="" data-testid="btn-scale"><Icon name="scale"/>{words.scale_app}</a> }
+        })
+    };
     // An app with 0 instances can be neither restarted nor suspended.
     let restart = move || {
         has_instances.get().then(|| {
@@ -68,7 +75,7 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
             </div>
             <ForDeployers>
                 <a class="btn" href=move || modal.href("edit", "") data-noscroll="" data-testid="btn-edit-app"><Icon name="edit"/>{FormWords::of(lang).edit}</a>
-                <a class="btn" href=move || modal.href("scale", "") data-noscroll="" data-testid="btn-scale"><Icon name="scale"/>{words.scale_app}</a>
+                {scale}
                 {restart}
                 {reset}
                 <button type="button" class="btn icon" aria-label=words.more_actions title=words.more_actions popovertarget="app-menu" style="anchor-name:--app-menu" data-testid="btn-gear">
@@ -91,13 +98,16 @@ pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
         detail.with(|it| it.versions.first().is_some_and(|it| it.definition.has_health_checks()))
     });
     let labels = Memo::new(move |_| detail.with(|detail| detail.row.labels.clone()));
+    let everywhere = move || {
+        detail.with(|it| it.row.per_agent.is_some()).then(|| view! { <span class="badge" data-testid="on-every-agent">{FormWords::here().on_every_agent}</span> })
+    };
     let labels = move || labels.with(|all| kit::components::labels(all));
     view! {
         <div class="hline">
             <HealthBar tally=tally is_large=true/>
             <span class="row gap-4 cnt">{move || numbers(tally.get(), has_checks.get())}</span>
             <span class="grow"></span>
-            <span class="row">{move || detail.with(|it| it.row.is_pod).then(|| view! { <span class="badge" data-testid="pod">{AppWords::here().pod}</span> })}{labels}</span>
+            <span class="row">{move || detail.with(|it| it.row.is_pod).then(|| view! { <span class="badge" data-testid="pod">{AppWords::here().pod}</span> })}{everywhere}{labels}</span>
         </div>
     }
 }

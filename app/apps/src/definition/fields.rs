@@ -18,6 +18,8 @@ pub enum Kind {
     Name,
     /// A path that begins with `/`.
     AbsolutePath,
+    /// The path of a file, absolute or not.
+    File,
     /// A number in a range. `max` may be infinite.
     Number {
         /// Minimum.
@@ -112,6 +114,7 @@ impl Kind {
             | Self::Id
             | Self::Name
             | Self::AbsolutePath
+            | Self::File
             | Self::Choice(_)
             | Self::Executor => quoted(input),
         }
@@ -139,6 +142,8 @@ pub enum Field {
     Disk,
     /// Desired number of instances.
     Instances,
+    /// Whether every agent runs an instance.
+    OnEveryAgent,
     /// Shell command.
     Cmd,
     /// Docker image.
@@ -169,12 +174,13 @@ pub enum Field {
 
 impl Field {
     /// All fields, in the order of the enum.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::Id,
         Self::Cpus,
         Self::Mem,
         Self::Disk,
         Self::Instances,
+        Self::OnEveryAgent,
         Self::Cmd,
         Self::Image,
         Self::Network,
@@ -198,6 +204,7 @@ impl Field {
             Self::Mem => "mem",
             Self::Disk => "disk",
             Self::Instances => "instances",
+            Self::OnEveryAgent => "onEveryAgent",
             Self::Cmd => "cmd",
             Self::Image => "dockerImage",
             Self::Network => "dockerNetwork",
@@ -223,6 +230,7 @@ impl Field {
             Self::Mem => &["mem"],
             Self::Disk => &["disk"],
             Self::Instances => &["instances"],
+            Self::OnEveryAgent => &["onEveryAgent"],
             Self::Cmd => &["cmd"],
             Self::Image => &["container", "docker", "image"],
             Self::Network | Self::NetworkName => &["networks"],
@@ -246,7 +254,9 @@ impl Field {
             Self::Mem | Self::Disk => at_least(0.0),
             Self::Instances => whole(0, MAX_INSTANCES),
             Self::Network => Kind::Choice(&["host", "bridge", "user"]),
-            Self::ForcePull | Self::Privileged | Self::RequirePorts => Kind::Flag,
+            Self::ForcePull | Self::Privileged | Self::OnEveryAgent | Self::RequirePorts => {
+                Kind::Flag
+            }
             Self::Constraints => Kind::Constraints,
             Self::Executor => Kind::Executor,
             Self::Roles => Kind::Words,
@@ -266,7 +276,7 @@ impl Field {
             Self::Disk => "0",
             Self::Network => "host",
             Self::Executor => EXECUTOR,
-            Self::ForcePull | Self::Privileged | Self::RequirePorts => "false",
+            Self::ForcePull | Self::Privileged | Self::OnEveryAgent | Self::RequirePorts => "false",
             Self::Id
             | Self::Cmd
             | Self::Image

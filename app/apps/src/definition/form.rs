@@ -67,6 +67,8 @@ pub struct Form {
     values: Vec<String>,
     lists: Vec<Vec<Row>>,
     next_key: u32,
+    /// The fields that were lowered for an app on every agent: to what, and from what.
+    lowered: Vec<(Field, &'static str, String)>,
     /// One flag per volume in the original JSON: whether that volume is a secret file.
     file_flags: Vec<bool>,
     /// The other volumes of the original JSON.
@@ -91,6 +93,7 @@ impl Form {
             values,
             lists: Vec::new(),
             next_key: 0,
+            lowered: Vec::new(),
             file_flags: secrets::file_flags(text),
             volumes: volumes::read(text),
         };
@@ -146,6 +149,9 @@ impl Form {
         if self.is_read_only(place) {
             return;
         }
+        if place == Place::Field(Field::OnEveryAgent) {
+            self.limit_per_agent(text == "true");
+        }
         match place {
             Place::Field(field) => self.values[field as usize] = text,
             Place::Cell(list, key, column) => {
@@ -153,6 +159,21 @@ impl Form {
                 if let Some(row) = row {
                     row.cells[column] = text;
                 }
+            }
+        }
+    }
+
+    /// Lowers the values that Marathon refuses for an app on every agent, or brings them back.
+    fn limit_per_agent(&mut self, is_on: bool) {
+        for (field, most, earlier) in std::mem::take(&mut self.lowered) {
+            if self.value(field) == most {
+                self.values[field as usize] = earlier;
+            }
+        }
+        for (field, most) in [(Field::Instances, "1"), (Field::MaximumOverCapacity, "0")] {
+            if is_on && !matches!(self.value(field), "" | "0") {
+                let earlier = std::mem::replace(&mut self.values[field as usize], most.to_owned());
+                self.lowered.push((field, most, earlier));
             }
         }
     }

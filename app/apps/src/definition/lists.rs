@@ -42,6 +42,8 @@ const CHECK_PROTOCOLS: &[&str] =
 
 const PAIR: &[Column] =
     &[required("key", &["key"], Kind::Text), column("value", &["value"], Kind::Text, "")];
+const CONFIG_FILE: &[Column] =
+    &[required("path", &["path"], Kind::File), column("text", &["text"], Kind::Text, "")];
 const MAPPING: &[Column] = &[
     required("containerPort", &["containerPort"], PORT),
     column("hostPort", &["hostPort"], PORT, "0"),
@@ -113,6 +115,8 @@ pub enum List {
     Volumes,
     /// Volumes of Docker's drivers.
     External,
+    /// Config files.
+    Files,
     /// Files to fetch into the sandbox.
     Fetch,
     /// Environment variables and files whose value comes from a secret.
@@ -121,7 +125,7 @@ pub enum List {
 
 impl List {
     /// All lists, in the order of the enum.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Parameters,
         Self::Mappings,
         Self::Definitions,
@@ -131,6 +135,7 @@ impl List {
         Self::Persistent,
         Self::Volumes,
         Self::External,
+        Self::Files,
         Self::Fetch,
         Self::Secrets,
     ];
@@ -147,6 +152,7 @@ impl List {
             Self::Persistent => "localVolumes",
             Self::Volumes => "containerVolumes",
             Self::External => "externalVolumes",
+            Self::Files => "configFiles",
             Self::Fetch => "fetch",
             Self::Secrets => "secrets",
         }
@@ -161,6 +167,7 @@ impl List {
             Self::Persistent => PERSISTENT,
             Self::Volumes => VOLUME,
             Self::External => EXTERNAL,
+            Self::Files => CONFIG_FILE,
             Self::Fetch => FETCH,
             Self::Secrets => SECRET,
         }
@@ -176,6 +183,7 @@ impl List {
             Self::Labels => &["labels"],
             Self::Checks => &["healthChecks"],
             Self::Persistent | Self::Volumes | Self::External => &["container", "volumes"],
+            Self::Files => &["configFiles"],
             Self::Fetch => &["fetch"],
             Self::Secrets => &["secrets"],
         }
@@ -195,6 +203,7 @@ impl List {
             | Self::Persistent
             | Self::Volumes
             | Self::External
+            | Self::Files
             | Self::Secrets => None,
         }
     }
@@ -207,7 +216,7 @@ impl List {
 
     /// Whether the list is a JSON object with one member per row.
     pub(super) fn is_map(self) -> bool {
-        matches!(self, Self::Env | Self::Labels)
+        matches!(self, Self::Env | Self::Labels | Self::Files)
     }
 
     /// Reads this list's rows from a definition. The caller must assign the row keys.
@@ -300,9 +309,12 @@ impl List {
     /// The row as JSON. Writes every value for a new row, but only the changed values for an existing one.
     pub(super) fn row_text(self, row: &Row) -> String {
         if self.is_map() {
-            let kept =
-                row.raw.as_ref().filter(|raw| Kind::Text.show(Some(raw), "") == row.cells[1]);
-            let value = kept.cloned().unwrap_or_else(|| quoted(&row.cells[1]));
+            let (old, mut new) = (Kind::Text.show(row.raw.as_deref(), ""), row.cells[1].clone());
+            // A browser gives every line of a text area the same ending, whatever it was loaded with.
+            if old.contains("\r\n") && !new.contains('\r') {
+                new = new.replace('\n', "\r\n");
+            }
+            let value = row.raw.clone().filter(|_| old == new).unwrap_or_else(|| quoted(&new));
             return format!("{}: {value}", quoted(&row.cells[0]));
         }
         let original = row.raw.as_ref().map(|raw| self.cells(raw));

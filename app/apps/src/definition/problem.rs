@@ -14,6 +14,8 @@ pub enum Problem {
     Name,
     /// Not an absolute path.
     Relative,
+    /// Not the path of a file.
+    File,
     /// Not a number in this range.
     Number {
         /// Minimum.
@@ -41,6 +43,8 @@ pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
         Kind::Name => (text.contains(['/', '#', ':', '\\']) || matches!(text, "." | ".."))
             .then_some(Problem::Name),
         Kind::AbsolutePath => (!text.starts_with('/')).then_some(Problem::Relative),
+        Kind::File => (!is_path(text) || text.split('/').any(|it| matches!(it, "." | "..")))
+            .then_some(Problem::File),
         Kind::Number { min, max, is_whole } => {
             let fits = |number: f64| {
                 (min..=max).contains(&number)

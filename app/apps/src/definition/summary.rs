@@ -13,6 +13,8 @@ pub struct Summary {
     pub cmd: String,
     /// Instances, CPUs and memory in MiB, as typed.
     pub amounts: (String, String, String),
+    /// Whether those are for each agent.
+    pub is_on_every_agent: bool,
     /// `host`, `bridge` or `user`.
     pub network: String,
     /// Constraints, such as `hostname:UNIQUE`.
@@ -39,6 +41,7 @@ pub fn summary(text: &str) -> Option<Summary> {
         image: value(Field::Image),
         cmd: value(Field::Cmd),
         amounts: (or_default(Field::Instances), or_default(Field::Cpus), or_default(Field::Mem)),
+        is_on_every_agent: value(Field::OnEveryAgent) == "true",
         network: value(Field::Network),
         constraints: value(Field::Constraints),
         ports: keys.into_iter().map(|key| (port(key, 1), port(key, 0))).collect(),

@@ -421,3 +421,45 @@ fn the_members_of_an_app_are_unknown_in_a_pod() {
     let found: Vec<_> = found.iter().map(|it| (&*it.path, it.meant)).collect();
     assert_eq!(found, [("instances", None), ("containers.resources.memory", Some("mem"))]);
 }
+
+#[test]
+fn an_edited_config_file_keeps_its_line_endings() {
+    let text = r#"{"configFiles": {"/a": "1\r\n", "/b": "1\n"}}"#;
+    let mut form = Form::read(text).unwrap();
+    for key in form.keys(List::Files) {
+        form.put(Place::Cell(List::Files, key, 1), "1\n2\n".to_owned());
+    }
+    assert_eq!(
+        value_at(&form.write(text), &["configFiles"]),
+        Some(json!({"/a": "1\r\n2\r\n", "/b": "1\n2\n"}))
+    );
+}
+
+#[test]
+fn an_addition_that_is_deleted_from_the_json_is_sent_empty() {
+    let text = r#"{"cmd": "a", "configFiles": {"/a": "1"}, "onEveryAgent": true}"#;
+    let body: Value =
+        serde_json::from_str(&update(text, text, r#"{"cmd": "a"}"#).unwrap().body).unwrap();
+    assert_eq!(body, json!({"cmd": "a", "configFiles": {}, "onEveryAgent": false}));
+}
+
+#[test]
+fn files_that_others_have_changed_meanwhile_stay() {
+    let [original, latest, edited] = [
+        json!({"a": "1", "b": "1", "c": "1"}),
+        json!({"a": "1", "b": "theirs", "c": "1", "d": "theirs"}),
+        json!({"a": "mine", "b": "1"}),
+    ]
+    .map(|it| json!({"configFiles": it}).to_string());
+    let sent = value_at(&update(&original, &latest, &edited).unwrap().body, &["configFiles"]);
+    assert_eq!(sent, Some(json!({"a": "mine", "b": "theirs", "d": "theirs"})));
+}
+
+#[test]
+fn ticking_and_unticking_every_agent_changes_nothing() {
+    let (mut form, place) = (Form::read(FULL).unwrap(), Place::Field(Field::OnEveryAgent));
+    form.put(place, "true".to_owned());
+    assert_eq!(value_at(&form.write(FULL), &["instances"]), Some(json!(1)));
+    form.put(place, "false".to_owned());
+    assert_eq!(form.write(FULL), FULL);
+}

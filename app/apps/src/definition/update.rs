@@ -1,6 +1,7 @@
 //! Computes the smallest request that applies the user's edits to a definition.
 
 use serde_json::Value;
+use wire::marathon::additions::{CONFIG_FILES, ON_EVERY_AGENT, spell_out};
 
 use super::compare::is_same;
 use crate::json::{Node, parse, pretty, value_at};
@@ -32,7 +33,15 @@ pub fn update(original: &str, latest: &str, edited: &str) -> Option<Update> {
     };
     let is_whole = names(&old).iter().any(|key| new.member(key).is_none());
     let edited_members = names(&new).into_iter().filter(|key| differs(key));
-    let edited_members = edited_members.filter_map(|key| member_text(edited, &new, &key));
+    let edited_members = edited_members.filter_map(|key| {
+        let files = || {
+            merged_files(
+                [(original, &old), (latest, &now), (edited, &new)]
+                    .map(|(text, root)| value(text, root, &key)),
+            )
+        };
+        (key == CONFIG_FILES).then(files).flatten().or_else(|| member_text(edited, &new, &key))
+    });
     let mut members: Vec<String> = edited_members.collect();
     if members.is_empty() && !is_whole {
         return None;
@@ -43,8 +52,28 @@ pub fn update(original: &str, latest: &str, edited: &str) -> Option<Update> {
         let untouched = names(&now).into_iter().filter(|key| !differs(key));
         members.extend(untouched.filter_map(|key| member_text(latest, &now, &key)));
     }
-    let body = pretty(&format!("{{{}}}", members.join(", ")))?;
-    Some(Update { body, is_whole })
+    let mut body = format!("{{{}}}", members.join(", "));
+    // Marathon keeps an addition that even a whole definition leaves out.
+    if is_whole && [CONFIG_FILES, ON_EVERY_AGENT].iter().any(|it| latest.contains(it)) {
+        let mut whole = serde_json::from_str(&body).ok()?;
+        spell_out(&mut whole);
+        body = whole.to_string();
+    }
+    Some(Update { body: pretty(&body)?, is_whole })
+}
+
+/// The member for the config files, with the latest text of each file that the user has not touched.
+fn merged_files([original, mut latest, edited]: [Value; 3]) -> Option<String> {
+    for path in
+        original.as_object().into_iter().chain([edited.as_object()?]).flat_map(|it| it.keys())
+    {
+        match edited.get(path) {
+            text if text == original.get(path) => {}
+            Some(text) => latest[path] = text.clone(),
+            None => drop(latest.as_object_mut().map(|it| it.remove(path))),
+        }
+    }
+    latest.is_object().then(|| format!("\"{CONFIG_FILES}\": {latest}"))
 }
 
 /// The source text of the JSON member `key`, with its original formatting.

@@ -47,7 +47,7 @@ pub(super) fn SummaryPanel(definition: Memo<String>) -> impl IntoView {
                 <dl class="facts">
                     <dt>{words.image}</dt><dd>{or_dash(summary.image)}</dd>
                     <dt>{words.command}</dt><dd>{or_dash(summary.cmd)}</dd>
-                    <dt>{words.instances}</dt><dd>{amounts}</dd>
+                    <dt>{words.instances}</dt><dd>{amounts}{summary.is_on_every_agent.then(|| format!(" · {}", words.on_every_agent))}</dd>
                     <dt>{words.network}</dt><dd>{network}</dd>
                     <dt>{words.constraints}</dt><dd>{or_dash(summary.constraints)}</dd>
                 </dl>

@@ -149,10 +149,11 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
             }
             .into_any()
         }
-        Kind::Text if place == Place::Field(Field::Cmd) => view! {
+        Kind::Text if matches!(place, Place::Field(Field::Cmd) | Place::Cell(List::Files, _, 1)) => view! {
             <textarea
                 class="in code"
-                rows="3"
+                rows=if matches!(place, Place::Cell(..)) { "10" } else { "3" }
+                autocapitalize="off"
                 id=place.id()
                 data-testid=move || control.test_id()
                 spellcheck="false"

@@ -18,6 +18,7 @@ fn widths(list: List) -> &'static [u8] {
         List::Persistent => &[3, 3, 5],
         List::Volumes => &[4, 4, 3],
         List::External => &[3, 2, 3, 3],
+        List::Files => &[11, 12],
         List::Fetch => &[5, 2, 2, 2],
         List::Secrets => &[4, 3, 4],
     }

@@ -44,6 +44,7 @@ words! {
         labels: "Labels", "标签";
         health_checks: "Health Checks", "健康检查";
         volumes: "Volumes", "卷";
+        config_files: "Config Files", "配置文件";
         secrets: "Secrets", "密钥";
         optional: "Optional", "可选";
 
@@ -53,6 +54,10 @@ words! {
         memory_mib: "Memory (MiB)", "内存 (MiB)";
         disk_mib: "Disk Space (MiB)", "磁盘空间 (MiB)";
         instances: "Instances", "实例数";
+        one_per_agent: "Run one instance on every agent that meets the constraints", "在每个满足约束的节点上运行一个实例";
+        scale_per_agent: "The number is for each agent: 1 runs it on all of them, and 0 suspends it.", "该数量针对每个节点：1 表示在所有节点上运行，0 表示停用。";
+        always_rolling: "An application on every agent is always upgraded by rolling, and never rebalanced.", "在每个节点上运行的应用始终滚动升级，也不会重新均衡。";
+        on_every_agent: "on every agent", "每个节点一个";
         command: "Command", "命令";
         command_help: "May be left blank if a container image is supplied", "提供容器镜像时可留空";
         image: "Image", "镜像";
@@ -133,6 +138,9 @@ words! {
         external_help: "Provided by a Docker volume driver on any agent. Needs a Docker image.", "由 Docker 卷驱动在任意节点上提供，需要 Docker 镜像。";
         size_mib: "Size (MiB)", "大小（MiB）";
         driver: "Driver", "驱动";
+        add_file: "Add Config File", "添加配置文件";
+        content: "Content", "内容";
+        files_help: "Mounted read-only at a path such as /etc/app.conf. A relative path starts from the sandbox; without an image, an absolute one must exist on the agent. Put passwords into secrets.", "以只读方式挂载到 /etc/app.conf 这样的路径。相对路径从沙箱算起；没有镜像时，绝对路径须已存在于节点上。密码请放入密钥。";
         add_secret: "Add Secret", "添加密钥";
         secrets_help: "Set the value on the Secrets page first, and enter its path here, such as /shop/db", "请先在“密钥”页面设置值，再在此填写其路径，例如 /shop/db";
         add_uri: "Add URI", "添加 URI";
@@ -157,6 +165,7 @@ impl FormWords {
             Field::Mem => self.memory_mib,
             Field::Disk => self.disk_mib,
             Field::Instances => self.instances,
+            Field::OnEveryAgent => self.one_per_agent,
             Field::Cmd => self.command,
             Field::Image => self.image,
             Field::Network => self.network,
@@ -184,6 +193,7 @@ impl FormWords {
             "protocol" => self.protocol,
             "name" => self.name,
             "path" => self.path,
+            "text" => self.content,
             "command" => self.command,
             "portIndex" => self.port_index,
             "gracePeriodSeconds" => self.grace_period,
@@ -250,6 +260,7 @@ impl FormWords {
             }
             List::Volumes => (self.host_volumes, "", self.add_volume),
             List::External => (self.external_volumes, self.external_help, self.add_external),
+            List::Files => ("", self.files_help, self.add_file),
             List::Fetch => (self.fetch, "", self.add_uri),
             List::Secrets => ("", self.secrets_help, self.add_secret),
         }

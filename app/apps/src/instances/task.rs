@@ -65,9 +65,10 @@ pub(crate) fn TaskPage(detail: Memo<AppDetail>, charts: LiveCharts) -> impl Into
         false => view! { {move || view! { <Details app=app task=task.get() attention=attention/> }}<UsePanel charts=charts/> }.into_any(),
     }
     };
+    let can_scale = Memo::new(move |_| detail.with(|it| it.row.per_agent.is_none()));
     let content = move || {
         match is_known.get() {
-        true => view! { {move || head(&app.get(), task.get())}{containers(app, task, is_terminal)}{tabs(app, name, is_terminal)}{tab} }
+        true => view! { {move || head(&app.get(), task.get(), can_scale.get())}{containers(app, task, is_terminal)}{tabs(app, name, is_terminal)}{tab} }
             .into_any(),
         false => view! { <UnknownTask app=app name=name/> }.into_any(),
     }
@@ -105,7 +106,7 @@ fn text(text: &str) -> Option<AnyView> {
     (!text.is_empty()).then(|| text.to_owned().into_any())
 }
 
-fn head(app: &str, task: TaskDetail) -> AnyView {
+fn head(app: &str, task: TaskDetail, can_scale: bool) -> AnyView {
     let words = InstanceWords::here();
     let modal = Modal::here();
     let row = task.row;
@@ -130,7 +131,7 @@ fn head(app: &str, task: TaskDetail) -> AnyView {
                 {log("stderr")}
                 {log("stdout")}
                 {kill("kill", words.kill, "btn-kill")}
-                {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
+                {kill("kill-scale", words.kill_and_scale, "btn-kill-scale").filter(|_| can_scale)}
             </div>
         </div>
     }

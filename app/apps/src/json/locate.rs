@@ -21,6 +21,10 @@ enum Step<'a> {
 
 /// Splits a path such as `/container/portMappings(0)/hostPort` into steps.
 fn steps(path: &str) -> Vec<Step<'_>> {
+    // The name of a config file has slashes of its own.
+    if let Some((owner, file)) = path.split_once("/configFiles/") {
+        return steps(owner).into_iter().chain(["configFiles", file].map(Step::Key)).collect();
+    }
     let mut steps = Vec::new();
     for part in path.split('/').filter(|part| !part.is_empty()) {
         let (key, indices) = part.split_once('(').map_or((part, ""), |(key, rest)| (key, rest));
@@ -100,6 +104,12 @@ pub fn value_at(text: &str, keys: &[&str]) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_path_of_a_config_file_is_one_step() {
+        let text = r#"{"containers": [{"configFiles": {"/etc/1(2)": "a"}}]}"#;
+        assert_eq!(text_at_path(text, "/containers(0)/configFiles//etc/1(2)"), Some("\"a\""));
+    }
 
     const NGINX: &str = r#"{
   "id": "nginx",

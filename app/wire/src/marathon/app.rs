@@ -114,6 +114,12 @@ pub struct App {
     /// Secrets by name, each as `{"source": path}`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub secrets: BTreeMap<String, Value>,
+    /// The text of each config file, by its path. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub config_files: BTreeMap<String, String>,
+    /// Whether every agent that meets the constraints runs one instance. One of the additions too.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub on_every_agent: bool,
     /// Number of instances whose task has been launched but is not running yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tasks_staged: Option<u32>,

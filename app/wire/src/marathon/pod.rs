@@ -41,6 +41,9 @@ pub struct Pod {
     pub networks: Option<Vec<PostedNetwork>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scaling: Option<PodScaling>,
+    /// Whether every agent that meets the constraints runs one instance. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub on_every_agent: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scheduling: Option<PodScheduling>,
     /// Apps, pods or groups that must be running first. The original Marathon has this only for apps.
@@ -89,6 +92,9 @@ pub struct PodContainer {
     pub volume_mounts: Option<Vec<PodVolumeMount>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub artifacts: Option<Vec<PostedFetch>>,
+    /// The text of each config file, by its path. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub config_files: Option<BTreeMap<String, String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub labels: Option<BTreeMap<String, String>>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -83,6 +83,12 @@ pub struct PostedApp {
     /// Files to fetch into the sandbox.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fetch: Option<Vec<PostedFetch>>,
+    /// The text of each config file, by its path. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub config_files: Option<BTreeMap<String, String>>,
+    /// Whether every agent that meets the constraints runs one instance. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub on_every_agent: Option<bool>,
     /// Deprecated form of `fetch`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uris: Option<Vec<String>>,

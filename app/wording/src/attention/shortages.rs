@@ -48,6 +48,30 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
         }
         Shortage::KeptVolumes { host, size } => volumes::kept(lang, host, *size),
         Shortage::WithData { host, why } => volumes::with_data(lang, host, why.as_deref()),
+        Shortage::MissingOn { host, why: None } => say!(
+            lang,
+            "{host} needs one, but has nothing to offer.",
+            "{host} 需要一个实例，但没有可提供的资源。"
+        ),
+        Shortage::MissingOn { host, why: Some(why) } => {
+            let why = match &**why {
+                Shortage::TooLittle { resource, needed, most, also, .. } => {
+                    let (needed, most) =
+                        (amount(lang, *resource, *needed), amount(lang, *resource, *most));
+                    let (of, also) = lacking(lang, *resource, also);
+                    say!(
+                        lang,
+                        "It needs {needed}{of}, and finds {most}.{also}",
+                        "需要 {needed}{of}，而空闲的只有 {most}。{also}"
+                    )
+                }
+                Shortage::PortTaken { port } => {
+                    say!(lang, "Port {port} is in use.", "端口 {port} 已被占用。")
+                }
+                other => shortage(lang, other),
+            };
+            say!(lang, "It cannot start on {host}. {why}", "无法在 {host} 上启动。{why}")
+        }
         Shortage::NoDisk => say!(
             lang,
             "No free disk has the type and size that its volumes need.",

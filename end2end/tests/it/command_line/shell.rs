@@ -30,13 +30,13 @@ const MASKS: [(&str, &str); 12] = [
     (r"([^\s!]) {2,}", "$1  "),
 ];
 
-pub(super) struct Shell {
+pub(crate) struct Shell {
     home: TempDir,
     variables: Vec<(&'static str, String)>,
 }
 
 impl Shell {
-    pub(super) fn new(cluster: &Cluster) -> Result<Self> {
+    pub(crate) fn new(cluster: &Cluster) -> Result<Self> {
         let home = tempfile::tempdir()?;
         std::os::unix::fs::symlink(program()?, home.path().join("ekiden"))?;
         for name in ["web.yaml", "blog.json"] {
@@ -66,7 +66,7 @@ impl Shell {
     }
 
     /// Standard error with `!` before each line, then standard output, and the status unless it is 0.
-    pub(super) async fn run(&self, line: &str) -> Result<String> {
+    pub(crate) async fn run(&self, line: &str) -> Result<String> {
         let output = tokio::time::timeout(TIMEOUT, self.command(line).output()).await;
         let output = output.with_context(|| line.to_owned())??;
         let mut text: String =
@@ -77,7 +77,7 @@ impl Shell {
     }
 
     /// Runs the lines of a transcript that begin with `$`, and compares the rest.
-    pub(super) async fn replay(&self, name: &str) -> Result<()> {
+    pub(crate) async fn replay(&self, name: &str) -> Result<()> {
         let path = fixture("command-line").join(name);
         let (golden, mut found) = (fs::read_to_string(&path)?, String::new());
         let masks = MASKS
@@ -104,21 +104,21 @@ impl Shell {
     }
 
     /// Starts `line` in a terminal, which shows its status and the terminal's mode when it has ended.
-    pub(super) async fn open(&self, terminal: &str, line: &str) -> Result<()> {
+    pub(crate) async fn open(&self, terminal: &str, line: &str) -> Result<()> {
         let script =
             format!("trap : INT; {line}; echo status $? $(stty -a | grep -o .icanon); read -t 300");
         fs::write(self.home.path().join(terminal), script)?;
         self.tmux(&format!("new-session -d -x 120 -y 40 -s {terminal} bash ./{terminal}")).await
     }
 
-    pub(super) async fn tmux(&self, arguments: &str) -> Result<()> {
+    pub(crate) async fn tmux(&self, arguments: &str) -> Result<()> {
         let output = self.run(&format!("tmux {arguments}")).await?;
         ensure!(output.is_empty(), "tmux {arguments}: {output}");
         Ok(())
     }
 
     /// Waits for a pattern on a terminal, and returns the screen with its colours.
-    pub(super) async fn shows(&self, terminal: &str, pattern: &str) -> Result<String> {
+    pub(crate) async fn shows(&self, terminal: &str, pattern: &str) -> Result<String> {
         let wanted = Regex::new(pattern)?;
         until(pattern, TIMEOUT, async || {
             let screen = self.run(&format!("tmux capture-pane -ep -t {terminal}:")).await?;

@@ -22,6 +22,8 @@ pub const FOLDER: &str = "secrets";
 pub struct SecretFile {
     /// Absolute path on the host.
     pub path: String,
+    /// Where the task sees it.
+    pub target: String,
     /// The value of the secret.
     pub content: Bytes,
 }
@@ -47,7 +49,7 @@ pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<Secret
         let content = data(source.secret.as_ref(), &what)?;
         let path = format!("{folder}/{}", files.len());
         volume.host_path = Some(path.clone());
-        files.push(SecretFile { path, content });
+        files.push(SecretFile { path, target: volume.container_path.clone(), content });
     }
     Ok(files)
 }

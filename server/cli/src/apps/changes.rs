@@ -1,7 +1,7 @@
 //! `ekiden app scale`, `restart`, `rollback`, `promote`, `pause`, `resume` and `destroy`.
 
 use anyhow::{Context as _, Result, bail, ensure};
-use console_data::Activity;
+use console_data::{Activity, AppStatus};
 use http::Method;
 use model::{PathId, Timestamp};
 use serde_json::json;
@@ -122,6 +122,11 @@ pub(super) async fn steer(
     let running = api.deployments(id).await?;
     let deployment = match &running[..] {
         [only] => only,
+        [] if action == "resume"
+            && matches!(&rows[..], [only] if only.id == id.as_str() && only.status == AppStatus::Suspended) =>
+        {
+            bail!("{id} is suspended, and not paused; `ekiden app scale {id} 1` starts it")
+        }
         [] => bail!("{id} has no running deployment to {action}; see `ekiden app history {id}`"),
         all => bail!("{id} has {} running deployments; name one of its apps", all.len()),
     };

@@ -8,7 +8,8 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail, ensure};
 use model::PathId;
 use serde_json::Value;
-use wire::hidden::HIDDEN;
+use wire::hidden::{HIDDEN, has_hidden_line};
+use wire::marathon::additions::{CONFIG_FILES, spell_out, workloads};
 use wording::unknown::{dropped, unknown, unknown_in_group};
 
 use super::Kind;
@@ -35,7 +36,12 @@ pub(super) struct Part {
 impl Definition {
     pub(super) fn read(path: &Path) -> Result<Self> {
         let name = if path == "-" { "standard input".into() } else { path.to_string_lossy() };
-        file::read(path).and_then(Self::new).with_context(|| format!("cannot read {name}"))
+        let read = || {
+            let mut definition = Self::new(file::read(path)?)?;
+            definition.include_files(path.parent().unwrap_or(path))?;
+            anyhow::Ok(definition)
+        };
+        read().with_context(|| format!("cannot read {name}"))
     }
 
     pub(super) fn new(mut json: Value) -> Result<Self> {
@@ -58,6 +64,38 @@ impl Definition {
         let mut parts = Vec::new();
         collect(&mut json, kind, &PathId::root(), "", &mut parts)?;
         Ok(Self { json, parts })
+    }
+
+    /// Replaces each config file of the form `{"file": PATH}` with the text of that file. Relative paths start from `folder`.
+    fn include_files(&mut self, folder: &Path) -> Result<()> {
+        for Part { id, pointer, .. } in self.parts.iter().filter(|it| it.kind != Kind::Group) {
+            let all = self.json.pointer_mut(pointer).into_iter().flat_map(workloads);
+            let files = all.filter_map(|it| it.get_mut(CONFIG_FILES)?.as_object_mut()).flatten();
+            for (target, content) in files.filter(|it| !it.1.is_string()) {
+                let source = content
+                    .as_object()
+                    .filter(|it| it.len() == 1)
+                    .and_then(|it| it.get("file")?.as_str());
+                let source = folder.join(source.with_context(|| {
+                    format!("{id}: the config file {target} must be text, or {{file: PATH}}")
+                })?);
+                *content = file::read_text(&source)
+                    .with_context(|| {
+                        format!("{id}: the config file {target} from {}", source.display())
+                    })?
+                    .into();
+            }
+        }
+        Ok(())
+    }
+
+    /// What to send, so that the cluster keeps nothing that the file lacks.
+    pub(super) fn body(&self) -> Value {
+        let mut body = self.json.clone();
+        for part in self.apps() {
+            body.pointer_mut(&part.pointer).into_iter().for_each(spell_out);
+        }
+        body
     }
 
     pub(super) fn json_of(&self, part: &Part) -> &Value {
@@ -178,6 +216,7 @@ pub(super) fn first_hidden(json: &Value) -> Option<String> {
     match json {
         Value::Object(members) => members.iter().find_map(|(name, it)| below(name, it)),
         Value::Array(items) => items.iter().enumerate().find_map(|(at, it)| below(&at, it)),
+        Value::String(text) if has_hidden_line(text) => Some(String::new()),
         Value::String(text) => {
             let rest = text.rsplit('=').next()?.strip_prefix(HIDDEN)?;
             matches!(rest, "" | "•").then(String::new)

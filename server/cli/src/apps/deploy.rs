@@ -8,6 +8,7 @@ use http::Method;
 use marathon_core::difference::between;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
+use wire::marathon::additions::spell_out;
 
 use super::definition::{Definition, Part};
 use super::order::Order;
@@ -47,7 +48,7 @@ async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Resu
     }
     let whole = if *kind == Kind::App { "&partialUpdate=false" } else { "" };
     let order = Order::new(Method::PUT, format!("{}?force={}{whole}", kind.path(id), flags.force))
-        .with(&definition.json);
+        .with(&definition.body());
     let mut wait = Wait::new(api, id, flags.waiting);
     wait.apps = definition.apps().map(|it| it.id.to_string()).collect();
     if !diffs.is_empty() {
@@ -70,7 +71,7 @@ async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, Str
     let Part { id, kind, .. } = &definition.parts[0];
     let present: BTreeMap<_, _> =
         api.rows(id).await?.into_iter().map(|it| (it.id.clone(), it)).collect();
-    let body = serde_json::to_vec(&definition.json)?;
+    let body = serde_json::to_vec(&definition.body())?;
     let mut diffs = BTreeMap::new();
     if *kind == Kind::Group {
         let plan: Value =
@@ -100,7 +101,7 @@ async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, Str
 async fn check_in_group(api: &Api, definition: &Definition) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
     let Some(group) = id.parent() else { return Ok(()) };
-    let body = json!({(format!("{}s", kind.name())): [definition.json]});
+    let body = json!({(format!("{}s", kind.name())): [definition.body()]});
     let path = format!("{}?dryRun=true", Kind::Group.path(&group));
     api.client.read::<Value>(Method::PUT, &path, serde_json::to_vec(&body)?).await.map(drop)
 }
@@ -115,8 +116,10 @@ async fn update(
         bail!("{id} exists, but is no {}; destroy it first, or choose another id", kind.name());
     }
     let path = format!("{REVIEW}?id={id}&whole=true");
+    let mut json = json.clone();
+    spell_out(&mut json);
     let Review { before, after, .. } =
-        api.client.read(Method::POST, &path, serde_json::to_vec(json)?).await?;
+        api.client.read(Method::POST, &path, serde_json::to_vec(&json)?).await?;
     let differences = between(&json!(before), &after.json());
     Ok((!differences.is_empty()).then(|| diff::render(id, Update, &differences)))
 }

@@ -1,8 +1,11 @@
 //! Prints what a change does to an app. The differences come with their secrets hidden.
 
+use serde_json::Value;
 use wire::changes::{Difference, Kind};
+use wire::hidden::file_of;
+use wording::diff::{Line, lines};
 
-use crate::output::{BOLD, GREEN, RED, paint};
+use crate::output::{BOLD, DIM, GREEN, PLAIN, RED, paint};
 
 pub(super) fn render(id: &str, kind: Kind, differences: &[Difference]) -> String {
     let verb = match kind {
@@ -12,6 +15,10 @@ pub(super) fn render(id: &str, kind: Kind, differences: &[Difference]) -> String
     };
     let mut text = paint(BOLD, &format!("{verb} {id}")) + "\n";
     for Difference { path, before, after } in differences {
+        if file_of(path).is_some() {
+            text += &file(path, [before, after].map(|it| it.as_ref().and_then(Value::as_str)));
+            continue;
+        }
         for (style, sign, value) in [(RED, '-', before), (GREEN, '+', after)] {
             text.extend(
                 value.iter().map(|it| paint(style, &format!("  {sign} {path}: {it}")) + "\n"),
@@ -19,4 +26,63 @@ pub(super) fn render(id: &str, kind: Kind, differences: &[Difference]) -> String
         }
     }
     text
+}
+
+/// The lines of a config file that change, with their numbers and neighbours.
+fn file(path: &str, sides: [Option<&str>; 2]) -> String {
+    let (before, after) = match sides {
+        [Some(before), Some(after)] => (before, after),
+        [None, _] => return paint(GREEN, &format!("  + {path}")) + "\n",
+        [_, None] => return paint(RED, &format!("  - {path}")) + "\n",
+    };
+    if before.lines().eq(after.lines()) {
+        return paint(PLAIN, &format!("  ~ {path}: only the ends of lines differ")) + "\n";
+    }
+    let show = |style, sign, (number, line): (usize, String)| {
+        paint(style, &format!("  {sign} {number:4} {}", line.replace('\t', "    "))) + "\n"
+    };
+    let mut text = paint(PLAIN, &format!("  ~ {path}:")) + "\n";
+    for line in lines(before, after) {
+        match line {
+            Line::Same(_, new) => text += &show(DIM, ' ', new),
+            Line::Changed(old, new) => {
+                text.extend(old.map(|it| show(RED, '-', it)));
+                text.extend(new.map(|it| show(GREEN, '+', it)));
+            }
+            Line::Folded(_) => {}
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use marathon_core::difference::between;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn config_files_are_compared_by_lines_without_their_passwords() {
+        let before =
+            json!({"configFiles": {"/a": "port 1\npassword x\nend\n", "/b": "b\n", "/c": "old"}});
+        let after = json!({"configFiles": {"/a": "port 2\npassword y\nend\n", "/b": "b\r\n", "/d": "token=z"}});
+        let text = render("/web", Kind::Update, &between(&before, &after));
+        let expected = [
+            "update /web",
+            "  ~ configFiles./a:",
+            "  -    1 port 1",
+            "  +    1 port 2",
+            "  -    2 password •••",
+            "  +    2 password ••••",
+            "       3 end",
+            "  ~ configFiles./b: only the ends of lines differ",
+            "  - configFiles./c",
+            "  + configFiles./d",
+        ];
+        assert_eq!(
+            Vec::from_iter(anstream::adapter::strip_str(&text).to_string().lines()),
+            expected
+        );
+    }
 }

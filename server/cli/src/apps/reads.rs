@@ -1,15 +1,18 @@
 //! `ekiden app list`, `status`, `get` and `history`, `ekiden top` and `ekiden status`.
 
 use anyhow::Result;
+use http::StatusCode;
 use model::PathId;
 use serde_json::{Value, json};
 use wire::attention::{self, Attention};
 use wire::changes::Changes;
+use wire::marathon::additions::DEFINITIONS_PATH;
 use wording::format::task_tag;
 
 use super::causes::{self, now_ms};
 use super::tables::{self, Use};
 use super::{Api, Kind, definition};
+use crate::client::Failure;
 use crate::flags::Format;
 use crate::output::{self, print, warn};
 
@@ -34,7 +37,13 @@ pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
     let (kind, _) = api.find(id).await?;
     // Below `/v2/apps`, the id of an app named `tasks` or `versions` would mean something else.
     let mut json = match kind {
-        Kind::Group => api.get(&kind.path(id)).await?,
+        Kind::Group => match api.get(&format!("{DEFINITIONS_PATH}{id}")).await {
+            // A cluster before 0.19.0 has neither that path nor anything that `/v2` leaves out.
+            Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => {
+                api.get(&kind.path(id)).await?
+            }
+            whole => whole?,
+        },
         Kind::App | Kind::Pod => {
             let detail: Value =
                 api.get(&format!("/ui/api/v1/app?id={id}&show=configuration")).await?;

@@ -66,6 +66,9 @@ pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
     text.extend(
         row.image.as_ref().or(row.cmd.as_ref()).map(|it| fact("Runs", PLAIN, &clipped(it, 100))),
     );
+    text.extend(
+        row.per_agent.map(|_| fact("Where", PLAIN, "on every agent that meets its constraints")),
+    );
     let names = detail.addresses.iter().map(|it| &it.network).filter(|it| !it.is_empty());
     text.extend(names.map(|it| fact("Network", PLAIN, &it.join(", "))));
     let ports = detail.addresses.iter().flat_map(|it| &it.ports);

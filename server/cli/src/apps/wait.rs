@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail};
 use console_data::{Activity, AppRow, escape};
 use http::Method;
-use model::PathId;
+use model::{PathId, Timestamp};
 use tokio::time::{Instant, sleep, timeout};
 use wire::attention::Subject;
 use wire::changes::{Change, Outcome};
@@ -24,7 +24,7 @@ use super::order::Order;
 use super::{Api, causes};
 use crate::client::Failure;
 use crate::flags::Waiting;
-use crate::output::{GREEN, note, paint, print};
+use crate::output::{GREEN, note, paint, print, warn};
 use crate::progress::Progress;
 
 const POLL: Duration = Duration::from_millis(250);
@@ -160,8 +160,28 @@ impl<'a> Wait<'a> {
 
     async fn report(&self) -> Result<()> {
         let rows = self.api.rows(self.scope).await?;
+        for row in rows.iter().filter(|it| it.per_agent == Some(1) && self.apps.contains(&it.id)) {
+            self.warn_of_gaps(row).await?;
+        }
         let state = if rows.is_empty() { "nothing is left".to_owned() } else { summary(&rows) };
         note(&format!("{} {}: {state}", paint(GREEN, "Done."), self.scope));
+        Ok(())
+    }
+
+    /// The deployment of an app on every agent succeeds without the agents that take no tasks.
+    async fn warn_of_gaps(&self, AppRow { id, tally, .. }: &AppRow) -> Result<()> {
+        if tally.wanted == 0 {
+            warn(&format!(
+                "{id} runs nowhere, since no agent suits it; `ekiden app status {id}` says why"
+            ));
+        }
+        let detail = self.api.detail(&PathId::parse(id)?).await?;
+        let changed =
+            Timestamp::from_millis(detail.last_config_change_ms.try_into()?).to_rfc3339_millis();
+        let old = detail.instances.iter().filter(|it| it.version < changed);
+        for host in BTreeSet::from_iter(old.map(|it| &it.host)) {
+            warn(&format!("{id} still has an earlier version on {host}"));
+        }
         Ok(())
     }
 

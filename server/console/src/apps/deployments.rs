@@ -64,7 +64,7 @@ pub(super) fn deployment_row(
 ) -> DeploymentRow {
     let plan = &deployment.plan;
     let instances = |spec: Option<&std::sync::Arc<VersionedRunSpec>>| {
-        spec.map_or(0, |spec| spec.spec.instances())
+        spec.map_or(0, |spec| snapshot.instances_for(&spec.spec))
     };
     let action_row = |is_current: bool, action: &Action| {
         let intent = plan.intent_of(&action.app);

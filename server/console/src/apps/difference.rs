@@ -4,7 +4,8 @@ use console_data::{AppChange, ChangeKind, FieldChange};
 use marathon_core::difference::between;
 pub(super) use marathon_core::difference::json;
 use serde_json::Value;
-use wire::hidden::without_secrets;
+use wire::changes::Difference;
+use wire::hidden::{file_of, without_secrets};
 
 /// Longest value shown, in characters; longer ones are cut.
 const MAX_VALUE_LENGTH: usize = 120;
@@ -21,18 +22,29 @@ pub(super) fn change(app: &str, before: Option<&Value>, after: Option<&Value>) -
         (Some(_), None) => (ChangeKind::Removed, Vec::new()),
         (Some(before), Some(after)) => {
             let shown = between(before, after).into_iter().take(AppChange::FIELDS);
-            let fields: Vec<_> = shown
-                .map(|field| FieldChange {
-                    path: field.path,
-                    from: field.before.as_ref().map(text),
-                    to: field.after.as_ref().map(text),
-                })
-                .collect();
+            let fields: Vec<_> = shown.map(field).collect();
             let is_same = fields.is_empty();
             (if is_same { ChangeKind::Restarted } else { ChangeKind::Changed }, fields)
         }
     };
     AppChange { app: app.to_owned(), kind, fields }
+}
+
+/// Of a config file, only the first line that differs is shown.
+fn field(Difference { path, before, after }: Difference) -> FieldChange {
+    let mut sides = [before, after];
+    if file_of(&path).is_some() {
+        let [old, new] = sides
+            .each_ref()
+            .map(|it| it.as_ref().and_then(Value::as_str).unwrap_or_default().lines());
+        let same = old.clone().zip(new.clone()).take_while(|(old, new)| old == new).count();
+        let more =
+            if old.clone().skip(same + 1).eq(new.clone().skip(same + 1)) { "" } else { " …" };
+        sides = [old, new]
+            .map(|mut it| it.nth(same).map(|line| format!("{}{more}", line.trim()).into()));
+    }
+    let [from, to] = sides.map(|it| it.as_ref().map(text));
+    FieldChange { path, from, to }
 }
 
 fn text(value: &Value) -> String {
@@ -52,6 +64,14 @@ mod tests {
     fn changed_fields(change: &AppChange) -> Vec<(&str, Option<&str>, Option<&str>)> {
         let fields = change.fields.iter();
         fields.map(|it| (it.path.as_str(), it.from.as_deref(), it.to.as_deref())).collect()
+    }
+
+    #[test]
+    fn a_config_file_is_summed_up_by_its_first_changed_line() {
+        let [before, after] =
+            ["a\n b\nc", "a\n x\ny"].map(|it| serde_json::json!({"configFiles": {"/f": it}}));
+        let field = change("/a", Some(&before), Some(&after)).fields.remove(0);
+        assert_eq!([field.from.unwrap(), field.to.unwrap()], ["b …", "x …"]);
     }
 
     #[test]

@@ -288,6 +288,11 @@ fn outlook(outlook: &forecast::Outlook, max_landings: usize) -> Outlook {
         placed: placed as u64,
         agents: outlook.landings.len() as u64,
         landings: outlook.landings.iter().take(max_landings).map(landing).collect(),
-        why: (placed < outlook.needed).then(|| shortage::among(spec, outlook.unused.iter()).0),
+        why: (placed < outlook.needed).then(|| match outlook.unused.first() {
+            Some(first) if spec.is_on_every_agent() => {
+                shortage::missing_on(spec, &first.offer.host, Some(first)).0
+            }
+            Some(_) | None => shortage::among(spec, outlook.unused.iter()).0,
+        }),
     }
 }

@@ -35,7 +35,7 @@ struct Entry<'a> {
 impl<'a> Entry<'a> {
     fn of(snapshot: &Snapshot, now: Instant, app: &'a App) -> Self {
         let spec = &app.definition.spec;
-        let [cpus, mem, _] = spec.footprint().map(|it| it.to_f64() * f64::from(spec.instances()));
+        let [cpus, mem, _] = spec.footprint().map(|it| it.to_f64() * f64::from(app.wanted()));
         Self {
             app,
             id: spec.id().as_str(),

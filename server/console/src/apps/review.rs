@@ -23,6 +23,7 @@ pub(super) fn review(
     update: &[u8],
     is_whole: bool,
 ) -> Result<Review, (u16, ErrorBody)> {
+    let agents = |spec: &RunSpec| spec.is_on_every_agent().then(|| snapshot.instances_for(spec));
     if id.is_empty() {
         let spec = whole(snapshot, settings, update, is_pod_text(update), |id| id)
             .map_err(|it| (it.status(), it.body()))?;
@@ -32,7 +33,7 @@ pub(super) fn review(
                 ErrorBody { message: taken.definition.spec.other_kind(), ..ErrorBody::default() },
             ));
         }
-        return Ok(Review { after: definition(&spec), ..Review::default() });
+        return Ok(Review { after: definition(&spec), agents: agents(&spec), ..Review::default() });
     }
     let (before, after) = updated(snapshot, settings, id, update, is_whole)?;
     let tasks = snapshot.instances_of(before.id()).filter_map(|instance| {
@@ -44,6 +45,7 @@ pub(super) fn review(
     Ok(Review {
         before: Some(definition(before)),
         after: definition(&after),
+        agents: agents(&after),
         running: tasks.collect(),
         strategy: snapshot.strategy_of(before.id()).json().clone(),
     })

@@ -15,7 +15,7 @@ pub(super) use crate::attention::millis;
 /// Instance counts of an application. Unlike in Marathon's API, an instance in its grace period is not unhealthy.
 pub(super) fn tally(app: &App) -> Tally {
     Tally {
-        wanted: app.definition.spec.instances(),
+        wanted: app.wanted(),
         running: app.counts.running,
         staged: app.counts.staged,
         healthy: app.counts.healthy,
@@ -58,7 +58,7 @@ fn waits_for_offer(snapshot: &Snapshot, app: &AppId) -> bool {
 pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     let spec = &app.definition.spec;
     let status = status(snapshot, now, app);
-    let instance_count = f64::from(spec.instances());
+    let instance_count = f64::from(app.wanted());
     let running = snapshot.locks.get(spec.id()).and_then(|id| snapshot.deployments.get(id));
     let tasks = || {
         let instances = snapshot.instances_of(spec.id());
@@ -72,6 +72,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     AppRow {
         id: spec.id().to_string(),
         is_pod: spec.is_pod(),
+        per_agent: spec.is_on_every_agent().then(|| spec.instances()),
         image: image(spec),
         cmd: command(spec.workload()).filter(|_| !spec.is_pod()).as_deref().map(shortened),
         labels: spec
@@ -118,7 +119,7 @@ pub(super) fn definition(spec: &RunSpec) -> Definition {
     if spec.is_pod() {
         Definition::Pod(render::json(spec))
     } else {
-        Definition::App(Box::new(render::definition(spec)))
+        Definition::App(Box::new(render::whole_definition(spec)))
     }
 }
 

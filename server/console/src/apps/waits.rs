@@ -53,7 +53,7 @@ pub(super) fn activity(
     deployment: &Deployment,
     target: &VersionedRunSpec,
 ) -> Option<Activity> {
-    let (id, wanted) = (target.spec.id(), target.spec.instances());
+    let (id, wanted) = (target.spec.id(), snapshot.instances_for(&target.spec));
     let (step, kind) = deployment.plan.action_of(id)?;
     let all = || snapshot.instances_of(id);
     let old = count(all().filter(|it| it.version < target.info.last_config_change_at).count());

@@ -65,7 +65,7 @@ impl<'a> Diagnosis<'a> {
             return Vec::new();
         }
         let is_calm = app.counts.unhealthy == 0
-            && app.counts.running == app.definition.spec.instances()
+            && app.counts.running == app.wanted()
             && (app.definition.spec.health_checks().is_empty()
                 || app.counts.healthy == app.counts.running);
         let instances = || {
@@ -132,6 +132,14 @@ impl<'a> Diagnosis<'a> {
     }
 
     fn no_place(&self, app: &App) -> Option<Concern> {
+        if app.wanted() == 0 {
+            let (why, fix) = shortage::no_agent(self.snapshot, &app.definition.spec)?;
+            let cause = Cause::NoPlace { instances: 1, why };
+            return Some(Concern {
+                fixes: vec![fix],
+                ..Concern::new(Severity::Warning, subject(app), cause)
+            });
+        }
         let entry = self.snapshot.queue.get(app.definition.spec.id())?;
         let delay_end = entry.delayed_until.map(|until| self.snapshot.wall(until));
         let since = millis(
@@ -299,11 +307,7 @@ fn unreachable<'a>(app: &App, instances: impl Iterator<Item = &'a Instance>) -> 
 
 fn subject(app: &App) -> Subject {
     let spec = &app.definition.spec;
-    Subject::App {
-        id: spec.id().to_string(),
-        running: app.counts.running,
-        wanted: spec.instances(),
-    }
+    Subject::App { id: spec.id().to_string(), running: app.counts.running, wanted: app.wanted() }
 }
 
 /// The task to which the health check with this number belongs.

@@ -7,6 +7,7 @@ use marathon_core::queue::{QueueEntry, RejectReason, UnusedOffer};
 use marathon_core::residence::Residence;
 use marathon_core::run_spec::{Disk, Operator, RunSpec};
 use marathon_core::snapshot::App;
+use model::lacks::Lack;
 use model::{Kind, Ranges, Resources, Scalar};
 use wire::attention::{Fix, Resource, Shortage};
 
@@ -21,12 +22,17 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
     let changed = app.definition.info.last_config_change_at.as_millis();
     let since = changed.clamp(newest - OUTDATED_MS, newest);
     let offers = entry.offers.last_unused.values().map(|it| &**it);
-    let offers = offers.filter(|it| it.timestamp.as_millis() >= since);
+    let mut offers = offers.filter(|it| it.timestamp.as_millis() >= since);
     let mut waiting = snapshot.instances_of(spec.id()).filter(|it| it.waits_for_launch());
     if let Some((instance, home)) = waiting.find_map(|it| Some((it, snapshot.residence_of(it)?))) {
         let own =
             entry.offers.last_unused.get(&home.agent).filter(|it| it.timestamp >= instance.since);
         return at_home(spec, home, own.map(|it| &**it));
+    }
+    let mut vacant = app.coverage.iter().flat_map(|it| &it.vacant);
+    if let Some((id, agent)) = vacant.find_map(|it| snapshot.roster.agents.get_key_value(it)) {
+        let (why, fix) = missing_on(spec, &agent.host, offers.find(|it| it.offer.agent == *id));
+        return (why, vec![fix.unwrap_or(Fix::Edit)]);
     }
     let (why, fix) = among(spec, offers);
     // With none running, scaling would suspend the app. With all running, only a replacement waits.
@@ -34,6 +40,31 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
     let fewer = (1..spec.instances()).contains(&running).then_some(Fix::Scale { to: running });
     let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
     (why, fewer.into_iter().chain(fix).chain(agent).collect())
+}
+
+/// Why an app that runs on every agent does not start on `host`, given that agent's latest offer.
+pub(crate) fn missing_on(
+    spec: &RunSpec,
+    host: &str,
+    unused: Option<&UnusedOffer>,
+) -> (Shortage, Option<Fix>) {
+    let (why, fix) = among(spec, unused.into_iter());
+    (Shortage::MissingOn { host: host.to_owned(), why: unused.map(|_| Box::new(why)) }, fix)
+}
+
+/// Why such an app is meant for no agent at all; `None` while the agents are not known.
+pub(crate) fn no_agent(snapshot: &Snapshot, spec: &RunSpec) -> Option<(Shortage, Fix)> {
+    let lacks = |lack: Lack| snapshot.roster.agents.values().any(|it| lack.is_in(&it.attributes));
+    snapshot.roster.is_complete.then(|| match spec.constraints() {
+        [] if spec.needs_engine() && lacks(Lack::Docker) => {
+            (Shortage::NoDockerEngine, Fix::AddAgent)
+        }
+        [] if !spec.needs_engine() && lacks(Lack::Commands) => {
+            (Shortage::NoMesosContainerizer, Fix::AddAgent)
+        }
+        [] => (Shortage::NoOffer, Fix::AddAgent),
+        _ => (constraints(spec), Fix::Edit),
+    })
 }
 
 /// Why an instance does not start beside its volumes, given the latest offer of their agent.

@@ -1,4 +1,5 @@
-//! Benchmarks orchestration: one large app, 10,000 apps in one request, and 10,000 apps with five instances each.
+//! Benchmarks orchestration: one large app, one on every agent, 10,000 apps in one request, and 10,000 apps with five
+//! instances each.
 //!
 //! Usage: `orchestration_bench [APPS] [INSTANCES]`. Everything runs in one thread against a simulated master that
 //! answers immediately, so the figures cover only the core: matching, records and events.
@@ -17,6 +18,7 @@ use bytes::Bytes;
 use marathon_core::command::{AppChange, ChangeApps, StatusUpdate};
 use marathon_core::effect::Call;
 use marathon_core::offer::Offer;
+use marathon_core::roster::Agent;
 use marathon_core::run_spec::{RunSpec, read};
 use marathon_core::{Command, Effect, Marathon, Settings, Start};
 use model::{
@@ -38,6 +40,8 @@ fn main() -> Outcome<()> {
     ] {
         one_large_app(name, instances, &overrides)?;
     }
+    println!("one app on every agent");
+    [instances, instances * 10].into_iter().try_for_each(on_every_agent)?;
     println!("{apps} apps in one request");
     one_large_request(apps)?;
     println!("{apps} apps with 5 instances each on 100 agents");
@@ -85,6 +89,48 @@ fn one_large_app(name: &str, instances: u32, overrides: &Value) -> Outcome<()> {
         cluster.settle();
         Ok(())
     })
+}
+
+/// The clock advances by a millisecond for every ten events, since the core looks at those of a short time together.
+fn on_every_agent(agents: u32) -> Outcome<()> {
+    let (mut cluster, id) = (Bench::new(agents as usize)?, AppId::parse("/all")?);
+    let offers = BTreeMap::from_iter(
+        cluster.offers(agents as usize).into_iter().map(|it| (it.agent.clone(), it)),
+    );
+    let listed = offers.values().cloned().map(
+        |Offer { agent, host, attributes, unavailability, .. }| {
+            (
+                agent,
+                Some(Agent {
+                    host,
+                    attributes,
+                    is_deactivated: false,
+                    is_emptying: false,
+                    unavailability,
+                }),
+            )
+        },
+    );
+    cluster.send(Command::AgentsListed { agents: listed.collect(), is_complete: true });
+    let create = AppChange::Create(app("/all", 1, &json!({"onEveryAgent": true}))?);
+    for (name, change) in [("POST to running", create), ("restart", AppChange::Restart(id.clone()))]
+    {
+        cluster.timed(name, agents, |cluster| {
+            cluster.change(change);
+            while let state = cluster.core.snapshot()
+                && !state.deployments.is_empty()
+            {
+                let vacant = state.apps[&id].coverage.iter().flat_map(|it| &it.vacant);
+                cluster
+                    .send(Command::Offers(vacant.take(3).map(|it| offers[it].clone()).collect()));
+                let updates = Vec::from_iter(cluster.updates.drain(..cluster.updates.len().min(7)));
+                updates.into_iter().for_each(|it| cluster.send(Command::StatusUpdate(it)));
+                cluster.advance(Duration::from_millis(1));
+            }
+            Ok(())
+        })?;
+    }
+    Ok(())
 }
 
 fn many_apps(apps: u32) -> Outcome<()> {

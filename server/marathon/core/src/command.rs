@@ -85,6 +85,13 @@ pub enum Command {
     InverseOffers(Vec<InverseOffer>),
     /// An inverse offer no longer applies.
     InverseOfferRescinded(OfferId),
+    /// The master has listed some agents.
+    AgentsListed {
+        /// One without an entry is unreachable or gone.
+        agents: Vec<(AgentId, Option<crate::roster::Agent>)>,
+        /// Whether all are known now.
+        is_complete: bool,
+    },
     /// A task status update.
     StatusUpdate(StatusUpdate),
     /// An agent reports on its jobs and leases.

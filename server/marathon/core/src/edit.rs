@@ -159,6 +159,9 @@ impl Edit {
 
     fn scale(&mut self, tree: &Tree, id: &PathId, factor: f64) -> Result<(), Refusal> {
         for (app, definition) in tree.apps_within(id) {
+            if definition.spec.is_on_every_agent() && factor > 0.0 {
+                continue;
+            }
             let scaled = crate::rollout::round_up(f64::from(definition.spec.instances()) * factor);
             let instances = u32::try_from(scaled).ok().filter(|count| *count <= MAX_INSTANCES);
             let instances = instances.ok_or_else(|| Refusal::TooManyInstances(app.clone()))?;

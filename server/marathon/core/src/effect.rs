@@ -229,6 +229,16 @@ pub enum Refusal {
         "single-instance app '{0}' may only have one instance; scale the other apps without `scaleBy`"
     )]
     SingleInstance(AppId),
+    /// HTTP 422.
+    #[error(
+        "{1} is not possible for '{0}', since it has one instance on every agent; set `onEveryAgent` to false first"
+    )]
+    OnEveryAgent(AppId, &'static str),
+    /// HTTP 422.
+    #[error(
+        "'{0}' cannot run on every agent, since the Mesos master does not list them; that needs a master of Ekiden 0.19.0 or later"
+    )]
+    NoRoster(AppId),
     /// HTTP 409.
     #[error(
         "deployment {0} has nothing to promote: it is paused, its new instances are not ready yet, or it is a rolling upgrade"
@@ -404,6 +414,8 @@ impl Refusal {
             | Self::GroupVersionUnknown(..)
             | Self::ChangeUnknown(_)
             | Self::TooManyInstances(_) | Self::SingleInstance(_)
+            | Self::OnEveryAgent(..)
+            | Self::NoRoster(_)
             | Self::NothingToPromote(_)
             | Self::DocumentChanged(_)
             | Self::TooManyDocuments(_)

@@ -30,6 +30,7 @@ pub mod render;
 pub mod residence;
 pub mod roles;
 pub mod rollout;
+pub mod roster;
 pub mod scheduler_api;
 pub mod secret;
 mod settings;

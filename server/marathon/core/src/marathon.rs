@@ -9,6 +9,7 @@ mod copying;
 mod deployments;
 mod documents;
 mod draining;
+mod every_agent;
 mod instances;
 mod kills;
 mod launches;
@@ -68,6 +69,7 @@ pub struct Marathon {
     drains: draining::Drains,
     moves: rebalancing::Moves,
     vacating: vacating::Vacating,
+    following: every_agent::Following,
     register: residences::Register,
     copying: copying::Copying,
     network: network::Keeper,
@@ -161,6 +163,9 @@ impl Marathon {
             Command::Rescinded(_) => {}
             Command::InverseOffers(offers) => self.inverse_offers(offers),
             Command::InverseOfferRescinded(offer) => self.inverse_offer_rescinded(&offer),
+            Command::AgentsListed { agents, is_complete } => {
+                self.agents_listed(agents, is_complete)
+            }
             Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
             Command::StatusUpdate(update) => self.status_update(&update),
             Command::Reported(agent, report) => self.reported(&agent, report),

@@ -42,12 +42,22 @@ impl Defaults<'_> {
     pub fn fill_in(self, app: &mut PostedApp) {
         app.role = app.role.take().or_else(|| self.role(app.id.as_deref()));
         self.network.iter().for_each(|name| name_networks(app, name));
+        if let Some(present) = self.present(app.id.as_deref()) {
+            present.keep_additions(app);
+        }
     }
 
     /// Completes a pod.
     pub fn fill_in_pod(self, pod: &mut Pod) {
         pod.role = pod.role.take().or_else(|| self.role(pod.id.as_deref()));
         self.network.iter().for_each(|name| name_pod_networks(pod, name));
+        if let Some(present) = self.present(pod.id.as_deref()) {
+            present.keep_pod_additions(pod);
+        }
+    }
+
+    fn present(&self, id: Option<&str>) -> Option<&RunSpec> {
+        Some(&self.tree.get(&AppId::parse(id?).ok()?)?.spec)
     }
 
     fn role(self, id: Option<&str>) -> Option<String> {

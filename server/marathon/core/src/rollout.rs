@@ -7,6 +7,7 @@
 //! The upgrade strategy sets two limits: `min` is the minimum number of healthy instances, and `cap` is the maximum
 //! number of instances.
 
+pub(crate) mod every_agent;
 pub(crate) mod kill_order;
 mod vacating;
 

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use model::v1::{attributes_from_v1, resources_from_v1};
 use model::{
-    AgentId, AttributeValue, OfferId, Resources, Role, TaskId, TaskState, Timestamp, copying,
+    AgentId, AttributeValue, Attributes, OfferId, Resources, Role, TaskId, TaskState, Timestamp,
+    copying, roster,
 };
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
@@ -15,6 +16,7 @@ use crate::health::CheckResult;
 use crate::identity::custom_executor_of;
 use crate::offer::{self, InverseOffer, Offer, Unavailability};
 use crate::residence;
+use crate::roster::Agent;
 use crate::task_info::{task_group, task_info};
 
 /// Converts a call to its wire format.
@@ -163,8 +165,25 @@ pub fn offer_from_v1(offer: &v1::Offer, home: Option<&v1::DomainInfo>) -> Option
         readable.fold(Resources::new(), |sum, resource| sum.checked_add(&resource).unwrap_or(sum))
     });
     let role = offer.allocation_info.as_ref().and_then(|info| info.role.as_deref());
-    let mut attributes = attributes_from_v1(&offer.attributes);
-    if let Some(place) = offer.domain.as_ref().and_then(|it| it.fault_domain.as_ref()) {
+    Some(Offer {
+        id: OfferId::named(&offer.id.value)?,
+        agent: AgentId::named(&offer.agent_id.value)?,
+        host: Arc::from(offer.hostname.as_str()),
+        resources,
+        attributes: placed_attributes(&offer.attributes, offer.domain.as_ref(), home),
+        role: role.map_or_else(Role::any, Role::from),
+        unavailability: offer.unavailability.as_ref().map(unavailability_from_v1),
+    })
+}
+
+/// An agent's own attributes, and those that stand for its fault domain.
+fn placed_attributes(
+    own: &[v1::Attribute],
+    domain: Option<&v1::DomainInfo>,
+    home: Option<&v1::DomainInfo>,
+) -> Arc<Attributes> {
+    let mut attributes = attributes_from_v1(own);
+    if let Some(place) = domain.and_then(|it| it.fault_domain.as_ref()) {
         let mut add = |name, text: &str| attributes.push(name, AttributeValue::Text(text.into()));
         add(offer::REGION, &place.region.name);
         add(offer::ZONE, &place.zone.name);
@@ -173,15 +192,19 @@ pub fn offer_from_v1(offer: &v1::Offer, home: Option<&v1::DomainInfo>) -> Option
             add(offer::REMOTE, "true");
         }
     }
-    Some(Offer {
-        id: OfferId::named(&offer.id.value)?,
-        agent: AgentId::named(&offer.agent_id.value)?,
-        host: Arc::from(offer.hostname.as_str()),
-        resources,
-        attributes: Arc::new(attributes),
-        role: role.map_or_else(Role::any, Role::from),
-        unavailability: offer.unavailability.as_ref().map(unavailability_from_v1),
-    })
+    Arc::new(attributes)
+}
+
+fn roster_from_v1(notice: roster::Notice, home: Option<&v1::DomainInfo>) -> Command {
+    let agent = |roster::Entry { info, standing }| Agent {
+        attributes: placed_attributes(&info.attributes, info.domain.as_ref(), home),
+        host: info.hostname.into(),
+        is_deactivated: standing.is_deactivated,
+        is_emptying: standing.is_emptying,
+        unavailability: standing.window.as_ref().map(unavailability_from_v1),
+    };
+    let agents = notice.agents.into_iter().map(|(id, entry)| (id, entry.map(agent))).collect();
+    Command::AgentsListed { agents, is_complete: notice.is_complete }
 }
 
 /// Converts inverse offers; those that name no agent are left out.
@@ -202,10 +225,14 @@ fn unavailability_from_v1(window: &v1::Unavailability) -> Unavailability {
     Unavailability { start: Timestamp::from_millis(start), end: end.map(Timestamp::from_millis) }
 }
 
-/// Converts a message that is an agent's own report; `None` for that of an executor.
-pub fn report_from_v1(message: &v1::scheduler::event::Message) -> Option<Command> {
+/// Converts a message that is an agent's own report, or the master's roster; `None` for that of an executor.
+pub fn report_from_v1(
+    message: &v1::scheduler::event::Message,
+    home: Option<&v1::DomainInfo>,
+) -> Option<Command> {
     let (agent, data) = (AgentId::named(&message.agent_id.value)?, &message.data);
     match &*message.executor_id.value {
+        roster::SENDER => Some(roster_from_v1(copying::decode(data)?, home)),
         copying::ADDRESSEE => Some(Command::Reported(agent, copying::decode(data)?)),
         model::NETWORK_ADDRESSEE => Some(Command::NetworkReported(agent, copying::decode(data)?)),
         _ => None,

@@ -18,6 +18,7 @@ use crate::instance::{Counts, Goal, Instance};
 use crate::network::Network;
 use crate::queue::QueueEntry;
 use crate::residence::Residences;
+use crate::roster::{Coverage, Roster};
 use crate::run_spec::VersionedRunSpec;
 use crate::strategy::Strategy;
 use crate::tree::Tree;
@@ -67,6 +68,8 @@ pub struct Snapshot {
     pub departures: OrdMap<AppId, Vec<Departure>>,
     /// Changes whenever the load balancers' routes may have changed, including after a leader change.
     pub traffic_revision: u64,
+    /// The agents. Kept in memory only.
+    pub roster: Roster,
     /// The cluster's network.
     pub network: Network,
     /// Stored documents, such as webhooks and certificates.
@@ -87,6 +90,15 @@ pub struct App {
     /// The newest losses of a task that Mesos does not call a failure, newest first: it ended with status 0, was killed
     /// for its health, or became unreachable. Kept in memory only.
     pub setbacks: Vector<Arc<TaskFailure>>,
+    /// Only if it runs on every agent. Kept in memory only.
+    pub coverage: Option<Coverage>,
+}
+
+impl App {
+    /// How many instances it should have in all.
+    pub fn wanted(&self) -> u32 {
+        self.coverage.as_ref().map_or(self.definition.spec.instances(), |it| it.wanted)
+    }
 }
 
 /// The last failure of an app's tasks.

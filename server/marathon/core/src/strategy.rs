@@ -8,7 +8,7 @@ use std::time::Duration;
 use model::Instant;
 use wire::strategy::{self as posted, MAX_SECONDS, MAX_STEPS, Upgrade};
 
-use crate::effect::VolumeRefusal;
+use crate::effect::{Refusal, VolumeRefusal};
 use crate::run_spec::RunSpec;
 
 /// A strategy that has passed validation.
@@ -76,8 +76,13 @@ impl Strategy {
     }
 
     /// Refuses what an app cannot do because of its data.
-    pub(crate) fn check_for(&self, spec: &RunSpec) -> Result<(), VolumeRefusal> {
-        let refuse = |what| Err(VolumeRefusal::Strategy(spec.id().clone(), what));
+    pub(crate) fn check_for(&self, spec: &RunSpec) -> Result<(), Refusal> {
+        if spec.is_on_every_agent() && (self.rebalances() || !self.stages().is_empty()) {
+            let what =
+                if self.rebalances() { "rebalancing" } else { "a canary or blue/green upgrade" };
+            return Err(Refusal::OnEveryAgent(spec.id().clone(), what));
+        }
+        let refuse = |what| Err(VolumeRefusal::Strategy(spec.id().clone(), what).into());
         if spec.has_exclusive_data() && self.stages().iter().any(|it| it.split == Split::Blue) {
             return refuse("a blue/green upgrade");
         }

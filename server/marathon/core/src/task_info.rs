@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use model::Resources;
 use model::v1::resources_to_v1;
 use proto::mesos::v1;
+use wire::mesos::LEAVES_LAST_LABEL;
 
 pub use self::group::task_group;
 use crate::effect::Launch;
@@ -43,6 +44,10 @@ fn of_workload(
             nanoseconds: i64::try_from(grace.as_nanos()).unwrap_or(i64::MAX),
         }),
     });
+    let mut own_labels = spec.labels_of(workload);
+    if spec.is_on_every_agent() {
+        own_labels.insert(LEAVES_LAST_LABEL.to_owned(), "true".to_owned());
+    }
     v1::TaskInfo {
         name: workload.name.clone().unwrap_or_else(|| spec.id().hostname()),
         task_id: v1::TaskId { value: task.id.to_string() },
@@ -53,7 +58,7 @@ fn of_workload(
         kill_policy: grace,
         health_check: health_check::of_task(spec, run, workload).map(Box::new),
         check: check::of_task(spec, run, workload).map(Box::new),
-        labels: Some(labels(&spec.labels_of(workload))),
+        labels: Some(labels(&own_labels)),
         limits: limits(workload),
         discovery: Some(discovery::of_task(spec, run, workload)),
         ..v1::TaskInfo::default()

@@ -50,7 +50,7 @@ pub(crate) enum Timer {
     /// Resume decommissioning for apps that hit `max_instances_per_command`.
     Postponed,
     /// One of this app's deadlines may have passed: either the deadline for a stage of its upgrade, or the deadline for
-    /// moving one of its instances.
+    /// moving one of its instances. If it runs on every agent, it is due to look at them again.
     App(AppId),
     /// Marathon was waiting for the load balancers to drain the task before killing it, and that wait has timed out.
     Drain(TaskId),

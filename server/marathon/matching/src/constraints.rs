@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::Attributes;
-use run_spec::{Constraint, Operator, VersionedRunSpec};
+use run_spec::{Constraint, Operator, RunSpec, VersionedRunSpec};
 
 use crate::offer::Offer;
 
@@ -89,6 +89,13 @@ impl Tally {
         let consumed: u32 = self.sizes.iter().map(beyond).sum();
         count < desired || (count == desired && remainder > consumed)
     }
+}
+
+/// Whether the constraints allow a first instance on an agent with this name and these attributes.
+pub(crate) fn admit(spec: &RunSpec, host: &str, attributes: &Attributes) -> bool {
+    spec.constraints().iter().all(|it| {
+        Tally::default().allows(it, field_value(&it.field, host, attributes).as_deref(), 1)
+    })
 }
 
 /// The agent's value for the field that a constraint refers to; `None` if the agent does not have that field.

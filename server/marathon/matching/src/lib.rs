@@ -14,7 +14,7 @@ pub mod ports;
 mod reason;
 mod suitability;
 
-use model::{Kind, Resources, Role, Scalar};
+use model::{Attributes, Kind, Resources, Role, Scalar};
 use run_spec::{RunSpec, VersionedRunSpec};
 
 pub use constraints::{Spread, field_value};
@@ -61,6 +61,13 @@ pub fn place_at_home(
     fit(definition, offer, left, &alone, Some(home), entropy)
 }
 
+/// Whether an app that runs on every agent is meant for this one. That an agent is too old is to be mended, and no excuse.
+pub fn belongs_on(spec: &RunSpec, host: &str, attributes: &Attributes) -> bool {
+    let objection = suitability::objection(spec, attributes);
+    matches!(objection, None | Some(RejectReason::AgentTooOld))
+        && constraints::admit(spec, host, attributes)
+}
+
 /// Finds the disk for a second set of volumes of an instance, and nothing else.
 pub fn place_volumes(spec: &RunSpec, left: &Resources) -> Result<Placement, Vec<RejectReason>> {
     let chosen = disks::choose(spec, None, &left.unreserved()).and_then(|(disks, _)| {
@@ -93,7 +100,7 @@ fn fit(
         }
         usable
     };
-    let unsuitable = suitability::objection(spec, offer);
+    let unsuitable = suitability::objection(spec, &offer.attributes);
     if unsuitable.is_some() || !spread.allows(definition, offer) {
         reasons.push(RejectReason::UnfulfilledConstraint);
     }

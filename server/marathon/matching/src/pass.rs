@@ -12,6 +12,9 @@ use model::{AppId, Resources};
 use crate::RejectReason;
 use crate::offer::Offer;
 
+/// An offer takes no more instances once their config files are this large. The master accepts calls of up to 16 MiB.
+const MAX_BYTES_PER_OFFER: usize = 4 << 20;
+
 /// The instances that wait for an offer.
 pub trait Queue {
     /// What is kept of an instance that has been placed.
@@ -20,7 +23,7 @@ pub trait Queue {
     /// The apps that could use an offer now.
     fn turns(&mut self) -> &mut Turns;
 
-    /// Tries to place one instance of `app` on `left`, which is what remains of `offer`. `None` if none waits.
+    /// Tries to place one instance of `app` on `left`, which is what remains of `offer`. `None` if none waits for it.
     fn place(
         &mut self,
         app: &AppId,
@@ -37,6 +40,8 @@ pub struct Placed<L> {
     pub left: Resources,
     /// Whether its app has a GROUP_BY constraint, so that offers which the app has refused may suit it now.
     pub spreads: bool,
+    /// The size of the config files that are sent with it.
+    pub bytes: usize,
 }
 
 /// The apps that could use an offer. They take turns, so that none starves.
@@ -61,6 +66,7 @@ pub struct OfferInMatching<L> {
     pub offer: Arc<Offer>,
     pub left: Resources,
     pub launches: Vec<L>,
+    bytes: usize,
     pub refused: BTreeMap<AppId, Vec<RejectReason>>,
     /// Whether every app has been tried and none fits the offer's remaining resources.
     pub is_done: bool,
@@ -86,6 +92,7 @@ impl<L> Pass<L> {
             left: offer.resources.clone(),
             offer: Arc::new(offer),
             launches: Vec::new(),
+            bytes: 0,
             refused: BTreeMap::new(),
             is_done: false,
         };
@@ -106,7 +113,7 @@ impl<L> Pass<L> {
                 return;
             };
             self.next = at + 1;
-            if self.offers[at].launches.len() >= self.max_per_offer {
+            if self.is_full(at) {
                 self.open.remove(&at);
             } else if self.fill(at, queue).is_none() {
                 return;
@@ -114,9 +121,14 @@ impl<L> Pass<L> {
         }
     }
 
-    /// Tries `app` on an offer that has its volumes. Taking turns could use up the attempts before the two meet.
+    fn is_full(&self, at: usize) -> bool {
+        let matching = &self.offers[at];
+        matching.launches.len() >= self.max_per_offer || matching.bytes >= MAX_BYTES_PER_OFFER
+    }
+
+    /// Tries `app` on an agent that it cannot do without. Taking turns could use up the room or the attempts first.
     pub fn out_of_turn(&mut self, at: usize, app: &AppId, queue: &mut impl Queue<Launch = L>) {
-        if queue.turns().apps.contains(app) && self.offers[at].launches.len() < self.max_per_offer {
+        if queue.turns().apps.contains(app) && !self.is_full(at) {
             self.attempt(at, app, queue);
         }
     }
@@ -148,7 +160,8 @@ impl<L> Pass<L> {
     fn attempt(&mut self, at: usize, app: &AppId, queue: &mut impl Queue<Launch = L>) -> bool {
         let matching = &mut self.offers[at];
         match queue.place(app, &matching.offer, &matching.left) {
-            Some(Ok(Placed { launch, left, spreads })) => {
+            Some(Ok(Placed { launch, left, spreads, bytes })) => {
+                matching.bytes += bytes;
                 matching.left = left;
                 matching.launches.push(launch);
                 if spreads {

@@ -1,18 +1,18 @@
 //! Whether an agent is the right kind of machine for a definition, whatever it has free.
 
 use model::lacks::Lack;
-use model::{Resources, Scalar};
+use model::{Attributes, Resources, Scalar};
 use run_spec::RunSpec;
 
 use crate::RejectReason;
-use crate::offer::{DETACHED, Offer, REGION, REMOTE};
+use crate::offer::{DETACHED, REGION, REMOTE};
 
 /// With this label set to `restricted`, what needs no GPU stays off the agents that have a free one.
 const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
 
 /// Why the agent cannot run `spec`, or should not.
-pub(crate) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
-    let lacks = |lack: Lack| lack.is_in(&offer.attributes);
+pub(crate) fn objection(spec: &RunSpec, attributes: &Attributes) -> Option<RejectReason> {
+    let lacks = |lack: Lack| lack.is_in(attributes);
     let has_command = || spec.workloads().iter().any(|it| it.image().is_none());
     let names_region = || spec.constraints().iter().any(|it| it.field == REGION);
     if lacks(Lack::Docker) && spec.needs_engine() {
@@ -23,9 +23,9 @@ pub(crate) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
         || (lacks(Lack::Network) && spec.is_attached())
     {
         Some(RejectReason::AgentTooOld)
-    } else if spec.is_attached() && offer.attributes.get(DETACHED).is_some() {
+    } else if spec.is_attached() && attributes.get(DETACHED).is_some() {
         Some(RejectReason::NoClusterNetwork)
-    } else if offer.attributes.get(REMOTE).is_some() && !names_region() {
+    } else if attributes.get(REMOTE).is_some() && !names_region() {
         Some(RejectReason::RemoteRegion)
     } else {
         None

@@ -4,7 +4,8 @@
 
 use serde_json::Value;
 use wire::changes::Difference;
-use wire::hidden::{child_path, variable_of, without_secrets};
+use wire::hidden::{child_path, file_of, in_workload, masked_file, variable_of, without_secrets};
+use wire::marathon::additions::CONFIG_FILES;
 
 use crate::VersionedRunSpec;
 use crate::render;
@@ -25,7 +26,7 @@ const IGNORED_FIELDS: [&str; 12] = [
     "taskStats",
 ];
 
-/// JSON of a stored definition, as API clients see it.
+/// JSON of a stored definition, with the additions.
 pub fn json(definition: &VersionedRunSpec) -> Value {
     render::json(&definition.spec)
 }
@@ -44,7 +45,13 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
     if from == to {
         return;
     }
-    match (from, to) {
+    // The first file and the last one are differences of their own, like any other.
+    let no_files = (in_workload(path) == CONFIG_FILES).then(|| serde_json::json!({}));
+    match (from.or(no_files.as_ref()), to.or(no_files.as_ref())) {
+        (Some(Value::String(old)), Some(Value::String(new))) if file_of(path).is_some() => {
+            let [before, after] = [old, new].map(|it| Some(masked_file(it, Some(old)).into()));
+            found.push(Difference { path: path.to_owned(), before, after });
+        }
         (Some(Value::Object(old)), Some(Value::Object(new))) if variable_of(path).is_none() => {
             let added = new.keys().filter(|name| !old.contains_key(*name));
             for name in old.keys().chain(added) {

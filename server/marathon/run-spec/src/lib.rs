@@ -9,10 +9,12 @@
 
 mod check;
 mod cluster_network;
+mod config_files;
 mod constraint;
 mod container;
 mod default_network;
 pub mod difference;
+mod every_agent;
 mod executor;
 mod fetch;
 mod health_check;
@@ -42,6 +44,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::{AppId, PathId, Role, Scalar};
 
 pub use check::{Check, CheckAction, ExecCommand};
+pub use config_files::{ConfigFiles, MAX_CONFIG_BYTES};
 pub use constraint::{Constraint, Operator, Pattern};
 pub use container::{
     Container, ContainerNetwork, Containerizer, Docker, Ipc, Linux, Networking, Parameter,
@@ -74,6 +77,7 @@ pub struct RunSpec {
     id: AppId,
     body: Body,
     instances: u32,
+    is_on_every_agent: bool,
     constraints: Vec<Constraint>,
     networking: Networking,
     health_checks: Vec<HealthCheck>,
@@ -159,7 +163,7 @@ impl RunSpec {
         self.workloads().iter().map(amount).fold(Scalar::ZERO, Scalar::saturating_add)
     }
 
-    /// The desired number of instances.
+    /// The desired number of instances: in all, or [on each agent](Self::is_on_every_agent).
     pub fn instances(&self) -> u32 {
         self.instances
     }
@@ -265,6 +269,11 @@ impl RunSpec {
                 && (self.needs_engine() || it.linux != Linux::default())
         };
         self.is_pod() || *gpus > 0 || *has_tty || container.as_ref().is_some_and(is_new)
+    }
+
+    /// Whether it has any of the [`additions`](wire::marathon::additions).
+    pub fn has_additions(&self) -> bool {
+        self.is_on_every_agent || self.workloads().iter().any(|it| !it.config_files.is_empty())
     }
 
     /// Whether it has an image, a network or a volume that the Docker Engine provides.

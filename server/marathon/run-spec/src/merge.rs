@@ -1,7 +1,7 @@
 //! Partial updates: if a PUT omits a field, the field keeps its value.
 
 use model::{AppId, Role};
-use wire::marathon::{Pod, PostedApp};
+use wire::marathon::{Pod, PodContainer, PostedApp};
 
 use super::migrate::{migrate, mode_of};
 use super::parse::volumes_of;
@@ -19,6 +19,25 @@ impl RunSpec {
         match render::pod_definition(&copy) {
             Some(pod) => Self::parse_pod(Pod { id, role, ..pod }),
             None => Self::parse(PostedApp { id, role, ..render::posted(&copy) }),
+        }
+    }
+
+    /// Gives the whole new definition of this app the additions that it says nothing about.
+    pub fn keep_additions(&self, app: &mut PostedApp) {
+        app.on_every_agent.get_or_insert(self.is_on_every_agent);
+        app.config_files.get_or_insert_with(|| self.workload().config_files.to_map());
+    }
+
+    /// The same for a pod, whose containers are recognised by their names, or by their places if they are renamed.
+    pub fn keep_pod_additions(&self, pod: &mut Pod) {
+        pod.on_every_agent.get_or_insert(self.is_on_every_agent);
+        let containers = pod.containers.as_deref_mut().unwrap_or_default();
+        let is_new = |it: &PodContainer| self.workloads().iter().all(|old| old.name != it.name);
+        for (place, workload) in self.workloads().iter().enumerate() {
+            let named = containers.iter().position(|it| it.name == workload.name);
+            if let Some(at) = named.or(containers.get(place).is_some_and(is_new).then_some(place)) {
+                containers[at].config_files.get_or_insert_with(|| workload.config_files.to_map());
+            }
         }
     }
 
@@ -50,6 +69,10 @@ impl RunSpec {
             if let Some(container) = &mut old.container {
                 container.port_mappings = None;
             }
+        }
+        // The count and the capacities of an ordinary app would be refused.
+        if update.on_every_agent == Some(true) && !self.is_on_every_agent {
+            (old.instances, old.upgrade_strategy) = (old.instances.min(Some(1)), None);
         }
         if update.executor.as_deref().is_some_and(Executor::is_built_in) {
             old.executor_resources = None;
@@ -88,6 +111,8 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         readiness_checks: update.readiness_checks.or(old.readiness_checks),
         // If the update sets either `fetch` or `uris`, the old values of both fields are discarded.
         fetch: if update.uris.is_some() { update.fetch } else { update.fetch.or(old.fetch) },
+        config_files: update.config_files.or(old.config_files),
+        on_every_agent: update.on_every_agent.or(old.on_every_agent),
         env: update.env.or(old.env),
         secrets: update.secrets.or(old.secrets),
         labels: update.labels.or(old.labels),

@@ -22,8 +22,9 @@ use serde_json::Value;
 use wire::marathon::{PostedApp, PostedUnreachableStrategy, PostedVolume};
 
 use super::{
-    Backoff, Body, Command, InvalidDefinition, KillSelection, Message, RunSpec,
-    UnreachableStrategy, UpgradeStrategy, Violations, Workload, limits, migrate, schema,
+    Backoff, Body, Command, ConfigFiles, InvalidDefinition, KillSelection, Message, RunSpec,
+    UnreachableStrategy, UpgradeStrategy, Violations, Workload, config_files, every_agent, limits,
+    migrate, schema,
 };
 
 pub(super) use check::command as exec_command;
@@ -116,6 +117,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         container,
         shared_volumes: Vec::new(),
         fetch: fetch::parse(posted, errors),
+        config_files: ConfigFiles::of(posted),
         check,
         env: env_of(posted),
         secrets,
@@ -129,6 +131,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         id: id.unwrap_or_else(PathId::root),
         body: Body::App { workload, executor, readiness_check },
         instances: posted.instances.map_or(1, |count| u32::try_from(count).unwrap_or(u32::MAX)),
+        is_on_every_agent: posted.on_every_agent == Some(true),
         constraints: constraints::parse(posted.constraints.as_deref().unwrap_or_default(), errors),
         health_checks,
         networking,
@@ -142,6 +145,8 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         role,
     };
     check_single_instance(&spec, errors);
+    config_files::check(spec.workloads(), errors);
+    every_agent::check(&spec, errors);
     volumes::check(&spec, posted, errors);
     spec
 }
@@ -227,6 +232,8 @@ fn backoff_of(posted: &PostedApp) -> Backoff {
 fn upgrade_strategy_of(posted: &PostedApp) -> UpgradeStrategy {
     let default = if is_single_instance(posted) {
         UpgradeStrategy { minimum_health_capacity: 0.0, maximum_over_capacity: 0.0 }
+    } else if posted.on_every_agent == Some(true) {
+        every_agent::UPGRADE
     } else if volumes_of(posted).any(|it| it.persistent.is_some() || it.external.is_some()) {
         UpgradeStrategy { minimum_health_capacity: 0.5, maximum_over_capacity: 0.0 }
     } else {

@@ -76,6 +76,7 @@ impl RunSpec {
             workloads.push(spec.adopt(&posted, container, &app, first_port));
         }
         let mut errors = Violations::default();
+        crate::config_files::check(&workloads, &mut errors);
         parse::check_secret_count(workloads.iter().map(|it| &it.secrets), &mut errors);
         errors.or_invalid()?;
         if posted.legacy_shared_cgroups == Some(true) {
@@ -167,6 +168,7 @@ fn share_memory(workloads: &mut [Workload]) {
 fn contents_of(mut posted: marathon::Pod) -> marathon::Pod {
     for container in posted.containers.iter_mut().flatten() {
         container.endpoints.iter_mut().flatten().for_each(|it| it.service_port = None);
+        container.config_files = None;
     }
     marathon::Pod {
         user: posted.user,

@@ -11,7 +11,7 @@ impl RunSpec {
     pub fn to_record(&self) -> Vec<u8> {
         render::pod_definition(self)
             .map_or_else(
-                || serde_json::to_vec(&render::definition(self)),
+                || serde_json::to_vec(&render::whole_definition(self)),
                 |it| serde_json::to_vec(&it),
             )
             .expect("a definition has only string keys and finite numbers")

@@ -1,6 +1,7 @@
 //! Tests which app definitions are accepted, which are refused and with what message, and how definitions change over
 //! time.
 
+mod additions;
 mod catalogue;
 mod check;
 mod docker;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use model::Scalar;
 
-use super::{Check, Container, Docker, Fetch, ResourceLimits, Secrets};
+use super::{Check, ConfigFiles, Container, Docker, Fetch, ResourceLimits, Secrets};
 
 /// What one task runs, and what it takes.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,6 +34,8 @@ pub struct Workload {
     pub shared_volumes: Vec<SharedVolume>,
     /// Files to fetch into the sandbox before it starts, in the order given.
     pub fetch: Vec<Fetch>,
+    /// Text files that it sees read-only.
+    pub config_files: ConfigFiles,
     /// Not a health check: the agent reports the results but does not act on them.
     pub check: Option<Check>,
     /// The variables of the definition, except those that refer to secrets.

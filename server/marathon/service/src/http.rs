@@ -16,6 +16,7 @@ mod certificates;
 mod change;
 mod change_records;
 mod copies;
+mod definitions;
 mod deployments;
 mod description;
 mod error;
@@ -62,6 +63,7 @@ use store::History;
 use tokio_util::sync::CancellationToken;
 use tower_http::normalize_path::NormalizePath;
 use wire::marathon::PostedApp;
+use wire::marathon::additions::DEFINITIONS_PATH;
 
 pub use access::scope_of;
 pub(crate) use backend::Backend;
@@ -240,6 +242,8 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/changes/{version}", any(change_records::member))
         .route("/ekiden/v1/deployments", any(progress::collection))
         .route("/ekiden/v1/deployments/{id}", any(progress::member))
+        .route(DEFINITIONS_PATH, any(definitions::show))
+        .route("/ekiden/v1/definitions/{*rest}", any(definitions::show))
         .route("/v2/tasks", any(tasks::collection))
         .route("/v2/deployments", any(deployments::collection))
         .route("/ekiden/v1/deployments/{id}/rollback", any(deployments::rollback))

@@ -24,7 +24,7 @@ use proto::mesos::v1::scheduler::event::Type;
 use tokio::sync::watch;
 use tracing::{debug, error, info, warn};
 use wire::marathon::{Event, FrameworkMessage};
-use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
+use wire::mesos::{FOLLOWS_AGENTS_LABEL, MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use self::calls::Backlog;
 pub(super) use self::calls::{Calls, Outgoing, calls};
@@ -191,8 +191,9 @@ async fn read(
             idle_timeout = Duration::try_from_secs_f64(MAX_MISSED_HEARTBEATS * seconds)
                 .unwrap_or(idle_timeout);
         }
+        let is_executor = |id: &str| !model::addresses_agent(id) && id != model::roster::SENDER;
         if let Some(message) =
-            event.message.as_ref().filter(|it| !model::addresses_agent(&it.executor_id.value))
+            event.message.as_ref().filter(|it| is_executor(&it.executor_id.value))
         {
             events.publish(framework_message(message));
         }
@@ -271,7 +272,7 @@ fn command(
         Type::Error => {
             return Err(event.error.map(|error| error.message).unwrap_or_default());
         }
-        Type::Message => event.message.as_ref().and_then(report_from_v1),
+        Type::Message => event.message.as_ref().and_then(|it| report_from_v1(it, home)),
         Type::Heartbeat | Type::Failure | Type::UpdateOperationStatus | Type::Unknown => None,
     })
 }
@@ -362,7 +363,9 @@ fn framework_info(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
         hostname: Some(config.hostname.clone()),
         webui_url: Some(config.webui_url()),
         capabilities: capabilities.map(capability).into(),
-        labels: Some(v1::Labels { labels: [PROGRESS_LABEL, MOVES_TASKS_LABEL].map(label).into() }),
+        labels: Some(v1::Labels {
+            labels: [PROGRESS_LABEL, MOVES_TASKS_LABEL, FOLLOWS_AGENTS_LABEL].map(label).into(),
+        }),
         ..v1::FrameworkInfo::default()
     }
 }

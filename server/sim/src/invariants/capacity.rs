@@ -54,7 +54,8 @@ impl World {
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let current = &marathon.published;
         let mut problem = None;
-        for (id, app) in &current.apps {
+        for (id, app) in current.apps.iter().filter(|(_, it)| !it.definition.spec.follows_agents())
+        {
             let spec = &app.definition.spec;
             let (live, live_before) =
                 (live_excluding_returned(current, before, id), live(before, id));

@@ -50,11 +50,12 @@ impl World {
         let others = self.batch.tasks.iter();
         owned.extend(others.map(|(id, task)| (id.clone(), task.agent.to_string())));
         self.check_containers_settled(&owned)?;
-        let pods = published.apps.values().map(|it| &it.definition.spec).filter(|it| it.is_pod());
-        self.check_executors_booked(pods.map(|it| it.instances() as usize).sum())?;
+        let pods = published.apps.values().filter(|it| it.definition.spec.is_pod());
+        self.check_executors_booked(pods.map(|it| it.wanted() as usize).sum())?;
         self.check_operations_settled()?;
         self.check_residences_settled(published)?;
         self.check_names_settled(published)?;
+        self.check_every_agent_settled(published)?;
         self.check_agents_settled()
     }
 
@@ -92,7 +93,7 @@ impl World {
     ) -> Result<BTreeMap<TaskId, String>, String> {
         let mut owned = BTreeMap::new();
         for (app, possible) in &self.client.apps {
-            let desired = published.apps.get(app).map_or(0, |app| app.definition.spec.instances());
+            let desired = published.apps.get(app).map_or(0, |app| app.wanted());
             if possible.len() != 1 {
                 return Err(format!("the state of app {app} is uncertain: {possible:?}"));
             }

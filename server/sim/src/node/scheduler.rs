@@ -19,6 +19,7 @@ use proto::mesos::v1::framework_info::Capability;
 use proto::mesos::v1::framework_info::capability::Type as Kind;
 use proto::mesos::v1::scheduler::call::Subscribe;
 use proto::mesos::v1::scheduler::event::Type;
+use wire::mesos::{FOLLOWS_AGENTS_LABEL, MOVES_TASKS_LABEL};
 
 use crate::event::{Caller, Event, Message, NodeEvent, ProcessId, Side};
 use crate::network;
@@ -95,7 +96,8 @@ impl World {
                 call_in_flight: None,
             });
         }
-        let subscribe = Box::new(subscribe_call(framework.as_ref()));
+        let subscribe =
+            Box::new(subscribe_call(framework.as_ref(), self.check.every_agent.is_some()));
         self.enqueue_for_master(master, master_core::Command::Subscribe { stream, subscribe });
     }
 
@@ -200,7 +202,9 @@ impl World {
         subscription.call_in_flight = Some(number);
         let (master, stream) = (subscription.node, subscription.stream.clone());
         let caller = Caller { node, incarnation, leadership, number };
-        let call = Box::new(call_to_v1(&call, &subscribe_call(Some(&framework)).framework_info));
+        let info =
+            subscribe_call(Some(&framework), self.check.every_agent.is_some()).framework_info;
+        let call = Box::new(call_to_v1(&call, &info));
         let delay = self.random.micros(30, 3_000);
         if !self.faults.loses_calls || !self.random.percent(10) {
             let what = Event::CallArrives { node: master, caller, stream, call };
@@ -267,7 +271,7 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
             .as_ref()
             .and_then(|update| status_from_v1(&update.status))
             .map(Command::StatusUpdate),
-        Type::Message => event.message.as_ref().and_then(report_from_v1),
+        Type::Message => event.message.as_ref().and_then(|it| report_from_v1(it, None)),
         Type::Error => {
             return Err(event.error.as_ref().map(|e| e.message.clone()).unwrap_or_default());
         }
@@ -275,7 +279,11 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
     })
 }
 
-fn subscribe_call(framework: Option<&FrameworkId>) -> Subscribe {
+/// Only a run that needs the roster asks for it, since its events would give every seed another course.
+fn subscribe_call(framework: Option<&FrameworkId>, follows_agents: bool) -> Subscribe {
+    let labels =
+        [MOVES_TASKS_LABEL].into_iter().chain(follows_agents.then_some(FOLLOWS_AGENTS_LABEL));
+    let label = |key: &str| v1::Label { key: key.to_owned(), value: Some("true".to_owned()) };
     let capability = |kind: Kind| Capability { r#type: Some(kind.into()) };
     Subscribe {
         framework_info: v1::FrameworkInfo {
@@ -288,12 +296,7 @@ fn subscribe_call(framework: Option<&FrameworkId>) -> Subscribe {
             capabilities: [Kind::PartitionAware, Kind::RegionAware, Kind::MultiRole]
                 .map(capability)
                 .into(),
-            labels: Some(v1::Labels {
-                labels: vec![v1::Label {
-                    key: wire::mesos::MOVES_TASKS_LABEL.to_owned(),
-                    value: Some("true".to_owned()),
-                }],
-            }),
+            labels: Some(v1::Labels { labels: labels.map(label).collect() }),
             ..v1::FrameworkInfo::default()
         },
         ..Subscribe::default()

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Report, run, run_with_copies, run_with_drains, run_with_names, run_with_pods,
-    run_with_residents, run_with_volumes,
+    Options, Report, run, run_on_every_agent, run_with_copies, run_with_drains, run_with_names,
+    run_with_pods, run_with_residents, run_with_volumes,
 };
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
@@ -103,4 +103,13 @@ fn seeds_pass_on_the_clusters_network() {
         run_with_names(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
     });
     assert!(attached.sum::<usize>() > 100, "too few containers were on the network");
+}
+
+#[test]
+fn seeds_pass_with_an_app_on_every_agent() {
+    let launches = (0..12).map(|seed| {
+        run_on_every_agent(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
+    });
+    let launches: usize = launches.sum();
+    assert!(launches > 100, "the apps were launched only {launches} times");
 }

@@ -57,6 +57,11 @@ pub fn problem(lang: Lang, problem: Problem) -> String {
         Problem::Relative => {
             translate(lang, "Enter a path that begins with /.", "请输入以 / 开头的路径。")
         }
+        Problem::File => translate(
+            lang,
+            "Enter the path of a file, such as /etc/app.conf, without ., .., // or a final slash.",
+            "请输入文件的路径，例如 /etc/app.conf，不能含有 .、.. 或 //，也不能以斜杠结尾。",
+        ),
         Problem::Executor => translate(
             lang,
             "Enter the path of a program, without // or a final slash. Leave this blank to use the built-in executor.",

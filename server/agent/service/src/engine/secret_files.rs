@@ -1,4 +1,4 @@
-//! The files that back secret volumes.
+//! The files that back secret volumes, in which Marathon also sends config files.
 //!
 //! Secret files are stored outside the sandboxes and mounted only inside their container, so the file API cannot read
 //! them. Folder permissions keep other users out. The files themselves are world-readable, because an image may run as
@@ -55,13 +55,21 @@ pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
     Ok(())
 }
 
+/// Adds the file's own name to a failure that mentions only where the agent keeps it.
+pub(super) fn explain(files: &[SecretFile], failure: String) -> String {
+    // From the last, since the path of the first is the beginning of later ones.
+    let Some(file) = files.iter().rfind(|it| failure.contains(&it.path)) else { return failure };
+    format!("the config or secret file `{}` cannot be mounted there: {failure}", file.target)
+}
+
 fn write_one(file: &SecretFile) -> io::Result<()> {
     let path = Path::new(&file.path);
     if let Some(folder) = path.parent() {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     }
     fs::write(path, &file.content)?;
-    fs::set_permissions(path, Permissions::from_mode(0o644))
+    let mode = if file.content.starts_with(b"#!") { 0o755 } else { 0o644 };
+    fs::set_permissions(path, Permissions::from_mode(mode))
 }
 
 fn log_failure(folder: &Path, removed: io::Result<()>) {

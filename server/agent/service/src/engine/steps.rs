@@ -96,7 +96,10 @@ impl Containers {
             if step == Step::Create && error.is_missing_image() {
                 return LaunchFailure::ImageGone(error.to_string());
             }
-            let message = self.note_failure(launch, error.to_string());
+            let message = self.note_failure(
+                launch,
+                secret_files::explain(&launch.secret_files, error.to_string()),
+            );
             if error.is_engine_response() || launch.name.kind() == Kind::Process {
                 LaunchFailure::Failed(message)
             } else {

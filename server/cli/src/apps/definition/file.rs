@@ -5,6 +5,7 @@ use std::io::{Read, stdin};
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail, ensure};
+use marathon_core::run_spec::MAX_CONFIG_BYTES;
 use serde_json::Value;
 
 /// Marathon takes no larger request.
@@ -23,12 +24,28 @@ pub(super) fn read(path: &Path) -> Result<Value> {
     parse(&bytes, &path.extension().unwrap_or_default().to_string_lossy().to_lowercase())
 }
 
-fn parse(bytes: &[u8], extension: &str) -> Result<Value> {
+/// Reads a config file. Only its encoding changes.
+pub(super) fn read_text(path: &Path) -> Result<String> {
+    let (mut source, mut bytes) = (File::open(path)?.take(MAX_CONFIG_BYTES as u64 + 1), Vec::new());
+    source.read_to_end(&mut bytes)?;
+    ensure!(
+        source.limit() > 0,
+        "it must have at most {MAX_CONFIG_BYTES} bytes; use `fetch` or the image for it"
+    );
+    decode(&bytes)
+}
+
+fn decode(bytes: &[u8]) -> Result<String> {
     let (text, _, is_malformed) = encoding_rs::UTF_8.decode(bytes);
     ensure!(
         !is_malformed && !text.contains('\0'),
         "it is neither UTF-8 nor UTF-16 with a byte-order mark; save it as UTF-8"
     );
+    Ok(text.into_owned())
+}
+
+fn parse(bytes: &[u8], extension: &str) -> Result<Value> {
+    let text = decode(bytes)?;
     ensure!(!text.trim().is_empty(), "it is empty, but must define an app, a pod or a group");
     // Damaged JSON is often valid YAML with another meaning, so one is never tried after the other.
     if extension == "json" || (!matches!(extension, "yaml" | "yml") && looks_like_json(&text)) {

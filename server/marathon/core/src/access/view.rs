@@ -51,6 +51,8 @@ impl Scope {
             arriving: arriving.cloned().collect(),
             departures: self.select(&state.departures),
             traffic_revision: state.traffic_revision,
+            // It names no app.
+            roster: state.roster.clone(),
             // Its apps are only ever looked up by those above.
             network: state.network.clone(),
             documents: secrets.map(|(key, secret)| (key.clone(), secret.clone())).collect(),

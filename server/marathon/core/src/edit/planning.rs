@@ -226,6 +226,9 @@ impl Draft {
             AppChange::Put { spec, .. } => {
                 Some(current.updated(self.with_ports(spec, Some(&current.spec))?, version))
             }
+            AppChange::Scale { instances: 2.., .. } if current.spec.is_on_every_agent() => {
+                return Err(Refusal::OnEveryAgent(id.clone(), "scaling"));
+            }
             AppChange::Scale { instances, .. } => {
                 Some(current.updated(current.spec.with_instances(*instances), version))
             }

@@ -81,7 +81,8 @@ impl Snapshot {
 
     fn preview_app(&self, planned: &Planned, intent: &Intent) -> AppPreview {
         let running = self.live_instances(&intent.app).count();
-        let wanted = intent.target.as_ref().map_or(0, |target| target.spec.instances() as usize);
+        let wanted =
+            intent.target.as_ref().map_or(0, |target| self.instances_for(&target.spec) as usize);
         let is_restart =
             matches!(planned.plan.action_of(&intent.app), Some((_, ActionKind::Restart)));
         let replaces = is_restart || intent.original.is_none();

@@ -68,7 +68,10 @@ fn play(
     let mut changes: Vec<_> =
         specs.iter().map(|it| Change::begin(state, it, old, &mut trial)).collect();
     let takers = match specs {
-        [only] if !state.residences_of(only.id()).any(|it| it.is_held()) => {
+        [only]
+            if !only.is_on_every_agent()
+                && !state.residences_of(only.id()).any(|it| it.is_held()) =>
+        {
             Some(trial.takers(only.id()))
         }
         _ => None,
@@ -126,6 +129,9 @@ impl Change {
         });
         if spec.is_resident() {
             return Self::of_residents(state, target, trial);
+        }
+        if spec.follows_agents() {
+            return Self::on_every_agent(state, target, trial);
         }
         let intent = Intent {
             app: app.clone(),
@@ -189,12 +195,33 @@ impl Change {
         let is_upgrade = homes.iter().any(|it| running(*it).is_some());
         let placed = trial.begin_resident(state, &target, &homes);
         trial.schedule(app, new);
-        let (needed, instances, stages) = (homes.len() + new, Instances::new(), VecDeque::new());
+        let running = placed.max(rollout::minimum(&target));
+        Self::in_place(target, homes.len() + new, is_upgrade, running)
+    }
+
+    /// Each agent's old instance makes room for its new one, so the order does not matter here either.
+    fn on_every_agent(state: &Snapshot, target: Arc<VersionedRunSpec>, trial: &mut Trial) -> Self {
+        let (current, earlier): (Vec<_>, Vec<_>) = state
+            .live_instances(target.spec.id())
+            .partition(|it| it.version >= target.info.last_config_change_at);
+        earlier.iter().for_each(|it| trial.release(state, it));
+        let needed = trial.cover(&target, &current.iter().filter_map(|it| it.agent()).collect());
+        let running =
+            trial.placed(target.spec.id()).max(rollout::every_agent::minimum(&target, needed));
+        Self::in_place(target, needed, !earlier.is_empty(), running)
+    }
+
+    /// A change without steps, which leaves so many instances `running` even if it gets stuck.
+    fn in_place(
+        target: Arc<VersionedRunSpec>,
+        needed: usize,
+        is_upgrade: bool,
+        running: usize,
+    ) -> Self {
+        let (instances, stages) = (Instances::new(), VecDeque::new());
         let mut change =
             Self { target, needed, is_upgrade, instances, stages, scheduled: 0, started: 0 };
-        // The upgrade leaves so many running if it gets stuck.
-        let kept = rollout::minimum(&change.target);
-        change.imagine(0..placed.max(kept), Condition::Running);
+        change.imagine(0..running, Condition::Running);
         change
     }
 

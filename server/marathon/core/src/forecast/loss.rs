@@ -78,7 +78,10 @@ fn play(
     };
     let mut affected = Vec::new();
     for (app, instances) in &state.instances {
-        let Some(definition) = state.tree.get(app) else { continue };
+        // What runs on every agent is not needed without it.
+        let Some(definition) = state.tree.get(app).filter(|it| !it.spec.is_on_every_agent()) else {
+            continue;
+        };
         let all: Vec<&Instance> = instances.values().map(|it| &**it).collect();
         let there: Vec<&Instance> = all.iter().copied().filter(|it| leaves(it)).collect();
         if there.is_empty() {

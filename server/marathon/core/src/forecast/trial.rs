@@ -25,7 +25,7 @@ pub(super) struct Trial {
     positions: BTreeMap<AgentId, usize>,
     /// The agents that instances have to leave.
     closed: BTreeSet<AgentId>,
-    /// The agents of residents that no longer fit there.
+    /// The agents without room for an instance that can run nowhere else.
     cramped: Vec<(AppId, UnusedOffer)>,
     wall: Timestamp,
 }
@@ -44,6 +44,12 @@ struct Batch {
     spread: Spread,
     waiting: usize,
     placed: usize,
+}
+
+impl Waiting {
+    fn set_waiting(&mut self, app: &AppId, count: usize) {
+        self.batches.get_mut(app).into_iter().flatten().for_each(|batch| batch.waiting = count);
+    }
 }
 
 impl Queue for Waiting {
@@ -70,7 +76,7 @@ impl Queue for Waiting {
             let taken = placement.taken();
             self.pool.take(&taken);
             let left = left.checked_sub(&taken).unwrap_or(placement.left);
-            Placed { launch: app.clone(), left, spreads: definition.spec.spreads() }
+            Placed { launch: app.clone(), left, spreads: definition.spec.spreads(), bytes: 0 }
         });
         if batches.iter().all(|batch| batch.waiting == 0) {
             self.turns.apps.remove(app);
@@ -152,6 +158,40 @@ impl Trial {
         let batch = Batch { definition: Arc::clone(definition), spread, waiting: 0, placed };
         self.waiting.batches.insert(app.clone(), vec![batch]);
         placed
+    }
+
+    /// Gives an instance to each agent that `definition` belongs on, except `covered`. Returns how many need one.
+    pub(super) fn cover(
+        &mut self,
+        definition: &Arc<VersionedRunSpec>,
+        covered: &BTreeSet<&AgentId>,
+    ) -> usize {
+        let (app, mut needed) = (definition.spec.id(), 0);
+        self.begin(definition, std::iter::empty());
+        for matching in &mut self.pass.offers {
+            let Offer { agent, host, attributes, .. } = &*matching.offer;
+            if covered.contains(agent) || !matching::belongs_on(&definition.spec, host, attributes)
+            {
+                continue;
+            }
+            needed += 1;
+            self.waiting.set_waiting(app, 1);
+            match self.waiting.place(app, &matching.offer, &matching.left) {
+                Some(Ok(Placed { launch, left, .. })) => {
+                    matching.left = left;
+                    matching.launches.push(launch);
+                }
+                Some(Err(reasons)) => {
+                    let resources = self.waiting.pool.cap(&matching.left);
+                    let offer = Arc::new(Offer { resources, ..Offer::clone(&matching.offer) });
+                    self.cramped
+                        .push((app.clone(), UnusedOffer { offer, reasons, timestamp: self.wall }));
+                }
+                None => {}
+            }
+        }
+        self.waiting.set_waiting(app, 0);
+        needed
     }
 
     /// Adds instances to the app's latest batch.

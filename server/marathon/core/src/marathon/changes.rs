@@ -16,6 +16,7 @@ use crate::events;
 use crate::identity::DeploymentId;
 use crate::records::{self, Path, extensions};
 use crate::roles::role_of;
+use crate::roster::Coverage;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::App;
 
@@ -112,6 +113,7 @@ impl Marathon {
         }
         let planned = edit.plan(&self.state, DeploymentId::generate(&mut self.entropy), version)?;
         self.state.check_secrets_exist(edit, &planned.plan)?;
+        self.require_roster(&planned.plan)?;
         let conflicts = self.state.conflicts_of(&planned.plan);
         if force || conflicts.is_empty() {
             return Ok(planned);
@@ -163,6 +165,10 @@ impl Marathon {
         let app = App {
             definition: Arc::clone(definition),
             counts: self.counts_of(&id),
+            coverage: definition.spec.follows_agents().then(|| Coverage {
+                wanted: self.state.instances_for(&definition.spec),
+                ..Coverage::default()
+            }),
             last_failure: before.and_then(|app| app.last_failure.clone()),
             setbacks: before.map(|app| app.setbacks.clone()).unwrap_or_default(),
         };

@@ -174,6 +174,11 @@ impl Marathon {
         {
             *kill_counts.entry(instance.app.clone()).or_default() += 1;
         }
+        let is_fixed =
+            |app: &&AppId| self.state.tree.get(app).is_some_and(|it| it.spec.is_on_every_agent());
+        if let Some(app) = kill_counts.keys().find(is_fixed) {
+            return self.refuse(kill.request, Refusal::OnEveryAgent(app.clone(), "scaling"));
+        }
         let changes = kill_counts.iter().filter_map(|(app, killed)| {
             let wanted = self.state.apps.get(app)?.definition.spec.instances();
             let instances = wanted.saturating_sub(*killed);

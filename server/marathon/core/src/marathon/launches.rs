@@ -37,6 +37,11 @@ impl Launches {
         self.mark_stale(app);
     }
 
+    /// The apps with instances that wait.
+    pub(super) fn apps(&self) -> impl Iterator<Item = &AppId> {
+        self.waiting.keys()
+    }
+
     pub(super) fn waiting(&self, app: &AppId) -> impl Iterator<Item = &InstanceId> {
         self.waiting.get(app).into_iter().flatten()
     }

@@ -70,6 +70,9 @@ impl Queue for Launching<'_> {
             return Some(Err(vec![RejectReason::UnfulfilledConstraint]));
         }
         let definition = core.definition_for(&instance)?;
+        if definition.spec.is_on_every_agent() && !core.is_vacant(app, &offer.agent) {
+            return None;
+        }
         if role_of(&definition.spec) != *self.role {
             return Some(Err(vec![RejectReason::UnfulfilledRole]));
         }
@@ -95,6 +98,9 @@ impl Launching<'_> {
         offer: &Offer,
         placement: Placement,
     ) -> Outcome {
+        if definition.spec.is_on_every_agent() {
+            self.core.fill_vacancy(&instance.app, &offer.agent);
+        }
         let launch = if definition.spec.is_resident() {
             let (operations, launch) = self.core.lodge(instance, definition, offer, &placement)?;
             self.operations.entry(offer.id.clone()).or_default().extend(operations);
@@ -102,7 +108,8 @@ impl Launching<'_> {
         } else {
             self.core.provision(instance, definition, offer, placement.ports, placement.used)
         };
-        Some(Ok(Placed { launch, left: placement.left, spreads: definition.spec.spreads() }))
+        let (spreads, bytes) = (definition.spec.spreads(), definition.spec.config_bytes());
+        Some(Ok(Placed { launch, left: placement.left, spreads, bytes }))
     }
 }
 
@@ -110,6 +117,7 @@ impl Marathon {
     pub(super) fn offers(&mut self, mut offers: Vec<Offer>) {
         offers.iter_mut().for_each(|it| self.mark_if_detached(it));
         self.stop_vacating_offered(&offers);
+        self.catch_up();
         self.start_moves(&offers);
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
         offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
@@ -132,7 +140,14 @@ impl Marathon {
 
     fn use_offers(&mut self, role: &Role, offers: Vec<Offer>, mut operations: Operations) {
         let limits = &self.settings;
-        let owners: Vec<_> = offers.iter().map(|it| self.owners_of(&it.resources)).collect();
+        let bound = |offer: &Offer| {
+            Vec::from_iter(
+                self.owners_of(&offer.resources)
+                    .into_iter()
+                    .chain(self.missing_on(&offer.agent).cloned()),
+            )
+        };
+        let owners: Vec<_> = offers.iter().map(bound).collect();
         let mut pass = Pass::new(offers, limits.max_match_attempts, limits.max_instances_per_offer);
         let mut queue =
             Launching { core: self, role, spreads: BTreeMap::new(), operations: &mut operations };
@@ -150,6 +165,9 @@ impl Marathon {
     fn spread(&self, definition: &VersionedRunSpec) -> Spread {
         if definition.spec.is_resident() {
             return spread_of_residents(definition, &self.state);
+        }
+        if definition.spec.is_on_every_agent() {
+            return Spread::new(definition);
         }
         let app = definition.spec.id();
         let leaving = self.moves.of(app).map(|planned| &planned.leaving);
@@ -187,6 +205,7 @@ impl Marathon {
     ) -> Launch {
         let (mut instance, wall) = (instance.clone(), self.wall());
         let is_gated = definition.spec.is_attached()
+            || definition.spec.is_on_every_agent()
             || self.state.locks.contains_key(&instance.app)
             || self.vacating.concerns(&instance.app)
             || (instance.condition == Condition::Scheduled && instance.checks.blocks_traffic());

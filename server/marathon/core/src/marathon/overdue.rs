@@ -20,6 +20,7 @@ impl Marathon {
     pub(super) fn read_wall_clock(&mut self, wall: Timestamp) {
         self.state.clock = WallClock::new(self.now, wall);
         self.review_vacating();
+        self.touch_followers();
         let all = self.state.instances.values().flat_map(|instances| instances.values());
         let ahead: Vec<_> = all.filter(|it| it.has_timestamp_after(wall)).cloned().collect();
         for instance in ahead {

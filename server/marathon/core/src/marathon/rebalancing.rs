@@ -95,6 +95,7 @@ impl Marathon {
         let instances = self.instances_of(spec.id());
         let all = || instances.values().map(|instance| &**instance);
         if spec.has_exclusive_data()
+            || spec.is_on_every_agent()
             || instances.len() != spec.instances() as usize
             || !all().all(|it| self.is_steady(it))
         {

@@ -14,6 +14,9 @@ use crate::snapshot::Instances;
 impl Marathon {
     /// Brings the instances of `app` one step closer to what its deployment or its definition requires.
     pub(super) fn reconcile(&mut self, app: &AppId) {
+        if self.follow_agents(app) {
+            return;
+        }
         if let Some(deployment) = self.state.deployment_of(app).cloned() {
             let Some(intent) = deployment.plan.intent_of(app) else { return };
             let next = self.next_in_deployment(&deployment, intent);
@@ -104,7 +107,7 @@ impl Marathon {
         observed
     }
 
-    fn carry_out(
+    pub(super) fn carry_out(
         &mut self,
         app: &AppId,
         next: &NextActions,

@@ -82,6 +82,7 @@ impl Marathon {
             drains: Default::default(),
             moves: Default::default(),
             vacating: Default::default(),
+            following: Default::default(),
             register: Default::default(),
             copying: Default::default(),
             network: Default::default(),
@@ -111,7 +112,7 @@ impl Marathon {
             core.state.tree.insert(Arc::clone(&definition));
             let last_failure = records.failures.remove(app).map(Arc::new);
             let (counts, setbacks) = Default::default();
-            let app_state = App { definition, counts, last_failure, setbacks };
+            let app_state = App { definition, counts, last_failure, setbacks, coverage: None };
             core.state.apps.insert(app.clone(), Arc::new(app_state));
         }
         for ((_, id), stored) in records.deployments {

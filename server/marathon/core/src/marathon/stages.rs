@@ -73,7 +73,7 @@ impl Marathon {
         // If some live instances already run the target definition, the client is undoing an upgrade by resending the
         // previous definition. Such a request is in effect a rollback, and rollbacks are not done in stages.
         let is_new = new.is_upgrade_from(old) && self.state.matching_instances(intent).is_empty();
-        let is_possible = upgrade.strategy.check_for(new).is_ok();
+        let is_possible = upgrade.strategy.check_for(new).is_ok() && !old.is_on_every_agent();
         (is_serving && is_new && is_possible && new.instances() > 0).then_some(upgrade)
     }
 

@@ -60,6 +60,7 @@ impl Marathon {
     /// Handles an update for a task that no instance owns, because its instance was removed, replaced or relaunched.
     /// Such a task is killed if it is still alive.
     fn foreign_update(&mut self, update: &StatusUpdate) {
+        self.note_stray(&update.task, update.agent.as_ref());
         let condition = condition_of(update);
         if condition.is_terminal() {
             let instance = update.instance().map(|(instance, _)| instance);

@@ -77,6 +77,7 @@ impl Marathon {
             self.join(&role);
         }
         self.await_inverse_offers();
+        self.await_roster();
         self.resume_talks();
         self.call_roll();
         self.resend_kills();

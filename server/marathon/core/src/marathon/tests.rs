@@ -10,6 +10,7 @@ mod creating;
 mod documents;
 mod draining;
 mod event_payloads;
+mod every_agent;
 mod executors;
 mod failing;
 mod failover;

@@ -44,6 +44,11 @@ impl Vacating {
         self.agents.values().any(|apps| apps.contains(app))
     }
 
+    /// The apps that are still on `agent`; `None` if it is not being vacated.
+    pub(super) fn apps_on(&self, agent: &AgentId) -> Option<&BTreeSet<AppId>> {
+        self.agents.get(agent)
+    }
+
     pub(super) fn includes(&self, agent: &AgentId) -> bool {
         self.agents.contains_key(agent)
     }
@@ -161,6 +166,7 @@ impl Marathon {
             self.pending.touch(&app);
             self.subscription.wants_offers = true;
         }
+        self.touch_followers();
         self.persist(Path::Vacating(agent.clone()).delete());
     }
 
@@ -173,10 +179,12 @@ impl Marathon {
         let moving = self.state.residences_of(app).filter(|it| it.copies.is_moving());
         let running = self.state.instances_of(app).filter_map(|it| occupied_agent(it));
         let occupied: BTreeSet<&AgentId> = running.chain(moving.map(|it| &it.agent)).collect();
+        let mut has_left = false;
         for (agent, apps) in &mut self.vacating.agents {
-            if !occupied.contains(agent) {
-                apps.remove(app);
-            }
+            has_left |= !occupied.contains(agent) && apps.remove(app);
+        }
+        if has_left {
+            self.touch_followers();
         }
         self.release_empty_agents();
     }

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use model::PathId;
+use serde_json::Value;
 use wire::marathon::{Group, PodStatus};
 
 use super::pod_status;
 use crate::change::Subtree;
 use crate::run_spec::VersionedRunSpec;
+use crate::run_spec::render::{json, pod_definition};
 use crate::snapshot::{App, Snapshot};
 
 /// What a group response includes in addition to the group's own fields.
@@ -71,6 +73,18 @@ pub fn subtree<A>(
         })
     };
     nest(tree, id, embed, render, &defined)
+}
+
+/// The group `id` with the whole definitions of all that is in it, as it could be posted.
+pub fn whole_group(snapshot: &Snapshot, id: &PathId) -> Option<Group<Value>> {
+    let pod = |it: &Arc<VersionedRunSpec>| {
+        Some(PodStatus {
+            id: it.spec.id().to_string(),
+            spec: pod_definition(&it.spec)?,
+            ..PodStatus::default()
+        })
+    };
+    nest(&snapshot.subtree(id), id, GroupEmbed::ALL, &|it| json(&it.spec), &pod)
 }
 
 fn nest<A>(

@@ -39,7 +39,7 @@ fn status_of(
     let all: Vec<_> = snapshot.listed_instances(id).collect();
     let instances: Vec<_> = all.iter().filter_map(|it| pod_instance(snapshot, it)).collect();
     let stable = instances.iter().filter(|it| it.status == "STABLE").count();
-    let is_stable = stable >= definition.spec.instances() as usize;
+    let is_stable = stable >= snapshot.instances_for(&definition.spec) as usize;
     let changed = all.iter().map(|it| it.since).fold(definition.version, Timestamp::max);
     let changed = changed.to_rfc3339_millis();
     Some(PodStatus {

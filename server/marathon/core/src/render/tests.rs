@@ -88,7 +88,13 @@ fn scaling() -> Snapshot {
     Snapshot {
         apps: OrdMap::unit(
             id.clone(),
-            Arc::new(App { definition, counts, setbacks: Default::default(), last_failure: None }),
+            Arc::new(App {
+                definition,
+                counts,
+                setbacks: Default::default(),
+                last_failure: None,
+                coverage: None,
+            }),
         ),
         instances: OrdMap::unit(id.clone(), by_id),
         deployments: OrdMap::unit(deployment.clone(), Arc::new(Deployment::new(plan, 1))),

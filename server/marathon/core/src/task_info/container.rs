@@ -19,11 +19,21 @@ use crate::run_spec::{
 pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<v1::ContainerInfo> {
     let tty_info = workload.has_tty.then(v1::TtyInfo::default);
     let plain = v1::ContainerInfo { r#type: Type::Mesos.into(), tty_info, ..Default::default() };
-    let Some(container) = &workload.container else { return workload.has_tty.then_some(plain) };
+    let files = workload.config_files.iter().map(config_volume);
+    let Some(container) = &workload.container else {
+        return (workload.has_tty || files.len() > 0)
+            .then(|| v1::ContainerInfo { volumes: files.collect(), ..plain });
+    };
     let secrets = workload.secrets.files.iter().map(secret_volume);
     let shared = workload.shared_volumes.iter().map(shared_volume);
-    let mut volumes: Vec<_> =
-        container.volumes.iter().filter_map(volume).chain(shared).chain(secrets).collect();
+    let mut volumes: Vec<_> = container
+        .volumes
+        .iter()
+        .filter_map(volume)
+        .chain(shared)
+        .chain(secrets)
+        .chain(files)
+        .collect();
     // After the volume of a driver, an agent takes a relative `host_path` for another one.
     volumes.sort_by_key(|it| it.host_path.is_none());
     let info = v1::ContainerInfo { volumes, ..plain };
@@ -215,12 +225,21 @@ fn driver_source(volume: &External) -> v1::volume::Source {
 }
 
 fn secret_volume(used: &SecretUse) -> v1::Volume {
+    file_volume(&used.target, v1::Secret::of_reference(used.path.to_string()))
+}
+
+/// A secret's value is Mesos' only way to send the content of a file. Neither master nor agent keeps or shows it.
+fn config_volume((path, text): (&str, &str)) -> v1::Volume {
+    file_volume(path, v1::Secret::of_value(text.to_owned().into()))
+}
+
+fn file_volume(path: &str, content: v1::Secret) -> v1::Volume {
     v1::Volume {
         mode: mode(false),
-        container_path: used.target.clone(),
+        container_path: path.to_owned(),
         source: Some(Box::new(v1::volume::Source {
             r#type: Some(source::Type::Secret.into()),
-            secret: Some(v1::Secret::of_reference(used.path.to_string())),
+            secret: Some(content),
             ..v1::volume::Source::default()
         })),
         ..v1::Volume::default()

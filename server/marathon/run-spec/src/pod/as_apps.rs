@@ -84,6 +84,7 @@ pub(super) fn whole(pod: &Pod) -> Result<RunSpec, InvalidDefinition> {
         id: pod.id.clone(),
         cmd: Some("true".to_owned()),
         instances: pod.scaling.as_ref().and_then(|it| it.instances),
+        on_every_agent: pod.on_every_agent,
         constraints: Some(constraints.collect()),
         container: Some(PostedContainer {
             volumes: Some(volumes.collect()),
@@ -155,6 +156,7 @@ pub(super) fn container(
         secrets: pod.secrets.clone(),
         user: container.user.clone().or_else(|| pod.user.clone()),
         fetch: container.artifacts.clone(),
+        config_files: container.config_files.clone(),
         health_checks: container.health_check.as_ref().map(|it| vec![health_check(it, container)]),
         check: container.check.as_ref().map(|it| check(it, container)),
         tty: container.tty,

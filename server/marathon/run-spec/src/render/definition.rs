@@ -15,7 +15,16 @@ use crate::{
     Persistent, RunSpec, Storage, UnreachableStrategy, VersionedRunSpec, Workload,
 };
 
-/// An app in canonical form, without the version fields or the runtime fields. For a pod, it has the totals of all
+/// [`definition`] with the additions, which `/v2` must not show.
+pub fn whole_definition(spec: &RunSpec) -> App {
+    App {
+        config_files: spec.workload().config_files.to_map(),
+        on_every_agent: spec.is_on_every_agent(),
+        ..definition(spec)
+    }
+}
+
+/// An app as `/v2` shows it, without the version fields or the runtime fields. For a pod, it has the totals of all
 /// containers and the rest of the first.
 pub fn definition(spec: &RunSpec) -> App {
     let workload = spec.workload();
@@ -104,19 +113,23 @@ fn fetch(fetch: &crate::Fetch) -> wire::marathon::Fetch {
 
 /// A stored definition as it appears in events and in the queue: with its version, but without runtime fields.
 pub fn app(versioned: &VersionedRunSpec) -> App {
+    with_version(definition(&versioned.spec), versioned)
+}
+
+pub(super) fn with_version(app: App, versioned: &VersionedRunSpec) -> App {
     App {
         version: Some(versioned.version.to_rfc3339_millis()),
         version_info: Some(wire::marathon::VersionInfo {
             last_scaling_at: versioned.info.last_scaling_at.to_rfc3339_millis(),
             last_config_change_at: versioned.info.last_config_change_at.to_rfc3339_millis(),
         }),
-        ..definition(&versioned.spec)
+        ..app
     }
 }
 
 /// Converts a definition to the form that a client would post. [`RunSpec::parse`] converts that form back.
 pub(crate) fn posted(spec: &RunSpec) -> PostedApp {
-    serde_json::to_value(definition(spec))
+    serde_json::to_value(whole_definition(spec))
         .and_then(serde_json::from_value)
         .expect("every field of `App` also exists in `PostedApp`")
 }

@@ -5,9 +5,12 @@ use wire::marathon::{Pod, PodBackoff, PodConstraint, PodPlacement, PodScaling, P
 use super::posted;
 use crate::{RunSpec, VersionedRunSpec};
 
-/// A pod in canonical form, without its version; `None` for an app.
+/// A pod in canonical form, with the additions but without its version; `None` for an app.
 pub fn pod_definition(spec: &RunSpec) -> Option<Pod> {
     let mut pod = spec.pod()?.contents.clone();
+    for (container, workload) in pod.containers.iter_mut().flatten().zip(spec.workloads()) {
+        container.config_files = Some(workload.config_files.to_map()).filter(|it| !it.is_empty());
+    }
     let containers = pod.containers.iter_mut().flatten();
     let endpoints = containers.flat_map(|container| container.endpoints.iter_mut().flatten());
     for (endpoint, port) in endpoints.zip(spec.service_ports()) {
@@ -39,6 +42,7 @@ pub fn pod_definition(spec: &RunSpec) -> Option<Pod> {
         secrets: app.secrets,
         networks: app.networks,
         scaling: Some(PodScaling { kind: Some("fixed".to_owned()), instances: app.instances }),
+        on_every_agent: app.on_every_agent,
         scheduling: Some(scheduling),
         dependencies: app.dependencies,
         role: app.role,
@@ -46,8 +50,12 @@ pub fn pod_definition(spec: &RunSpec) -> Option<Pod> {
     })
 }
 
-/// A stored pod with its version; `None` for an app.
+/// A stored pod as `/v2` shows it, with its version; `None` for an app.
 pub fn pod(versioned: &VersionedRunSpec) -> Option<Pod> {
+    whole_pod(versioned).map(Pod::without_additions)
+}
+
+pub(super) fn whole_pod(versioned: &VersionedRunSpec) -> Option<Pod> {
     let version = Some(versioned.version.to_rfc3339_millis());
     Some(Pod { version, ..pod_definition(&versioned.spec)? })
 }

@@ -64,6 +64,8 @@ const READABLE: &[&str] = &[
     "/v2/schemas/{name}",
     "/ekiden/v1/changes",
     "/ekiden/v1/changes/{version}",
+    "/ekiden/v1/definitions",
+    "/ekiden/v1/definitions/{*rest}",
     "/ekiden/v1/deployments",
     "/ekiden/v1/deployments/{id}",
     "/ekiden/v1/deployments/{id}/rollback",

@@ -96,10 +96,14 @@ impl Api {
 
     /// Refuses a definition that some master could not load, or that collides with the cluster's network.
     fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
-        let format = if app.is_attached() {
-            if let Some(problem) = app.vip_collision(self.backend.config().core.network_ranges) {
-                return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
-            }
+        if app.is_attached()
+            && let Some(problem) = app.vip_collision(self.backend.config().core.network_ranges)
+        {
+            return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
+        }
+        let format = if app.has_additions() {
+            formats::ADDITIONS
+        } else if app.is_attached() {
             formats::NETWORK
         } else if app.is_pod() {
             formats::PODS

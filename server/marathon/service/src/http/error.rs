@@ -158,6 +158,8 @@ impl From<effect::Refusal> for ApiError {
             R::TooManyDeployments(_) | R::Forbidden(_) => Self::new(StatusCode::FORBIDDEN, message),
             R::GroupVersionUnknown(..)
             | R::TooManyDocuments(_)
+            | R::OnEveryAgent(..)
+            | R::NoRoster(_)
             | R::Volume(V::NotOwn(..) | V::Unsuitable(..) | V::Strategy(..)) => {
                 Self::unprocessable(message)
             }

@@ -72,7 +72,7 @@ pub(super) async fn dispatch(api: Api, request: Request) -> Answer {
         (false, ["versions", version], Method::GET) => {
             let (version, snapshot) = (versions::timestamp(version)?, api.snapshot().await?);
             let id = find(&snapshot, &id)?.definition.spec.id();
-            json(api.version(&snapshot, id, version).await?.into_json::<Pod>()?)
+            json(api.version(&snapshot, id, version).await?.into_json::<Pod>()?.without_additions())
         }
         (false, ["instances"], Method::DELETE) => {
             let parts = parts_of(&request);

@@ -1,6 +1,7 @@
 //! API tests against a core that has no driver or store. They check the HTTP responses, and also which commands the
 //! core receives.
 
+mod additions;
 mod certificates;
 mod change_records;
 mod changes;

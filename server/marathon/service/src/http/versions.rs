@@ -140,7 +140,7 @@ pub(super) async fn show(api: &Api, id: &str, version: &str) -> Result<Response,
     let id = AppId::parse(id).map_err(|_| ApiError::missing_app(id))?;
     refuse_pod(&snapshot, &id)?;
     let app: App = api.version(&snapshot, &id, version).await?.into_json()?;
-    Ok(Json(api.format_app(app)).into_response())
+    Ok(Json(api.format_app(app.without_additions())).into_response())
 }
 
 /// Parses a version timestamp sent by a client.

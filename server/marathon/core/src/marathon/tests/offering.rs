@@ -279,3 +279,14 @@ fn an_update_without_uuid_is_not_acknowledged() {
     world.send(Command::StatusUpdate(update(&task, &AgentId::from("S0"), TaskState::Failed)));
     assert!(!world.calls.iter().any(|call| matches!(call, Call::Acknowledge { .. })));
 }
+
+#[test]
+fn large_config_files_are_spread_over_several_calls() {
+    let mut world = world(1);
+    world.core.settings.max_instances_per_offer = 100;
+    world.deploy(app("/a", 10, json!({"configFiles": {"a": "x".repeat(700 << 10)}})));
+    let sizes = world.calls.iter().filter_map(|call| {
+        if let Call::Accept { launches, .. } = call { Some(launches.len()) } else { None }
+    });
+    assert_eq!(Vec::from_iter(sizes), [6, 4]);
+}

@@ -53,6 +53,10 @@ pub(super) struct World {
     offer_count: u64,
     /// Whether tasks stay in staging until a test changes their state.
     pub(super) holds_tasks: bool,
+    /// Whether the master sends a roster.
+    pub(super) lists_agents: bool,
+    /// The agents that get no offers.
+    pub(super) deactivated: BTreeSet<AgentId>,
     /// Whether launches are lost on their way to the master.
     pub(super) loses_launches: bool,
     /// Whether kills are lost on their way to the master.
@@ -161,6 +165,8 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
         requests: 0,
         offer_count: 0,
         holds_tasks: false,
+        lists_agents: false,
+        deactivated: BTreeSet::new(),
         loses_launches: false,
         loses_kills: false,
         probe_result: Some(healthy()),
@@ -206,6 +212,9 @@ impl World {
         self.roles = [(self.settings.role.clone(), false)].into();
         let framework = FrameworkId::from("F");
         self.send(Command::Subscribed { framework, master: "10.0.0.1:5050".to_owned() });
+        if self.lists_agents {
+            self.list_agents();
+        }
         self.send_inverse_offers();
     }
 
@@ -490,7 +499,8 @@ impl World {
             let is_filtered =
                 agent.filtered.get(role).is_some_and(|filtered| filtered.contains(&free));
             let is_offered = self.offers.values().any(|offer| offer.agent == *id);
-            if free.is_empty() || is_filtered || is_offered || !agent.is_reachable {
+            let is_active = agent.is_reachable && !self.deactivated.contains(id);
+            if free.is_empty() || is_filtered || is_offered || !is_active {
                 continue;
             }
             self.offer_count += 1;

@@ -109,7 +109,7 @@ impl Marathon {
         let Some(Instance { app, run: Some(run), .. }) = displaced.map(|it| (**it).clone()) else {
             return;
         };
-        if !self.state.apps.contains_key(&app) {
+        if self.state.tree.get(&app).is_none_or(|it| it.spec.is_on_every_agent()) {
             return;
         }
         tracing::info!(
