@@ -4,6 +4,7 @@
 //! that the cluster reported at that time. `cargo xtask data-folder NAME` adds an archive ([`make`]); see the
 //! `README.md` next to the archives.
 
+mod additions;
 mod groups;
 mod machines;
 mod names;
@@ -146,6 +147,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "copies": residents::describe_copies(cluster).await?,
         "machines": machines::describe(cluster).await?,
         "names": names::describe(cluster).await?,
+        "additions": additions::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
@@ -196,6 +198,7 @@ pub async fn make(name: &str) -> Result<()> {
     residents::create(&cluster, "in-snapshot").await?;
     pods::create(&cluster, "in-snapshot").await?;
     names::create(&cluster, "in-snapshot").await?;
+    additions::create(&cluster, "in-snapshot").await?;
     machines::create(&cluster, 50).await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
@@ -210,6 +213,7 @@ pub async fn make(name: &str) -> Result<()> {
     residents::create(&cluster, "in-log").await?;
     pods::create(&cluster, "in-log").await?;
     names::create(&cluster, "in-log").await?;
+    additions::create(&cluster, "in-log").await?;
     machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;

@@ -28,10 +28,19 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     }
     // Older fixtures have no recorded groups or settings to compare. For those fixtures, Marathon derives the groups
     // from the app ids.
-    for part in
-        ["groups", "settings", "reservations", "residents", "copies", "pods", "machines", "names"]
-            .into_iter()
-            .filter(|part| recorded.get(*part).is_some())
+    for part in [
+        "groups",
+        "settings",
+        "reservations",
+        "residents",
+        "copies",
+        "pods",
+        "machines",
+        "names",
+        "additions",
+    ]
+    .into_iter()
+    .filter(|part| recorded.get(*part).is_some())
     {
         ensure!(now[part] == recorded[part], "{part}: {}\nrecorded: {}", now[part], recorded[part]);
     }
