@@ -19,7 +19,7 @@ use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Instances;
 use crate::strategy::Split;
 
-pub(crate) use vacating::{spare, vacate};
+pub(crate) use vacating::{spare, surplus, vacate};
 
 /// The actions that the reconciler has decided to take next.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -1,7 +1,9 @@
 //! Decides how to move instances off agents that are being vacated. The logic keeps no state, so an interrupted
 //! move can resume at any point.
 
-use super::{NextActions, capacity_for};
+use model::InstanceId;
+
+use super::{NextActions, capacity_for, kill_order};
 use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::VersionedRunSpec;
 
@@ -43,6 +45,24 @@ pub(crate) fn vacate(
         && all().all(|it| it.goal == Goal::Running)
         && all().filter(|it| it.has_settled()).count() >= wanted;
     NextActions { decommission, schedule, schedule_old: 0, is_done }
+}
+
+/// Picks what the app has too many of even without its displaced instances. That happens when it is scaled down during
+/// a move, or when an agent returns whose instances have been replaced.
+pub(crate) fn surplus<'a>(
+    definition: &VersionedRunSpec,
+    staying: impl Iterator<Item = &'a Instance>,
+) -> Vec<InstanceId> {
+    let wanted = definition.spec.instances() as usize;
+    let (available, others): (Vec<_>, Vec<_>) =
+        staying.filter(|it| it.is_wanted()).partition(|it| it.is_available());
+    // `vacate` counts on the available instances when it stops displaced ones, so those are kept first.
+    let room = wanted.saturating_sub(available.len());
+    let chosen = [(available, wanted), (others, room)].into_iter().flat_map(|(instances, kept)| {
+        let surplus = instances.len().saturating_sub(kept);
+        kill_order::choose(instances, definition, surplus)
+    });
+    chosen.map(|it| it.id.clone()).collect()
 }
 
 /// How many of the app's available instances may be stopped without violating the app's upgrade strategy.

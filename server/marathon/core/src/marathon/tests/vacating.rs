@@ -92,6 +92,16 @@ fn replacements_start_first_where_the_strategy_allows_it() {
 }
 
 #[test]
+fn replacements_that_are_no_longer_needed_stop_during_the_move() {
+    let mut world = crowded(4, capacities(1.0, 1.0));
+    world.holds_tasks = true;
+    world.drain("S0");
+    world.scale("/a", 2).unwrap();
+    world.wait(2);
+    assert_eq!(world.spread(), (2, 2));
+}
+
+#[test]
 fn a_move_waits_for_readiness_and_the_load_balancer_across_a_failover() {
     let mut world = crowded(1, with_readiness("a"));
     let (old, ready) = (world.live_tasks(), world.probe_result.take());

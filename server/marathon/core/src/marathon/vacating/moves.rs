@@ -26,7 +26,12 @@ impl Marathon {
         if kind == ActionKind::Restart && observed.values().any(|it| is_old(it, target)) {
             return Some(self.upgrade_displaced_first(target, &observed));
         }
-        Some(self.vacate_part(target, target.spec.instances() as usize, &observed, |_| true))
+        let mut next =
+            self.vacate_part(target, target.spec.instances() as usize, &observed, |_| true);
+        let staying = observed.values().map(|it| &**it).filter(|it| !self.vacating.displaces(it));
+        next.decommission.extend(rollout::surplus(target, staying));
+        next.is_done &= next.decommission.is_empty();
+        Some(next)
     }
 
     /// Moves instances off agents that are being vacated. Used while a deployment's action for the app is on hold. The
