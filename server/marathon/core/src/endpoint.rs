@@ -4,11 +4,11 @@
 use matching::ports;
 
 use crate::instance::Run;
-use crate::run_spec::{CheckPort, HealthCheck, Networking, Probe, RunSpec};
+use crate::run_spec::{CheckPort, HealthCheck, Networking, RunSpec};
 
 /// The address that Marathon probes; `None` when the task has no such port.
 pub(crate) fn of_check(spec: &RunSpec, run: &Run, check: &HealthCheck) -> Option<(String, u16)> {
-    match port_of(check)? {
+    match check.port()? {
         CheckPort::Number(number) if has_own_address(spec) => Some((own_address(run)?, number)),
         CheckPort::Number(number) => Some((host(run), number)),
         CheckPort::Index(index) => of_port(spec, run, index as usize),
@@ -20,30 +20,6 @@ pub(crate) fn of_port_name(spec: &RunSpec, run: &Run, name: &str) -> Option<(Str
     let declared = spec.networking().declared_ports();
     let index = declared.iter().position(|(_, port_name)| *port_name == Some(name))?;
     of_port(spec, run, index)
-}
-
-/// The port to which the agent sends a check's probes. If the container has its own network, this is the container
-/// port, not the host port.
-pub(crate) fn local_port(spec: &RunSpec, run: &Run, port: CheckPort) -> Option<u16> {
-    match port {
-        CheckPort::Number(number) => Some(number),
-        CheckPort::Index(index) => {
-            let index = index as usize;
-            let (declared, _) = *spec.networking().declared_ports().get(index)?;
-            let is_host = matches!(spec.networking(), Networking::Host { .. });
-            let own = Some(declared).filter(|port| *port != 0 && !is_host);
-            own.or_else(|| {
-                ports::effective(spec.networking(), run.lead(), &run.ports).get(index).copied()
-            })
-        }
-    }
-}
-
-pub(crate) fn port_of(check: &HealthCheck) -> Option<CheckPort> {
-    match &check.probe {
-        Probe::Http { port, .. } | Probe::Tcp { port, .. } => Some(*port),
-        Probe::Command(_) => None,
-    }
 }
 
 /// The address of a declared port. This uses the host port if there is one, and otherwise the container's own address
@@ -71,4 +47,52 @@ fn host(run: &Run) -> String {
 
 pub(crate) fn host_port(run: &Run, index: usize) -> Option<u16> {
     run.ports.get(index).copied().filter(|port| *port != 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use model::{Role, Timestamp};
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::instance::{Condition, Task};
+
+    #[test]
+    fn marathon_probes_the_container_address_if_there_is_no_host_port() {
+        let check = |more: Value| {
+            let mut check = json!({"protocol": "TCP"});
+            check.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+            check
+        };
+        let checks = [
+            check(json!({"portIndex": 0})),
+            check(json!({"portIndex": 1})),
+            check(json!({"port": 9})),
+        ];
+        let posted = json!({"id": "/a", "networks": [{"name": "blue"}], "healthChecks": checks,
+            "container": {"docker": {"image": "busybox"},
+                "portMappings": [{"containerPort": 80}, {"containerPort": 81, "hostPort": 0}]}});
+        let spec = &RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
+        let mut run = Run {
+            agent: "M-S0".into(),
+            host: "10.0.0.11".into(),
+            attributes: Default::default(),
+            role: Role::any(),
+            staged_at: Timestamp::default(),
+            started_at: None,
+            ports: vec![0, 31_500],
+            addresses: Vec::new(),
+            tasks: vec![Task::new("t".into(), Condition::Running, None, Timestamp::default())],
+        };
+        assert_eq!(Vec::from_iter(run.host_ports()), [31_500]);
+        let endpoints = |run: &Run| -> Vec<Option<(String, u16)>> {
+            let checks = spec.health_checks().iter();
+            checks.map(|check| of_check(spec, run, check)).collect()
+        };
+        let on_host = Some(("10.0.0.11".to_owned(), 31_500));
+        assert_eq!(endpoints(&run), [None, on_host.clone(), None], "its address is not known yet");
+        run.addresses = vec!["172.18.0.2".parse().unwrap()];
+        let own = |port| Some(("172.18.0.2".to_owned(), port));
+        assert_eq!(endpoints(&run), [own(80), on_host, own(9)]);
+    }
 }

@@ -5,20 +5,10 @@ use std::sync::Arc;
 
 use model::{AppId, InstanceId, TaskId, Timestamp};
 use serde::{Deserialize, Serialize};
+pub use task_info::custom_executor_of;
 
 use crate::entropy::Entropy;
-use crate::instance::Instance;
 use crate::run_spec::EXECUTOR_PREFIX;
-
-/// The id of the custom executor that runs `task`.
-pub fn custom_executor_of(task: &TaskId) -> String {
-    format!("{EXECUTOR_PREFIX}{task}")
-}
-
-/// The id of the default executor that runs the present tasks of a pod's instance.
-pub fn pod_executor_of(instance: &Instance) -> String {
-    format!("{EXECUTOR_PREFIX}{}._pod.{}", instance.id, instance.incarnation)
-}
 
 /// The task that `executor` runs, if it is a custom executor.
 ///

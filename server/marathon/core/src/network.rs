@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use imbl::OrdMap;
+use matching::ports;
 use model::{AgentId, AppId, InstanceId};
 use overlay::messages::Condition;
 use overlay::names::{self, Meaning};
@@ -126,7 +127,14 @@ impl Snapshot {
 fn forwards(spec: &RunSpec, run: &Run) -> Vec<Forward> {
     let mut all = Vec::new();
     for (index, protocol, vip) in spec.vips() {
-        let own = || endpoint::local_port(spec, run, CheckPort::Index(index.try_into().ok()?));
+        let own = || {
+            ports::local(
+                spec.networking(),
+                run.lead(),
+                &run.ports,
+                CheckPort::Index(index.try_into().ok()?),
+            )
+        };
         let port = if spec.is_attached() { own() } else { endpoint::host_port(run, index) };
         for transport in [Transport::Tcp, Transport::Udp] {
             let port = port.filter(|_| protocol.transports().contains(&transport.name()));

@@ -9,6 +9,7 @@ use model::{
 };
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
+use task_info::{task_group, task_info};
 
 use crate::command::{Command, StatusUpdate};
 use crate::effect::{Call, Launch};
@@ -17,7 +18,6 @@ use crate::identity::custom_executor_of;
 use crate::offer::{self, InverseOffer, Offer, Unavailability};
 use crate::residence;
 use crate::roster::Agent;
-use crate::task_info::{task_group, task_info};
 
 /// Converts a call to its wire format.
 pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::Call {
@@ -126,6 +126,7 @@ fn launch_operations(
     framework: Option<&v1::FrameworkId>,
 ) -> Vec<v1::offer::Operation> {
     use v1::offer::{Operation, operation};
+    let launches: Vec<_> = launches.iter().filter_map(placed).collect();
     let task_infos: Vec<_> = launches.iter().filter_map(task_info).collect();
     let apps = (!task_infos.is_empty()).then(|| Operation {
         r#type: Some(operation::Type::Launch.into()),
@@ -138,6 +139,26 @@ fn launch_operations(
         ..Operation::default()
     });
     apps.into_iter().chain(pods).collect()
+}
+
+/// `None` if the instance has no task.
+fn placed(launch: &Launch) -> Option<task_info::Launch> {
+    let Launch { instance, definition, resources, env_vars_prefix, has_enforced_role } =
+        launch.clone();
+    let run = instance.run.as_ref()?;
+    Some(task_info::Launch {
+        definition,
+        instance: instance.id.clone(),
+        incarnation: instance.incarnation,
+        tasks: run.tasks.iter().map(|it| it.id.clone()).collect(),
+        agent: run.agent.clone(),
+        host: Arc::clone(&run.host),
+        role: run.role.clone(),
+        ports: run.ports.clone(),
+        resources,
+        env_vars_prefix,
+        has_enforced_role,
+    })
 }
 
 fn filters(refuse: std::time::Duration) -> v1::Filters {

@@ -1,7 +1,7 @@
 //! Host ports of a task.
 
-use model::Ranges;
-use run_spec::Networking;
+use model::{Ranges, TaskId};
+use run_spec::{CheckPort, Networking};
 
 use crate::entropy::Entropy;
 
@@ -94,7 +94,7 @@ fn wanted(networking: &Networking) -> Vec<Wanted> {
 /// For each declared port, returns the port at which the task is reachable (the values of `$PORT0` and so on).
 ///
 /// This is the host port if there is one, else the container port, else a number derived from the task's id.
-pub fn effective(networking: &Networking, task: &model::TaskId, ports: &[u16]) -> Vec<u16> {
+pub fn effective(networking: &Networking, task: &TaskId, ports: &[u16]) -> Vec<u16> {
     let mappings = networking.port_mappings().unwrap_or_default();
     let declared = |index: usize| mappings.get(index).map_or(0, |port| port.container_port);
     let mut taken: Vec<u16> = mappings.iter().map(|port| port.container_port).collect();
@@ -111,9 +111,29 @@ pub fn effective(networking: &Networking, task: &model::TaskId, ports: &[u16]) -
     all
 }
 
+/// The port to which the agent sends a check's probes. If the container has its own network, this is the container
+/// port, not the host port.
+pub fn local(
+    networking: &Networking,
+    task: &TaskId,
+    host_ports: &[u16],
+    port: CheckPort,
+) -> Option<u16> {
+    match port {
+        CheckPort::Number(number) => Some(number),
+        CheckPort::Index(index) => {
+            let index = index as usize;
+            let (declared, _) = *networking.declared_ports().get(index)?;
+            let is_host = matches!(networking, Networking::Host { .. });
+            let own = Some(declared).filter(|port| *port != 0 && !is_host);
+            own.or_else(|| effective(networking, task, host_ports).get(index).copied())
+        }
+    }
+}
+
 /// Chooses a number for a port that was declared without one. The number is derived from the task id, and avoids the
 /// numbers in `taken`.
-fn own_port(task: &model::TaskId, taken: &[u16]) -> u16 {
+fn own_port(task: &TaskId, taken: &[u16]) -> u16 {
     // FNV-1a. Any hash would do, as long as it is deterministic.
     let hash = task
         .as_str()

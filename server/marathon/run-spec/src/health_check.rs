@@ -105,6 +105,14 @@ impl IpProtocol {
 }
 
 impl HealthCheck {
+    /// The port that it probes; `None` for a command.
+    pub fn port(&self) -> Option<CheckPort> {
+        match &self.probe {
+            Probe::Http { port, .. } | Probe::Tcp { port, .. } => Some(*port),
+            Probe::Command(_) => None,
+        }
+    }
+
     /// The delay between the start of a task and Marathon's first probe of it.
     pub fn first_delay(&self) -> Duration {
         const MAX_DELAY: Duration = Duration::from_secs(5);

@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 46] = [
+const MAY_USE: [(&str, &[&str]); 47] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -29,7 +29,8 @@ const MAY_USE: [(&str, &[&str]); 46] = [
     ("agent-core", &["overlay", "runtime", "wire"]),
     ("run-spec", &["overlay", "wire"]),
     ("matching", &["run-spec", "runtime"]),
-    ("marathon-core", &["matching"]),
+    ("task-info", &["matching"]),
+    ("marathon-core", &["task-info"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
     ("executor", &[]),

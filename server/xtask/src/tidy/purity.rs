@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 11] = [
+const PURE: [&str; 12] = [
     "server/runtime",
     "server/model",
     "server/allocator",
@@ -16,11 +16,12 @@ const PURE: [&str; 11] = [
     "server/marathon/core",
     "server/marathon/matching",
     "server/marathon/run-spec",
+    "server/marathon/task-info",
     "server/zookeeper",
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 32] = [
+const ALLOWED: [&str; 33] = [
     "agent-core",
     "allocator",
     "master-core",
@@ -31,6 +32,7 @@ const ALLOWED: [&str; 32] = [
     "proto",
     "run-spec",
     "runtime",
+    "task-info",
     "wire",
     "zookeeper-core",
     "base64",

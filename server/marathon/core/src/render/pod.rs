@@ -8,7 +8,6 @@ use wire::marathon::{
     PodInstanceStatus, PodResources, PodStatus, PodTermination, StatusCondition,
 };
 
-use crate::endpoint;
 use crate::health::CheckResult;
 use crate::instance::{Condition, Instance, Run, Task};
 use crate::offer::{REGION, ZONE};
@@ -151,7 +150,7 @@ fn container(
     // A new leader knows only the health of the whole instance.
     let result = |number: usize| Some(instance.checks.results.get(number)?.as_ref()?.is_alive);
     let health = checked.map(|number| result(number).or(instance.healthy.filter(|it| *it)));
-    let probed = checked.and_then(|it| endpoint::port_of(spec.health_checks().get(it)?));
+    let probed = checked.and_then(|it| spec.health_checks().get(it)?.port());
     let declared = spec.networking().declared_ports().into_iter().zip(&run.ports).zip(0..);
     let own = declared.take(workload.ports.end).skip(workload.ports.start);
     let endpoints = own.map(|(((_, name), port), index)| EndpointStatus {

@@ -60,7 +60,7 @@ fn protocols(spec: &RunSpec) -> Vec<Protocol> {
 }
 
 fn health_check(spec: &RunSpec, index: usize) -> Option<String> {
-    let check = spec.health_checks().iter().find(|check| match endpoint::port_of(check) {
+    let check = spec.health_checks().iter().find(|check| match check.port() {
         Some(CheckPort::Index(checked)) => checked as usize == index,
         // Compat: if a check specifies a port number, marathon-lb applies the check to every port.
         Some(CheckPort::Number(_)) => true,

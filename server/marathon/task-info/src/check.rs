@@ -2,17 +2,15 @@
 
 use proto::mesos::v1;
 use proto::mesos::v1::check_info::{Command, Http, Tcp, Type};
+use run_spec::{CheckAction, Workload};
 
-use super::check_command;
-use crate::endpoint;
-use crate::instance::Run;
-use crate::run_spec::{CheckAction, RunSpec, Workload};
+use crate::{Launch, check_command};
 
 /// Builds the task's `CheckInfo`; `None` if it has no `check`.
-pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<v1::CheckInfo> {
+pub(super) fn of_task(launch: &Launch, workload: &Workload) -> Option<v1::CheckInfo> {
     let check = workload.check.as_ref()?;
     let port = check.action.port();
-    let port = port.and_then(|port| endpoint::local_port(spec, run, port)).map(u32::from);
+    let port = port.and_then(|port| launch.local_port(port)).map(u32::from);
     let mut info = v1::CheckInfo {
         delay_seconds: Some(check.delay.as_secs_f64()),
         interval_seconds: Some(check.interval.as_secs_f64()),

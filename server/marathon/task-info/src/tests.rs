@@ -1,49 +1,29 @@
 use std::sync::Arc;
 
-use model::{AgentId, Attributes, InstanceId, Role, Timestamp, identity};
+use model::{AgentId, InstanceId, Role, Timestamp, identity};
+use run_spec::{RunSpec, VersionedRunSpec};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::instance::{Condition, Goal, Instance};
-use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 fn variables_of(launch: &Launch) -> BTreeMap<String, String> {
-    let run = launch.instance.run.as_ref().unwrap();
-    environment::variables(launch, run, run.lead(), launch.definition.spec.workload())
+    environment::variables(launch, launch.lead(), launch.spec().workload())
 }
 
 pub(super) fn launch(posted: Value, ports: &[u16]) -> Launch {
     let spec = RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
     let id = InstanceId::from("web_nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff");
     let version = Timestamp::parse("2023-11-27T08:15:02.417Z").unwrap();
-    let run = Run {
-        agent: AgentId::from("M-S0"),
-        host: Arc::from("10.0.0.11"),
-        attributes: Arc::new(Attributes::default()),
-        role: Role::any(),
-        staged_at: version,
-        started_at: None,
-        ports: ports.to_vec(),
-        addresses: Vec::new(),
-        tasks: vec![Task::new(identity::task_of(&id, 1), Condition::Provisioned, None, version)],
-    };
-    let instance = Instance {
-        id,
-        app: spec.id().clone(),
-        version,
-        goal: Goal::Running,
-        condition: Condition::Provisioned,
-        since: version,
-        incarnation: 1,
-        run: Some(run),
-        healthy: None,
-        checks: Default::default(),
-        volumes: Vec::new(),
-    };
     let definition = VersionedRunSpec::new(spec, version);
     Launch {
+        tasks: vec![identity::task_of(&id, 1)],
+        instance: id,
+        incarnation: 1,
+        agent: AgentId::from("M-S0"),
+        host: Arc::from("10.0.0.11"),
+        role: Role::any(),
+        ports: ports.to_vec(),
         has_enforced_role: false,
-        instance: Arc::new(instance),
         resources: matching::wanted(&definition, ports),
         definition: Arc::new(definition),
         env_vars_prefix: Arc::from(""),
@@ -317,7 +297,6 @@ fn a_task_in_a_named_network_uses_both_host_and_container_ports() {
     assert_eq!([scope(0), scope(1)], ["container", "host"]);
     let ranges = json["resources"].as_array().unwrap().iter().find(|it| it["name"] == "ports");
     assert_eq!(ranges.unwrap()["ranges"]["range"], json!([{"begin": 31500, "end": 31500}]));
-    assert_eq!(crate::render::task(&launch.instance).unwrap().ports, [31_500]);
 }
 
 /// The ports in the discovery info of the task.
@@ -423,32 +402,6 @@ fn a_task_without_ports_gets_no_port_variables() {
     assert!(!variables.keys().any(|name| name.starts_with("PORT")));
     let json = serde_json::to_value(task_info(&launch).unwrap()).unwrap();
     assert_eq!(json["command"]["arguments"], json!(["-x"]));
-}
-
-#[test]
-fn marathon_probes_the_container_address_if_there_is_no_host_port() {
-    let check = |more: Value| {
-        let mut check = json!({"protocol": "TCP"});
-        check.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-        check
-    };
-    let checks =
-        [check(json!({"portIndex": 0})), check(json!({"portIndex": 1})), check(json!({"port": 9}))];
-    let posted = json!({"id": "/a", "networks": [{"name": "blue"}], "healthChecks": checks,
-        "container": {"docker": {"image": "busybox"},
-            "portMappings": [{"containerPort": 80}, {"containerPort": 81, "hostPort": 0}]}});
-    let launch = launch(posted, &[0, 31_500]);
-    let spec = &launch.definition.spec;
-    let mut run = launch.instance.run.clone().unwrap();
-    let endpoints = |run: &Run| -> Vec<Option<(String, u16)>> {
-        let checks = spec.health_checks().iter();
-        checks.map(|check| crate::endpoint::of_check(spec, run, check)).collect()
-    };
-    let on_host = Some(("10.0.0.11".to_owned(), 31_500));
-    assert_eq!(endpoints(&run), [None, on_host.clone(), None], "its address is not known yet");
-    run.addresses = vec!["172.18.0.2".parse().unwrap()];
-    let own = |port| Some(("172.18.0.2".to_owned(), port));
-    assert_eq!(endpoints(&run), [own(80), on_host, own(9)]);
 }
 
 #[test]

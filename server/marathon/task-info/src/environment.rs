@@ -7,11 +7,9 @@ use std::collections::BTreeMap;
 
 use matching::ports;
 use model::TaskId;
+use run_spec::{Containerizer, RunSpec, Workload};
 
-use crate::effect::Launch;
-use crate::identity::pod_executor_of;
-use crate::instance::Run;
-use crate::run_spec::{Containerizer, RunSpec, Workload};
+use crate::Launch;
 
 /// A label becomes an environment variable only if its value is shorter than this. As in the original Marathon, the
 /// length is in UTF-16 code units.
@@ -23,21 +21,20 @@ const MAX_LABEL_NAME: usize = 493;
 /// A task's environment variables, keyed by name. Variables that come from secrets are excluded.
 pub(crate) fn variables(
     launch: &Launch,
-    run: &Run,
     task: &TaskId,
     workload: &Workload,
 ) -> BTreeMap<String, String> {
-    let spec = &launch.definition.spec;
+    let spec = launch.spec();
     let mut variables = context(launch, task, workload);
     add_labels(&mut variables, &spec.labels_of(workload));
-    let mut host_and_ports = BTreeMap::from([("HOST".to_owned(), run.host.to_string())]);
+    let mut host_and_ports = BTreeMap::from([("HOST".to_owned(), launch.host.to_string())]);
     if spec.is_pod() {
-        add_endpoints(&mut host_and_ports, spec, run);
+        add_endpoints(&mut host_and_ports, launch);
     } else {
         add_ports(
             &mut host_and_ports,
             spec,
-            &ports::effective(spec.networking(), run.lead(), &run.ports),
+            &ports::effective(spec.networking(), launch.lead(), &launch.ports),
         );
     }
     let prefix = &launch.env_vars_prefix;
@@ -54,19 +51,19 @@ fn context(launch: &Launch, task: &TaskId, workload: &Workload) -> BTreeMap<Stri
     let is_enforced = if launch.has_enforced_role { "TRUE" } else { "FALSE" };
     let mut all = vec![
         ("MESOS_TASK_ID", task.to_string()),
-        ("MARATHON_APP_ID", launch.definition.spec.id().to_string()),
+        ("MARATHON_APP_ID", launch.spec().id().to_string()),
         ("MARATHON_APP_VERSION", launch.definition.version.to_string()),
         ("MARATHON_APP_ENFORCE_GROUP_ROLE", is_enforced.to_owned()),
     ];
-    if launch.definition.spec.is_attached() {
+    if launch.spec().is_attached() {
         all.push((
             "EKIDEN_INSTANCE_NAME",
-            overlay::names::of_instance(&launch.instance.app, &launch.instance.id),
+            overlay::names::of_instance(launch.spec().id(), &launch.instance),
         ));
     }
     if let Some(name) = &workload.name {
         all.push(("MARATHON_CONTAINER_ID", name.clone()));
-        all.push(("MESOS_EXECUTOR_ID", pod_executor_of(&launch.instance)));
+        all.push(("MESOS_EXECUTOR_ID", launch.pod_executor()));
     }
     let container = workload.container.as_ref();
     let is_docker = container.is_some_and(|it| it.containerizer == Containerizer::Docker);
@@ -118,12 +115,13 @@ fn sanitised(name: &str) -> String {
 }
 
 /// Every container learns the endpoints of its whole pod.
-fn add_endpoints(variables: &mut BTreeMap<String, String>, spec: &RunSpec, run: &Run) {
-    let has_own_network = spec.networking().port_mappings().is_some();
-    let numbers =
-        ports::effective(spec.networking(), run.lead(), &run.ports).into_iter().zip(&run.ports);
+fn add_endpoints(variables: &mut BTreeMap<String, String>, launch: &Launch) {
+    let has_own_network = launch.spec().networking().port_mappings().is_some();
+    let numbers = ports::effective(launch.spec().networking(), launch.lead(), &launch.ports)
+        .into_iter()
+        .zip(&launch.ports);
     for ((declared, name), (port, host)) in
-        spec.networking().declared_ports().into_iter().zip(numbers)
+        launch.spec().networking().declared_ports().into_iter().zip(numbers)
     {
         let name = sanitised(name.unwrap_or_default());
         let inner = has_own_network.then_some(if declared == 0 { port } else { declared });

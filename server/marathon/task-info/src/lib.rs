@@ -1,44 +1,46 @@
 //! Builds the `TaskInfo` that describes a task to Mesos, and the group of them that a pod is.
 
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
+
 mod check;
 mod container;
 mod discovery;
+mod environment;
 mod executor;
 mod group;
 mod health_check;
+mod launch;
 
 use std::collections::BTreeMap;
 
-use model::Resources;
 use model::v1::resources_to_v1;
+use model::{Resources, TaskId};
 use proto::mesos::v1;
+use run_spec::{Command, ExecCommand, Limit, SecretUse, Workload};
 use wire::mesos::LEAVES_LAST_LABEL;
 
 pub use self::group::task_group;
-use crate::effect::Launch;
-use crate::environment;
-use crate::instance::{Run, Task};
-use crate::run_spec::{Command, ExecCommand, Limit, SecretUse, Workload};
+pub use self::launch::{Launch, custom_executor_of};
 
-/// Builds the `TaskInfo` for the launch of an app; `None` for a pod, and if the instance has no task. Secrets appear as
+/// Builds the `TaskInfo` for the launch of an app; `None` for a pod. Secrets appear as
 /// references, which are replaced with their values when the call is sent.
 pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
-    let spec = &launch.definition.spec;
-    let run = launch.instance.run.as_ref().filter(|_| !spec.is_pod())?;
-    let info = of_workload(launch, run, (run.tasks.first()?, spec.workload()), &launch.resources);
+    let spec = launch.spec();
+    let task = Some(launch.lead()).filter(|_| !spec.is_pod())?;
+    let info = of_workload(launch, (task, spec.workload()), &launch.resources);
     match spec.executor() {
-        Some(executor) => executor::hand_over(info, executor, launch, run),
+        Some(executor) => executor::hand_over(info, executor, launch),
         None => Some(info),
     }
 }
 
 fn of_workload(
     launch: &Launch,
-    run: &Run,
-    (task, workload): (&Task, &Workload),
+    (task, workload): (&TaskId, &Workload),
     resources: &Resources,
 ) -> v1::TaskInfo {
-    let spec = &launch.definition.spec;
+    let spec = launch.spec();
     let grace = workload.kill_grace_period.map(|grace| v1::KillPolicy {
         grace_period: Some(v1::DurationInfo {
             nanoseconds: i64::try_from(grace.as_nanos()).unwrap_or(i64::MAX),
@@ -50,17 +52,17 @@ fn of_workload(
     }
     v1::TaskInfo {
         name: workload.name.clone().unwrap_or_else(|| spec.id().hostname()),
-        task_id: v1::TaskId { value: task.id.to_string() },
-        agent_id: v1::AgentId { value: run.agent.to_string() },
-        resources: resources_to_v1(resources, Some(&run.role)),
-        command: Some(command(workload, environment::variables(launch, run, &task.id, workload))),
-        container: container::of_task(spec, run, workload),
+        task_id: v1::TaskId { value: task.to_string() },
+        agent_id: v1::AgentId { value: launch.agent.to_string() },
+        resources: resources_to_v1(resources, Some(&launch.role)),
+        command: Some(command(workload, environment::variables(launch, task, workload))),
+        container: container::of_task(launch, workload),
         kill_policy: grace,
-        health_check: health_check::of_task(spec, run, workload).map(Box::new),
-        check: check::of_task(spec, run, workload).map(Box::new),
+        health_check: health_check::of_task(launch, workload).map(Box::new),
+        check: check::of_task(launch, workload).map(Box::new),
         labels: Some(labels(&own_labels)),
         limits: limits(workload),
-        discovery: Some(discovery::of_task(spec, run, workload)),
+        discovery: Some(discovery::of_task(launch, workload)),
         ..v1::TaskInfo::default()
     }
 }

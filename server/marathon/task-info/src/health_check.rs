@@ -2,18 +2,16 @@
 
 use proto::mesos::v1;
 use proto::mesos::v1::health_check::{HttpCheckInfo, TcpCheckInfo, Type};
+use run_spec::{HealthCheck, IpProtocol, Probe, Prober, Workload};
 
-use super::check_command;
-use crate::endpoint;
-use crate::instance::Run;
-use crate::run_spec::{HealthCheck, IpProtocol, Probe, Prober, RunSpec, Workload};
+use crate::{Launch, check_command};
 
 /// The first of the task's Mesos-run health checks; `None` if there is none.
-pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<v1::HealthCheck> {
-    let own = spec.health_checks().get(workload.health_checks.clone())?;
+pub(super) fn of_task(launch: &Launch, workload: &Workload) -> Option<v1::HealthCheck> {
+    let own = launch.spec().health_checks().get(workload.health_checks.clone())?;
     let check = own.iter().find(|check| check.prober() == Prober::Mesos)?;
-    let port = endpoint::port_of(check);
-    let port = port.and_then(|port| endpoint::local_port(spec, run, port)).map(u32::from);
+    let port = check.port();
+    let port = port.and_then(|port| launch.local_port(port)).map(u32::from);
     let mut info = v1::HealthCheck {
         delay_seconds: Some(check.delay.as_secs_f64()),
         interval_seconds: Some(check.interval.as_secs_f64()),

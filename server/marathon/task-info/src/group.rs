@@ -7,27 +7,25 @@ use model::v1::resources_to_v1;
 use proto::mesos::v1;
 use proto::mesos::v1::offer::operation::LaunchGroup;
 
-use super::{container, labels, of_workload, share};
-use crate::effect::Launch;
-use crate::identity::pod_executor_of;
+use crate::{Launch, container, labels, of_workload, share};
 
-/// Builds the operation that launches a pod; `None` for an app, and if the instance has no tasks.
+/// Builds the operation that launches a pod; `None` for an app.
 pub fn task_group(launch: &Launch, framework: Option<&v1::FrameworkId>) -> Option<LaunchGroup> {
-    let (spec, run) = (&launch.definition.spec, launch.instance.run.as_ref()?);
+    let spec = launch.spec();
     let pod = spec.pod()?;
     let (mut rest, mut tasks) = (launch.resources.clone(), Vec::new());
-    for (task, workload) in run.tasks.iter().zip(spec.workloads()) {
+    for (task, workload) in launch.tasks.iter().zip(spec.workloads()) {
         let wanted = matching::scalars([workload.cpus, workload.mem, workload.disk]);
         let own = share(&rest, &wanted.with_scalar("gpus", Scalar::from_units(workload.gpus)))?;
         rest = rest.checked_sub(&own)?;
-        tasks.push(of_workload(launch, run, (task, workload), &own));
+        tasks.push(of_workload(launch, (task, workload), &own));
     }
     let executor = v1::ExecutorInfo {
         r#type: Some(v1::executor_info::Type::Default.into()),
-        executor_id: v1::ExecutorId { value: pod_executor_of(&launch.instance) },
+        executor_id: v1::ExecutorId { value: launch.pod_executor() },
         framework_id: framework.cloned(),
-        container: Some(container::of_pod(spec, run, pod)),
-        resources: resources_to_v1(&rest, Some(&run.role)),
+        container: Some(container::of_pod(launch, pod)),
+        resources: resources_to_v1(&rest, Some(&launch.role)),
         labels: Some(labels(spec.labels())),
         ..v1::ExecutorInfo::default()
     };
@@ -43,9 +41,8 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::instance::Task;
-    use crate::run_spec::{RunSpec, VersionedRunSpec};
-    use crate::task_info::tests::launch;
+    use crate::tests::launch;
+    use run_spec::{RunSpec, VersionedRunSpec};
 
     /// The operation for a bridged pod of a server and a command, which share a folder.
     fn operation() -> LaunchGroup {
@@ -65,14 +62,9 @@ mod tests {
         let spec = RunSpec::parse_pod(serde_json::from_value(pod).unwrap()).unwrap();
         launch.definition = Arc::new(VersionedRunSpec::new(spec, launch.definition.version));
         launch.resources = matching::wanted(&launch.definition, &[31_000]);
-        let instance = Arc::make_mut(&mut launch.instance);
-        (instance.id, instance.incarnation) = (InstanceId::from("shop_site.instance-1"), 1);
-        let run = instance.run.as_mut().unwrap();
-        let task = |name| Task {
-            id: identity::task_of_container(&instance.id, name, 1),
-            ..run.tasks[0].clone()
-        };
-        run.tasks = ["web", "side"].map(task).into();
+        launch.instance = InstanceId::from("shop_site.instance-1");
+        launch.tasks =
+            ["web", "side"].map(|it| identity::task_of_container(&launch.instance, it, 1)).into();
         task_group(&launch, None).unwrap()
     }
 

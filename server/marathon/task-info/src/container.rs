@@ -7,16 +7,15 @@ use proto::mesos::v1;
 use proto::mesos::v1::container_info::docker_info::Network;
 use proto::mesos::v1::container_info::{DockerInfo, MesosInfo, Type};
 use proto::mesos::v1::volume::source::{self, sandbox_path};
-
-use super::labels;
-use crate::instance::Run;
-use crate::run_spec::{
-    Containerizer, Docker, External, Ipc, Linux, Networking, Parameter, Pod, RunSpec, Seccomp,
-    SecretUse, SharedVolume, Storage, Volume, Workload,
+use run_spec::{
+    Containerizer, Docker, External, Ipc, Linux, Networking, Parameter, Pod, Seccomp, SecretUse,
+    SharedVolume, Storage, Volume, Workload,
 };
 
+use crate::{Launch, labels};
+
 /// `None` if the task needs no container.
-pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<v1::ContainerInfo> {
+pub(super) fn of_task(launch: &Launch, workload: &Workload) -> Option<v1::ContainerInfo> {
     let tty_info = workload.has_tty.then(v1::TtyInfo::default);
     let plain = v1::ContainerInfo { r#type: Type::Mesos.into(), tty_info, ..Default::default() };
     let files = workload.config_files.iter().map(config_volume);
@@ -38,32 +37,27 @@ pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<
     volumes.sort_by_key(|it| it.host_path.is_none());
     let info = v1::ContainerInfo { volumes, ..plain };
     Some(match (container.containerizer, &container.docker) {
-        (Containerizer::Docker, Some(docker)) => with_docker(info, spec, run, docker),
+        (Containerizer::Docker, Some(docker)) => with_docker(info, launch, docker),
         (Containerizer::Docker | Containerizer::Mesos, docker) => v1::ContainerInfo {
             mesos: docker.as_ref().map(|it| MesosInfo { image: Some(image(it, workload)) }),
             linux_info: linux_info(&container.linux),
-            network_infos: if spec.is_pod() { Vec::new() } else { networks(spec, run) },
+            network_infos: if launch.spec().is_pod() { Vec::new() } else { networks(launch) },
             ..info
         },
     })
 }
 
-pub(super) fn of_pod(spec: &RunSpec, run: &Run, pod: &Pod) -> v1::ContainerInfo {
+pub(super) fn of_pod(launch: &Launch, pod: &Pod) -> v1::ContainerInfo {
     v1::ContainerInfo {
         r#type: Type::Mesos.into(),
-        network_infos: networks(spec, run),
+        network_infos: networks(launch),
         linux_info: linux_info(pod.linux()),
         ..v1::ContainerInfo::default()
     }
 }
 
-fn with_docker(
-    info: v1::ContainerInfo,
-    spec: &RunSpec,
-    run: &Run,
-    docker: &Docker,
-) -> v1::ContainerInfo {
-    let (network, network_infos) = match spec.networking() {
+fn with_docker(info: v1::ContainerInfo, launch: &Launch, docker: &Docker) -> v1::ContainerInfo {
+    let (network, network_infos) = match launch.spec().networking() {
         Networking::Host { .. } => (Network::Host, Vec::new()),
         // Only so that tools which inspect the task see the labels.
         Networking::Bridge { labels, .. } => {
@@ -74,9 +68,11 @@ fn with_docker(
         }
     };
     let parameter = |it: &Parameter| v1::Parameter { key: it.key.clone(), value: it.value.clone() };
-    let label =
-        v1::Parameter { key: "label".to_owned(), value: format!("MESOS_TASK_ID={}", run.lead()) };
-    let mappings = published(spec, run, None).into_iter().map(|it| {
+    let label = v1::Parameter {
+        key: "label".to_owned(),
+        value: format!("MESOS_TASK_ID={}", launch.lead()),
+    };
+    let mappings = published(launch, None).into_iter().map(|it| {
         let v1::network_info::PortMapping { host_port, container_port, protocol } = it;
         v1::container_info::docker_info::PortMapping { host_port, container_port, protocol }
     });
@@ -127,12 +123,12 @@ fn linux_info(linux: &Linux) -> Option<Box<v1::LinuxInfo>> {
 }
 
 /// The networks of a MESOS container, each with the ports that it publishes.
-fn networks(spec: &RunSpec, run: &Run) -> Vec<v1::NetworkInfo> {
+fn networks(launch: &Launch) -> Vec<v1::NetworkInfo> {
     let join = |name: &str, labels| v1::NetworkInfo {
-        port_mappings: published(spec, run, Some(name)),
+        port_mappings: published(launch, Some(name)),
         ..network(Some(name), labels)
     };
-    match spec.networking() {
+    match launch.spec().networking() {
         Networking::Host { .. } => Vec::new(),
         Networking::Bridge { labels, .. } => vec![join(MESOS_BRIDGE, labels)],
         Networking::Container { networks, .. } => {
@@ -150,10 +146,10 @@ fn network(name: Option<&str>, own: &BTreeMap<String, String>) -> v1::NetworkInf
 }
 
 /// The port mappings that have a host port, perhaps only those that apply to one network.
-fn published(spec: &RunSpec, run: &Run, on: Option<&str>) -> Vec<v1::network_info::PortMapping> {
-    let mappings = spec.networking().port_mappings().unwrap_or_default();
+fn published(launch: &Launch, on: Option<&str>) -> Vec<v1::network_info::PortMapping> {
+    let mappings = launch.spec().networking().port_mappings().unwrap_or_default();
     let mut all = Vec::new();
-    for (mapping, host_port) in mappings.iter().zip(&run.ports) {
+    for (mapping, host_port) in mappings.iter().zip(&launch.ports) {
         let names = &mapping.network_names;
         let applies = on.is_none_or(|on| names.is_empty() || names.iter().any(|it| it == on));
         if *host_port == 0 || !applies {
