@@ -8,10 +8,12 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod core;
+mod deadlines;
 mod pipeline;
 mod seeded;
 mod timers;
 
 pub use self::core::{Core, Now, Output};
+pub use deadlines::Deadlines;
 pub use pipeline::{BATCH_COMMANDS, Pipeline, Released};
 pub use seeded::Seeded;

@@ -3,10 +3,9 @@
 //! A timer carries no action; it only says what the core should check when the timer fires. The core then decides what
 //! to do from its current state, so a stale timer has no effect.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::{AgentId, AppId, InstanceId, Instant, Role, TaskId};
+use model::{AgentId, AppId, InstanceId, Role, TaskId};
 
 use crate::health::{CheckId, ProbeId};
 
@@ -63,68 +62,4 @@ pub(crate) enum Timer {
     InverseOffers,
 }
 
-/// The armed timers, ordered by time; each is armed at most once.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Timers {
-    by_deadline: BTreeSet<(Instant, Timer)>,
-    deadlines: BTreeMap<Timer, Instant>,
-}
-
-impl Timers {
-    /// Arms `timer`, replacing its deadline if it is already armed.
-    pub(crate) fn arm(&mut self, at: Instant, timer: Timer) {
-        if let Some(before) = self.deadlines.insert(timer.clone(), at) {
-            self.by_deadline.remove(&(before, timer.clone()));
-        }
-        self.by_deadline.insert((at, timer));
-    }
-
-    /// Arms `timer`, unless it is armed for an earlier time.
-    pub(crate) fn arm_by(&mut self, at: Instant, timer: Timer) {
-        self.arm(self.deadlines.get(&timer).map_or(at, |before| at.min(*before)), timer);
-    }
-
-    /// Removes and returns the first timer that is due.
-    pub(crate) fn take_due(&mut self, now: Instant) -> Option<Timer> {
-        if self.by_deadline.first()?.0 > now {
-            return None;
-        }
-        let (_, timer) = self.by_deadline.pop_first()?;
-        self.deadlines.remove(&timer);
-        Some(timer)
-    }
-
-    /// The time of the next timer.
-    pub(crate) fn next(&self) -> Option<Instant> {
-        self.by_deadline.first().map(|(at, _)| *at)
-    }
-
-    /// Cancels `timer` if it is armed.
-    pub(crate) fn disarm(&mut self, timer: &Timer) {
-        if let Some(at) = self.deadlines.remove(timer) {
-            self.by_deadline.remove(&(at, timer.clone()));
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_rearmed_timer_fires_once_at_its_new_deadline() {
-        let mut timers = Timers::default();
-        timers.arm(Instant::from_secs(5), Timer::Kills);
-        timers.arm(Instant::from_secs(3), Timer::Survey);
-        timers.arm(Instant::from_secs(9), Timer::Kills);
-        timers.disarm(&Timer::Confirm);
-        assert_eq!(timers.next(), Some(Instant::from_secs(3)));
-        assert_eq!(timers.take_due(Instant::from_secs(8)), Some(Timer::Survey));
-        assert_eq!(timers.take_due(Instant::from_secs(8)), None);
-        assert_eq!(timers.take_due(Instant::from_secs(9)), Some(Timer::Kills));
-        assert_eq!(timers.next(), None);
-        timers.arm(Instant::from_secs(10), Timer::Kills);
-        timers.disarm(&Timer::Kills);
-        assert_eq!(timers.next(), None);
-    }
-}
+pub(crate) type Timers = runtime::Deadlines<Timer>;
