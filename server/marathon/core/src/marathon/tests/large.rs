@@ -8,7 +8,7 @@ use bytes::Bytes;
 use model::TaskState;
 use serde_json::json;
 
-use super::world::{World, app, id, world, world_of};
+use super::world::{World, app, id, world, world_of, world_with};
 use crate::command::{AfterKill, AppChange, TaskSelection};
 use crate::effect::{Refusal, Reply};
 use crate::instance::Condition;
@@ -28,7 +28,8 @@ fn put(spec: RunSpec) -> AppChange {
 
 #[test]
 fn a_change_of_10_000_apps_uses_small_records_and_resumes_after_a_restart() {
-    let mut world = world(1);
+    let mut world =
+        world_with(&["cpus:4;mem:1024;ports:[31000-31009]"], crate::Settings::default());
     let base = AppChange::Create(app("/base", 1, json!({})));
     let many = (0..10_000).map(|n| {
         let more = json!({"dependencies": ["/base"]});

@@ -140,7 +140,7 @@ fn take(world: &mut World, step: Step) {
 pub(super) fn assert_capacity(snapshot: &Snapshot) {
     for deployment in snapshot.deployments.values() {
         for action in deployment.step().into_iter().flat_map(|step| &step.actions) {
-            let intent = deployment.plan.intents.iter().find(|i| i.app == action.app).unwrap();
+            let intent = deployment.plan.intent_of(&action.app).unwrap();
             let (ActionKind::Restart, Some(original), Some(target)) =
                 (action.kind, &intent.original, &intent.target)
             else {

@@ -135,7 +135,8 @@ pub(super) fn world(agents: usize) -> World {
 }
 
 pub(super) fn world_of(agents: &[&str]) -> World {
-    world_with(agents, Settings::default())
+    // Every new core builds a set of all free ports.
+    world_with(agents, Settings { service_ports: 10_000..=10_100, ..Settings::default() })
 }
 
 pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
