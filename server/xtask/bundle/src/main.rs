@@ -112,7 +112,7 @@ fn make(options: &Options, inputs: Inputs) -> Result<Assets> {
             // The JavaScript imports the snippets by their original names.
             assets.add_unhashed(&name, content);
         }
-        assets.add(&format!("{program}.js"), javascript.into_bytes());
+        assets.add(&format!("{program}.js"), lean(&javascript).into_bytes());
     }
     Ok(assets)
 }
@@ -128,4 +128,10 @@ fn replace(out: &Path, assets: &Assets) -> Result<()> {
     }
     assets.write(&new)?;
     fs::rename(&new, out).with_context(|| format!("could not put {} in place", out.display()))
+}
+
+/// Drops indentation and lines of comment. No string in our JavaScript or wasm-bindgen's spans lines.
+fn lean(javascript: &str) -> String {
+    Vec::from_iter(javascript.lines().map(str::trim_start).filter(|it| !it.starts_with("//")))
+        .join("\n")
 }
