@@ -12,6 +12,7 @@
 //! * [`routes`]: the JSON that load balancers exchange with Marathon.
 //! * [`certificates`]: the JSON about the certificates of virtual hosts.
 //! * [`secrets`]: the JSON about stored secrets.
+//! * [`jobs`]: the JSON about jobs and their runs.
 //! * [`json_text`]: explanations for invalid JSON.
 //!
 //! Domain types are defined elsewhere and never serialize themselves for a public API.
@@ -26,6 +27,7 @@ pub mod consumers;
 pub mod directory;
 pub mod hidden;
 pub mod history;
+pub mod jobs;
 pub mod json_text;
 pub mod logs;
 pub mod machines;

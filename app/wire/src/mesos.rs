@@ -16,3 +16,6 @@ pub const FOLLOWS_AGENTS_LABEL: &str = "ekiden.follows-agents";
 
 /// A drain kills a task with this label set to `true` only after the tasks without it have ended.
 pub const LEAVES_LAST_LABEL: &str = "ekiden.leaves-last";
+
+/// On the task of a job, the framework id of the Marathon that keeps the map of the cluster's network.
+pub const NETWORK_KEEPER_LABEL: &str = "ekiden.network-keeper";

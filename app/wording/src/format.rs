@@ -93,6 +93,10 @@ pub fn short_task(id: &str) -> String {
 /// What tells a task from the others of its app: "f1a121be", and "f1a121be.2" for the instance's second run. In a pod
 /// it has the name of the container: "f1a121be.nginx".
 pub fn task_tag(id: &str) -> String {
+    // The run of a job goes by its due time.
+    if let Some((_, run)) = id.rsplit_once(".job-").filter(|_| !id.contains(".instance-")) {
+        return run.chars().take(14).collect();
+    }
     let rest = id.rsplit_once(".instance-").map_or(id, |(_, rest)| rest);
     let start = rest.split(['-', '.']).next().unwrap_or(rest);
     let (container, run) = container_and_run(id).unzip();

@@ -17,6 +17,7 @@ macro_rules! say {
 pub mod attention;
 pub mod diff;
 pub mod format;
+pub mod jobs;
 mod lang;
 pub mod phrases;
 pub mod unknown;

@@ -28,6 +28,12 @@ pub fn dropped(container: &Value) -> Vec<&'static str> {
 /// Lists the members of an object, or those of all objects in an array.
 pub type Members<N> = fn(&N) -> Vec<(&str, &N)>;
 
+/// The [`Members`] of plain JSON.
+pub fn members(json: &Value) -> Vec<(&str, &Value)> {
+    let objects = json.as_array().into_iter().flatten().chain([json]).filter_map(Value::as_object);
+    objects.flatten().map(|(name, value)| (name.as_str(), value)).collect()
+}
+
 /// The unknown members of an app or a pod, in any tree of JSON.
 pub fn unknown<N>(root: &N, members: Members<N>) -> Vec<Unknown> {
     let is_pod = members(root).iter().any(|(name, _)| *name == "containers");

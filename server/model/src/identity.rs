@@ -1,7 +1,8 @@
 //! The ids of Marathon's instances and tasks.
 //!
 //! An instance id is `<safe path>.instance-<uuid>`, and a task id is `<instance id>.<container>.<incarnation>`. Path
-//! segments never contain an underscore, so the id of the app or pod can be recovered from either kind of id.
+//! segments never contain an underscore, so the id of the app or pod can be recovered from either kind of id. The run of a job
+//! is like an instance, with the id `<safe path>.job-<time and tag>`.
 
 use crate::{AppId, ExecutorId, InstanceId, TaskId};
 
@@ -28,10 +29,15 @@ pub fn task_of_executor(executor: &ExecutorId) -> &str {
     executor.as_str().strip_prefix("marathon-").unwrap_or(executor.as_str())
 }
 
-/// The app that the instance belongs to; `None` if the text is not an instance id.
+/// Whether it is the run of a job.
+pub fn is_run(instance: &InstanceId) -> bool {
+    instance.as_str().rsplit_once('.').is_some_and(|(_, last)| last.starts_with("job-"))
+}
+
+/// The app or job that the instance belongs to; `None` if the text is not an instance id.
 pub fn app_of(instance: &InstanceId) -> Option<AppId> {
     let (path, uuid) = instance.as_str().rsplit_once('.')?;
-    if !(uuid.starts_with("instance-") || uuid.starts_with("marathon-")) {
+    if !(uuid.starts_with("instance-") || uuid.starts_with("marathon-") || is_run(instance)) {
         return None;
     }
     AppId::parse(&format!("/{}", path.replace('_', "/"))).ok()

@@ -31,6 +31,11 @@ impl<T: Ord + Clone, At: Ord + Copy> Deadlines<T, At> {
         self.arm(self.deadlines.get(&timer).map_or(at, |before| at.min(*before)), timer);
     }
 
+    /// Whether `timer` is armed.
+    pub fn contains(&self, timer: &T) -> bool {
+        self.deadlines.contains_key(timer)
+    }
+
     /// Removes and returns the first timer that is due.
     pub fn take_due(&mut self, now: At) -> Option<T> {
         if self.by_deadline.first()?.0 > now {

@@ -17,7 +17,7 @@ use crate::tasks;
 /// Display name of the root logger, whose module path is empty.
 const ROOT: &str = "ROOT";
 /// Loggers that are always listed.
-const KNOWN: [&str; 13] = [
+const KNOWN: [&str; 14] = [
     "allocator",
     "coordination",
     "ekiden",
@@ -25,6 +25,7 @@ const KNOWN: [&str; 13] = [
     "ekiden::master",
     "ekiden::web",
     "ekiden::zookeeper",
+    "jobs_core",
     "marathon_core",
     "master_core",
     "openraft",

@@ -34,6 +34,11 @@ pub enum Operator {
 }
 
 impl Operator {
+    /// Whether it depends on where the other instances are.
+    pub fn counts(&self) -> bool {
+        matches!(self, Self::Unique | Self::GroupBy(_) | Self::MaxPer(_) | Self::Cluster(None))
+    }
+
     /// The operator's name as written in app definitions.
     pub fn name(&self) -> &'static str {
         match self {

@@ -1,6 +1,6 @@
 //! The rules for a definition that runs on every agent.
 
-use crate::{Operator, RunSpec, UpgradeStrategy, Violations};
+use crate::{RunSpec, UpgradeStrategy, Violations};
 
 /// A tenth of the agents at a time.
 pub(crate) const UPGRADE: UpgradeStrategy =
@@ -36,14 +36,10 @@ pub(crate) fn check(spec: &RunSpec, errors: &mut Violations) {
     let error = "does not go with the label MARATHON_SINGLE_INSTANCE_APP; remove one of the two";
     errors.forbid(spec.is_single_instance(), "/onEveryAgent", error);
     for (index, constraint) in spec.constraints.iter().enumerate() {
-        let counts = matches!(
-            constraint.operator,
-            Operator::Unique | Operator::GroupBy(_) | Operator::MaxPer(_) | Operator::Cluster(None)
-        );
         let error = format!(
             "must be LIKE, UNLIKE, IS or CLUSTER with a value, got {}; remove it, since `onEveryAgent` gives each agent one instance",
             constraint.operator.name()
         );
-        errors.forbid(counts, format!("/constraints({index})"), error);
+        errors.forbid(constraint.operator.counts(), format!("/constraints({index})"), error);
     }
 }

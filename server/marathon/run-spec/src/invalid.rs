@@ -50,8 +50,19 @@ impl InvalidDefinition {
         ErrorBody { message: message.to_owned(), details: Some(details), deployments: None }
     }
 
+    /// All that is wrong in one line, in our words rather than Marathon's.
+    pub fn explained(&self) -> String {
+        let (Self::Schema(all) | Self::Invalid(all)) = self else { return self.to_string() };
+        let line = |it: &Violation| {
+            let texts = if it.explanations.is_empty() { &it.errors } else { &it.explanations };
+            format!("{}: {}", it.path, texts.join("; "))
+        };
+        Vec::from_iter(all.0.iter().map(line)).join(", ")
+    }
+
     /// The same violations, at the paths that `rename` makes of theirs.
-    pub(super) fn renamed(self, rename: impl Fn(&str) -> String) -> Self {
+    #[must_use]
+    pub fn renamed(self, rename: impl Fn(&str) -> String) -> Self {
         let renamed = |Violations(all)| {
             let renamed = |it: Violation| Violation { path: rename(&it.path), ..it };
             Violations(all.into_iter().map(renamed).collect())

@@ -289,6 +289,20 @@ impl RunSpec {
         Self { instances, ..self.clone() }
     }
 
+    /// The same app without the port that it got for declaring none.
+    #[must_use]
+    pub fn without_ports(mut self) -> Self {
+        if let Body::App { workload, .. } = &mut self.body {
+            workload.ports = 0..0;
+            match &mut self.networking {
+                Networking::Host { port_definitions, .. } => port_definitions.clear(),
+                Networking::Bridge { port_mappings, .. }
+                | Networking::Container { port_mappings, .. } => port_mappings.clear(),
+            }
+        }
+        self
+    }
+
     /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances` differs.
     ///
     /// Source: d2iq-archive/marathon: AppDefinition.isUpgrade.

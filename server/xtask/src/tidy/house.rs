@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 47] = [
+const MAY_USE: [(&str, &[&str]); 49] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -19,7 +19,7 @@ const MAY_USE: [(&str, &[&str]); 47] = [
     ("app", &["apps-pages", "cluster-pages"]),
     ("frontend", &["apps-pages", "cluster-pages"]),
     ("terminal", &["wire"]),
-    // The pure crates. No core knows another.
+    // The pure crates. No core knows another, but Marathon's runs that of jobs.
     ("model", &["proto"]),
     ("runtime", &["model"]),
     ("allocator", &["model"]),
@@ -30,7 +30,8 @@ const MAY_USE: [(&str, &[&str]); 47] = [
     ("run-spec", &["overlay", "wire"]),
     ("matching", &["run-spec", "runtime"]),
     ("task-info", &["matching"]),
-    ("marathon-core", &["task-info"]),
+    ("jobs-core", &["task-info", "wording"]),
+    ("marathon-core", &["jobs-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
     ("executor", &[]),
@@ -43,9 +44,10 @@ const MAY_USE: [(&str, &[&str]); 47] = [
     ("containerizer", &["agent-core", "executor", "net"]),
     ("web", &["console-data", "logs", "net", "store"]),
     ("driver", &["web"]),
-    // The services. None knows another, except through its port.
+    // The services. None knows another, except through its port, but Marathon's serves the routes of jobs.
     ("agent-service", &["containerizer", "driver", "nameserver"]),
-    ("marathon-service", &["driver", "marathon-core"]),
+    ("jobs-service", &["jobs-core", "web"]),
+    ("marathon-service", &["driver", "jobs-service", "marathon-core"]),
     ("master-service", &["driver", "master-core"]),
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),

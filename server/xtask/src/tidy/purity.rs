@@ -5,10 +5,11 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 12] = [
+const PURE: [&str; 13] = [
     "server/runtime",
     "server/model",
     "server/allocator",
+    "server/jobs/core",
     "server/logs",
     "server/overlay",
     "server/master/core",
@@ -21,9 +22,10 @@ const PURE: [&str; 12] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 33] = [
+const ALLOWED: [&str; 36] = [
     "agent-core",
     "allocator",
+    "jobs-core",
     "master-core",
     "marathon-core",
     "matching",
@@ -34,9 +36,11 @@ const ALLOWED: [&str; 33] = [
     "runtime",
     "task-info",
     "wire",
+    "wording",
     "zookeeper-core",
     "base64",
     "bytes",
+    "croner",
     "foldhash",
     "imbl",
     "indexmap",

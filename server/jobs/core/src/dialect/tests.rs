@@ -1,0 +1,106 @@
+use model::Timestamp;
+
+use super::*;
+use crate::Snapshot;
+use crate::jobs::tests::World;
+
+/// A job with much that neither of the two can express.
+fn ours() -> Value {
+    json!({
+        "id": "/a", "schedules": [{"cron": "0 3 * * *"}, {"every": "90m", "timezone": "Asia/Tokyo"}],
+        "retries": 3, "overlap": "queue", "dependencies": ["db"], "labels": {"team": "shop"}, "paused": true,
+        "task": {
+            "cmd": "old", "mem": 16, "configFiles": {"/etc/a": "x"}, "container": {"docker": {"image": "i"}},
+            "env": {"A": "1", "B": {"secret": "b"}}, "secrets": {"b": {"source": "/b"}},
+            "networks": [{"mode": "container", "name": "ekiden"}], "constraints": [["rack", "IS", "1"]],
+        },
+    })
+}
+
+#[test]
+fn what_is_read_and_written_back_changes_only_what_the_client_has_changed() {
+    let world = World::with(ours());
+    let (job, now, mut expected) = (world.job("/a"), world.now.wall, ours());
+    (expected["task"]["cmd"], expected["task"]["env"]) =
+        (json!("new"), json!({"B": {"secret": "b"}}));
+
+    let mut shown = metronome::job(&job, &["activeRuns", "history"], now);
+    (shown["run"]["cmd"], shown["run"]["env"]) = (json!("new"), expected["task"]["env"].clone());
+    assert_eq!(json!(metronome::read_job(&shown, Some(&job)).unwrap()), expected);
+    let schedule =
+        metronome::read_schedule(&metronome::schedules(&job, now)[0], Some(&job)).unwrap();
+    assert_eq!(schedule.overlap, Some(json::Overlap::Queue));
+
+    let mut shown = chronos::job(&Snapshot::default(), &job);
+    (shown["command"], shown["environmentVariables"]) = (json!("new"), json!([]));
+    assert_eq!(json!(chronos::read_job(&shown, Some(&job), now).unwrap()), expected);
+}
+
+#[test]
+fn a_job_of_metronome_comes_back_as_it_was_sent() {
+    let posted = json!({"id": "prod.report", "description": "d", "labels": {"a": "b"}, "run": {
+        "cmd": "x", "cpus": 0.5, "mem": 32.0, "disk": 0.0, "user": "ann", "env": {"A": "1"}, "maxLaunchDelay": 60,
+        "ucr": {"image": {"id": "i", "kind": "docker", "forcePull": true}}, "taskKillGracePeriodSeconds": 5,
+        "artifacts": [{"uri": "http://127.0.0.1/a", "extract": false, "executable": true, "cache": false}],
+        "volumes": [{"containerPath": "/a", "hostPath": "/b", "mode": "RO"}],
+        "placement": {"constraints": [{"attribute": "rack", "operator": "EQ", "value": "r-2"}]},
+        "restart": {"policy": "ON_FAILURE", "activeDeadlineSeconds": 120},
+    }});
+    let job = World::with(json!(metronome::read_job(&posted, None).unwrap())).job("/prod/report");
+    assert_eq!(metronome::job(&job, &[], Timestamp::default()), posted);
+    assert_eq!([1, 3, 99].map(|it| job.definition.retry_delay(it)), [1, 4, 60].map(Some));
+}
+
+#[test]
+fn the_schedules_of_chronos_keep_their_meaning() {
+    let now = World::with(json!({})).now.wall;
+    for (schedule, zone, next, shown) in [
+        (
+            "R5/2030-01-01T00:00:00Z/PT1H",
+            "",
+            Some("2030-01-01T00:00:00"),
+            "R5/2030-01-01T00:00:00Z/PT1H",
+        ),
+        (
+            "R/2014-03-08T20:00:00.000Z/P1D",
+            "GMT+8",
+            Some("2027-01-01T12:00:00"),
+            "R/2014-03-08T20:00:00+08:00/P1D",
+        ),
+        ("R//PT10S", "", Some("2027-01-01T00:00:20"), "R/2027-01-01T00:00:20Z/PT10S"),
+        ("", "", Some("2027-01-01T00:00:20"), "R1/2027-01-01T00:00:20Z/PT24H"),
+        ("R0//PT1M", "", None, "R0/2027-01-01T00:00:20Z/PT1M"),
+    ] {
+        let posted = json!({"name": "My_Job.B", "command": "x", "cpus": "0.5", "async": false, "schedule": schedule, "scheduleTimeZone": zone});
+        let job =
+            World::with(json!(chronos::read_job(&posted, None, now).unwrap())).job("/my-job/b");
+        assert_eq!(job.next_due.map(|it| it.to_string()), next.map(|it| format!("{it}.000Z")));
+        let reply = chronos::job(&Snapshot::default(), &job);
+        assert_eq!([&reply["schedule"], &reply["name"]], [shown, "My_Job.B"]);
+    }
+}
+
+#[test]
+fn what_cannot_be_done_is_refused_by_its_name() {
+    let world = World::with(json!({}));
+    for (member, value) in [
+        ("name", json!("A")),
+        ("name", json!("a/b")),
+        ("executor", json!("/e")),
+        ("schedule", json!("daily")),
+        ("epsilon", json!("P1M")),
+        ("comand", json!("x")),
+    ] {
+        let mut posted = json!({"name": "a", "command": "x"});
+        posted[member] = value;
+        let text = chronos::read_job(&posted, Some(&world.job("/a")), world.now.wall)
+            .unwrap_err()
+            .explained();
+        assert!(text.starts_with(&format!("/{member}: ")), "{text}");
+    }
+    let text =
+        metronome::read_job(&json!({"id": "a", "run": {"cmd": "x", "cpus": 1, "mem": 8}}), None)
+            .unwrap_err()
+            .explained();
+    assert_eq!(text, "/run/mem: must be at least 32, got 8, /run/disk: is missing");
+}

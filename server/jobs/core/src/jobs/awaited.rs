@@ -1,0 +1,47 @@
+//! The runs that deployments wait for. A run names its deployment, so a new leader finds it and makes no second one.
+
+use super::Jobs;
+use crate::{Job, JobId, Outcome, Run, Trigger};
+
+impl Job {
+    /// The run that `deployment` has asked for.
+    pub fn run_for(&self, deployment: &str) -> Option<&Run> {
+        let mut all = self.runs.values().rev().map(|it| &**it);
+        all.find(|it| matches!(&it.trigger, Trigger::Deployment(id) if id == deployment))
+    }
+}
+
+impl Jobs {
+    /// Keeps the runs of `deployment` until it is released.
+    pub fn hold(&mut self, deployment: &str) {
+        self.awaited.insert(deployment.to_owned());
+    }
+
+    /// Runs a job for `deployment`, unless that has been done.
+    pub fn run_for(&mut self, deployment: &str, job: &JobId) {
+        if self.job(job).is_some_and(|it| it.run_for(deployment).is_none()) {
+            self.start_run(job, Trigger::Deployment(deployment.to_owned()));
+        }
+    }
+
+    /// The deployment has ended while it was waiting for `jobs`. A task that runs is left alone, since half a migration is
+    /// worse than a whole one.
+    pub fn release<'a>(&mut self, deployment: &str, jobs: impl IntoIterator<Item = &'a JobId>) {
+        self.awaited.remove(deployment);
+        for id in jobs {
+            let run = self.job(id).and_then(|it| it.run_for(deployment).cloned());
+            if let Some(run) = run.filter(|it| it.end().is_none() && it.live_attempt().is_none()) {
+                self.end_run(id, run, Outcome::Stopped);
+            }
+        }
+    }
+
+    pub(super) fn is_awaited(&self, run: &Run) -> bool {
+        matches!(&run.trigger, Trigger::Deployment(id) if self.awaited.contains(id))
+    }
+
+    /// Whether it was for a deployment that has ended, and so gets no further attempt.
+    pub(super) fn is_abandoned(&self, run: &Run) -> bool {
+        matches!(run.trigger, Trigger::Deployment(_)) && !self.is_awaited(run)
+    }
+}

@@ -1,0 +1,87 @@
+//! Makes the runs that schedules ask for.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use model::Timestamp;
+use wire::jobs::Overlap;
+
+use super::{Jobs, Timer};
+use crate::{JobId, Outcome, Trigger};
+
+/// How often the wall clock is read, since it may jump.
+const GLANCE: Duration = Duration::from_secs(5);
+/// A cursor that is further ahead comes from a wrong clock. Waiting for it could silence a job for years.
+const MAX_AHEAD_MS: i64 = 86_400_000;
+/// How many runs one schedule makes up for.
+const MAX_LATE_RUNS: usize = 100;
+
+impl Jobs {
+    /// Enters the job's next run in the calendar.
+    pub(super) fn plan(&mut self, id: &JobId) {
+        let now = self.now.wall;
+        let is_wrong = |cursor: &Timestamp| cursor.as_millis() > now.as_millis() + MAX_AHEAD_MS;
+        if self.job(id).is_some_and(|it| it.ledger.cursors.iter().any(is_wrong)) {
+            tracing::warn!(job.id = %id, "the clock has gone back by more than a day, so job `{id}` goes on from now");
+            self.book(id, |it| it.cursors.fill(now));
+        }
+        let next = self.change(id, |job| {
+            job.next_due =
+                job.schedules_in_force().filter_map(|(it, cursor)| it.next_after(cursor)).min();
+            job.next_due
+        });
+        match next.flatten() {
+            Some(at) => self.calendar.arm(at, id.clone()),
+            None => self.calendar.disarm(id),
+        }
+    }
+
+    pub(super) fn watch_calendar(&mut self) {
+        let Some(due) = self.calendar.next() else { return };
+        let left = u64::try_from(due.as_millis() - self.now.wall.as_millis()).unwrap_or(0);
+        self.timers
+            .arm_by(self.now.instant + Duration::from_millis(left).min(GLANCE), Timer::Calendar);
+    }
+
+    /// `before` is the previous reading of the wall clock.
+    pub(super) fn make_due_runs(&mut self, before: Timestamp) {
+        if before.as_millis() > self.now.wall.as_millis() + MAX_AHEAD_MS {
+            self.state.jobs.clone().keys().for_each(|id| self.plan(id));
+        }
+        while let Some(id) = self.calendar.take_due(self.now.wall) {
+            self.catch_up(&id);
+            self.plan(&id);
+        }
+    }
+
+    fn catch_up(&mut self, id: &JobId) {
+        let (Some(job), now) = (self.job(id), self.now.wall) else { return };
+        // Schedules that are due at the same time share a run. One missed run stands for all of its schedule.
+        let mut due = BTreeMap::new();
+        for (schedule, cursor) in job.schedules_in_force() {
+            let limit = now.as_millis() - i64::from(schedule.starting_deadline_seconds()) * 1_000;
+            let times =
+                schedule.due_between(cursor.max(Timestamp::from_millis(limit)), now, MAX_LATE_RUNS);
+            if let Some(oldest) = schedule.next_after(cursor).filter(|it| *it <= now) {
+                due.entry(oldest).or_insert((schedule, false));
+            }
+            due.extend(times.into_iter().map(|it| (it, (schedule, true))));
+        }
+        let newest = due.iter().rfind(|(_, (_, is_in_time))| *is_in_time).map(|(at, _)| *at);
+        for (at, (schedule, is_in_time)) in due {
+            let trigger = Trigger::Schedule {
+                starting_deadline_seconds: schedule.starting_deadline_seconds(),
+            };
+            let Some(run) = self.new_run(id, trigger, at) else { continue };
+            let overlap = schedule.overlap(&job.definition.json);
+            if !is_in_time {
+                self.end_run(id, run, Outcome::Missed);
+            } else if matches!(overlap, Overlap::Skip | Overlap::Replace) && Some(at) != newest {
+                self.end_run(id, run, Outcome::Skipped);
+            } else {
+                self.admit(id, run, overlap);
+            }
+        }
+        self.book(id, |it| it.cursors.iter_mut().for_each(|cursor| *cursor = now.max(*cursor)));
+    }
+}

@@ -1,0 +1,211 @@
+//! Launches the runs that wait. Offers are answered at once.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use matching::offer::Offer;
+use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
+use matching::{Placement, RejectReason, Spread};
+use model::{FrameworkId, Resources, Role, copying, identity};
+use proto::mesos::v1;
+use task_info::{Launch, task_info};
+
+use super::Jobs;
+use crate::{Attempt, Call, Job, JobId, Phase, Run, task};
+
+const MAX_MATCH_ATTEMPTS: usize = 20_000;
+const MAX_PER_OFFER: usize = 100;
+const KEPT_ATTEMPTS: usize = 10;
+/// How long the master withholds what no run could use.
+const REFUSE: Duration = Duration::from_secs(5);
+
+/// What the host knows about launches.
+#[derive(Debug, Clone, Default)]
+pub struct Surroundings {
+    /// The framework that keeps the map of the cluster's network.
+    pub keeper: Option<FrameworkId>,
+    /// `--env_vars_prefix`.
+    pub env_vars_prefix: Arc<str>,
+    /// How long before its maintenance an agent gets no more tasks.
+    pub maintenance_lead: Option<Duration>,
+}
+
+struct Launching<'a> {
+    core: &'a mut Jobs,
+    role: &'a Role,
+    around: &'a Surroundings,
+}
+
+impl Queue for Launching<'_> {
+    type Launch = v1::TaskInfo;
+
+    fn turns(&mut self) -> &mut Turns {
+        self.core.turns.entry(self.role.clone()).or_default()
+    }
+
+    fn place(
+        &mut self,
+        id: &JobId,
+        offer: &Offer,
+        left: &Resources,
+    ) -> Option<Result<Placed<v1::TaskInfo>, Vec<RejectReason>>> {
+        let job = self.core.job(id)?;
+        let task = &job.definition.task;
+        if offer.is_avoided(self.around.maintenance_lead, self.core.now.wall) {
+            return Some(Err(vec![RejectReason::AgentMaintenance]));
+        }
+        if task.spec.is_attached() && self.around.keeper.is_none() {
+            return Some(Err(vec![RejectReason::NoClusterNetwork]));
+        }
+        let placement =
+            match matching::place(task, offer, left, &Spread::new(task), &mut self.core.entropy) {
+                Ok(placement) => placement,
+                Err(reasons) => return Some(Err(reasons)),
+            };
+        let launch = self.core.launch(&job, offer, &placement, self.around)?;
+        Some(Ok(Placed {
+            launch,
+            left: placement.left,
+            spreads: false,
+            bytes: job.definition.bytes,
+        }))
+    }
+}
+
+impl Jobs {
+    /// Takes offers of the master.
+    pub fn offered(&mut self, offers: Vec<Offer>, around: &Surroundings) {
+        self.touched.clone().iter().for_each(|id| self.tend(id));
+        let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
+        offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
+        for (role, offers) in by_role {
+            let waiting = self
+                .turns
+                .get(&role)
+                .into_iter()
+                .flat_map(|it| &it.apps)
+                .filter_map(|id| self.job(id));
+            let urgent: Vec<_> =
+                waiting.filter(|it| it.definition.json.high_priority == Some(true)).collect();
+            let (count, mut pass) =
+                (offers.len(), Pass::new(offers, MAX_MATCH_ATTEMPTS, MAX_PER_OFFER));
+            let mut queue = Launching { core: self, role: &role, around };
+            for (first, job) in urgent.iter().enumerate() {
+                (0..count)
+                    .for_each(|at| pass.out_of_turn((first + at) % count, job.id(), &mut queue));
+            }
+            pass.run(&mut queue);
+            self.note_obstacles(&pass.offers);
+            self.answer(pass.offers);
+        }
+    }
+
+    pub(super) fn is_busy(&self, role: &Role) -> bool {
+        self.turns.get(role).is_some_and(|it| !it.apps.is_empty())
+    }
+
+    pub(super) fn update_turn(&mut self, id: &JobId) {
+        for turns in self.turns.values_mut() {
+            turns.apps.remove(id);
+        }
+        if let Some(job) = self.job(id).filter(|it| next_waiting(it).is_some()) {
+            self.turns
+                .entry(job.definition.spec().role().clone())
+                .or_default()
+                .apps
+                .insert(id.clone());
+        }
+    }
+
+    fn launch(
+        &mut self,
+        job: &Job,
+        offer: &Offer,
+        placement: &Placement,
+        around: &Surroundings,
+    ) -> Option<v1::TaskInfo> {
+        let (mut run, now) = (next_waiting(job)?.clone(), self.now.wall);
+        run.launches += 1;
+        let attempt = Attempt {
+            number: run.attempts.last().map_or(1, |it| it.number + 1),
+            task: identity::task_of(&run.instance, run.launches),
+            framework: self.state.framework.clone()?,
+            agent: offer.agent.clone(),
+            host: Arc::clone(&offer.host),
+            launched_at: now,
+            is_attached: job.definition.spec().is_attached(),
+            addresses: Vec::new(),
+            has_arrived: false,
+            has_started: false,
+            unreachable_since: None,
+            end: None,
+        };
+        let mut info = task_info(&Launch {
+            definition: Arc::clone(&job.definition.task),
+            instance: run.instance.clone(),
+            incarnation: run.launches,
+            tasks: vec![attempt.task.clone()],
+            agent: offer.agent.clone(),
+            host: Arc::clone(&offer.host),
+            role: offer.role.clone(),
+            ports: placement.ports.clone(),
+            resources: placement.used.clone(),
+            env_vars_prefix: Arc::clone(&around.env_vars_prefix),
+            has_enforced_role: false,
+        })?;
+        task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());
+        if attempt.is_attached {
+            // Agents let only frameworks with this role onto the network.
+            self.join(&Role::from(copying::ROLE));
+        }
+        if run.started_at.is_none() {
+            (run.started_at, run.deadline_seconds) =
+                (Some(now), job.definition.json.deadline_seconds);
+        }
+        run.attempts.push(attempt);
+        run.attempts.drain(..run.attempts.len().saturating_sub(KEPT_ATTEMPTS));
+        self.put_run(job.id(), Run { phase: Phase::Launched, ..run });
+        self.change(job.id(), |it| it.obstacles.clear());
+        self.update_turn(job.id());
+        Some(info)
+    }
+
+    fn note_obstacles(&mut self, offers: &[OfferInMatching<v1::TaskInfo>]) {
+        // An agent that the constraints allow says more than one that they rule out.
+        let rank =
+            |it: &[RejectReason]| (it.contains(&RejectReason::UnfulfilledConstraint), it.len());
+        let mut best = BTreeMap::new();
+        for (id, reasons) in offers.iter().flat_map(|it| &it.refused) {
+            let known = best.entry(id).or_insert(reasons);
+            *known = std::cmp::min_by_key(*known, reasons, |it| rank(it));
+        }
+        for (id, reasons) in best {
+            if self
+                .job(id)
+                .is_some_and(|it| it.obstacles != *reasons && next_waiting(&it).is_some())
+            {
+                self.change(id, |it| it.obstacles.clone_from(reasons));
+            }
+        }
+    }
+
+    fn answer(&mut self, offers: Vec<OfferInMatching<v1::TaskInfo>>) {
+        let (unused, used): (Vec<_>, Vec<_>) =
+            offers.into_iter().partition(|it| it.launches.is_empty());
+        for OfferInMatching { offer, launches: tasks, .. } in used {
+            let refuse = if self.is_busy(&offer.role) { Duration::ZERO } else { REFUSE };
+            self.call(Call::Launch { offer: offer.id.clone(), tasks, refuse });
+        }
+        if !unused.is_empty() {
+            self.call(Call::Decline {
+                offers: unused.iter().map(|it| it.offer.id.clone()).collect(),
+                refuse: REFUSE,
+            });
+        }
+    }
+}
+
+fn next_waiting(job: &Job) -> Option<&Run> {
+    job.active().find(|it| it.phase == Phase::Waiting).map(Arc::as_ref)
+}

@@ -1,0 +1,91 @@
+//! Carries out what clients ask for.
+
+use std::sync::Arc;
+
+use super::Jobs;
+use crate::records::Record;
+use crate::{Definition, Job, JobId, Outcome, Refusal, Request, Schedule, Trigger};
+
+impl Jobs {
+    /// Carries out a request, and returns its job as it is then, or was before its removal. A new run is the job's last.
+    ///
+    /// # Errors
+    /// If it is refused. Nothing has changed then.
+    pub fn request(&mut self, request: Request) -> Result<Arc<Job>, Refusal> {
+        self.state.check(&request, self.now.wall)?;
+        let id = request.job().clone();
+        let before = self.job(&id);
+        match request {
+            Request::Put { definition, .. } => self.put(&definition, before.as_deref()),
+            Request::Remove { .. } => self.remove(&id),
+            Request::Run { user, arguments, .. } => {
+                self.start_run(&id, Trigger::User { name: user, arguments });
+            }
+            Request::Stop { run, .. } => {
+                let active = before.iter().flat_map(|it| it.active());
+                for it in active.filter(|it| run.is_none_or(|number| number == it.number)) {
+                    self.stop_run(&id, it, Outcome::Stopped);
+                }
+            }
+            Request::MarkSucceeded { user, .. } => {
+                if let Some(run) =
+                    self.new_run(&id, Trigger::User { name: user, arguments: None }, self.now.wall)
+                {
+                    self.end_run(&id, run, Outcome::Succeeded);
+                }
+            }
+        }
+        self.job(&id).or(before).ok_or(Refusal::Unknown(id))
+    }
+
+    fn put(&mut self, definition: &Arc<Definition>, old: Option<&Job>) {
+        if old.is_some_and(|it| it.definition.json == definition.json) {
+            return;
+        }
+        let id = definition.id();
+        // What was due during a pause is not made up for.
+        let cursor = |new: &Schedule| {
+            let kept =
+                old.and_then(|it| it.schedules_in_force().find(|(it, _)| it.has_times_of(new)));
+            kept.map_or_else(|| new.beginning(self.now.wall), |(_, cursor)| cursor)
+        };
+        let cursors = definition.schedules.iter().map(cursor).collect();
+        let mut job = Job::new(Arc::clone(definition));
+        if let Some(old) = old {
+            self.unlink(&old.definition);
+            (job.runs, job.ledger) = (old.runs.clone(), old.ledger.clone());
+        }
+        self.state.jobs.insert(id.clone(), Arc::new(job));
+        self.store(&Record::of(definition));
+        self.book(id, |it| (it.cursors, it.ready) = (cursors, &it.ready & &definition.after));
+        self.link(definition);
+        self.plan(id);
+        self.want_offers(definition.spec().role());
+    }
+
+    fn remove(&mut self, id: &JobId) {
+        let Some(job) = self.state.jobs.remove(id) else { return };
+        for run in job.runs.values() {
+            run.live_attempt().iter().for_each(|it| self.kill(&it.task, Some(&it.agent)));
+            self.unwatch(id, run.number);
+            self.erase(&Record::Run(id.clone(), Arc::clone(run)));
+        }
+        self.erase(&Record::Ledger(id.clone(), job.ledger.clone()));
+        self.erase(&Record::of(&job.definition));
+        self.unlink(&job.definition);
+        self.children.remove(id);
+        self.plan(id);
+    }
+
+    pub(super) fn link(&mut self, child: &Definition) {
+        for parent in &child.after {
+            self.children.entry(parent.clone()).or_default().insert(child.id().clone());
+        }
+    }
+
+    fn unlink(&mut self, child: &Definition) {
+        for parent in &child.after {
+            self.children.entry(parent.clone()).or_default().remove(child.id());
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! The life of a run, from its admission until it is forgotten.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use model::{InstanceId, Timestamp};
+use wire::jobs::Overlap;
+
+use super::Jobs;
+use crate::job::Tally;
+use crate::records::Record;
+use crate::request::MAX_ACTIVE;
+use crate::{Job, JobId, Outcome, Phase, Run, Trigger};
+
+/// How many ended runs of a job are kept.
+const KEPT: usize = 50;
+/// How many of those may be skipped ones, of which a single long run can cause any number.
+const KEPT_SKIPPED: usize = 10;
+
+impl Jobs {
+    /// Numbers a run, which the caller then admits or ends. `None` if a schedule has made it before.
+    pub(super) fn new_run(
+        &mut self,
+        job: &JobId,
+        trigger: Trigger,
+        due_at: Timestamp,
+    ) -> Option<Run> {
+        let time: String =
+            due_at.to_string().chars().filter(char::is_ascii_digit).take(14).collect();
+        let tagged = format!("{time}{:010x}", self.entropy.below(1 << 40));
+        let instance = InstanceId::generate(format_args!("{}.job-{tagged}", job.safe_path()));
+        let id = if matches!(trigger, Trigger::Schedule { .. }) { time } else { tagged };
+        if self.job(job)?.runs.values().any(|it| it.id == id) {
+            return None;
+        }
+        let number = self.book(job, |it| {
+            it.last_number += 1;
+            it.last_number
+        })?;
+        Some(Run {
+            number,
+            id,
+            instance,
+            trigger,
+            due_at,
+            phase: Phase::Waiting,
+            started_at: None,
+            attempts: Vec::new(),
+            launches: 0,
+            deadline_seconds: None,
+        })
+    }
+
+    /// Makes a run that is due now.
+    pub(super) fn start_run(&mut self, id: &JobId, trigger: Trigger) {
+        let own = self.job(id).and_then(|it| it.definition.json.overlap).unwrap_or_default();
+        // A deployment can neither do without its run, nor may it cut short that of another.
+        let must_wait = matches!(trigger, Trigger::Deployment(_)) && own != Overlap::Allow;
+        if let Some(run) = self.new_run(id, trigger, self.now.wall) {
+            self.admit(id, run, if must_wait { Overlap::Queue } else { own });
+        }
+    }
+
+    pub(super) fn admit(&mut self, id: &JobId, run: Run, overlap: Overlap) {
+        let others: Vec<_> = self.job(id).iter().flat_map(|it| it.active()).cloned().collect();
+        let phase = match overlap {
+            _ if others.len() >= MAX_ACTIVE => return self.end_run(id, run, Outcome::Skipped),
+            _ if others.is_empty() => Phase::Waiting,
+            Overlap::Allow => Phase::Waiting,
+            Overlap::Skip => Phase::InDoubt,
+            Overlap::Queue => Phase::Queued,
+            Overlap::Replace => {
+                others.iter().for_each(|it| self.stop_run(id, it, Outcome::Stopped));
+                Phase::Queued
+            }
+        };
+        self.put_run(id, Run { phase, ..run });
+    }
+
+    pub(super) fn put_run(&mut self, id: &JobId, run: Run) {
+        if let Some(job) = self.job(id).filter(|_| run.phase == Phase::Waiting) {
+            self.want_offers(job.definition.spec().role());
+        }
+        let run = Arc::new(run);
+        self.watch(id, &run);
+        self.store(&Record::Run(id.clone(), Arc::clone(&run)));
+        self.change(id, |job| job.runs.insert(run.number, run));
+    }
+
+    /// Has an active run end with `outcome`, once its task has.
+    pub(super) fn stop_run(&mut self, id: &JobId, run: &Run, outcome: Outcome) {
+        match run.live_attempt() {
+            None => self.end_run(id, run.clone(), outcome),
+            Some(_) if matches!(run.phase, Phase::Stopping(_)) => {}
+            Some(attempt) => {
+                self.kill(&attempt.task, Some(&attempt.agent));
+                self.put_run(id, Run { phase: Phase::Stopping(outcome), ..run.clone() });
+            }
+        }
+    }
+
+    pub(super) fn end_run(&mut self, id: &JobId, run: Run, outcome: Outcome) {
+        let now = self.now.wall;
+        tracing::info!(job.id = %id, run.id, "run #{} of job `{id}` has ended: {outcome:?}", run.number);
+        self.put_run(id, Run { phase: Phase::Ended(outcome, now), ..run });
+        let one_more = |it: Tally| Tally { count: it.count + 1, last_at: Some(now) };
+        if outcome == Outcome::Succeeded {
+            self.book(id, |it| (it.successes, it.failures_in_a_row) = (one_more(it.successes), 0));
+        } else if outcome.is_failure() {
+            self.book(id, |it| {
+                (it.failures, it.failures_in_a_row) =
+                    (one_more(it.failures), it.failures_in_a_row + 1)
+            });
+        }
+        let is_soft = self.job(id).is_some_and(|it| it.definition.json.soft_error == Some(true));
+        if outcome == Outcome::Succeeded
+            || (is_soft && matches!(outcome, Outcome::Failed | Outcome::TimedOut))
+        {
+            self.start_children(id);
+        }
+    }
+
+    fn start_children(&mut self, parent: &JobId) {
+        for id in self.children.get(parent).cloned().unwrap_or_default() {
+            let Some(child) = self.job(&id).filter(|it| !it.definition.is_paused()) else {
+                continue;
+            };
+            if child
+                .definition
+                .after
+                .iter()
+                .all(|it| it == parent || child.ledger.ready.contains(it))
+            {
+                self.book(&id, |it| it.ready.clear());
+                self.start_run(&id, Trigger::Job(parent.clone()));
+            } else {
+                self.book(&id, |it| it.ready.insert(parent.clone()));
+            }
+        }
+    }
+
+    /// Lets the runs of a job move up.
+    pub(super) fn tend(&mut self, id: &JobId) {
+        for (place, run) in self.job(id).iter().flat_map(|it| it.active()).enumerate() {
+            if place == 0 && matches!(run.phase, Phase::Queued | Phase::InDoubt) {
+                self.put_run(id, Run { phase: Phase::Waiting, ..Run::clone(run) });
+            } else if run.phase == Phase::InDoubt && self.subscription.is_up_to_date {
+                self.end_run(id, Run::clone(run), Outcome::Skipped);
+            }
+        }
+        self.update_turn(id);
+        self.job(id).iter().for_each(|job| self.forget_old_runs(job));
+    }
+
+    fn forget_old_runs(&mut self, job: &Job) {
+        let mut ended: Vec<_> = job.runs.values().filter_map(|it| Some((it.end()?, it))).collect();
+        // A long run must not be forgotten as soon as it ends. Ends in the future come from a wrong clock.
+        ended.sort_by_key(|((_, at), it)| {
+            Reverse((Some(*at).filter(|at| *at <= self.now.wall), it.number))
+        });
+        let (mut kept, mut skipped) = (0, 0);
+        for ((outcome, _), run) in ended {
+            skipped += usize::from(outcome == Outcome::Skipped);
+            let has_room = kept < KEPT && (outcome != Outcome::Skipped || skipped <= KEPT_SKIPPED);
+            if has_room || self.is_awaited(run) {
+                kept += 1;
+            } else {
+                self.erase(&Record::Run(job.id().clone(), Arc::clone(run)));
+                self.change(job.id(), |it| it.runs.remove(&run.number));
+            }
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! Follows the tasks.
+
+use std::net::IpAddr;
+
+use model::{AgentId, TaskId, TaskState};
+
+use super::Jobs;
+use crate::run::Period;
+use crate::{Attempt, End, JobId, Outcome, Phase, Run};
+
+const MAX_MESSAGE_CHARS: usize = 1_000;
+
+/// What Mesos says about a task.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Update {
+    pub task: TaskId,
+    pub agent: Option<AgentId>,
+    pub state: TaskState,
+    pub message: String,
+    pub addresses: Vec<IpAddr>,
+    /// Otherwise it comes from the master.
+    pub is_from_agent: bool,
+}
+
+impl Jobs {
+    /// Takes an update. The host acknowledges it once the resulting writes have been committed.
+    pub fn updated(&mut self, update: &Update) {
+        let Update { task, state, .. } = update;
+        let is_over = state.is_terminal() || *state == TaskState::Unknown;
+        let is_unreachable = *state == TaskState::Unreachable;
+        self.subscription.heard_of(task, is_over || is_unreachable);
+        self.explain_end(update);
+        let Some((job, run, attempt)) =
+            self.state.attempt(task).filter(|(.., it)| it.end.is_none())
+        else {
+            if !is_over && !is_unreachable {
+                self.kill(task, update.agent.as_ref());
+            }
+            return;
+        };
+        let (id, mut run, old) = (job.id().clone(), run.clone(), attempt.clone());
+        // An agent keeps a task until its end has been acknowledged. So one that it does not know has never reached it.
+        let is_void = matches!(state, TaskState::Dropped | TaskState::Gone)
+            && !update.is_from_agent
+            && !old.has_arrived;
+        if is_void {
+            return self.void_attempt(&id, run);
+        }
+        if is_over {
+            return self.end_attempt(&id, run, *state, &update.message);
+        }
+        if is_unreachable {
+            // If the task has never arrived, the agent's return is not reported.
+            self.confirm(&old);
+        }
+        let new = Attempt {
+            has_arrived: old.has_arrived
+                || !matches!(state, TaskState::Staging | TaskState::Unreachable),
+            has_started: old.has_started || *state == TaskState::Running,
+            unreachable_since: is_unreachable
+                .then(|| old.unreachable_since.unwrap_or(self.now.wall)),
+            addresses: if update.addresses.is_empty() { &old.addresses } else { &update.addresses }
+                .clone(),
+            ..old.clone()
+        };
+        if new != old {
+            run.attempts.pop();
+            run.attempts.push(new);
+            self.put_run(&id, run);
+        }
+    }
+
+    /// The master's answer to a reconciliation may overtake the agent's update, which alone says why the task has ended.
+    fn explain_end(&mut self, update: &Update) {
+        let Some((job, run, _)) = self
+            .state
+            .attempt(&update.task)
+            .filter(|(.., it)| update.is_from_agent && it.end.is_some())
+        else {
+            return;
+        };
+        let (id, mut run) = (job.id().clone(), run.clone());
+        let end = run
+            .attempts
+            .iter_mut()
+            .find(|it| it.task == update.task)
+            .and_then(|it| it.end.as_mut());
+        if let Some(end) = end.filter(|it| it.state == update.state.name()) {
+            end.message = update.message.chars().take(MAX_MESSAGE_CHARS).collect();
+            self.put_run(&id, run);
+        }
+    }
+
+    fn void_attempt(&mut self, id: &JobId, mut run: Run) {
+        run.attempts.pop();
+        run.started_at = run.started_at.filter(|_| !run.attempts.is_empty());
+        // Without a start, the deadline has not begun.
+        if let Phase::Stopping(outcome) = run.phase
+            && (outcome != Outcome::TimedOut || run.started_at.is_some())
+        {
+            self.end_run(id, run, outcome);
+        } else {
+            self.put_run(id, Run { phase: Phase::Waiting, ..run });
+        }
+    }
+
+    pub(super) fn end_attempt(
+        &mut self,
+        id: &JobId,
+        mut run: Run,
+        state: TaskState,
+        message: &str,
+    ) {
+        let (Some(job), Some(attempt), now) =
+            (self.job(id), run.attempts.last_mut(), self.now.wall)
+        else {
+            return;
+        };
+        let message = message.chars().take(MAX_MESSAGE_CHARS).collect();
+        attempt.end = Some(End { at: now, state: state.name().to_owned(), message });
+        let delay = job.definition.retry_delay(attempt.number);
+        match (run.phase, delay.filter(|_| !self.is_abandoned(&run))) {
+            _ if state == TaskState::Finished => self.end_run(id, run, Outcome::Succeeded),
+            (Phase::Stopping(outcome), _) => self.end_run(id, run, outcome),
+            (_, Some(seconds)) => self
+                .put_run(id, Run { phase: Phase::Resting(Period { since: now, seconds }), ..run }),
+            (_, None) => self.end_run(id, run, Outcome::Failed),
+        }
+    }
+}

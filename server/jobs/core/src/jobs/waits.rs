@@ -1,0 +1,83 @@
+//! The time-outs of a run. A leader measures them by its monotonic clock, and only the next one needs the wall clock.
+
+use model::TaskState;
+
+use super::{Jobs, Timer};
+use crate::run::Period;
+use crate::{JobId, Outcome, Phase, Run, Trigger};
+
+/// How long an agent may be out of reach. Its task may well be running, and a retry would run beside it.
+const UNREACHABLE_SECONDS: u32 = 300;
+
+/// What a run can wait for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Wait {
+    StartingDeadline,
+    Deadline,
+    Retry,
+    Agent,
+    /// It is being stopped, but its agent is out of reach.
+    Kill,
+}
+
+impl Wait {
+    const ALL: [Self; 5] =
+        [Self::StartingDeadline, Self::Deadline, Self::Retry, Self::Agent, Self::Kill];
+
+    fn of(self, run: &Run) -> Option<Period> {
+        let lost_at = || run.live_attempt()?.unreachable_since;
+        let (since, seconds) = match (self, run.phase, &run.trigger) {
+            (_, Phase::Ended(..), _) | (Self::Deadline, Phase::Stopping(_), _) => return None,
+            (Self::StartingDeadline, _, Trigger::Schedule { starting_deadline_seconds })
+                if run.attempts.is_empty() =>
+            {
+                (run.due_at, *starting_deadline_seconds)
+            }
+            (Self::Deadline, ..) => (run.started_at?, run.deadline_seconds?),
+            (Self::Retry, Phase::Resting(period), _) => return Some(period),
+            (Self::Agent, ..) => (lost_at()?, UNREACHABLE_SECONDS),
+            (Self::Kill, Phase::Stopping(_), _) => (lost_at()?, 0),
+            _ => return None,
+        };
+        Some(Period { since, seconds })
+    }
+}
+
+impl Jobs {
+    /// Makes the timers of a run match its state.
+    pub(super) fn watch(&mut self, job: &JobId, run: &Run) {
+        for wait in Wait::ALL {
+            let timer = Timer::Run(job.clone(), run.number, wait);
+            match wait.of(run) {
+                None => self.timers.disarm(&timer),
+                Some(_) if self.timers.contains(&timer) => {}
+                Some(period) => {
+                    self.timers.arm(self.now.instant + period.left(self.now.wall), timer)
+                }
+            }
+        }
+    }
+
+    pub(super) fn unwatch(&mut self, job: &JobId, number: u64) {
+        Wait::ALL
+            .into_iter()
+            .for_each(|wait| self.timers.disarm(&Timer::Run(job.clone(), number, wait)));
+    }
+
+    pub(super) fn end_wait(&mut self, id: &JobId, number: u64, wait: Wait) {
+        let Some(run) = self.job(id).and_then(|it| Some(Run::clone(it.runs.get(&number)?))) else {
+            return;
+        };
+        match wait {
+            Wait::StartingDeadline if run.phase == Phase::InDoubt => {
+                self.end_run(id, run, Outcome::Skipped)
+            }
+            Wait::StartingDeadline => self.end_run(id, run, Outcome::Missed),
+            Wait::Deadline => self.stop_run(id, &run, Outcome::TimedOut),
+            Wait::Retry => self.put_run(id, Run { phase: Phase::Waiting, ..run }),
+            Wait::Agent | Wait::Kill => {
+                self.end_attempt(id, run, TaskState::Unreachable, "The agent cannot be reached")
+            }
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! The pure core of jobs: schedules, runs and their attempts.
+//!
+//! Jobs are a framework with a subscription of their own. Their core runs inside Marathon's and writes into the same log
+//! entries, because the two share ids, secrets and the network, and a deployment can wait for a run. It knows nothing of
+//! Marathon.
+
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
+
+mod definition;
+pub mod dialect;
+mod effect;
+mod job;
+mod jobs;
+pub mod records;
+pub mod render;
+mod request;
+mod run;
+mod schedule;
+mod task;
+
+pub use definition::{Defaults, Definition};
+pub use effect::{Call, Effect};
+pub use job::{Job, JobId, Snapshot};
+pub use jobs::{Jobs, Surroundings, Update};
+pub use request::{Expected, Refusal, Request};
+pub use run::{Attempt, End, Outcome, Phase, Run, Trigger};
+pub use schedule::Schedule;

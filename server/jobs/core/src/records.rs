@@ -1,0 +1,81 @@
+//! What is stored: the framework's id, and for each job its definition, its ledger and its runs.
+
+use std::sync::Arc;
+
+use model::{FrameworkId, RecordWrite, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::job::Ledger;
+use crate::{Defaults, Definition, Job, JobId, Run, Snapshot};
+
+/// All records are below this path.
+pub const PREFIX: &str = "/jobs";
+
+/// In postcard. A new version of a record is a new variant at the end.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Record {
+    Framework(FrameworkId),
+    Definition { job: JobId, json: String, defaults: Defaults, version: Timestamp },
+    Ledger(JobId, Ledger),
+    Run(JobId, Arc<Run>),
+}
+
+impl Record {
+    pub(crate) fn of(definition: &Definition) -> Self {
+        let (job, json) = (definition.id().clone(), serde_json::json!(definition.json).to_string());
+        Self::Definition {
+            job,
+            json,
+            defaults: definition.defaults.clone(),
+            version: definition.task.version,
+        }
+    }
+
+    pub(crate) fn put(&self) -> RecordWrite {
+        RecordWrite::put(
+            self.path(),
+            postcard::to_stdvec(self).expect("every list in a record has a length"),
+        )
+    }
+
+    pub(crate) fn delete(&self) -> RecordWrite {
+        RecordWrite::delete(self.path())
+    }
+
+    fn path(&self) -> String {
+        match self {
+            Self::Framework(_) => format!("{PREFIX}/framework"),
+            Self::Definition { job, .. } => format!("{PREFIX}/definitions/{}", job.safe_path()),
+            Self::Ledger(job, _) => format!("{PREFIX}/ledgers/{}", job.safe_path()),
+            Self::Run(job, run) => format!("{PREFIX}/runs/{}.{}", job.safe_path(), run.number),
+        }
+    }
+}
+
+impl Snapshot {
+    /// Adds a stored record. They must come in the order of their paths.
+    ///
+    /// # Errors
+    /// If it cannot be read, or its job has no definition.
+    pub fn load(&mut self, value: &[u8]) -> Result<(), Box<dyn std::error::Error>> {
+        if value.is_empty() {
+            return Ok(()); // A folder.
+        }
+        let orphan = "its job has no definition";
+        match postcard::from_bytes(value)? {
+            Record::Framework(id) => self.framework = Some(id),
+            Record::Definition { job, json, defaults, version } => {
+                let definition =
+                    Definition::parse(serde_json::from_str(&json)?, defaults, version)?;
+                self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition))));
+            }
+            Record::Ledger(job, ledger) => {
+                Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).ledger = ledger
+            }
+            Record::Run(job, run) => {
+                Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).runs.insert(run.number, run);
+            }
+        }
+        Ok(())
+    }
+}
