@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use model::identity::{instance_of, is_run};
 use model::{AgentId, ContainerId, Epoch, FrameworkId, TaskId};
 use prost::Message;
 use proto::mesos::v1;
@@ -270,9 +271,22 @@ impl Record {
 
     /// Whether the record must be synced to disk so that it survives a power failure. Task records and update records
     /// are not synced: a power failure also terminates the containers, so there would be no running task to recover.
+    /// The exceptions are the launch and the success of a job's run, which would otherwise be repeated.
     #[must_use]
     pub fn is_synced(&self) -> bool {
         let Record::V1(entry) = self;
+        let is_of_run = |task: &TaskId| instance_of(task).is_some_and(|(it, _)| is_run(&it));
+        if let Entry::Taken { info, .. } = entry {
+            return info.read().is_ok_and(|it: v1::TaskInfo| {
+                TaskId::named(&it.task_id.value).is_some_and(|id| is_of_run(&id))
+            });
+        }
+        if let Entry::Updated { task, status, .. } = entry {
+            return is_of_run(task)
+                && status
+                    .read()
+                    .is_ok_and(|it: v1::TaskStatus| it.state() == v1::TaskState::TaskFinished);
+        }
         matches!(
             entry,
             Entry::Admitted { .. }

@@ -1,8 +1,8 @@
 //! The journal file: the state that must survive a restart of the agent.
 //!
 //! The `format` module defines the file format and how torn and damaged files are handled. Records are written through
-//! the page cache without fsync, because a power loss ends the tasks too; only the agent's identity, reservations and
-//! volumes are synced. The journal is compacted when the agent starts and whenever the file has grown long. Compaction writes the
+//! the page cache without fsync, because a power loss ends the tasks too; `Record::is_synced` has the
+//! exceptions. The journal is compacted when the agent starts and whenever the file has grown long. Compaction writes the
 //! shortest equivalent journal to a new file and syncs it.
 //!
 //! The file reserves disk space after its last record, so that existing tasks can still be journalled on a full

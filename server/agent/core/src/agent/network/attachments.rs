@@ -9,9 +9,10 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use model::identity::{app_of, instance_of, task_of_executor};
-use model::{AppId, InstanceId, Instant, TaskId, copying};
+use model::identity::{app_of, instance_of, is_run, task_of_executor};
+use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, copying};
 use overlay::{Plan, Range, names};
+use wire::mesos::NETWORK_KEEPER_LABEL;
 
 use super::Network;
 use crate::Agent;
@@ -49,18 +50,19 @@ impl Agent {
             .get(&framework)
             .is_some_and(|it| it.roles.iter().any(|it| it == copying::ROLE));
         if self.instance_in(name).is_none() || !(is_keeper || has_role) {
-            let reason = "it is only for Marathon's apps and pods, and the master must allow Marathon \
+            let reason = "it is only for Marathon's apps, pods and jobs, and the master must allow Marathon \
                           the role `marathon`";
             return self.refuse(now, name, reason);
         }
         let mut effects =
             vec![Effect::ArmTimer { at: now + TIMEOUT, timer: Timer::AwaitNetwork(name.clone()) }];
-        if !is_keeper {
+        let keeper = self.keeper_named_by(name).unwrap_or(framework);
+        if self.network.keeper.as_ref() != Some(&keeper) {
             if self.has_tenants() || !self.network.waiting.is_empty() {
                 return self.refuse(now, name, "this agent is on that of another Marathon; keep the two apart with constraints");
             }
-            self.network.follow(Some(framework.clone()));
-            effects.push(Self::journal(Entry::NetworkKeeper(Some(framework))));
+            self.network.follow(Some(keeper.clone()));
+            effects.push(Self::journal(Entry::NetworkKeeper(Some(keeper))));
         }
         // `docker network prune` removes a network without containers.
         self.network.is_review_due |= !self.has_tenants() && self.network.waiting.is_empty();
@@ -173,6 +175,15 @@ impl Agent {
 
     pub(super) fn has_tenants(&self) -> bool {
         self.network.tenants.iter().any(|it| self.live(&it.name).is_some())
+    }
+
+    /// Jobs are a framework of their own, but are in the map of their Marathon. An app's labels are its user's to choose.
+    fn keeper_named_by(&self, name: &ContainerName) -> Option<FrameworkId> {
+        self.instance_in(name).filter(|(_, instance)| is_run(instance))?;
+        let task = self.own_task(self.members(name).next().map_or(name, |it| &it.name))?;
+        let label =
+            task.info.labels.as_ref()?.labels.iter().find(|it| it.key == NETWORK_KEEPER_LABEL)?;
+        FrameworkId::named(label.value.as_ref()?)
     }
 
     /// Marathon names an executor after its task. A hidden holder goes by its member.
