@@ -185,6 +185,7 @@ impl Bench {
                 Effect::Persist(write) => writes.push(write),
                 Effect::Call(call) => self.execute(call),
                 Effect::WakeAt(_)
+                | Effect::JobsCall(_)
                 | Effect::Reply { .. }
                 | Effect::Publish(_)
                 | Effect::Probe(_) => {}

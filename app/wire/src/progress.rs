@@ -25,6 +25,9 @@ pub struct Deployment {
     /// Version of the change that is being deployed.
     pub version: String,
     pub paused: bool,
+    /// The jobs that must succeed before the current step begins.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awaited_jobs: Vec<String>,
     /// Number of the current step, starting at 1.
     pub current_step: usize,
     pub steps: Vec<DeploymentStep>,

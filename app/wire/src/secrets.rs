@@ -24,6 +24,9 @@ pub struct Summary {
     pub changed_at: Option<String>,
     /// Ids of the apps that use it.
     pub used_by: Vec<String>,
+    /// Those of them that are jobs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub jobs: Vec<String>,
     /// The error that prevents tasks from using this secret, if any.
     pub error: Option<String>,
 }

@@ -63,7 +63,7 @@ fn table(secrets: &[Summary]) -> String {
     let row =
         |path: &str, changed: &str, apps: &str| format!("{path:width$}  {changed:24}  {apps}\n");
     let mut text = row("PATH", "CHANGED", "USED BY");
-    for Summary { path, changed_at, used_by, error } in secrets {
+    for Summary { path, changed_at, used_by, error, .. } in secrets {
         text += &row(path, changed_at.as_deref().unwrap_or("unknown"), &used_by.join(", "));
         text.extend(error.iter().map(|error| format!("  error: {error}\n")));
     }

@@ -95,8 +95,12 @@ pub const ADDITIONS: Format = Format {
     data_folder: "0.19.0",
 };
 
+/// Jobs. Masters of earlier versions would run none, and deploy an app without the job that it waits for.
+pub const JOBS: Format =
+    Format { level: 13, since: "0.20.0", feature: "a job", data_folder: "0.20.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 12] = [
+pub const ALL: [Format; 13] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -109,6 +113,7 @@ pub const ALL: [Format; 12] = [
     MACHINES,
     NETWORK,
     ADDITIONS,
+    JOBS,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -194,6 +194,7 @@ impl World {
             posted["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
         }
         self.vary_network(&mut posted);
+        self.vary_dependencies(&mut posted);
         self.vary_spread(&mut posted, &mut instances);
         if self.check.has_pods && app.as_str() != "/batch" {
             return (crate::pods::like(&posted), Some((instances, mark)));

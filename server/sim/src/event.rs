@@ -46,8 +46,8 @@ pub(crate) enum Message {
 pub(crate) struct Caller {
     pub(crate) node: usize,
     pub(crate) incarnation: u64,
-    pub(crate) leadership: u64,
-    /// Sequence number of the call within one Marathon leadership.
+    pub(crate) client: u64,
+    /// Sequence number of the call within its client.
     pub(crate) number: u64,
 }
 
@@ -128,15 +128,15 @@ pub(crate) enum NodeEvent {
         role: Election,
     },
     Subscribe {
-        leadership: u64,
+        client: u64,
     },
     CallAnswered {
-        leadership: u64,
+        client: u64,
         number: u64,
         is_ok: bool,
     },
     CallOverdue {
-        leadership: u64,
+        client: u64,
         number: u64,
     },
 }

@@ -42,6 +42,7 @@ pub(crate) struct Checks {
     /// How many instances for every agent have been launched, in a run that has such an app.
     pub(crate) every_agent: Option<usize>,
     pub(crate) names: Option<crate::names::Addresses>,
+    pub(crate) runs: Option<crate::schedules::Runs>,
     pub(crate) started: Started,
     pub(crate) terminal: Terminal,
     pub(crate) updates: Updates,
@@ -49,7 +50,7 @@ pub(crate) struct Checks {
 
 impl World {
     /// Whether this node really is the Marathon leader, rather than a deposed leader that has not noticed yet.
-    fn truly_leads_marathon(&self, node: usize) -> bool {
+    pub(crate) fn truly_leads_marathon(&self, node: usize) -> bool {
         self.nodes[node].candidacy(Election::Marathon).holds_lease()
     }
 
@@ -64,6 +65,7 @@ impl World {
             }
             self.check_capacity(node, before);
             self.check_one_per_agent(node, before);
+            self.check_runs(node);
         }
     }
 

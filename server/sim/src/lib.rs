@@ -28,6 +28,7 @@ mod node;
 mod pods;
 mod random;
 mod residents;
+mod schedules;
 mod trace;
 mod world;
 
@@ -41,6 +42,7 @@ pub use crate::every_agent::run_on_every_agent;
 pub use crate::names::run_with_names;
 pub use crate::pods::run_with_pods;
 pub use crate::residents::run_with_residents;
+pub use crate::schedules::run_with_jobs;
 pub use crate::world::{Options, Violation};
 
 use crate::world::World;

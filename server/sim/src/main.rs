@@ -21,6 +21,7 @@ fn main() -> ExitCode {
         ["consensus", rest @ ..] => (sim::consensus::run, rest),
         ["zookeeper", rest @ ..] => (sim::consensus::run_with_clients, rest),
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
+        ["jobs", rest @ ..] => (|seed, options| Ok(sim::run_with_jobs(seed, options)?.0), rest),
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
         ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
         ["every-agent", rest @ ..] => {
@@ -54,7 +55,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | copies | pods | names | every-agent] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | copies | pods | names | every-agent | jobs] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

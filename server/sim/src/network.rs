@@ -21,7 +21,7 @@ pub(crate) enum Kind {
     /// The link of an agent; `connection` is the number that the agent assigned to the link.
     Link { machine: usize, link: LinkId, connection: u64 },
     /// The event stream of Marathon on a node.
-    Stream { marathon: usize, leadership: u64, stream: StreamId },
+    Stream { marathon: usize, client: u64, stream: StreamId },
     /// The event stream of the second framework.
     Batch { stream: StreamId },
 }
@@ -194,9 +194,9 @@ impl World {
                 }
             }
             Kind::Batch { .. } => self.batch_receives(connection, message),
-            Kind::Stream { marathon, leadership, .. } => {
+            Kind::Stream { marathon, client, .. } => {
                 if self.nodes[marathon].incarnation == incarnation {
-                    self.stream_receives(marathon, leadership, connection, message);
+                    self.stream_receives(marathon, client, connection, message);
                 }
             }
         }

@@ -89,12 +89,12 @@ impl World {
             NodeEvent::Drive { role } if !self.holds_lease(node, role) => {}
             NodeEvent::Drive { role: Election::Mesos } => self.drive_master(node),
             NodeEvent::Drive { role: Election::Marathon } => self.drive_marathon(node),
-            NodeEvent::Subscribe { leadership } => self.subscribe(node, leadership),
-            NodeEvent::CallAnswered { leadership, number, is_ok } => {
-                self.call_answered(node, leadership, number, is_ok)
+            NodeEvent::Subscribe { client } => self.subscribe(node, client),
+            NodeEvent::CallAnswered { client, number, is_ok } => {
+                self.call_answered(node, client, number, is_ok)
             }
-            NodeEvent::CallOverdue { leadership, number } => {
-                self.call_answered(node, leadership, number, false)
+            NodeEvent::CallOverdue { client, number } => {
+                self.call_answered(node, client, number, false)
             }
         }
     }
@@ -236,7 +236,9 @@ impl World {
                 self.nodes[node].master = None;
             }
             Election::Marathon => {
-                self.end_subscription(node, false);
+                self.clients_of(node)
+                    .into_iter()
+                    .for_each(|it| self.end_subscription(node, it, false));
                 let leadership = self.leadership_of(node, Election::Marathon);
                 self.client_lost(node, leadership);
                 self.nodes[node].marathon = None;

@@ -278,7 +278,10 @@ impl Bench {
                 },
                 Effect::WakeAt(at) => self.wakes_at = Some(at),
                 Effect::Call(call) => self.handle_call(call),
-                Effect::Reply { .. } | Effect::Publish(_) | Effect::Probe(_) => {}
+                Effect::Reply { .. }
+                | Effect::Publish(_)
+                | Effect::Probe(_)
+                | Effect::JobsCall(_) => {}
             }
         }
     }

@@ -10,12 +10,13 @@ mod view;
 use std::fmt;
 use std::sync::Arc;
 
+use jobs_core::Request;
 use model::identity::{app_of, instance_of};
 use model::{AppId, PathId, TaskId};
 use overlay::VipHost;
 use wire::volumes::Reason;
 
-use crate::change::Outcome;
+use crate::change::{Kind, Outcome};
 use crate::command::{
     AfterKill, Command, CopyChange, GroupChange, KillTasks, Restore, TaskSelection, VolumeChange,
 };
@@ -52,6 +53,14 @@ pub enum Forbidden {
         "app '{0}' has {1}, which can give access to the agent; only operators may create or edit such an app, unless Marathon runs with --trust_deployers"
     )]
     HostAccess(AppId, String),
+    #[error(
+        "job '{0}' has {1}, which can give access to the agent; only operators may choose what such a job runs, unless Marathon runs with --trust_deployers"
+    )]
+    JobHostAccess(AppId, String),
+    #[error(
+        "this change would run a job outside your groups ({0}); check the `dependencies`, or ask an operator"
+    )]
+    ForeignJob(Scope),
     #[error(
         "only operators may change `enforceRole` of the group '{0}', or delete it while that is set"
     )]
@@ -127,6 +136,7 @@ impl Scope {
             Command::SetStrategy { app, .. }
             | Command::SetProtection { app, .. }
             | Command::ResetDelay { app, .. } => self.check_id(app),
+            Command::Job { change, .. } => self.check_job(state, change),
             Command::KillTasks(kill) => self.check_kill(state, kill),
             Command::ChangeVolume { volume, change, .. } => {
                 self.check_volume(state, volume, change)
@@ -166,6 +176,30 @@ impl Scope {
     pub fn check_definition(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
         self.check_id(spec.id())?;
         self.check_confinement(state, spec)
+    }
+
+    /// Checks that a deployer may ask this of a job.
+    ///
+    /// # Errors
+    /// If it reaches outside the scope, or changes what runs with access to an agent.
+    pub fn check_job(&self, state: &Snapshot, request: &Request) -> Result<(), Refusal> {
+        self.check_id(request.job())?;
+        let old = state.jobs.jobs.get(request.job()).map(|it| &it.definition);
+        let changed = match request {
+            Request::Put { definition: new, .. } => {
+                let mut parents =
+                    new.after.iter().filter(|it| old.is_none_or(|old| !old.after.contains(it)));
+                parents.try_for_each(|it| self.check_id(it))?;
+                Some(new).filter(|_| old.is_none_or(|old| old.spec() != new.spec()))
+            }
+            Request::Run { arguments, .. } => old.filter(|_| arguments.is_some()),
+            Request::Remove { .. } | Request::Stop { .. } | Request::MarkSucceeded { .. } => None,
+        };
+        match changed.filter(|_| !self.may_access_agents).and_then(|it| host::access_of(it.spec()))
+        {
+            Some(access) => Err(Forbidden::JobHostAccess(request.job().clone(), access).into()),
+            None => Ok(()),
+        }
     }
 
     fn check_confinement(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
@@ -221,6 +255,10 @@ impl Scope {
         for target in planned.plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
             self.check_confinement(state, &target.spec)?;
         }
+        let jobs = planned
+            .tree
+            .jobs_before(planned.plan.intents.iter().filter(|_| planned.kind != Kind::Rollback));
+        require(jobs.iter().all(|it| self.contains(it)), || Forbidden::ForeignJob(self.clone()))?;
         let conflicts = state.conflicts_of(&planned.plan);
         if !force && !conflicts.is_empty() {
             return Err(Refusal::Locked(conflicts));

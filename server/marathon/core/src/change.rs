@@ -84,10 +84,15 @@ pub enum Outcome {
     Superseded,
     /// A client rolled it back.
     RolledBack,
-    /// A canary or blue/green upgrade failed and was rolled back. The string gives the reason for the failure.
+    /// A canary or blue/green upgrade, or a job that the deployment waited for, failed. The string gives the reason.
     Failed(String),
     /// The deployment ended while the leader ran an older Ekiden version that does not record outcomes.
     Unknown,
+}
+
+impl Outcome {
+    /// How the reason of a failure begins if a job has caused it.
+    pub const BY_JOB: &str = "the job ";
 }
 
 /// A point in the past: just before or just after the change with the given version.

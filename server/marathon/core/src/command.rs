@@ -63,6 +63,10 @@ pub enum Command {
         /// The app.
         app: AppId,
     },
+    /// A client changes, runs or stops a job. Answered by `Reply::Job` or `Reply::Refused`.
+    Job { request: RequestId, change: jobs_core::Request },
+    /// One of the master's messages below, from the subscription of jobs.
+    ForJobs(Box<Self>),
     /// A request from a user with the deployer role. `command` is carried out if it affects nothing outside `scope`,
     /// and is refused otherwise.
     Within { request: RequestId, scope: Scope, command: Box<Self> },
@@ -109,6 +113,31 @@ pub enum Command {
     },
     /// A new reading of the wall clock.
     WallClockRead(Timestamp),
+}
+
+/// One of the leader's two subscriptions to the master.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Framework {
+    Apps,
+    Jobs,
+}
+
+impl Framework {
+    /// Marks a message of the master as one of this subscription.
+    pub fn address(self, command: Command) -> Command {
+        match self {
+            Self::Apps => command,
+            Self::Jobs => Command::ForJobs(Box::new(command)),
+        }
+    }
+
+    /// Its id, once it has registered.
+    pub fn id(self, state: &crate::Snapshot) -> Option<FrameworkId> {
+        match self {
+            Self::Apps => state.framework.clone(),
+            Self::Jobs => state.jobs.framework.clone(),
+        }
+    }
 }
 
 /// One request that changes the group tree; all changes become one deployment.

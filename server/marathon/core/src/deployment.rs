@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use jobs_core::JobId;
 use model::{AppId, Timestamp};
 
 use crate::change::Transition;
@@ -166,19 +167,28 @@ pub struct Deployment {
     pub is_paused: bool,
     /// The canary and blue/green upgrades that have not passed their last stage.
     pub staged: OrdMap<AppId, StagedUpgrade>,
+    /// The jobs that must succeed before the current step begins. They follow from the plan, and are not stored.
+    pub awaited_jobs: BTreeSet<JobId>,
 }
 
 impl Deployment {
     /// Creates a deployment that is at `current_step`. It is not paused and has no staged upgrades.
     pub fn new(plan: DeploymentPlan, current_step: usize) -> Self {
-        Self { plan: Arc::new(plan), current_step, is_paused: false, staged: OrdMap::new() }
+        Self {
+            plan: Arc::new(plan),
+            current_step,
+            is_paused: false,
+            staged: OrdMap::new(),
+            awaited_jobs: BTreeSet::new(),
+        }
     }
 
     /// Whether the action for `app` has to wait, either because an earlier step is still running or because the
-    /// deployment is paused.
+    /// deployment is paused or waits for a job.
     pub fn holds(&self, app: &AppId) -> bool {
         self.plan.action_of(app).is_none_or(|(step, _)| {
-            step > self.current_step || (step == self.current_step && self.is_paused)
+            step > self.current_step
+                || (step == self.current_step && (self.is_paused || !self.awaited_jobs.is_empty()))
         })
     }
 

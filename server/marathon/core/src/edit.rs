@@ -32,7 +32,7 @@ pub(crate) struct Edit {
     pub(crate) apps: Vec<AppChange>,
     /// The new settings of each group, with any version. `None` means that the group is removed, provided that it is
     /// empty after the edit.
-    groups: BTreeMap<PathId, Option<Group>>,
+    pub(crate) groups: BTreeMap<PathId, Option<Group>>,
     is_rollback: bool,
     /// The earlier definitions that a rollback restores.
     pub(crate) restored: BTreeMap<AppId, Arc<VersionedRunSpec>>,

@@ -32,6 +32,8 @@ pub enum Effect {
     },
     /// Call the master.
     Call(Call),
+    /// Call the master as the framework of jobs.
+    JobsCall(Call),
     /// Probe a task and report the result with `Command::Probed`. The driver must always report a result, no matter how
     /// long the probe was queued, because the core sends no further probe for the same check until it has that result.
     Probe(Box<ProbeRequest>),
@@ -128,6 +130,8 @@ pub enum Reply {
         /// The deployment that scales the apps down.
         deployment: Option<Deploying>,
     },
+    /// The job that the request was about.
+    Job(Arc<jobs_core::Job>),
     /// Done; there is nothing to return.
     Done,
     /// Refused; nothing changed.
@@ -158,6 +162,9 @@ pub enum Refusal {
     /// The same.
     #[error(transparent)]
     Copy(#[from] CopyRefusal),
+    /// The same.
+    #[error(transparent)]
+    Job(#[from] jobs_core::Refusal),
     /// HTTP 422.
     #[error("'{0}' may have the role {2}, got `{1}`")]
     Role(AppId, Role, String),
@@ -407,7 +414,7 @@ impl Refusal {
             | Self::Role(..)
             | Self::OtherKind(_)
             | Self::Volume(_)
-            | Self::Copy(_)
+            | Self::Copy(_) | Self::Job(_)
             | Self::Forbidden(_)
             | Self::GroupCreated(_)
             | Self::GroupUnknown(_)

@@ -19,6 +19,7 @@ pub mod forecast;
 pub mod health;
 pub mod identity;
 pub mod instance;
+mod job_rules;
 mod marathon;
 pub mod network;
 mod plan;
@@ -41,7 +42,7 @@ pub mod traffic;
 pub mod tree;
 mod wall_clock;
 
-pub use command::Command;
+pub use command::{Command, Framework};
 pub use effect::Effect;
 pub use entropy::Entropy;
 pub use identity::DeploymentId;

@@ -11,6 +11,8 @@ mod documents;
 mod draining;
 mod every_agent;
 mod instances;
+mod job_gates;
+mod jobs;
 mod kills;
 mod launches;
 mod network;
@@ -73,6 +75,7 @@ pub struct Marathon {
     register: residences::Register,
     copying: copying::Copying,
     network: network::Keeper,
+    jobs: jobs_core::Jobs,
     probes: probing::Probes,
     subscription: subscription::Subscription,
 }
@@ -125,6 +128,7 @@ impl Marathon {
         self.now = self.now.max(now);
         self.pending.begin_command(self.settings.max_instances_per_command);
         self.register.turn += 1;
+        self.jobs.advance(Now { instant: self.now, wall: self.wall() });
         match command {
             Command::Within { request, scope, command } => match scope.check(&self.state, &command)
             {
@@ -154,6 +158,8 @@ impl Marathon {
             Command::Balancer { request, name, report } => {
                 self.confirm(request, |core| core.balancer_reported(&name, report));
             }
+            Command::Job { request, change } => self.change_job(request, change),
+            Command::ForJobs(command) => self.pass_to_jobs(*command),
             Command::ResetDelay { request, app } => self.reset_delay(request, &app),
             Command::Subscribed { framework, master } => self.subscribed(framework, &master),
             Command::Disconnected => self.disconnected(),
@@ -211,7 +217,7 @@ impl Marathon {
                 self.tend(&label);
             } else if let Some(deployment) = self.rollouts.next_due() {
                 self.advance(&deployment);
-            } else {
+            } else if !self.settle_jobs() {
                 return;
             }
         }
@@ -247,7 +253,7 @@ impl Marathon {
     }
 
     fn set_alarm(&mut self) {
-        let next = self.timers.next();
+        let next = self.timers.next().into_iter().chain(self.jobs.next_timer()).min();
         if let Some(at) = next.filter(|_| next != self.wakes_at) {
             self.effects.push(Effect::WakeAt(at));
         }

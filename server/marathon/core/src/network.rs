@@ -1,9 +1,10 @@
 //! The cluster's network as readers see it, and what an app contributes to its map.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use imbl::OrdMap;
+use jobs_core::{Attempt, JobId};
 use matching::ports;
 use model::{AgentId, AppId, InstanceId};
 use overlay::messages::Condition;
@@ -97,6 +98,19 @@ impl Snapshot {
     pub(crate) fn is_attached(&self, app: &AppId) -> bool {
         self.tree.get(app).is_some_and(|it| it.spec.is_attached())
             || self.launched(app).any(|(.., spec)| spec.is_attached())
+            || self.is_attached_job(app)
+    }
+
+    pub(crate) fn is_attached_job(&self, id: &JobId) -> bool {
+        self.jobs.jobs.get(id).is_some_and(|it| it.definition.spec().is_attached())
+            || self.attached_runs(id).next().is_some()
+    }
+
+    fn attached_runs(&self, id: &JobId) -> impl Iterator<Item = (&InstanceId, &Attempt)> {
+        let runs = self.jobs.jobs.get(id).into_iter().flat_map(|it| it.active());
+        runs.filter_map(|run| {
+            Some((&run.instance, run.live_attempt().filter(|it| it.is_attached)?))
+        })
     }
 
     /// The instances of `app` that belong in `map`.
@@ -106,22 +120,34 @@ impl Snapshot {
             self.traffic_of(app).into_iter().filter(|it| !it.instance.checks.blocks_traffic());
         let weights: BTreeMap<_, _> = ready.map(|it| (it.instance.id.clone(), it.weight)).collect();
         let all = self.launched(app).map(|(instance, run, spec)| {
-            let subnet = map.subnet_of(&run.agent);
-            let address = run.addresses.iter().find_map(|it| match *it {
-                IpAddr::V4(address) => subnet?.contains(address).then_some(address),
-                IpAddr::V6(_) => None,
-            });
             let endpoint = Endpoint {
                 agent: run.agent.clone(),
                 is_attached: spec.is_attached(),
-                address,
+                address: own_address(map, &run.agent, &run.addresses),
                 weight: weights.get(&instance.id).copied().unwrap_or(0),
                 forwards: forwards(spec, run),
             };
             (instance.id.clone(), endpoint)
         });
-        all.filter(|(_, it)| it.is_attached || !it.forwards.is_empty()).collect()
+        let runs = self.attached_runs(app).map(|(id, it)| {
+            let (agent, address) = (it.agent.clone(), own_address(map, &it.agent, &it.addresses));
+            let weight = (it.has_started && it.unreachable_since.is_none()).into();
+            (
+                id.clone(),
+                Endpoint { agent, is_attached: true, address, weight, forwards: Vec::new() },
+            )
+        });
+        all.filter(|(_, it)| it.is_attached || !it.forwards.is_empty()).chain(runs).collect()
     }
+}
+
+/// The address of a container within its agent's subnet.
+fn own_address(map: &Map, agent: &AgentId, all: &[IpAddr]) -> Option<Ipv4Addr> {
+    let subnet = map.subnet_of(agent)?;
+    all.iter().find_map(|it| match *it {
+        IpAddr::V4(address) => subnet.contains(address).then_some(address),
+        IpAddr::V6(_) => None,
+    })
 }
 
 fn forwards(spec: &RunSpec, run: &Run) -> Vec<Forward> {

@@ -62,7 +62,7 @@ pub(crate) fn check_groups<'a>(
 }
 
 /// Dependency levels. An app is one level above its own dependencies and those of its groups. A group's level is the
-/// highest level among its apps.
+/// highest level among its apps. A job counts as an app without groups.
 struct Levels<'a> {
     tree: &'a Tree,
     /// The level of each node visited so far. A value of `None` means that the level is still being computed.
@@ -71,7 +71,7 @@ struct Levels<'a> {
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Node {
-    /// An app, or all apps in a group.
+    /// An app, a job, or all apps in a group.
     Member(PathId),
     /// The dependencies of a group and of the groups above it. All apps of the group share this node, so that a long
     /// list is not followed once for each of them.
@@ -132,8 +132,9 @@ impl Levels<'_> {
             Node::Member(id) => match self.tree.get(id) {
                 Some(app) => (id, Some(app.spec.dependencies())),
                 None => {
-                    let apps = self.tree.apps_within(id);
-                    return apps.map(|(app, _)| Node::Member(app.clone())).collect();
+                    let apps = self.tree.apps_within(id).map(|(app, _)| app);
+                    let of_job = self.tree.jobs.get(id).into_iter().flatten();
+                    return apps.chain(of_job).cloned().map(Node::Member).collect();
                 }
             },
         };
@@ -143,7 +144,9 @@ impl Levels<'_> {
 
     fn app(&self, node: &Node) -> Option<AppId> {
         match node {
-            Node::Member(id) => self.tree.get(id).map(|_| id.clone()),
+            Node::Member(id) => {
+                (self.tree.get(id).is_some() || self.tree.jobs.contains_key(id)).then(|| id.clone())
+            }
             Node::Inherited(_) => None,
         }
     }

@@ -30,6 +30,9 @@ pub use paths::PREFIX;
 pub(crate) use paths::Path;
 pub(crate) use stored::{Extended, Stored};
 
+/// All that a leader loads is below these.
+pub const FOLDERS: [&str; 3] = [jobs_core::records::PREFIX, PREFIX, extensions::PREFIX];
+
 /// A record that cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("record `{path}` cannot be read: {reason}")]

@@ -11,6 +11,7 @@ use crate::deployment::DeploymentPlan;
 use crate::document::{Collection, DocumentKey};
 use crate::edit::Edit;
 use crate::effect::Refusal;
+use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
 
 impl From<&SecretPath> for DocumentKey {
@@ -20,14 +21,16 @@ impl From<&SecretPath> for DocumentKey {
 }
 
 impl Snapshot {
-    /// Maps each secret's path to the apps that use the secret. An app also counts if a running deployment may roll it
+    /// Maps each secret's path to the apps and jobs that use the secret. An app also counts if a running deployment may roll it
     /// back to a definition that uses the secret.
     pub fn secret_users(&self) -> BTreeMap<String, BTreeSet<AppId>> {
         let intents =
             self.deployments.values().flat_map(|deployment| deployment.plan.intents.iter());
         let replaced = intents.filter_map(|intent| intent.original.as_ref());
+        let jobs = self.jobs.jobs.values().map(|job| &job.definition.task);
         let mut users = BTreeMap::<String, BTreeSet<AppId>>::new();
-        for definition in self.apps.values().map(|app| &app.definition).chain(replaced) {
+        for definition in self.apps.values().map(|app| &app.definition).chain(replaced).chain(jobs)
+        {
             for path in definition.spec.secret_paths() {
                 users.entry(path.to_string()).or_default().insert(definition.spec.id().clone());
             }
@@ -45,15 +48,15 @@ impl Snapshot {
         if edit.reverts.is_some() {
             return Ok(());
         }
-        for target in plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
-            let mut paths = target.spec.secret_paths();
-            if let Some(path) =
-                paths.find(|path| !self.documents.contains_key(&DocumentKey::from(*path)))
-            {
-                return Err(Refusal::SecretUnknown(path.to_string(), target.spec.id().clone()));
-            }
+        let mut targets = plan.intents.iter().filter_map(|intent| intent.target.as_ref());
+        targets.try_for_each(|it| self.check_secrets_of(&it.spec))
+    }
+
+    pub(crate) fn check_secrets_of(&self, spec: &RunSpec) -> Result<(), Refusal> {
+        match spec.secret_paths().find(|it| !self.documents.contains_key(&DocumentKey::from(*it))) {
+            Some(path) => Err(Refusal::SecretUnknown(path.to_string(), spec.id().clone())),
+            None => Ok(()),
         }
-        Ok(())
     }
 
     /// Refuses to delete a secret's document while the secret is in use.

@@ -72,6 +72,8 @@ pub struct Snapshot {
     pub roster: Roster,
     /// The cluster's network.
     pub network: Network,
+    /// The jobs and their runs.
+    pub jobs: jobs_core::Snapshot,
     /// Stored documents, such as webhooks and certificates.
     pub documents: OrdMap<DocumentKey, Document>,
     /// Converts monotonic time to wall-clock time.

@@ -39,6 +39,8 @@ pub struct Tree {
     /// All groups, including the root and every ancestor of an app or group.
     groups: OrdMap<PathId, Group>,
     definitions: OrdMap<AppId, Arc<VersionedRunSpec>>,
+    /// The `dependencies` of each job. Jobs belong to no group, but order its deployments.
+    pub(crate) jobs: OrdMap<PathId, BTreeSet<PathId>>,
     /// How many apps use each service port; several may share one.
     uses: OrdMap<u16, u32>,
     /// Ports of `range` that no app uses.
@@ -59,13 +61,26 @@ impl Tree {
     pub(crate) fn new(range: RangeInclusive<u16>, role: Role) -> Self {
         let free = range.clone().filter(|port| *port != 0).collect();
         let groups = OrdMap::unit(PathId::root(), Group::default());
-        Self { groups, definitions: OrdMap::new(), uses: OrdMap::new(), free, range, role }
+        Self {
+            groups,
+            definitions: OrdMap::new(),
+            jobs: OrdMap::new(),
+            uses: OrdMap::new(),
+            free,
+            range,
+            role,
+        }
     }
 
     /// Hides the apps and groups outside `scope`. Their service ports stay taken.
     pub(crate) fn limited_to(&self, scope: &Scope) -> Self {
         let groups = scope.select_with_parents(&self.groups);
-        Self { groups, definitions: scope.select(&self.definitions), ..self.clone() }
+        Self {
+            groups,
+            definitions: scope.select(&self.definitions),
+            jobs: scope.select(&self.jobs),
+            ..self.clone()
+        }
     }
 
     pub(crate) fn get(&self, app: &AppId) -> Option<&Arc<VersionedRunSpec>> {

@@ -93,6 +93,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
             TaskSelection::Named(tasks) => Note::new("KILL_TASKS").with_subjects(tasks),
         },
         Command::ChangeVolume { volume, change, .. } => volume_note(change).with_subject(volume),
+        Command::Job { change, .. } => job_note(change).with_subject(change.job()),
         Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
         Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
@@ -112,6 +113,18 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         }
         _ => Note::default(),
     }
+}
+
+fn job_note(change: &jobs_core::Request) -> Note {
+    use jobs_core::{Expected, Request};
+    Note::new(match change {
+        Request::Put { expected: Expected::Absent, .. } => "CREATE_JOB",
+        Request::Put { .. } => "UPDATE_JOB",
+        Request::Remove { .. } => "DELETE_JOB",
+        Request::Run { .. } => "RUN_JOB",
+        Request::Stop { .. } => "STOP_JOB",
+        Request::MarkSucceeded { .. } => "MARK_JOB_SUCCEEDED",
+    })
 }
 
 fn volume_note(change: &VolumeChange) -> Note {

@@ -22,6 +22,7 @@ pub(super) struct EffectHandlers {
     /// The committed snapshot that corresponds to the effects being released.
     pub(super) stored: watch::Receiver<Arc<Snapshot>>,
     pub(super) calls: Calls,
+    pub(super) calls_of_jobs: Calls,
     pub(super) probes: mpsc::UnboundedSender<ProbeRequest>,
 }
 
@@ -37,6 +38,7 @@ impl driver::EffectHandlers for EffectHandlers {
                 self.events.publish_from(*event, &self.stored.borrow());
             }
             Effect::Call(call) => self.calls.push(call),
+            Effect::JobsCall(call) => self.calls_of_jobs.push(call),
             Effect::Probe(request) => {
                 if self.probes.send(*request).is_err() {
                     debug!("dropped a request to the prober, which has stopped");

@@ -25,6 +25,7 @@ mod groups;
 mod headers;
 pub(crate) mod history;
 mod info;
+mod jobs;
 mod label_selector;
 mod logging;
 mod member;
@@ -232,6 +233,10 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/volumes/{id}/move", any(copies::relocate))
         .route("/ekiden/v1/volumes/{id}/cancel", any(copies::cancel))
         .route("/ekiden/v1/protection/{*rest}", any(copies::protection))
+        .merge(
+            jobs_service::routes()
+                .route_layer(middleware::from_fn_with_state(api.clone(), jobs::connect)),
+        )
         // Routes that store changes must be added above this line, so that the full-disk check covers them.
         .route_layer(middleware::from_fn_with_state(
             Arc::new(api.clone()),

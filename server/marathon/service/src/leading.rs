@@ -10,7 +10,7 @@ use bytes::Bytes;
 use coordination::{Election, Leadership, Session};
 use driver::{Fenced, leader};
 use host::clock::Clock;
-use marathon_core::{Command, Marathon, Start, records};
+use marathon_core::{Command, Framework, Marathon, Start, records};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::info;
@@ -57,9 +57,9 @@ impl leader::Candidate for Candidate {
             now: self.clock.now(),
             wall: self.clock.wall(),
         };
-        // The records are loaded in two calls, one for each prefix. They cannot change between the calls, because only
+        // The records are loaded in one call for each folder. They cannot change between the calls, because only
         // the leader (this process) writes them.
-        let loaded = [records::PREFIX, records::extensions::PREFIX].map(|it| self.session.load(it));
+        let loaded = records::FOLDERS.map(|it| self.session.load(it));
         Ok(Marathon::recover(start, loaded.iter().flat_map(|records| records.iter()))?)
     }
 
@@ -96,6 +96,7 @@ impl Candidate {
     async fn run_core(&self, core: Marathon, leadership: &Leadership) {
         let (handle, inbox) = driver::channel(&core, INBOX, leadership.lease());
         let (calls, outgoing) = scheduler::calls();
+        let (calls_of_jobs, outgoing_of_jobs) = scheduler::calls();
         let (probes, probe_orders) = mpsc::unbounded_channel();
         let ports = EffectHandlers {
             replies: self.replies.clone(),
@@ -103,11 +104,13 @@ impl Candidate {
             metrics: self.metrics.clone(),
             stored: handle.subscribe(),
             calls,
+            calls_of_jobs,
             probes,
         };
         let tap = self.events.tap();
         self.metrics.elected(self.clock.now());
-        let scheduler = Scheduler {
+        let scheduler = |framework, calls| Scheduler {
+            framework,
             config: self.config.clone(),
             core: handle.clone(),
             master: self
@@ -115,7 +118,7 @@ impl Candidate {
                 .leading_master
                 .clone()
                 .unwrap_or_else(|| self.session.leader(Election::Mesos)),
-            calls: outgoing,
+            calls,
             events: self.events.clone(),
             metrics: self.metrics.clone(),
         };
@@ -141,7 +144,8 @@ impl Candidate {
             ended = driver.ended() => info!(?ended, "Marathon's main loop has stopped"),
             () = leadership.lost() => {}
             () = abdicated => {}
-            () = scheduler.run() => {}
+            () = Box::pin(scheduler(Framework::Apps, outgoing).run()) => {}
+            () = Box::pin(scheduler(Framework::Jobs, outgoing_of_jobs).run()) => {}
             () = webhooks::run(&self.config, tap, handle.subscribe(), leadership.lease()) => {}
             () = prober::run(probe_orders, self.config.core.max_concurrent_probes, handle.clone()) => {}
         }

@@ -1,4 +1,4 @@
-//! Client of the Mesos scheduler API. It keeps one subscription to the leading Mesos master.
+//! Client of the Mesos scheduler API. It keeps one subscription to the leading Mesos master, for apps or for jobs.
 //!
 //! Both calls and events are encoded as Protobuf. Calls are sent one at a time, so the master receives them in the
 //! order in which Marathon issued them. If the master is too busy for a call, the call is retried and the subscription
@@ -9,6 +9,7 @@ mod calls;
 mod connection;
 mod refused;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
-use marathon_core::{Command, Marathon};
+use marathon_core::{Command, Framework, Marathon, Snapshot};
 use model::{FrameworkId, OfferId, Role};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::event::Type;
@@ -53,6 +54,7 @@ const REMOVED: &str = "Framework has been removed";
 
 /// Marathon's side of the connection to Mesos.
 pub(super) struct Scheduler {
+    pub(super) framework: Framework,
     pub(super) config: MarathonConfig,
     pub(super) core: driver::Handle<Marathon>,
     /// Content of the leading master's election node.
@@ -78,6 +80,11 @@ enum Ended {
 impl Scheduler {
     /// Stays subscribed to the leading master, reconnecting as needed, until the core stops.
     pub(super) async fn run(mut self) {
+        let is_needed =
+            |state: &Arc<Snapshot>| self.framework == Framework::Apps || state.jobs.is_in_use();
+        if self.core.subscribe().wait_for(is_needed).await.is_err() {
+            return;
+        }
         let mut pause = FIRST_PAUSE;
         loop {
             let Some(address) = self.leading_master().await else { return };
@@ -87,7 +94,7 @@ impl Scheduler {
                 pause = FIRST_PAUSE;
             }
             if matches!(ended, Ended::NoCore)
-                || self.core.send(Command::Disconnected).await.is_err()
+                || self.core.send(self.framework.address(Command::Disconnected)).await.is_err()
             {
                 return;
             }
@@ -113,8 +120,8 @@ impl Scheduler {
     /// Subscribes and stays subscribed as long as possible. Returns whether the master accepted the subscription, and
     /// why the subscription ended.
     async fn subscribe(&mut self, address: &str) -> (bool, Ended) {
-        let framework = self.core.snapshot().framework.clone();
-        let call = subscribe_call(&self.config, framework.as_ref());
+        let kind = self.framework;
+        let call = subscribe_call(&self.config, kind, kind.id(&self.core.snapshot()).as_ref());
         let connection = Connection::new(address, self.config.login.clone());
         let subscribed = tokio::select! {
             subscribed = connection.subscribe(&call) => subscribed,
@@ -138,7 +145,7 @@ impl Scheduler {
         let reading = read(
             subscription,
             connection.address(),
-            core,
+            (core, kind),
             accepted,
             calls.backlog(),
             &self.events,
@@ -147,7 +154,7 @@ impl Scheduler {
         let sending = async {
             let id = accepted_id.wait_for(Option::is_some).await.ok().and_then(|id| id.clone());
             let Some(id) = id else { return std::future::pending().await };
-            let framework = framework_info(&self.config, Some(&id));
+            let framework = framework_info(&self.config, kind, Some(&id));
             send(&lease, &connection, &stream_id, &framework, calls, encode).await
         };
         let ended = tokio::select! {
@@ -173,7 +180,7 @@ async fn changed(master: &mut watch::Receiver<Option<Bytes>>, address: &str) {
 async fn read(
     mut subscription: Subscription,
     address: &str,
-    core: driver::Handle<Marathon>,
+    (core, kind): (driver::Handle<Marathon>, Framework),
     accepted: watch::Sender<Option<FrameworkId>>,
     mut backlog: Backlog,
     events: &Events,
@@ -203,18 +210,21 @@ async fn read(
         let command = match command(event, address, home.as_ref()) {
             Ok(command) => command,
             Err(message) => {
-                if message == REMOVED && core.send(Command::FrameworkRemoved).await.is_err() {
+                if message == REMOVED
+                    && core.send(kind.address(Command::FrameworkRemoved)).await.is_err()
+                {
                     return Ended::NoCore;
                 }
                 return Ended::Refused(message);
             }
         };
         let Some(command) = command else { continue };
-        metrics.count_command(&command);
         let framework = match &command {
             Command::Subscribed { framework, .. } => Some(framework.clone()),
             _ => None,
         };
+        let command = kind.address(command);
+        metrics.count_command(&command);
         if core.send(command).await.is_err() {
             return Ended::NoCore;
         }
@@ -299,7 +309,7 @@ async fn send(
             Err(error) if error.is_refusal() && matches!(call, Call::SetRoles(_)) => {
                 let role = roles.refuse_newest();
                 error!(
-                    "some apps cannot start without the role `{role}`; allow it in the master's --roles and ACLs: {error}"
+                    "some apps or jobs cannot start without the role `{role}`; allow it in the master's --roles and ACLs: {error}"
                 );
             }
             Err(error) => return error.into(),
@@ -334,8 +344,12 @@ async fn send_one(
 }
 
 /// The SUBSCRIBE call.
-fn subscribe_call(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v1::scheduler::Call {
-    let framework_info = framework_info(config, framework);
+fn subscribe_call(
+    config: &MarathonConfig,
+    kind: Framework,
+    framework: Option<&FrameworkId>,
+) -> v1::scheduler::Call {
+    let framework_info = framework_info(config, kind, framework);
     v1::scheduler::Call {
         framework_id: framework_info.id.clone(),
         r#type: Some(v1::scheduler::call::Type::Subscribe.into()),
@@ -344,7 +358,11 @@ fn subscribe_call(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
     }
 }
 
-fn framework_info(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v1::FrameworkInfo {
+fn framework_info(
+    config: &MarathonConfig,
+    of: Framework,
+    framework: Option<&FrameworkId>,
+) -> v1::FrameworkInfo {
     use v1::framework_info::Capability;
     use v1::framework_info::capability::Type as Kind;
     let id = framework.map(|id| v1::FrameworkId { value: id.to_string() });
@@ -352,20 +370,27 @@ fn framework_info(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
         [Kind::PartitionAware, Kind::RegionAware, Kind::MultiRole, Kind::GpuResources];
     let label = |key: &str| v1::Label { key: key.to_owned(), value: Some("true".to_owned()) };
     let capability = |kind: Kind| Capability { r#type: Some(kind.into()) };
+    let (name, page, labels) = match of {
+        Framework::Apps => (
+            &*config.framework_name,
+            "",
+            &[PROGRESS_LABEL, MOVES_TASKS_LABEL, FOLLOWS_AGENTS_LABEL][..],
+        ),
+        // With this label, a drain gives runs the time to finish.
+        Framework::Jobs => ("jobs", "/ui/jobs", &[MOVES_TASKS_LABEL][..]),
+    };
     v1::FrameworkInfo {
         user: config.mesos_user.clone(),
         principal: config.core.principal.clone(),
-        name: config.framework_name.clone(),
+        name: name.to_owned(),
         id,
         failover_timeout: Some(config.failover_timeout.as_secs_f64()),
         checkpoint: Some(true),
         roles: vec![config.core.role.to_string()],
         hostname: Some(config.hostname.clone()),
-        webui_url: Some(config.webui_url()),
+        webui_url: Some(config.webui_url() + page),
         capabilities: capabilities.map(capability).into(),
-        labels: Some(v1::Labels {
-            labels: [PROGRESS_LABEL, MOVES_TASKS_LABEL, FOLLOWS_AGENTS_LABEL].map(label).into(),
-        }),
+        labels: Some(v1::Labels { labels: labels.iter().copied().map(label).collect() }),
         ..v1::FrameworkInfo::default()
     }
 }

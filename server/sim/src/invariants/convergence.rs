@@ -45,6 +45,7 @@ impl World {
         if kills > 0 {
             return Err(format!("{kills} tasks have been told to stop but are still running"));
         }
+        self.check_runs_settled(published)?;
         self.batch.check_settled()?;
         let mut owned = self.check_instances_settled(published)?;
         let others = self.batch.tasks.iter();

@@ -246,7 +246,9 @@ impl World {
         self.check_resources(machine);
         self.guard_looks(machine);
         self.check_copies(machine, name);
-        if !self.faults.is_over && self.random.percent(self.faults.short_lived_percent) {
+        if let Some((lifetime, status)) = self.run_started(&task) {
+            self.exit_later(machine, name, run, lifetime, (status, false));
+        } else if !self.faults.is_over && self.random.percent(self.faults.short_lived_percent) {
             let lifetime = self.random.millis(200, 30_000);
             let status = if self.random.percent(50) { 0 } else { 1 };
             self.exit_later(machine, name, run, lifetime, (status, true));

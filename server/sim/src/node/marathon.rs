@@ -1,17 +1,15 @@
 //! The leading Marathon and its simulated I/O: replies to clients and calls to the master.
 
-use std::time::Duration;
-
 use coordination::{Election, Loaded};
 use marathon_core::effect::{Call, Reply};
-use marathon_core::{Command, Effect, Marathon, Settings, Snapshot, Start, records};
+use marathon_core::{Command, Effect, Framework, Marathon, Settings, Snapshot, Start, records};
 use model::RequestId;
 use runtime::Released;
 
 use super::scheduler::Scheduler;
 use crate::bug::Bug;
 use crate::driver::Driver;
-use crate::event::{NodeEvent, ProcessId};
+use crate::event::ProcessId;
 use crate::world::World;
 
 /// The state of Marathon during one term as leader.
@@ -19,7 +17,7 @@ use crate::world::World;
 pub(crate) struct LeadingMarathon {
     pub(crate) leadership: u64,
     pub(super) driver: Driver<Marathon>,
-    pub(crate) scheduler: Scheduler,
+    pub(crate) schedulers: Vec<Scheduler>,
     /// Latest committed state.
     pub(crate) published: Snapshot,
 }
@@ -40,7 +38,7 @@ impl World {
         let start = Start { settings, seed, now: self.now, wall: self.wall() };
         let recovered = Marathon::recover(
             start,
-            state.iter().filter(|(path, _)| path.starts_with(records::PREFIX)),
+            state.iter().filter(|(path, _)| records::FOLDERS.iter().any(|it| path.starts_with(it))),
         );
         let core = match recovered {
             Ok(core) => core,
@@ -50,14 +48,14 @@ impl World {
         self.nodes[node].marathon = Some(LeadingMarathon {
             leadership,
             driver: Driver::new(core, Vec::new()),
-            scheduler: Scheduler::default(),
+            schedulers: Vec::new(),
             published,
         });
         if self.nodes[node].candidacy(Election::Marathon).holds_lease() {
             self.check_apps(node);
         }
         self.enqueue_for_marathon(node, Command::WallClockRead(self.wall()));
-        self.schedule_node_event(node, Duration::ZERO, NodeEvent::Subscribe { leadership });
+        self.start_scheduler(node, leadership, Framework::Apps);
     }
 
     pub(crate) fn enqueue_for_marathon(&mut self, node: usize, command: Command) {
@@ -85,6 +83,10 @@ impl World {
                 return;
             };
             let before = std::mem::replace(&mut marathon.published, snapshot);
+            if marathon.published.jobs.is_in_use() && marathon.schedulers.len() == 1 {
+                self.last_id += 1;
+                self.start_scheduler(node, self.last_id, Framework::Jobs);
+            }
             self.check_marathon(node, &before);
             for effect in effects {
                 if !self.survives_step(ProcessId::Node(node))
@@ -108,25 +110,32 @@ impl World {
                 let outcome = self.answer_marathon(&order);
                 self.enqueue_for_marathon(node, Command::Probed { probe: order.id, outcome });
             }
-            Effect::Call(call) => {
-                let is_terminal = |world: &Self| match &call {
-                    Call::Acknowledge { uuid, .. } => world.check.updates.is_terminal(uuid),
-                    _ => false,
-                };
-                if self.options.bug == Some(Bug::AcknowledgementDropped) && is_terminal(self) {
-                    return;
-                }
-                if self.options.bug == Some(Bug::KillDropped) && matches!(call, Call::Kill { .. }) {
-                    return;
-                }
-                if let Call::Acknowledge { uuid, task, .. } = &call {
-                    self.check.terminal.acknowledged(&self.check.updates, task, uuid);
-                }
-                let Some(marathon) = &mut self.nodes[node].marathon else { return };
-                marathon.scheduler.calls.push_back(call);
-                self.send_next_call(node);
-            }
+            Effect::Call(call) => self.queue_call(node, Framework::Apps, call),
+            Effect::JobsCall(call) => self.queue_call(node, Framework::Jobs, call),
         }
+    }
+
+    fn queue_call(&mut self, node: usize, kind: Framework, call: Call) {
+        let is_terminal = |world: &Self| match &call {
+            Call::Acknowledge { uuid, .. } => world.check.updates.is_terminal(uuid),
+            _ => false,
+        };
+        if self.options.bug == Some(Bug::AcknowledgementDropped) && is_terminal(self) {
+            return;
+        }
+        if self.options.bug == Some(Bug::KillDropped) && matches!(call, Call::Kill { .. }) {
+            return;
+        }
+        if let Call::Acknowledge { uuid, task, .. } = &call {
+            self.check.terminal.acknowledged(&self.check.updates, task, uuid);
+        }
+        let Some(marathon) = &mut self.nodes[node].marathon else { return };
+        let Some(scheduler) = marathon.schedulers.iter_mut().find(|it| it.kind == kind) else {
+            return;
+        };
+        scheduler.calls.push_back(call);
+        let client = scheduler.id;
+        self.send_next_call(node, client);
     }
 
     fn reply_to_client(&mut self, node: usize, to: RequestId, reply: &Reply) {
@@ -134,7 +143,7 @@ impl World {
             let text = match reply {
                 Reply::Deploying(deploying) => format!("deploying {}", deploying.id),
                 Reply::Killing { instances, .. } => format!("killing {}", instances.len()),
-                Reply::Done => "done".to_owned(),
+                Reply::Done | Reply::Job(_) => "done".to_owned(),
                 Reply::Refused(refusal) => format!("refused: {refusal}"),
             };
             format!("node {node}: answer to request {}: {text}", to.0)

@@ -201,8 +201,8 @@ impl World {
     }
 
     fn answer_call(&mut self, caller: Caller, is_ok: bool) {
-        let Caller { node, incarnation, leadership, number } = caller;
-        let what = NodeEvent::CallAnswered { leadership, number, is_ok };
+        let Caller { node, incarnation, client, number } = caller;
+        let what = NodeEvent::CallAnswered { client, number, is_ok };
         let delay = self.random.micros(30, 2_000);
         self.schedule(self.now + delay, Event::Node { node, incarnation, what });
     }

@@ -7,11 +7,11 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use coordination::Election;
-use marathon_core::Command;
 use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
+use marathon_core::{Command, Framework};
 use master_core::StreamId;
 use model::{FrameworkId, OfferId};
 use proto::mesos::v1;
@@ -33,10 +33,13 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 /// The error that the master returns for a framework id that can no longer be used.
 const REMOVED: &str = "Framework has been removed";
 
-/// The state of Marathon's scheduler API client.
-#[derive(Debug, Default)]
+/// The state of one of the leader's two clients.
+#[derive(Debug)]
 pub(crate) struct Scheduler {
-    pub(crate) calls: VecDeque<Call>,
+    /// Unique in the run.
+    pub(super) id: u64,
+    pub(super) kind: Framework,
+    pub(super) calls: VecDeque<Call>,
     subscription: Option<Subscription>,
     pause: Option<Duration>,
     waits_for_master: bool,
@@ -55,40 +58,55 @@ struct Subscription {
 }
 
 impl World {
+    pub(super) fn start_scheduler(&mut self, node: usize, id: u64, kind: Framework) {
+        let Some(marathon) = &mut self.nodes[node].marathon else { return };
+        marathon.schedulers.push(Scheduler {
+            id,
+            kind,
+            calls: VecDeque::new(),
+            subscription: None,
+            pause: None,
+            waits_for_master: false,
+            last_call_number: 0,
+        });
+        self.schedule_node_event(node, Duration::ZERO, NodeEvent::Subscribe { client: id });
+    }
+
+    fn scheduler(&mut self, node: usize, client: u64) -> Option<&mut Scheduler> {
+        self.nodes[node].marathon.as_mut()?.schedulers.iter_mut().find(|it| it.id == client)
+    }
+
+    pub(super) fn clients_of(&self, node: usize) -> Vec<u64> {
+        self.nodes[node].marathon.iter().flat_map(|it| &it.schedulers).map(|it| it.id).collect()
+    }
+
     /// Subscribes to the leading master, or waits until there is one.
-    pub(crate) fn subscribe(&mut self, node: usize, leadership: u64) {
+    pub(crate) fn subscribe(&mut self, node: usize, client: u64) {
         let leader = self.nodes[node].known_master;
-        let Some(marathon) =
-            self.nodes[node].marathon.as_mut().filter(|m| m.leadership == leadership)
+        let Some(scheduler) = self.scheduler(node, client).filter(|it| it.subscription.is_none())
         else {
             return;
         };
-        if marathon.scheduler.subscription.is_some() {
-            return;
-        }
-        let Some(master) = leader else {
-            marathon.scheduler.waits_for_master = true;
-            return;
-        };
-        marathon.scheduler.waits_for_master = false;
-        let framework = marathon.published.framework.clone();
+        scheduler.waits_for_master = leader.is_none();
+        let (Some(master), of) = (leader, scheduler.kind) else { return };
+        let framework = self.nodes[node].marathon.as_ref().and_then(|it| of.id(&it.published));
         let is_open = self.is_responsive(ProcessId::Node(master));
         // Subscribing fails on a full disk, because the master must store a subscription before it responds.
         let is_open = is_open && !self.nodes[master].disk.is_full;
         let Some(master_leadership) =
             self.leadership_of(master, Election::Mesos).filter(|_| is_open)
         else {
-            return self.subscription_failed(node, leadership);
+            return self.subscription_failed(node, client);
         };
         let stream = StreamId::new(format!("stream-{}", self.random.next()));
         let incarnation = self.nodes[node].incarnation;
-        let kind = network::Kind::Stream { marathon: node, leadership, stream: stream.clone() };
+        let kind = network::Kind::Stream { marathon: node, client, stream: stream.clone() };
         let connection = self.connect(kind, master, master_leadership, incarnation);
         if let Some(master) = &mut self.nodes[master].master {
             master.streams.insert(stream.clone(), connection);
         }
-        if let Some(marathon) = &mut self.nodes[node].marathon {
-            marathon.scheduler.subscription = Some(Subscription {
+        if let Some(scheduler) = self.scheduler(node, client) {
+            scheduler.subscription = Some(Subscription {
                 node: master,
                 connection,
                 stream: stream.clone(),
@@ -101,45 +119,41 @@ impl World {
         self.enqueue_for_master(master, master_core::Command::Subscribe { stream, subscribe });
     }
 
-    fn subscription_failed(&mut self, node: usize, leadership: u64) {
-        self.enqueue_for_marathon(node, Command::Disconnected);
-        let Some(marathon) = &mut self.nodes[node].marathon else { return };
-        let pause = marathon.scheduler.pause.unwrap_or(FIRST_PAUSE);
-        marathon.scheduler.pause = Some((pause * 2).min(LONGEST_PAUSE));
-        self.schedule_node_event(node, pause, NodeEvent::Subscribe { leadership });
+    fn subscription_failed(&mut self, node: usize, client: u64) {
+        let Some(scheduler) = self.scheduler(node, client) else { return };
+        let pause = scheduler.pause.unwrap_or(FIRST_PAUSE);
+        scheduler.pause = Some((pause * 2).min(LONGEST_PAUSE));
+        let of = scheduler.kind;
+        self.enqueue_for_marathon(node, of.address(Command::Disconnected));
+        self.schedule_node_event(node, pause, NodeEvent::Subscribe { client });
     }
 
     /// Ends the subscription. Also opens a new one if `is_resumed` is set.
-    pub(crate) fn end_subscription(&mut self, node: usize, is_resumed: bool) {
-        let Some(marathon) = &mut self.nodes[node].marathon else { return };
-        let leadership = marathon.leadership;
-        let Some(subscription) = marathon.scheduler.subscription.take() else { return };
+    pub(crate) fn end_subscription(&mut self, node: usize, client: u64, is_resumed: bool) {
+        let Some(scheduler) = self.scheduler(node, client) else { return };
+        let Some(subscription) = scheduler.subscription.take() else { return };
         if subscription.framework.is_some() {
-            marathon.scheduler.pause = None;
+            scheduler.pause = None;
         }
         self.trace.note(self.now, || format!("node {node}: Marathon's subscription ended"));
         self.send(subscription.connection, Side::Master, Message::Fin);
         if is_resumed {
-            self.subscription_failed(node, leadership);
+            self.subscription_failed(node, client);
         }
     }
 
     /// Resubscribes if another master leads now.
     pub(crate) fn master_may_have_changed(&mut self, node: usize) {
         let leader = self.nodes[node].known_master;
-        let Some(marathon) = &self.nodes[node].marathon else { return };
-        let leadership = marathon.leadership;
-        match &marathon.scheduler.subscription {
-            // Masters are compared only by address, so Marathon does not resubscribe here if the same master is
-            // re-elected.
-            Some(subscription) => {
-                let is_same = leader == Some(subscription.node);
-                if !is_same {
-                    self.end_subscription(node, true);
-                }
+        for client in self.clients_of(node) {
+            let Some(scheduler) = self.scheduler(node, client) else { continue };
+            match &scheduler.subscription {
+                // Masters are compared only by address, so Marathon does not resubscribe here if the same master is
+                // re-elected.
+                Some(it) if leader != Some(it.node) => self.end_subscription(node, client, true),
+                None if scheduler.waits_for_master => self.subscribe(node, client),
+                Some(_) | None => {}
             }
-            None if marathon.scheduler.waits_for_master => self.subscribe(node, leadership),
-            None => {}
         }
     }
 
@@ -147,26 +161,26 @@ impl World {
     pub(crate) fn stream_receives(
         &mut self,
         node: usize,
-        leadership: u64,
+        client: u64,
         connection: u64,
         message: Message,
     ) {
-        let Some(marathon) =
-            self.nodes[node].marathon.as_mut().filter(|m| m.leadership == leadership)
-        else {
+        let Some(scheduler) = self.scheduler(node, client) else {
             return;
         };
-        let current = marathon.scheduler.subscription.as_mut();
+        let (of, current) = (scheduler.kind, scheduler.subscription.as_mut());
         let Some(subscription) = current.filter(|s| s.connection == connection) else { return };
-        let Message::Event(event) = message else { return self.end_subscription(node, true) };
+        let Message::Event(event) = message else {
+            return self.end_subscription(node, client, true);
+        };
         let command = match command_of(&event) {
             Ok(Some(command)) => command,
             Ok(None) => return,
             Err(message) => {
                 if message == REMOVED {
-                    self.enqueue_for_marathon(node, Command::FrameworkRemoved);
+                    self.enqueue_for_marathon(node, of.address(Command::FrameworkRemoved));
                 }
-                return self.end_subscription(node, true);
+                return self.end_subscription(node, client, true);
             }
         };
         if let Command::Subscribed { framework, .. } = &command {
@@ -181,16 +195,14 @@ impl World {
             });
         }
         self.framework_receives(&command);
-        self.enqueue_for_marathon(node, command);
-        self.send_next_call(node);
+        self.enqueue_for_marathon(node, of.address(command));
+        self.send_next_call(node, client);
     }
 
     /// Sends the oldest waiting call if none is in flight.
-    pub(crate) fn send_next_call(&mut self, node: usize) {
+    pub(crate) fn send_next_call(&mut self, node: usize, client: u64) {
         let incarnation = self.nodes[node].incarnation;
-        let Some(marathon) = &mut self.nodes[node].marathon else { return };
-        let leadership = marathon.leadership;
-        let scheduler = &mut marathon.scheduler;
+        let Some(scheduler) = self.scheduler(node, client) else { return };
         let Some(subscription) = &mut scheduler.subscription else { return };
         let Some(framework) = subscription.framework.clone() else { return };
         if subscription.call_in_flight.is_some() {
@@ -201,7 +213,7 @@ impl World {
         let number = scheduler.last_call_number;
         subscription.call_in_flight = Some(number);
         let (master, stream) = (subscription.node, subscription.stream.clone());
-        let caller = Caller { node, incarnation, leadership, number };
+        let caller = Caller { node, incarnation, client, number };
         let info =
             subscribe_call(Some(&framework), self.check.every_agent.is_some()).framework_info;
         let call = Box::new(call_to_v1(&call, &info));
@@ -210,34 +222,28 @@ impl World {
             let what = Event::CallArrives { node: master, caller, stream, call };
             self.schedule(self.now + delay, what);
         }
-        self.schedule_node_event(
-            node,
-            ANSWER_TIMEOUT,
-            NodeEvent::CallOverdue { leadership, number },
-        );
+        self.schedule_node_event(node, ANSWER_TIMEOUT, NodeEvent::CallOverdue { client, number });
     }
 
-    pub(crate) fn call_answered(&mut self, node: usize, leadership: u64, number: u64, is_ok: bool) {
-        let Some(marathon) =
-            self.nodes[node].marathon.as_mut().filter(|m| m.leadership == leadership)
-        else {
+    pub(crate) fn call_answered(&mut self, node: usize, client: u64, number: u64, is_ok: bool) {
+        let Some(scheduler) = self.scheduler(node, client) else {
             return;
         };
-        let Some(subscription) = &mut marathon.scheduler.subscription else { return };
+        let Some(subscription) = &mut scheduler.subscription else { return };
         if subscription.call_in_flight != Some(number) {
             return; // The call belongs to an earlier subscription, or was answered before its time-out.
         }
         subscription.call_in_flight = None;
         if is_ok {
-            self.send_next_call(node);
+            self.send_next_call(node, client);
         } else {
-            self.end_subscription(node, true);
+            self.end_subscription(node, client, true);
         }
     }
 
-    /// Returns the connection of Marathon's event stream.
+    /// Returns the connection of the youngest client's event stream.
     pub(crate) fn stream_of(&self, node: usize) -> Option<u64> {
-        let scheduler = &self.nodes[node].marathon.as_ref()?.scheduler;
+        let scheduler = self.nodes[node].marathon.as_ref()?.schedulers.last()?;
         Some(scheduler.subscription.as_ref()?.connection)
     }
 }

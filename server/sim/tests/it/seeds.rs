@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Report, run, run_on_every_agent, run_with_copies, run_with_drains, run_with_names,
-    run_with_pods, run_with_residents, run_with_volumes,
+    Options, Report, run, run_on_every_agent, run_with_copies, run_with_drains, run_with_jobs,
+    run_with_names, run_with_pods, run_with_residents, run_with_volumes,
 };
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
@@ -112,4 +112,13 @@ fn seeds_pass_with_an_app_on_every_agent() {
     });
     let launches: usize = launches.sum();
     assert!(launches > 100, "the apps were launched only {launches} times");
+}
+
+#[test]
+fn seeds_pass_with_jobs_under_failovers_and_clock_jumps() {
+    let started = (0..16).map(|seed| {
+        run_with_jobs(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
+    });
+    let started: usize = started.sum();
+    assert!(started > 100, "only {started} runs have started");
 }

@@ -64,8 +64,8 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
     if is_report || path == CHECK_PATH || DRY_RUNS.contains(&path) {
         return AuditMode::Never;
     }
-    let is_dry_run =
-        path.starts_with("/v2/groups") && Query::of(uri).bool("dryRun", false) == Ok(true);
+    let is_dry_run = (path.starts_with("/v2/groups") || path.starts_with(wire::jobs::PATH))
+        && Query::of(uri).bool("dryRun", false) == Ok(true);
     // A write to the certificate store is audited only if its handler adds a note, because load balancers also make
     // routine writes there for their ACME orders.
     let is_call = is_below_endpoint(path, "api/v1")

@@ -55,6 +55,10 @@ impl Scope {
             roster: state.roster.clone(),
             // Its apps are only ever looked up by those above.
             network: state.network.clone(),
+            jobs: jobs_core::Snapshot {
+                framework: state.jobs.framework.clone(),
+                jobs: self.select(&state.jobs.jobs),
+            },
             documents: secrets.map(|(key, secret)| (key.clone(), secret.clone())).collect(),
             clock: state.clock,
         }
@@ -150,6 +154,13 @@ impl Scope {
             step.actions.retain(|action| self.contains(&action.app));
         }
         let plan = Arc::new(DeploymentPlan::new(plan.id.clone(), plan.version, steps, intents));
-        Some(Arc::new(Deployment { plan, staged: self.select(&deployment.staged), ..*deployment }))
+        let awaited_jobs =
+            deployment.awaited_jobs.iter().filter(|it| self.contains(it)).cloned().collect();
+        Some(Arc::new(Deployment {
+            plan,
+            awaited_jobs,
+            staged: self.select(&deployment.staged),
+            ..*deployment
+        }))
     }
 }

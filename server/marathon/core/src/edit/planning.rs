@@ -74,6 +74,9 @@ impl Edit {
             intents.iter().try_for_each(check_kind)?;
             intents.iter().try_for_each(|intent| draft.tree.check_role(intent))?;
         }
+        if let Some(taken) = intents.iter().find(|it| old.jobs.contains_key(&it.app)) {
+            return Err(jobs_core::Refusal::Exists(taken.app.clone()).into());
+        }
         super::volumes::check(state, &intents, &draft.tree, self.is_rollback)?;
         let inherited = self.unfinished_upgrades(state, &intents, &draft);
         inherited.keys().for_each(|app| draft.renew(app));
@@ -118,7 +121,8 @@ impl Edit {
     }
 
     /// Finds the upgrades in progress that this edit would leave unfinished. That happens when the edit cancels an
-    /// upgrade's deployment without changing the app's configuration.
+    /// upgrade's deployment without changing the app's configuration. An upgrade that has yet to pass a job is inherited
+    /// even with a change, since the definition that waited has never run.
     fn unfinished_upgrades(
         &self,
         state: &Snapshot,
@@ -135,9 +139,18 @@ impl Edit {
                 let was_upgrading = original
                     .as_ref()
                     .is_none_or(|old| old.info.last_config_change_at != configured_at);
-                if was_upgrading
-                    && configured_at != draft.version
-                    && has_outdated_instances(state, &target.spec)
+                let is_kept = configured_at != draft.version;
+                let is_gated = || {
+                    let whole = Intent {
+                        app: app.clone(),
+                        original: original.clone(),
+                        target: Some(Arc::clone(target)),
+                    };
+                    deployment.holds(app)
+                        && !draft.tree.jobs_before([&whole].into_iter()).is_empty()
+                };
+                if (was_upgrading && is_kept && has_outdated_instances(state, &target.spec))
+                    || ((is_kept || !self.is_rollback) && is_gated())
                 {
                     let staged = deployment.staged.get(app).filter(|_| target.spec.instances() > 0);
                     let staged =
@@ -269,8 +282,11 @@ impl Draft {
         if self.tree.get(id).is_some() {
             return Err(Refusal::GroupIsApp(id.clone()));
         }
-        if let Some(other) =
-            group.dependencies.iter().find(|it| it.is_within(id) || id.is_within(it))
+        if let Some(other) = group
+            .dependencies
+            .iter()
+            .filter(|it| !self.tree.jobs.contains_key(*it))
+            .find(|it| it.is_within(id) || id.is_within(it))
         {
             return Err(Refusal::CyclicDependencies(vec![id.clone(), other.clone()]));
         }

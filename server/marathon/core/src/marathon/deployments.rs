@@ -74,7 +74,8 @@ impl Marathon {
         self.publish(Event::DeploymentInfo(info));
         self.publish_check_events(&deployment);
         self.await_step(&deployment);
-        self.state.deployments.insert(id, Arc::new(deployment));
+        self.state.deployments.insert(id.clone(), Arc::new(deployment));
+        self.review_gate(&id);
     }
 
     /// Publishes an event for each health check that the step adds or removes.
@@ -154,6 +155,7 @@ impl Marathon {
         let id = &deployment.plan.id;
         self.state.deployments.remove(id);
         self.rollouts.forget(id);
+        self.jobs.release(id.as_str(), &deployment.awaited_jobs);
         for intent in &deployment.plan.intents {
             self.state.locks.remove(&intent.app);
             self.pending.touch(&intent.app);
@@ -220,6 +222,7 @@ impl Marathon {
         // Wait for every app in the step again, including apps whose action was already done. Those apps may get new
         // instances of the old version during the pause.
         self.await_step(deployment);
+        self.review_gate(id);
     }
 
     /// Modifies a running deployment. Returns false if no deployment has this id.

@@ -1,4 +1,4 @@
-//! Keeps the map of the cluster's network in step with the apps.
+//! Keeps the map of the cluster's network in step with the apps. A job counts as one, and its runs as instances.
 //!
 //! Only the ranges, the agents' sockets and the claims on addresses are stored. A new leader derives the rest before it
 //! answers any agent.
@@ -80,7 +80,8 @@ impl Marathon {
     /// Runs after the apps and instances have been restored.
     pub(super) fn restore_network(&mut self, stored: StoredNetwork) {
         let StoredNetwork { ranges, subnets, addresses, sockets } = stored;
-        if ranges.is_none() && !self.state.apps.keys().any(|it| self.state.is_attached(it)) {
+        let mut ids = self.state.apps.keys().chain(self.state.jobs.jobs.keys());
+        if ranges.is_none() && !ids.any(|it| self.state.is_attached(it)) {
             return;
         }
         (self.network.subnets, self.network.addresses) = (subnets, addresses);
@@ -116,6 +117,7 @@ impl Marathon {
         let has_vips = || spec.is_some_and(|it| it.vips().next().is_some());
         let is_relevant = self.network.publishes(app)
             || spec.is_some_and(|it| it.is_attached())
+            || self.state.is_attached_job(app)
             || (!self.network.attached.is_empty() && has_vips());
         if is_relevant {
             self.network.stale.insert(app.clone());
@@ -129,7 +131,12 @@ impl Marathon {
     }
 
     fn mark_all_stale(&mut self) {
-        let known = self.state.apps.keys().chain(self.state.instances.keys());
+        let known = self
+            .state
+            .apps
+            .keys()
+            .chain(self.state.instances.keys())
+            .chain(self.state.jobs.jobs.keys());
         self.network.stale.extend(known.cloned());
     }
 

@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use jobs_core::Jobs;
 use model::{AppId, Instant, Timestamp};
+use runtime::Now;
 
 use super::Marathon;
 use super::instances::Write;
@@ -49,6 +51,7 @@ pub(super) struct Records {
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
     extensions: records::extensions::Extensions,
     network: records::network::StoredNetwork,
+    jobs: jobs_core::Snapshot,
     heads: BTreeMap<DeploymentId, Head>,
     parts: BTreeMap<(DeploymentId, u32), Part>,
 }
@@ -86,12 +89,17 @@ impl Marathon {
             register: Default::default(),
             copying: Default::default(),
             network: Default::default(),
+            jobs: Jobs::new(
+                Default::default(),
+                start.seed.swap_bytes(),
+                Now { instant: start.now, wall: start.wall },
+            ),
             probes: Default::default(),
             subscription: Default::default(),
         }
     }
 
-    /// Rebuilds the core from the records below [`records::PREFIX`] and [`records::extensions::PREFIX`]. Send a
+    /// Rebuilds the core from the records below [`records::FOLDERS`], in the order of their paths. Send a
     /// `Command::Tick` to start the core.
     ///
     /// # Errors
@@ -100,7 +108,7 @@ impl Marathon {
         start: Start,
         stored: impl IntoIterator<Item = (&'a str, &'a Bytes)>,
     ) -> Result<Self, DamagedRecord> {
-        let mut core = Self::new(start);
+        let (seed, mut core) = (start.seed.swap_bytes(), Self::new(start));
         let mut records = Records::default();
         for (path, value) in stored {
             core.load_record(path, value, &mut records)?;
@@ -126,6 +134,7 @@ impl Marathon {
         core.restore_vacating(&vacating);
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));
+        core.restore_jobs(records.jobs, seed);
         core.restore_network(records.network);
         let Snapshot { instances, versions, locks, .. } = &core.state;
         for app in instances.keys().chain(versions.keys()).chain(locks.keys()) {
@@ -140,6 +149,9 @@ impl Marathon {
         value: &Bytes,
         records: &mut Records,
     ) -> Result<(), DamagedRecord> {
+        if path.starts_with(jobs_core::records::PREFIX) {
+            return records.jobs.load(value).map_err(|error| DamagedRecord::new(path, error));
+        }
         if path.starts_with(records::extensions::PREFIX) {
             records.network.add(path, value)?;
             return records.extensions.add(path, value);

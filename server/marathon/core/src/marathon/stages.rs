@@ -148,8 +148,11 @@ impl Marathon {
     }
 
     fn fail(&mut self, deployment: &Deployment, reason: String) {
-        let edit = Edit::reverting(&self.state, deployment, Outcome::Failed(reason));
-        if let Err(refusal) = self.start_change(&edit, true, None) {
+        self.revert(deployment, &Edit::reverting(&self.state, deployment, Outcome::Failed(reason)));
+    }
+
+    pub(super) fn revert(&mut self, deployment: &Deployment, edit: &Edit) {
+        if let Err(refusal) = self.start_change(edit, true, None) {
             tracing::warn!(
                 "deployment {} has failed, but cannot be rolled back: {refusal}",
                 deployment.plan.id

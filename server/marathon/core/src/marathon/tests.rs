@@ -18,6 +18,7 @@ mod forcing;
 mod forecasting;
 mod grouping;
 mod histories;
+mod job_gates;
 mod keeping;
 mod large;
 mod networking;

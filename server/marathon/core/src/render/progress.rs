@@ -13,6 +13,7 @@ pub fn progress(snapshot: &Snapshot, running: &Deployment) -> json::Deployment {
         id: running.plan.id.to_string(),
         version: running.plan.version.to_rfc3339_millis(),
         paused: running.is_paused,
+        awaited_jobs: running.awaited_jobs.iter().map(ToString::to_string).collect(),
         current_step: running.current_step,
         steps: super::deployment::steps(&running.plan).collect(),
         stages: running.staged.iter().map(|(app, upgrade)| stage(snapshot, app, upgrade)).collect(),

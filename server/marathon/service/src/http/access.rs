@@ -97,7 +97,9 @@ pub(super) async fn check(mut request: Request, next: Next) -> Result<Response, 
         let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
         let (scope, is_read) = (scope_of(caller), request.method().is_safe());
         let refuse = |message: String| Err(ApiError::new(StatusCode::FORBIDDEN, message));
-        let is_listed = DEPLOYABLE.contains(&route) || (is_read && READABLE.contains(&route));
+        let is_listed = DEPLOYABLE.contains(&route)
+            || jobs_service::serves(route)
+            || (is_read && READABLE.contains(&route));
         if !is_listed {
             return refuse(forbidden.to_string());
         }

@@ -48,7 +48,7 @@ impl Api {
             Reply::Deploying(deploying) => Ok(Outcome::Deploying(deploying)),
             Reply::Refused(Refusal::Outdated(_)) => Ok(Outcome::Outdated),
             Reply::Refused(refusal) => Err(refusal.into()),
-            Reply::Killing { .. } | Reply::Done => Err(unexpected()),
+            Reply::Killing { .. } | Reply::Done | Reply::Job(_) => Err(unexpected()),
         }
     }
 
@@ -90,7 +90,7 @@ impl Api {
                 format!("An app with the path {id} already exists."),
             )),
             Reply::Refused(refusal) => Err(refusal.into()),
-            Reply::Killing { .. } | Reply::Done => Err(unexpected()),
+            Reply::Killing { .. } | Reply::Done | Reply::Job(_) => Err(unexpected()),
         }
     }
 
@@ -147,7 +147,7 @@ impl Api {
         match self.ask(command).await? {
             Reply::Done => Ok(()),
             Reply::Refused(refusal) => Err(refusal.into()),
-            Reply::Deploying(_) | Reply::Killing { .. } => Err(unexpected()),
+            Reply::Deploying(_) | Reply::Killing { .. } | Reply::Job(_) => Err(unexpected()),
         }
     }
 }

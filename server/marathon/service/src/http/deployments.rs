@@ -42,7 +42,7 @@ pub(super) async fn member(
         Reply::Deploying(deploying) => Ok(deployment_result(&deploying)),
         Reply::Done => Ok(StatusCode::ACCEPTED.into_response()),
         Reply::Refused(refusal) => Err(refusal.into()),
-        Reply::Killing { .. } => Err(unexpected()),
+        Reply::Killing { .. } | Reply::Job(_) => Err(unexpected()),
     }
 }
 

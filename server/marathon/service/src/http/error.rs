@@ -94,6 +94,12 @@ impl IntoResponse for ApiError {
     }
 }
 
+impl From<ApiError> for jobs_service::Error {
+    fn from(error: ApiError) -> Self {
+        Self::Other(error.status, error.body)
+    }
+}
+
 impl From<BodyError> for ApiError {
     fn from(error: BodyError) -> Self {
         Self::new(error.status(), error.to_string())
@@ -136,6 +142,7 @@ impl From<effect::Refusal> for ApiError {
             R::AppExists(_)
             | R::OtherKind(_)
             | R::Copy(_)
+            | R::Job(_)
             | R::Outdated(_)
             | R::GroupCreated(_)
             | R::NothingToPromote(_)

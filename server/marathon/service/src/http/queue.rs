@@ -49,6 +49,6 @@ pub(super) async fn delay(api: Api, request: Request) -> Result<Response, ApiErr
     match api.ask(Box::new(command)).await? {
         Reply::Done => Ok(StatusCode::NO_CONTENT.into_response()),
         Reply::Refused(refusal) => Err(refusal.into()),
-        Reply::Deploying(_) | Reply::Killing { .. } => Err(unexpected()),
+        Reply::Deploying(_) | Reply::Killing { .. } | Reply::Job(_) => Err(unexpected()),
     }
 }

@@ -125,6 +125,13 @@ fn summary(
         path: path.to_owned(),
         error: stored.is_none().then(|| error.to_owned()),
         changed_at: stored.map(|it| Timestamp::from_millis(it.changed_ms).to_rfc3339_millis()),
+        jobs: users
+            .get(path)
+            .into_iter()
+            .flatten()
+            .filter(|it| state.jobs.jobs.contains_key(*it))
+            .map(ToString::to_string)
+            .collect(),
         used_by: users.get(path).into_iter().flatten().map(ToString::to_string).collect(),
     }
 }

@@ -186,6 +186,6 @@ pub(super) async fn kill(
         }
         Reply::Deploying(deploying) => Ok((Vec::new(), Some(deployment_result(&deploying)))),
         Reply::Refused(refusal) => Err(refusal.into()),
-        Reply::Done => Err(unexpected()),
+        Reply::Done | Reply::Job(_) => Err(unexpected()),
     }
 }

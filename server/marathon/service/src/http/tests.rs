@@ -10,6 +10,7 @@ mod cost;
 mod definitions;
 mod description;
 mod groups;
+mod jobs;
 mod network;
 mod pods;
 mod reads;

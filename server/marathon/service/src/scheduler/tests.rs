@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn subscribe_identifies_the_framework_and_requests_failover() {
     let config = MarathonConfig::new("10.0.0.1", 8080);
-    let call = subscribe_call(&config, Some(&FrameworkId::from("M-0000")));
+    let call = subscribe_call(&config, Framework::Apps, Some(&FrameworkId::from("M-0000")));
     let json = serde_json::to_value(&call).unwrap();
     assert_eq!(json["type"], "SUBSCRIBE");
     assert_eq!(json["framework_id"]["value"], "M-0000");
@@ -20,7 +20,7 @@ fn subscribe_identifies_the_framework_and_requests_failover() {
     let kinds: Vec<_> =
         info["capabilities"].as_array().unwrap().iter().map(|c| c["type"].clone()).collect();
     assert_eq!(kinds, ["PARTITION_AWARE", "REGION_AWARE", "MULTI_ROLE", "GPU_RESOURCES"]);
-    assert!(subscribe_call(&config, None).framework_id.is_none());
+    assert!(subscribe_call(&config, Framework::Apps, None).framework_id.is_none());
 }
 
 fn event(json: serde_json::Value) -> v1::scheduler::Event {

@@ -222,6 +222,8 @@ pub(super) fn deploying(reply: Reply) -> Result<Deploying, Refusal> {
     match reply {
         Reply::Deploying(deploying) => Ok(deploying),
         Reply::Refused(refusal) => Err(refusal),
-        Reply::Killing { .. } | Reply::Done => panic!("unexpected reply: {reply:?}"),
+        Reply::Killing { .. } | Reply::Done | Reply::Job(_) => {
+            panic!("unexpected reply: {reply:?}")
+        }
     }
 }

@@ -275,6 +275,7 @@ impl World {
             }
             Effect::Publish(event) => self.events.push((**event).clone()),
             Effect::WakeAt(at) => self.wakes_at = Some(*at),
+            Effect::JobsCall(_) => {}
             Effect::Probe(probe_request) => self.probes.push((**probe_request).clone()),
             Effect::Call(call) => {
                 self.calls.push(call.clone());
@@ -629,7 +630,9 @@ impl World {
         Some(match self.send_request(change)? {
             Reply::Deploying(deploying) => Ok(deploying),
             Reply::Refused(refusal) => Err(refusal),
-            other @ (Reply::Killing { .. } | Reply::Done) => panic!("unexpected reply: {other:?}"),
+            other @ (Reply::Killing { .. } | Reply::Done | Reply::Job(_)) => {
+                panic!("unexpected reply: {other:?}")
+            }
         })
     }
 

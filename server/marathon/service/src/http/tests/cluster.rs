@@ -120,7 +120,7 @@ impl TestMarathon {
                     Some(value) => state.records.insert(write.path, value),
                     None => state.records.remove(&write.path),
                 }),
-                Effect::Probe(_) | Effect::WakeAt(_) => {}
+                Effect::Probe(_) | Effect::JobsCall(_) | Effect::WakeAt(_) => {}
             }
         }
         answer
