@@ -6,6 +6,7 @@
 
 mod additions;
 mod groups;
+mod jobs;
 mod machines;
 mod names;
 mod pods;
@@ -39,8 +40,8 @@ use crate::{
 /// address stays the same.
 const NETWORK: u8 = 252;
 
-/// Size limit of a packed folder in the repository: 100 KiB for each master.
-const MAX_BYTES: u64 = 300 * 1024;
+/// Size limit of a packed folder in the repository.
+const MAX_BYTES: u64 = 400 * 1024;
 
 /// Files excluded from the archive: runtime files, unneeded files, and the executor binary, which the agent recreates.
 const EXCLUDED: [&str; 10] = [
@@ -148,6 +149,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "machines": machines::describe(cluster).await?,
         "names": names::describe(cluster).await?,
         "additions": additions::describe(cluster).await?,
+        "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
@@ -199,6 +201,7 @@ pub async fn make(name: &str) -> Result<()> {
     pods::create(&cluster, "in-snapshot").await?;
     names::create(&cluster, "in-snapshot").await?;
     additions::create(&cluster, "in-snapshot").await?;
+    jobs::create(&cluster, "in-snapshot").await?;
     machines::create(&cluster, 50).await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
@@ -214,6 +217,7 @@ pub async fn make(name: &str) -> Result<()> {
     pods::create(&cluster, "in-log").await?;
     names::create(&cluster, "in-log").await?;
     additions::create(&cluster, "in-log").await?;
+    jobs::create(&cluster, "in-log").await?;
     machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;

@@ -38,6 +38,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
         "machines",
         "names",
         "additions",
+        "jobs",
     ]
     .into_iter()
     .filter(|part| recorded.get(*part).is_some())
