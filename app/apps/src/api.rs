@@ -44,6 +44,14 @@ pub fn logs(query: LogQuery) -> Pending<wire::logs::Page> {
     kit::api::ask_until::<dyn AppsBackend, _, _>(None, move |backend| backend.logs(query))
 }
 
+/// Lists jobs, or loads the one that `query` names.
+pub fn jobs(query: String) -> Pending<console_data::Page<wire::jobs::Job>> {
+    #[cfg(feature = "hydrate")]
+    return kit::api::fetch::json(format!("/ui/api/v1/jobs?{query}"));
+    #[cfg(not(feature = "hydrate"))]
+    kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.jobs(query))
+}
+
 /// Lists change records, or loads a single record with its diffs.
 pub fn changes(query: ChangesQuery) -> Pending<ChangeList> {
     #[cfg(feature = "hydrate")]

@@ -8,6 +8,7 @@ pub mod fit;
 pub mod folders;
 pub mod history;
 pub mod instances;
+pub mod jobs;
 pub mod logs;
 pub mod overview;
 pub mod phrases;

@@ -25,6 +25,8 @@ mod health_bar;
 mod history;
 pub mod i18n;
 mod instances;
+pub mod job_form;
+mod jobs;
 pub mod json;
 mod json_editor;
 mod list;

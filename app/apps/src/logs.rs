@@ -5,6 +5,7 @@ mod lines;
 mod place;
 mod reader;
 mod rows;
+mod run;
 mod tasks;
 mod window;
 
@@ -18,6 +19,7 @@ use leptos_router::location::Location;
 use wire::logs::Page;
 
 use self::reader::Reader;
+pub(crate) use self::run::{as_text, of_run};
 use crate::api;
 use crate::i18n::logs::{self, LogWords};
 use crate::urls::{self, AppRoute, Tab};

@@ -15,6 +15,7 @@ use crate::changes::{ChangePage, ChangesPage};
 use crate::deployments::DeploymentsPage;
 use crate::i18n::AppWords;
 use crate::i18n::folders::FolderWords;
+use crate::jobs::JobsPage;
 use crate::list::AppsPage;
 use crate::secrets::SecretsPage;
 use crate::volumes::VolumesPage;
@@ -22,6 +23,7 @@ use crate::volumes::VolumesPage;
 /// The page at the current address.
 pub fn routes() -> AnyView {
     let start: fn() -> AnyView = || AppsPage().into_any();
+    let jobs = lazy_page!(jobs, JobsPage);
     view! {
         <Routes fallback=NotFound>
             <Route path=path!("/ui") view=start/>
@@ -30,6 +32,8 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/group/*id") view=start/>
             <Route path=path!("/ui/deployments") view=lazy_page!(pages, DeploymentsPage)/>
             <Route path=path!("/ui/deployments/:id") view=lazy_page!(pages, DeploymentsPage)/>
+            <Route path=path!("/ui/jobs") view=jobs/>
+            <Route path=path!("/ui/jobs/*id") view=jobs/>
             <Route path=path!("/ui/secrets") view=lazy_page!(pages, SecretsPage)/>
             <Route path=path!("/ui/volumes") view=lazy_page!(pages, VolumesPage)/>
             <Route path=path!("/ui/changes") view=lazy_page!(pages, ChangesPage)/>

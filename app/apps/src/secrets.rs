@@ -118,7 +118,11 @@ fn cells(row: Memo<Summary>) -> AnyView {
             return view! { <span class="muted">{words.unused}</span> }.into_any();
         }
         let link = |app: String| {
-            let href = urls::app(&app);
+            let href = if row.with(|it| it.jobs.contains(&app)) {
+                urls::job(&app)
+            } else {
+                urls::app(&app)
+            };
             view! { <a href=href>{app}</a>" " }
         };
         apps.into_iter().map(link).collect_view().into_any()

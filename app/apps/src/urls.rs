@@ -137,6 +137,11 @@ pub(super) fn app(id: &str) -> String {
     format!("/ui/apps{id}")
 }
 
+/// The page of a job.
+pub(crate) fn job(id: &str) -> String {
+    format!("/ui/jobs{id}")
+}
+
 /// URL of a tab of an app's page.
 pub(super) fn tab(id: &str, tab: Tab) -> String {
     match tab {

@@ -120,6 +120,8 @@ pub enum WaitCause {
     Stage { number: u32, of: u32, split: StageSplit, phase: StagePhase },
     /// The load balancers are draining in-flight requests from instances that are about to be killed.
     Draining { instances: u32 },
+    /// This job has to succeed first.
+    Job { id: String },
 }
 
 /// Which instances get the traffic during a stage.
@@ -138,6 +140,8 @@ pub enum StageSplit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Activity {
+    /// A job has to succeed first.
+    AwaitingJob,
     /// So many instances are not ready yet.
     Starting(u32),
     /// So many instances are still to go.

@@ -62,6 +62,7 @@ pub struct FindResults {
     /// Absolute ids of apps.
     pub apps: Vec<String>,
     pub groups: Vec<String>,
+    pub jobs: Vec<String>,
     pub agents: Vec<AgentMatch>,
     pub tasks: Vec<TaskMatch>,
     pub more: MoreMatches,
@@ -72,6 +73,8 @@ pub struct FindResults {
 pub struct MoreMatches {
     pub apps: usize,
     pub groups: usize,
+    #[serde(default)]
+    pub jobs: usize,
     pub agents: usize,
     pub tasks: usize,
 }

@@ -9,7 +9,7 @@ mod etag_cache;
 mod failed_change;
 #[cfg(feature = "hydrate")]
 pub mod fetch;
-pub(crate) mod form;
+pub mod form;
 
 use console_data::{Charts, FindQuery, FindResults, UseQuery};
 use futures_util::future::BoxFuture;

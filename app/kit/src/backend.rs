@@ -141,6 +141,8 @@ pub trait AppsBackend: FilesBackend + UseBackend {
     fn deployments(&self, query: DeploymentsQuery) -> BackendFuture<'_, DeploymentList>;
     /// Lists change records, or returns one with its diffs.
     fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList>;
+    /// Lists jobs by a query string. With `job=ID`, the list has only that one, with its definition and all its runs.
+    fn jobs(&self, query: String) -> BackendFuture<'_, Page<wire::jobs::Job>>;
     /// Lists persistent volumes.
     fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList>;
     /// Previews an app update without applying it. If Marathon would reject the update, the error carries the HTTP

@@ -98,6 +98,11 @@ pub enum Subject {
         /// Instances that should run.
         wanted: u32,
     },
+    /// A job.
+    Job {
+        /// Its id.
+        id: String,
+    },
     /// A load balancer.
     Balancer {
         /// Its machine and port.
@@ -233,6 +238,10 @@ pub enum Cause {
         /// What happened to the new instance; `None` if it was not ready in time.
         because: Option<Box<Cause>>,
     },
+    /// The run of a job has exceeded its deadline.
+    TimedOut,
+    /// The run of a job could not start within its starting deadline.
+    Missed,
     /// A balancer no longer reports.
     BalancerSilent,
     /// A balancer reports that it cannot do its work.

@@ -71,6 +71,7 @@ fn some(lang: Lang, apps: &[String]) -> String {
 pub fn subject(lang: Lang, subject: &Subject) -> String {
     match subject {
         Subject::App { id, .. } => id.clone(),
+        Subject::Job { id } => say!(lang, "Job {id}", "作业 {id}"),
         Subject::Agent { host, .. } => say!(lang, "Agent {host}", "节点 {host}"),
         Subject::Master { host, .. } => say!(lang, "Master {host}", "主节点 {host}"),
         Subject::Balancer { name } => say!(lang, "Balancer {name}", "负载均衡器 {name}"),
@@ -137,6 +138,8 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::RolledBack { .. } => {
             say!(lang, "had its last change rolled back", "最近的更改已被自动回滚")
         }
+        Cause::TimedOut => say!(lang, "has exceeded its deadline", "运行超时"),
+        Cause::Missed => say!(lang, "has missed a run", "错过了一次运行"),
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
         Cause::CertificateExpiring { expires_ms } if *expires_ms <= now_ms => {

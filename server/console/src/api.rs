@@ -216,6 +216,9 @@ pub(super) fn apps_routes() -> Router {
         let query = DeploymentsQuery::from_query(query.as_deref().unwrap_or_default());
         reply(backend.deployments(query).await)
     };
+    let jobs = |backend: Shared, RawQuery(query): RawQuery| async move {
+        reply(backend.jobs(query.unwrap_or_default()).await)
+    };
     let volumes = |backend: Shared, RawQuery(query): RawQuery| async move {
         reply(backend.volumes(VolumesQuery::from_query(&query.unwrap_or_default())).await)
     };
@@ -245,6 +248,7 @@ pub(super) fn apps_routes() -> Router {
         .route("/app", get(app))
         .route("/deployments", get(deployments))
         .route("/changes", get(changes))
+        .route("/jobs", get(jobs))
         .route("/volumes", get(volumes))
         .layer(middleware::from_fn(etag::tag))
         .route("/app/review", post(review))

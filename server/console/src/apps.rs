@@ -13,6 +13,7 @@ mod forecast;
 mod history;
 mod incidents;
 mod instances;
+mod jobs;
 mod list;
 mod logs;
 mod output;
@@ -362,6 +363,10 @@ impl AppsBackend for AppsConsole {
             let history = self.history_of(&snapshot, &scope, page).await?;
             Ok(ChangeList { scope: scope.to_string(), history, ..ChangeList::default() })
         })
+    }
+
+    fn jobs(&self, query: String) -> BackendFuture<'_, console_data::Page<wire::jobs::Job>> {
+        Box::pin(async move { Ok(jobs::page(&self.state()?.0.jobs, &query, &self.caller)) })
     }
 
     fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList> {

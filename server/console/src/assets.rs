@@ -20,7 +20,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 16] = [
+const STYLES: [&str; 17] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -33,6 +33,7 @@ const STYLES: [&str; 16] = [
     include_str!("../../../style/overview.css"),
     include_str!("../../../style/pods.css"),
     include_str!("../../../style/logs.css"),
+    include_str!("../../../style/jobs.css"),
     include_str!("../../../style/terminal.css"),
     include_str!("../../../style/placement.css"),
     include_str!("../../../style/accounts.css"),

@@ -8,6 +8,7 @@ pub(crate) mod agents;
 pub(crate) mod apps;
 pub mod edge;
 pub(crate) mod failure;
+pub(crate) mod jobs;
 mod join;
 pub mod masters;
 pub(crate) mod network;
@@ -106,7 +107,7 @@ impl About {
             (Self::Agent(wanted), subject) => {
                 matches!(subject, Subject::Agent { id, .. } if id == wanted)
             }
-            (Self::Apps(_), Subject::App { id, .. }) => self.has_app(id),
+            (Self::Apps(_), Subject::App { id, .. } | Subject::Job { id }) => self.has_app(id),
             (Self::Apps(_), _) => {
                 matches!(&concern.cause, Cause::DrainStuck { apps, .. } | Cause::KeptFree { apps, .. } if apps.iter().any(|app| self.has_app(app)))
             }
@@ -169,7 +170,7 @@ impl Request<'_> {
         }
         hide_output(&mut concern, self.caller);
         let is_visible = match &concern.subject {
-            Subject::App { id, .. } => sees(id),
+            Subject::App { id, .. } | Subject::Job { id } => sees(id),
             Subject::Balancer { .. } | Subject::Certificate { .. } => {
                 self.caller.check_operator().is_ok()
             }

@@ -6,6 +6,7 @@
 
 mod accounts;
 mod batch;
+mod jobs;
 mod machines;
 pub(super) mod secrets;
 mod switches;
@@ -252,6 +253,9 @@ async fn post_to_marathon(
             Ok(address) => Redirect::to(&address).into_response(),
             Err((status, refused)) => refuse(site, boot, head, status, refused).await,
         };
+    }
+    if apps_pages::job_form::FORMS.contains(&action.as_str()) {
+        return Box::pin(jobs::post(marathon, site, boot, head, &action, &fields)).await;
     }
     if matches!(action.as_str(), SET | DELETE) {
         return match secrets::run(marathon, &action, &fields, &head, boot.lang).await {

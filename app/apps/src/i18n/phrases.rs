@@ -113,6 +113,7 @@ pub fn activity(lang: Lang, activity: Activity) -> String {
     else {
         return match activity {
             Activity::AwaitingPromotion => say!(lang, "waiting for promotion", "等待推进"),
+            Activity::AwaitingJob => say!(lang, "waiting for a job", "等待作业完成"),
             Activity::Paused => say!(lang, "paused", "已暂停"),
             _ => say!(lang, "waiting for other apps", "等待其他应用"),
         };

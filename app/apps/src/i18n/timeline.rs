@@ -156,6 +156,9 @@ pub fn wait(lang: Lang, cause: &WaitCause, elapsed_ms: u64) -> String {
         (Lang::ZhCn, WaitCause::Draining { instances }) => {
             format!("正在排空 {instances} 个实例：等待负载均衡器处理完现有请求。")
         }
+        (_, WaitCause::Job { id }) => {
+            kit::say!(lang, "Waiting for the job {id} to succeed.", "正在等待作业 {id} 成功完成。")
+        }
         (_, WaitCause::Stage { number, of, split, phase }) => {
             let (name, progress) = (stage_name(lang, split), progress(lang, *phase, elapsed_ms));
             match lang {

@@ -63,13 +63,25 @@ pub(super) fn list(reader: Reader, detail: Memo<AppDetail>, zone: Signal<i64>) -
     });
     let rows = reader
         .pick(move |page| events.with(|events| rows(page, events, period_ms.get(), zone.get())));
-    let is_forward = query.with_untracked(|it| !it.get("after").is_empty());
     let row = move |row| match row {
         Row::Date(date) => view! { <li class="date">{date}</li> }.into_any(),
         Row::Event(it) => event(it, zone),
         Row::Line(id) => line(id, shared).into_any(),
     };
     Effect::new(move |_| shared.linked.get().map(|id| reveal(reader.scroller, id)));
+    let lines = view! { <ol><For each=move || rows.get() key=Row::clone children=row/></ol>{nothing(reader)} };
+    scroller(reader, zone, urls::logs, lines.into_any())
+}
+
+/// What is around the lines. `address` leads to other pages of them.
+pub(super) fn scroller(
+    reader: Reader,
+    zone: Signal<i64>,
+    address: fn(&LogQuery) -> String,
+    lines: AnyView,
+) -> AnyView {
+    let (words, query) = (LogWords::here(), reader.query);
+    let is_forward = query.with_untracked(|it| !it.get("after").is_empty());
     let was_at_end = StoredValue::new(true);
     let scrolled = move |_| {
         let Some(scroller) = reader.scroller.try_get_untracked().flatten() else { return };
@@ -85,10 +97,9 @@ pub(super) fn list(reader: Reader, detail: Memo<AppDetail>, zone: Signal<i64>) -
     view! {
         <div class="merged" class:forward=is_forward class:following=reader.follows role="log" aria-live="off" aria-busy=is_busy aria-label=words.lines tabindex="0" node_ref=reader.scroller on:scroll=scrolled data-testid="log-lines">
             <div>
-                {more(reader, Load::Older, zone)}
-                <ol><For each=move || rows.get() key=Row::clone children=row/></ol>
-                {nothing(reader)}
-                {more(reader, Load::Newer, zone)}
+                {more(reader, Load::Older, zone, address)}
+                {lines}
+                {more(reader, Load::Newer, zone, address)}
             </div>
         </div>
     }
@@ -97,10 +108,7 @@ pub(super) fn list(reader: Reader, detail: Memo<AppDetail>, zone: Signal<i64>) -
 
 fn line(id: LineId, shared: Shared) -> Option<AnyView> {
     let Shared { reader, words, zone, needle, context, linked, newcomers } = shared;
-    let Line { task, host, stream, text, partial, .. } = reader.page.with_untracked(|page| {
-        let lines = &page.as_ref()?.lines;
-        lines.get(lines.binary_search_by_key(&id, |line| line.id).ok()?).cloned()
-    })?;
+    let Line { task, host, stream, text, partial, .. } = reader.line(id)?;
     let (text, spans) = ansi::read(&text);
     let (level, tag) = (ansi::level_of(&text).class(), format::task_tag(&task));
     let page = context.with_untracked(|it| urls::task(&it.app, &task));
@@ -122,7 +130,7 @@ fn line(id: LineId, shared: Shared) -> Option<AnyView> {
     Some(line.into_any())
 }
 
-fn event(
+pub(super) fn event(
     Event { sign: (tone, icon), title, href, text, at_ms }: Event,
     zone: Signal<i64>,
 ) -> AnyView {
@@ -136,10 +144,15 @@ fn event(
 }
 
 /// A link to the next page, which adds its lines in place where JavaScript runs.
-fn more(reader: Reader, load: Load, zone: Signal<i64>) -> AnyView {
+fn more(
+    reader: Reader,
+    load: Load,
+    zone: Signal<i64>,
+    address: fn(&LogQuery) -> String,
+) -> AnyView {
     let (lang, words, is_older) = (Boot::here().lang, LogWords::here(), load == Load::Older);
-    let href = reader
-        .pick(move |page| load.query(reader.query.get(), Some(page)).as_ref().map(urls::logs));
+    let href =
+        reader.pick(move |page| load.query(reader.query.get(), Some(page)).as_ref().map(address));
     let label = reader.pick(move |page| match page.older {
         _ if !is_older => words.newer.to_owned(),
         Some(reached) if reader.loading.get() == Some(load) => {

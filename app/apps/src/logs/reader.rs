@@ -9,7 +9,7 @@ use console_data::LogQuery;
 use kit::backend::ConsoleError;
 use leptos::html::Div;
 use leptos::prelude::*;
-use wire::logs::{LineId, Page};
+use wire::logs::{Line, LineId, Page};
 
 use super::window::{self, Load};
 use super::{Loaded, place};
@@ -84,6 +84,13 @@ impl Reader {
             self.scroll_to_end();
             self.load(if self.has_newest() { Load::Latest } else { Load::First });
         }
+    }
+
+    pub(super) fn line(self, id: LineId) -> Option<Line> {
+        self.page.with_untracked(|page| {
+            let lines = &page.as_ref()?.lines;
+            lines.get(lines.binary_search_by_key(&id, |line| line.id).ok()?).cloned()
+        })
     }
 
     pub(super) fn has_newest(self) -> bool {

@@ -23,6 +23,7 @@ enum Noun {
 const AGENT: Noun = Other("an agent", "节点");
 const CERTIFICATE: Noun = Other("a certificate", "证书");
 const FRAMEWORK: Noun = Other("a framework", "框架");
+const JOB: Noun = Other("a job", "作业");
 const JOIN_TOKEN: Noun = Other("a join token", "加入令牌");
 const MACHINE: Noun = Other("a machine", "机器");
 const MASTER: Noun = Other("a master", "主节点");
@@ -51,6 +52,12 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("CANCEL_DEPLOYMENT", App, "cancelled", "cancel the deployment of {}", "取消{}的部署"),
     ("KILL_TASKS", App, "killed", "kill instances of {}", "终止{}的实例"),
     ("SET_STRATEGY", App, "changed", "change the strategy of {}", "更改{}的策略"),
+    ("CREATE_JOB", JOB, "created", "create {}", "创建{}"),
+    ("UPDATE_JOB", JOB, "changed", "change {}", "更改{}"),
+    ("DELETE_JOB", JOB, "removed", "remove {}", "删除{}"),
+    ("RUN_JOB", JOB, "ran", "run {}", "运行{}"),
+    ("STOP_JOB", JOB, "stopped", "stop runs of {}", "停止{}的运行"),
+    ("MARK_JOB_SUCCEEDED", JOB, "marked", "mark {} as succeeded", "标记{}为成功"),
     ("WIPE_VOLUME", App, "wiped", "wipe a volume of {}", "弃用{}的卷"),
     ("GIVE_VOLUME", App, "handed", "hand over a volume of {}", "移交{}的卷"),
     ("DELETE_VOLUME", App, "deleted", "delete a volume of {}", "删除{}的卷"),

@@ -7,7 +7,7 @@ use crate::boot::Lang;
 use crate::i18n::ShellWords;
 
 /// Submits the form that fired `event`.
-pub(crate) async fn submit(event: SubmitEvent, lang: Lang) -> Result<Accepted, Rejected> {
+pub async fn submit(event: SubmitEvent, lang: Lang) -> Result<Accepted, Rejected> {
     // An answer that is not JSON is a page, such as the one for an outdated form.
     let stale = || Rejected::from(ShellWords::of(lang).stale_form.to_owned());
     match send(event).await.ok_or_else(stale)?? {

@@ -82,7 +82,7 @@ pub fn Concerns(concerns: Memo<Vec<Concern>>) -> impl IntoView {
 /// Tells the concerns of a list apart. The causes of an app's failures follow each other, so they share a row.
 fn key(concern: &Concern) -> String {
     let name = match &concern.subject {
-        Subject::App { id, .. } | Subject::Agent { id, .. } => id.clone(),
+        Subject::App { id, .. } | Subject::Job { id } | Subject::Agent { id, .. } => id.clone(),
         Subject::Master { id, .. } => format!("master-{id}"),
         Subject::Balancer { name } => format!("balancer-{name}"),
         Subject::Role { name } => format!("role-{name}"),
@@ -197,7 +197,7 @@ pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<A
     let is_allowed = match (fix, subject) {
         (Fix::SeeChange { .. } | Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. }, _) => true,
         (Fix::AddAgent | Fix::SeeQuota { .. }, _) => viewer::may_operate(),
-        (_, Subject::App { id, .. }) => viewer::may_deploy(id),
+        (_, Subject::App { id, .. } | Subject::Job { id }) => viewer::may_deploy(id),
         (Fix::Move { .. }, _) => viewer::may_deploy_any(),
         _ => viewer::may_operate(),
     };

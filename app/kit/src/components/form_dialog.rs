@@ -17,6 +17,9 @@ pub fn FormDialog(
     /// The label of the button that closes.
     leave: &'static str,
     is_dangerous: bool,
+    /// As for [`Dialog`].
+    #[prop(default = "small")]
+    size: &'static str,
     /// The latest refusal. One that names a field is shown by that field, and any other at the top.
     #[prop(optional)]
     rejected: RwSignal<Option<Rejected>>,
@@ -51,7 +54,7 @@ pub fn FormDialog(
     };
     let class = if is_dangerous { "btn danger solid" } else { "btn primary" };
     view! {
-        <Dialog title=title.to_owned() size="small" on_close=on_close>
+        <Dialog title=title.to_owned() size=size on_close=on_close>
             <form class="dialog-form" method="post" action=format!("/ui/do/{action}") on:submit=submit>
                 <FormFields fields=Vec::new()/>
                 <div class="body">{problem}{children()}</div>

@@ -71,6 +71,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
         }
         ConsoleKind::Apps => vec![
             Tab::new("/ui/apps", "nav-apps", words.applications, "app"),
+            Tab::new("/ui/jobs", "nav-jobs", words.jobs, "run"),
             Tab::new("/ui/volumes", "nav-volumes", words.volumes, "volume"),
             Tab {
                 has_badge: true,

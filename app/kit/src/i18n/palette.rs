@@ -20,11 +20,13 @@ words! {
         command: "Command", "命令";
         app: "Application", "应用";
         group: "Group", "应用组";
+        job: "Job", "作业";
         agent: "Agent", "节点";
         task: "Task", "任务";
         ended_task: "Ended task", "已结束的任务";
         more_apps: "More applications", "更多应用";
         more_groups: "More groups", "更多应用组";
+        more_jobs: "More jobs", "更多作业";
         more_agents: "More agents", "更多节点";
         more_tasks: "More tasks", "更多任务";
         scale: "Scale", "扩缩容";

@@ -38,6 +38,9 @@ pub(super) fn one(concern: &Concern, now_ms: u64) -> String {
 fn cure(concern: &Concern) -> String {
     let id = match &concern.subject {
         Subject::App { id, .. } | Subject::Agent { id, .. } => id.as_str(),
+        Subject::Job { id } => {
+            return format!("  Try: ekiden job list {0}, and ekiden job logs {0}\n", inert(id));
+        }
         _ => "",
     };
     let step = concern.fixes.iter().find_map(|fix| {

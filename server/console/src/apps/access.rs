@@ -27,7 +27,12 @@ impl AppsConsole {
     pub(super) async fn may_open(&self, framework: String, executor: String) -> bool {
         let Some(scope) = &self.scope else { return true };
         let Some(state) = self.marathon.snapshot() else { return false };
-        if state.framework.as_ref().is_none_or(|ours| ours.as_str() != framework) {
+        if state
+            .framework
+            .iter()
+            .chain(&state.jobs.framework)
+            .all(|ours| ours.as_str() != framework)
+        {
             return false;
         }
         let named = TaskId::named(&executor).filter(|task| scope.shows_task(task));

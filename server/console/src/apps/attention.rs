@@ -3,12 +3,12 @@
 use console_data::{AppRow, DeploymentRow, TroubleKind};
 use kit::backend::{BackendFuture, LogLocation};
 use marathon_core::Snapshot;
-use model::{AppId, Instant};
+use model::{AppId, Instant, TaskId};
 use wire::attention::{Attention, Concern, Leader, Subject};
 
 use super::{AppsConsole, task_files};
 use crate::attention::apps::latest_failure;
-use crate::attention::{About, Diagnose, Reader, Request, failure, hide_output, network};
+use crate::attention::{About, Diagnose, Reader, Request, failure, hide_output, jobs, network};
 
 /// For so many failed tasks of a list, the last lines are read.
 const WITH_OUTPUT: usize = 100;
@@ -62,6 +62,8 @@ impl AppsConsole {
                 snapshot.apps.values().flat_map(|app| of_app(app)).collect()
             }
         };
+        let of_jobs = snapshot.jobs.jobs.values().filter(|it| about.has_app(it.id().as_str()));
+        all.extend(of_jobs.filter_map(|it| jobs::concern(it, snapshot.wall(now))));
         all.sort_by_key(|concern| concern.severity);
         self.add_output(snapshot, all.iter_mut().collect()).await;
         all.extend(network::concerns(&snapshot.network));
@@ -131,8 +133,10 @@ impl AppsConsole {
 
 /// Where the task of a concern ran, if it has ended and may have written something.
 fn location(snapshot: &Snapshot, concern: &Concern) -> Option<LogLocation> {
-    let Subject::App { id, .. } = &concern.subject else { return None };
     let task = concern.task.as_ref().filter(|_| failure::has_run(&concern.cause))?;
+    let Subject::App { id, .. } = &concern.subject else {
+        return task_files::place_of_run(snapshot, &TaskId::named(&task.id)?);
+    };
     let failure = latest_failure(snapshot.apps.get(&AppId::parse(id).ok()?)?)?;
     task_files::location_of_failure(snapshot, failure).filter(|_| failure.task.as_str() == task.id)
 }

@@ -60,7 +60,12 @@ pub(super) fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
         (Topic::App, !same_apps),
         (Topic::Deployment, !same_deployments),
         (Topic::Queue, !last.queue.ptr_eq(&next.queue)),
-        (Topic::Task, !last.instances.ptr_eq(&next.instances) || last.draining != next.draining),
+        (
+            Topic::Task,
+            !last.instances.ptr_eq(&next.instances)
+                || last.draining != next.draining
+                || !last.jobs.jobs.ptr_eq(&next.jobs.jobs),
+        ),
         (Topic::Leader, last.master != next.master || last.framework != next.framework),
     ];
     parts.into_iter().filter(|(_, differs)| *differs).map(|(topic, _)| topic).collect()

@@ -1,4 +1,4 @@
-//! Marathon's half of the search: apps and groups.
+//! Marathon's half of the search: apps, groups and jobs.
 
 use console_data::{FindQuery, FindResults, TaskMatch};
 use kit::backend::{BackendFuture, ConsoleError};
@@ -15,6 +15,8 @@ impl Find for AppsConsole {
         let groups = snapshot.tree.groups_within(&PathId::root()).map(|(id, _)| id);
         let groups = groups.filter(|id| !id.is_root()).map(PathId::as_str);
         (found.groups, found.more.groups) = best_ids(query, groups);
+        (found.jobs, found.more.jobs) =
+            best_ids(query, snapshot.jobs.jobs.keys().map(PathId::as_str));
         (found.apps, found.more.apps) = best_ids(query, snapshot.apps.keys().map(PathId::as_str));
         Ok(found)
     }

@@ -18,12 +18,27 @@ type Backend = Extension<Arc<dyn AppsBackend>>;
 
 /// Where a task runs or ran, if its instance still exists.
 pub(super) fn place(snapshot: &Snapshot, task: &TaskId) -> Option<LogLocation> {
-    let instance = snapshot.instance_of_task(task)?;
+    let Some(instance) = snapshot.instance_of_task(task) else {
+        return place_of_run(snapshot, task);
+    };
     Some(LogLocation {
         agent: instance.agent()?.to_string(),
         framework: snapshot.framework.as_ref()?.to_string(),
         executor: snapshot.executor_of(task, instance.version),
     })
+}
+
+/// Where the task of a job runs or ran, if its run is still kept.
+pub(super) fn place_of_run(snapshot: &Snapshot, task: &TaskId) -> Option<LogLocation> {
+    snapshot.jobs.attempt(task).map(|(.., it)| place_of_attempt(it))
+}
+
+pub(super) fn place_of_attempt(it: &jobs_core::Attempt) -> LogLocation {
+    LogLocation {
+        agent: it.agent.to_string(),
+        framework: it.framework.to_string(),
+        executor: it.task.to_string(),
+    }
 }
 
 /// Where a failed task ran.

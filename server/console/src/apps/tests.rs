@@ -9,6 +9,7 @@ mod find;
 mod folders;
 mod forms;
 mod history;
+mod jobs;
 mod lists;
 mod logs;
 mod overview;

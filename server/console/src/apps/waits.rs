@@ -1,4 +1,4 @@
-//! Works out what the current step of a deployment is waiting for: either a stage of an upgrade, or the load balancers.
+//! Works out what the current step of a deployment is waiting for: a stage of an upgrade, the load balancers, or a job.
 
 use console_data::{Activity, StagePhase, StageSplit, Wait, WaitCause};
 use marathon_core::Snapshot;
@@ -20,6 +20,14 @@ pub(super) fn waits(snapshot: &Snapshot, now: Instant, deployment: &Deployment) 
         waits.extend(
             staged.into_iter().chain(draining).map(|cause| Wait { app: app.to_string(), cause }),
         );
+    }
+    for id in &deployment.awaited_jobs {
+        // The whole step waits, and its first app stands for it.
+        let first = deployment.step().and_then(|it| it.actions.first());
+        waits.extend(first.map(|it| Wait {
+            app: it.app.to_string(),
+            cause: WaitCause::Job { id: id.to_string() },
+        }));
     }
     waits
 }
@@ -62,6 +70,7 @@ pub(super) fn activity(
     match deployment.staged.get(id).map(|upgrade| upgrade.phase) {
         _ if deployment.is_paused => Some(Activity::Paused),
         _ if step != deployment.current_step => Some(Activity::WaitingForOthers),
+        _ if !deployment.awaited_jobs.is_empty() => Some(Activity::AwaitingJob),
         Some(Phase::Holding { until: None }) => Some(Activity::AwaitingPromotion),
         _ if kind == ActionKind::Restart && old > 0 => Some(Activity::Replacing(old)),
         _ if missing > 0 => Some(Activity::Starting(missing)),

@@ -231,6 +231,10 @@ impl<'a> Diagnosis<'a> {
 
     fn rollback(&self, app: &App) -> Option<Concern> {
         let (change, reason) = self.rolled_back.get(app.definition.spec.id())?;
+        // The job has a concern of its own.
+        if reason.starts_with(Outcome::BY_JOB) {
+            return None;
+        }
         let failure = latest_failure(app).filter(|it| self.caused_rollback(app, it));
         let failed = failure.and_then(|it| self.of_failure(app, it, Severity::Warning));
         let because = match &failed {

@@ -78,6 +78,7 @@ pub(crate) fn has_run(cause: &Cause) -> bool {
                 | Cause::ExitStatus { .. }
                 | Cause::Signal { .. }
                 | Cause::EndedWithZero
+                | Cause::TimedOut
                 | Cause::Failed
         ),
     }

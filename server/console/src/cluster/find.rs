@@ -26,6 +26,7 @@ impl Find for ClusterConsole {
             if let Some(theirs) = self.ask_marathon(&query).await {
                 (found.apps, found.more.apps) = (theirs.apps, theirs.more.apps);
                 (found.groups, found.more.groups) = (theirs.groups, theirs.more.groups);
+                (found.jobs, found.more.jobs) = (theirs.jobs, theirs.more.jobs);
             } else {
                 let snapshot = self.visible()?;
                 let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());

@@ -12,6 +12,9 @@ impl Link {
             Subject::App { id, .. } => {
                 Some(Self::to(boot, ConsoleKind::Apps, &format!("/apps{id}{rest}")))
             }
+            Subject::Job { id } => {
+                Some(Self::to(boot, ConsoleKind::Apps, &format!("/jobs{id}{rest}")))
+            }
             Subject::Agent { id, .. } => {
                 Some(Self::to(boot, ConsoleKind::Cluster, &format!("/agents/{}{rest}", escape(id))))
             }

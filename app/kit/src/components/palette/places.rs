@@ -24,6 +24,7 @@ fn pages(boot: &Boot, lang: Lang) -> Vec<Entry> {
         (true, Apps, "deploy", shell.deployments, "/deployments"),
         (true, Apps, "clock", shell.history, "/changes"),
         (true, Apps, "role", shell.secrets, "/secrets"),
+        (true, Apps, "run", shell.jobs, "/jobs"),
         (true, Apps, "volume", shell.volumes, "/volumes"),
         (true, Cluster, "cluster", shell.key_home, ""),
         (true, Cluster, "cluster", MasterWords::of(lang).masters, "/masters"),

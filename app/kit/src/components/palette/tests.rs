@@ -23,6 +23,7 @@ fn found(text: &str) -> FindResults {
         groups: named(&["/shop"]),
         agents: pattern.of_agent("S1", "node-1").map(|_| agent).into_iter().collect(),
         tasks: pattern.of_task(TASK, "/nginx").map(|_| task).into_iter().collect(),
+        jobs: Vec::new(),
         more: MoreMatches { apps: if text == "shop" { 14 } else { 0 }, ..MoreMatches::default() },
     }
 }

@@ -11,6 +11,7 @@ use crate::link::Link;
 pub(super) enum Thing {
     App(String),
     Group(String),
+    Job(String),
     Agent(AgentMatch),
     /// With the id of its app.
     Instance(String, TaskMatch),
@@ -26,8 +27,8 @@ pub(super) struct Kind {
     pub(super) others: &'static str,
 }
 
-pub(super) fn kinds(found: &FindResults, words: &PaletteWords) -> [Kind; 4] {
-    let FindResults { apps, groups, agents, tasks, more } = found.clone();
+pub(super) fn kinds(found: &FindResults, words: &PaletteWords) -> [Kind; 5] {
+    let FindResults { apps, groups, jobs, agents, tasks, more } = found.clone();
     let task = |task: TaskMatch| match app_of_task(&task.id) {
         Some(app) => Thing::Instance(app, task),
         None => Thing::Task(task),
@@ -36,6 +37,7 @@ pub(super) fn kinds(found: &FindResults, words: &PaletteWords) -> [Kind; 4] {
     [
         kind(apps.into_iter().map(Thing::App).collect(), more.apps, words.more_apps),
         kind(groups.into_iter().map(Thing::Group).collect(), more.groups, words.more_groups),
+        kind(jobs.into_iter().map(Thing::Job).collect(), more.jobs, words.more_jobs),
         kind(agents.into_iter().map(Thing::Agent).collect(), more.agents, words.more_agents),
         kind(tasks.into_iter().map(task).collect(), more.tasks, words.more_tasks),
     ]
@@ -50,7 +52,7 @@ impl Thing {
 
     pub(super) fn closeness(&self, pattern: &Pattern) -> Closeness {
         let closeness = match self {
-            Self::App(id) | Self::Group(id) => pattern.of_name(id),
+            Self::App(id) | Self::Job(id) | Self::Group(id) => pattern.of_name(id),
             Self::Agent(agent) => pattern.of_agent(&agent.id, &agent.host),
             Self::Instance(app, task) => pattern.of_task(&task.id, app),
             Self::Task(task) => pattern.of_task(&task.id, &task.name),
@@ -61,7 +63,7 @@ impl Thing {
 
     pub(super) fn name(&self) -> String {
         match self {
-            Self::App(id) | Self::Group(id) => id.clone(),
+            Self::App(id) | Self::Job(id) | Self::Group(id) => id.clone(),
             Self::Agent(agent) => agent.host.clone(),
             Self::Instance(app, task) => format!("{app} {}", format::task_tag(&task.id)),
             Self::Task(task) if task.name.is_empty() || task.name == task.id => task.id.clone(),
@@ -73,6 +75,7 @@ impl Thing {
         match self {
             Self::App(_) => "app",
             Self::Group(_) => "group",
+            Self::Job(_) => "run",
             Self::Agent(_) => "agent",
             Self::Instance(..) | Self::Task(_) => "task",
         }
@@ -83,6 +86,7 @@ impl Thing {
         match self {
             Self::App(_) => words.app,
             Self::Group(_) => words.group,
+            Self::Job(_) => words.job,
             Self::Agent(_) => words.agent,
             Self::Instance(_, task) | Self::Task(task) if task.has_ended => words.ended_task,
             Self::Instance(_, task) | Self::Task(task) if task.host.is_empty() => words.task,
@@ -98,6 +102,7 @@ impl Thing {
         let (console, path) = match self {
             Self::App(id) => (ConsoleKind::Apps, format!("/apps{id}")),
             Self::Group(id) => (ConsoleKind::Apps, format!("/apps?group={id}")),
+            Self::Job(id) => (ConsoleKind::Apps, format!("/jobs{id}")),
             Self::Instance(app, task) => {
                 (ConsoleKind::Apps, format!("/apps{app}/-/tasks/{}", escape(&task.id)))
             }

@@ -101,7 +101,7 @@ impl Verb {
     pub(super) fn link(self, boot: &Boot, thing: &Thing, instances: Option<u32>) -> Option<Link> {
         let (role, name) = (boot.role(), self.look(Lang::En).0.to_ascii_lowercase());
         let is_allowed = match thing {
-            Thing::App(id) | Thing::Group(id) | Thing::Instance(id, _) => {
+            Thing::App(id) | Thing::Group(id) | Thing::Job(id) | Thing::Instance(id, _) => {
                 self.only_reads() || role.may_deploy(id)
             }
             Thing::Agent(_) | Thing::Task(_) => self.is_open_to(&role),

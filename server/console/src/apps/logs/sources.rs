@@ -94,9 +94,12 @@ impl AppsConsole {
         period: Range<LineId>,
     ) -> Result<Found, ConsoleError> {
         let (snapshot, _) = self.state()?;
-        let app = snapshot.apps.get(id).ok_or_else(|| no_app(id))?;
         let [start, end] = [period.start, period.end].map(|id| id.millis().cast_signed());
         let period = start - SLACK_MS..end + SLACK_MS;
+        if let Some(job) = snapshot.jobs.jobs.get(id) {
+            return Ok(of_job(job, chosen, period.start));
+        }
+        let app = snapshot.apps.get(id).ok_or_else(|| no_app(id))?;
         let (mut records, mut is_incomplete) = (Vec::new(), false);
         if let Some((history, framework)) = self.history.as_ref().zip(snapshot.framework.as_ref()) {
             let mut prefixes: Vec<_> = chosen.iter().map(ToString::to_string).collect();
@@ -127,6 +130,26 @@ impl AppsConsole {
 
 pub(super) fn no_app(id: &AppId) -> ConsoleError {
     ConsoleError::NotFound { what: format!("App '{id}'") }
+}
+
+fn of_job(job: &jobs_core::Job, chosen: &BTreeSet<TaskId>, since_ms: i64) -> Found {
+    let attempts = job.runs.values().flat_map(|it| &it.attempts);
+    let tasks =
+        attempts.filter(|it| chosen.is_empty() || chosen.contains(&it.task)).filter_map(|it| {
+            let life = match &it.end {
+                Some(end) if end.at.as_millis() < since_ms => return None,
+                Some(end) => LogTaskLife::Ended {
+                    at_ms: millis(end.at),
+                    state: end.state.clone(),
+                    cause: None,
+                },
+                None => LogTaskLife::New,
+            };
+            let (place, task, host) =
+                (task_files::place_of_attempt(it), it.task.to_string(), it.host.to_string());
+            Some((Arc::new(Source { place, task, host }), life))
+        });
+    Found { tasks: tasks.collect(), is_incomplete: false }
 }
 
 fn recorded(record: TaskRecord) -> (Source, LogTaskLife) {

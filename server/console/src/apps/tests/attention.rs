@@ -23,7 +23,7 @@ pub(super) fn edit(core: &Core, id: &str, update: &str) {
     core.apply(Command::ChangeApps(ChangeApps { request, changes, force: true, caller: None }));
 }
 
-async fn concerns(core: &Arc<Core>) -> Vec<Value> {
+pub(super) async fn concerns(core: &Arc<Core>) -> Vec<Value> {
     let answer: Value = json(&get(core.router(), "/ekiden/v1/attention", &[]).await.body);
     answer["concerns"].as_array().unwrap().clone()
 }
