@@ -1,4 +1,4 @@
-//! The commands for apps, pods and groups. They read what the console reads, and change things through Marathon's API.
+//! The commands for apps, pods, groups and jobs. They read what the console reads, and change things through Marathon's API.
 
 mod api;
 mod causes;
@@ -8,6 +8,7 @@ mod definition;
 pub(crate) mod deploy;
 mod diff;
 pub(crate) mod exec;
+pub(crate) mod jobs;
 pub(crate) mod logs;
 mod order;
 pub(crate) mod reads;
@@ -27,6 +28,7 @@ enum Kind {
     App,
     Pod,
     Group,
+    Job,
 }
 
 impl Kind {
@@ -35,6 +37,7 @@ impl Kind {
             Self::App => "app",
             Self::Pod => "pod",
             Self::Group => "group",
+            Self::Job => "job",
         }
     }
 

@@ -45,6 +45,9 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
         DailyCommand::App { command, target } => {
             Box::pin(apps::run(&Api::connect(target).await?, command)).await
         }
+        DailyCommand::Job { command, target } => {
+            Box::pin(apps::jobs::run(&Api::connect(target).await?, command)).await
+        }
         DailyCommand::Logs { flags, target } => {
             apps::logs::run(&Api::connect(target).await?, &flags).await
         }

@@ -79,6 +79,9 @@ impl Api {
         }
         let all = self.rows(&PathId::root()).await?;
         match meant(id.as_str(), all.iter().map(|it| it.id.as_str())).as_slice() {
+            _ if matches!(self.find_job(id).await, Ok(Some(_))) => {
+                bail!("{id} is a job; see `ekiden job --help`")
+            }
             [] => bail!("there is no app {id}; `ekiden app list` shows those that you may see"),
             ids => bail!("there is no app {id}; did you mean {}?", ids.join(" or ")),
         }

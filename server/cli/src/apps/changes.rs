@@ -45,6 +45,7 @@ pub(super) async fn destroy(
     let id = &of.id;
     ensure!(!id.is_root(), "/ is every app of the cluster; name an app or a group");
     let (kind, rows) = api.find(id).await?;
+    super::jobs::deploy::warn_of_others(api, id, |_| false).await;
     if !is_confirmed {
         rows.iter()
             .take(MAX_LISTED)

@@ -1,7 +1,8 @@
-//! The definition of an app, a pod or a group on its way to a cluster. It stays JSON: only the cluster validates it.
+//! The definition of an app, a pod, a group or a job on its way to a cluster. It stays JSON: only the cluster validates it.
 
 mod file;
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::Path;
 
@@ -10,12 +11,12 @@ use model::PathId;
 use serde_json::Value;
 use wire::hidden::{HIDDEN, has_hidden_line};
 use wire::marathon::additions::{CONFIG_FILES, spell_out, workloads};
-use wording::unknown::{dropped, unknown, unknown_in_group};
+use wording::unknown::{dropped, members, unknown, unknown_in_group};
 
 use super::Kind;
 
-const LISTS: [(&str, Kind); 3] =
-    [("apps", Kind::App), ("pods", Kind::Pod), ("groups", Kind::Group)];
+const LISTS: [(&str, Kind); 4] =
+    [("apps", Kind::App), ("pods", Kind::Pod), ("groups", Kind::Group), ("jobs", Kind::Job)];
 
 #[derive(Debug)]
 pub(super) struct Definition {
@@ -31,6 +32,13 @@ pub(super) struct Part {
     pub(super) kind: Kind,
     /// Its place in the JSON.
     pointer: String,
+}
+
+impl Part {
+    /// The place of the members that say what runs.
+    fn task(&self) -> String {
+        self.pointer.clone() + if self.kind == Kind::Job { "/task" } else { "" }
+    }
 }
 
 impl Definition {
@@ -49,7 +57,10 @@ impl Definition {
             json.is_object(),
             "it must be one object with an `id`; several apps go into the `apps` of a group"
         );
-        let kind = if LISTS.iter().any(|(list, _)| json.get(list).is_some()) {
+        let kind = if let Some(job) = super::jobs::deploy::of_file(&json)? {
+            json = job;
+            Kind::Job
+        } else if LISTS.iter().any(|(list, _)| json.get(list).is_some()) {
             Kind::Group
         } else if console_data::is_pod(&json) {
             Kind::Pod
@@ -68,8 +79,8 @@ impl Definition {
 
     /// Replaces each config file of the form `{"file": PATH}` with the text of that file. Relative paths start from `folder`.
     fn include_files(&mut self, folder: &Path) -> Result<()> {
-        for Part { id, pointer, .. } in self.parts.iter().filter(|it| it.kind != Kind::Group) {
-            let all = self.json.pointer_mut(pointer).into_iter().flat_map(workloads);
+        for part @ Part { id, .. } in self.parts.iter().filter(|it| it.kind != Kind::Group) {
+            let all = self.json.pointer_mut(&part.task()).into_iter().flat_map(workloads);
             let files = all.filter_map(|it| it.get_mut(CONFIG_FILES)?.as_object_mut()).flatten();
             for (target, content) in files.filter(|it| !it.1.is_string()) {
                 let source = content
@@ -104,24 +115,54 @@ impl Definition {
 
     /// The apps and pods.
     pub(super) fn apps(&self) -> impl Iterator<Item = &Part> {
-        self.parts.iter().filter(|it| it.kind != Kind::Group)
+        self.parts.iter().filter(|it| matches!(it.kind, Kind::App | Kind::Pod))
+    }
+
+    pub(super) fn jobs(&self) -> Vec<(&PathId, &Value)> {
+        self.parts
+            .iter()
+            .filter(|it| it.kind == Kind::Job)
+            .map(|it| (&it.id, self.json_of(it)))
+            .collect()
+    }
+
+    /// The dependencies that lead out of the file, each with something that has it.
+    pub(super) fn outer_dependencies(&self) -> BTreeMap<PathId, &PathId> {
+        let mut all = BTreeMap::new();
+        for part @ Part { id, kind, .. } in &self.parts {
+            let base = id.parent().filter(|_| *kind != Kind::Group).unwrap_or_else(|| id.clone());
+            let listed = self.json_of(part)["dependencies"].as_array().into_iter().flatten();
+            all.extend(
+                listed.filter_map(|it| Some((PathId::resolve(it.as_str()?, &base).ok()?, id))),
+            );
+        }
+        for id in self
+            .parts
+            .iter()
+            .flat_map(|it| std::iter::successors(Some(it.id.clone()), PathId::parent))
+        {
+            all.remove(&id);
+        }
+        all
     }
 
     /// A sentence for each member that Marathon would ignore.
     pub(super) fn warnings(&self) -> Vec<String> {
         let mut all = Vec::new();
-        for part @ Part { id, kind, .. } in &self.parts {
+        for part @ Part { id, kind, .. } in self.parts.iter().filter(|it| it.kind != Kind::Job) {
             let json = self.json_of(part);
             let found = if *kind == Kind::Group {
                 unknown_in_group(json, members)
             } else {
                 unknown(json, members)
             };
-            all.extend(found.iter().map(|it| {
-                let meant =
-                    it.meant.map(|it| format!("; did you mean `{it}`?")).unwrap_or_default();
-                format!("{id}: `{}` is unknown and has no effect{meant}", it.path)
-            }));
+            all.extend(found.iter().filter(|it| *kind != Kind::Group || it.path != "jobs").map(
+                |it| {
+                    let meant =
+                        it.meant.map(|it| format!("; did you mean `{it}`?")).unwrap_or_default();
+                    format!("{id}: `{}` is unknown and has no effect{meant}", it.path)
+                },
+            ));
             all.extend(
                 dropped(&json["container"])
                     .iter()
@@ -156,7 +197,8 @@ impl Definition {
     /// The name and the place of each image.
     fn images(&self) -> Vec<(String, String)> {
         let mut all = Vec::new();
-        for part @ Part { id, pointer, .. } in self.apps() {
+        for part @ Part { id, .. } in self.parts.iter().filter(|it| it.kind != Kind::Group) {
+            let pointer = part.task();
             all.push((id.to_string(), format!("{pointer}/container/docker/image")));
             for (at, it) in
                 self.json_of(part)["containers"].as_array().into_iter().flatten().enumerate()
@@ -203,11 +245,6 @@ fn unwrap_status(json: &mut Value) {
 
 fn items<'a>(json: &'a mut Value, list: &str) -> impl Iterator<Item = &'a mut Value> {
     json.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten()
-}
-
-fn members(json: &Value) -> Vec<(&str, &Value)> {
-    let objects = json.as_array().into_iter().flatten().chain([json]).filter_map(Value::as_object);
-    objects.flatten().map(|(name, value)| (name.as_str(), value)).collect()
 }
 
 /// The place of a value that the cluster has hidden from its reader.

@@ -8,9 +8,11 @@ use http::Method;
 use marathon_core::difference::between;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
+use wire::changes::Outcome;
 use wire::marathon::additions::spell_out;
 
 use super::definition::{Definition, Part};
+use super::jobs::deploy::{Plan, warn_of_others};
 use super::order::Order;
 use super::wait::Wait;
 use super::{Api, Kind, diff};
@@ -28,10 +30,20 @@ pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()
 
 async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
+    let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
+    Box::pin(warn_of_missing(api, definition)).await;
+    if *kind == Kind::Job {
+        return Box::pin(jobs.carry_out(api, flags.dry_run)).await;
+    }
     let diffs =
         Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
     if flags.dry_run && *kind != Kind::Group {
         check_in_group(api, definition).await.with_context(|| format!("cannot deploy {id}"))?;
+    }
+    Box::pin(jobs.carry_out(api, flags.dry_run)).await?;
+    if *kind == Kind::Group {
+        warn_of_others(api, id, |job| definition.parts.iter().any(|it| it.id.as_str() == job))
+            .await;
     }
     let text: String = diffs.values().map(String::as_str).collect();
     if diffs.is_empty() {
@@ -55,15 +67,39 @@ async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Resu
         (wait.apps, wait.rolls_back) = (diffs.into_keys().collect(), flags.rollback);
         return wait.carry_out(&order).await;
     }
-    if flags.force {
-        return wait.carry_out(&order).await;
-    }
     let running = api.deployments(id).await?.into_iter().next();
+    if flags.force {
+        // A request that changes nothing replaces no deployment, so the running one decides.
+        let (own, changes) = (order.send(api, id).await?, api.changes(id).await?);
+        let decides = |it: &String| {
+            changes.iter().any(|change| {
+                change.deployment_id == *it
+                    && matches!(change.outcome, Outcome::Running | Outcome::Failed)
+            })
+        };
+        return wait.join(Some(&running.filter(decides).unwrap_or(own))).await;
+    }
     // The dry run does not tell whether the settings of a group change.
     if *kind == Kind::Group {
         order.send(api, id).await?;
     }
+    if wait.apps.is_empty() && !definition.jobs().is_empty() {
+        return Ok(());
+    }
     wait.join(running.as_deref()).await
+}
+
+/// The cluster ignores such a dependency, so a misspelt migration would be skipped.
+async fn warn_of_missing(api: &Api, definition: &Definition) {
+    for (other, id) in definition.outer_dependencies() {
+        if api.rows(&other).await.is_ok_and(|it| it.is_empty())
+            && matches!(api.find_job(&other).await, Ok(None))
+        {
+            warn(&format!(
+                "{id} depends on {other}, where you have no app or job; check its spelling"
+            ));
+        }
+    }
 }
 
 /// The diff of each app that would change.

@@ -17,7 +17,7 @@ use crate::client::{Failure, RETRY_PAUSE, request};
 use crate::flags::LogsFlags;
 use crate::output::{DIM, RED, json_line, note, paint, print, visible, warn};
 
-const PAGE_LINES: usize = 5_000;
+pub(super) const PAGE_LINES: usize = 5_000;
 /// A stream has a heartbeat every 15 s, so one that is silent for this long has lost its master.
 const SILENCE: Duration = Duration::from_secs(25);
 const OMITTED: &str = "some ended instances are left out; choose a shorter period with --since";
@@ -160,7 +160,7 @@ impl Reader<'_> {
     }
 }
 
-fn missing(Unanswered { host, reason, .. }: &Unanswered) -> String {
+pub(super) fn missing(Unanswered { host, reason, .. }: &Unanswered) -> String {
     format!("no lines from {host} for now: {reason}")
 }
 

@@ -44,7 +44,7 @@ pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
             }
             whole => whole?,
         },
-        Kind::App | Kind::Pod => {
+        Kind::App | Kind::Pod | Kind::Job => {
             let detail: Value =
                 api.get(&format!("/ui/api/v1/app?id={id}&show=configuration")).await?;
             detail["versions"][0]["definition"].clone()

@@ -14,7 +14,7 @@ use super::wait::summary;
 use crate::output::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, paint};
 use crate::table::styled;
 
-fn plain(text: impl ToString) -> (Style, String) {
+pub(super) fn plain(text: impl ToString) -> (Style, String) {
     (PLAIN, text.to_string())
 }
 

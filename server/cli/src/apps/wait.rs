@@ -87,7 +87,13 @@ impl<'a> Wait<'a> {
                     && rows.iter().all(|it| {
                         it.tally.running >= it.tally.wanted && it.activity != Some(Activity::Paused)
                     });
-                let hint = if all_run { " (it runs, so its checks may need longer)" } else { "" };
+                let hint = if rows.iter().any(|it| it.activity == Some(Activity::AwaitingJob)) {
+                    " (it waits for a job, whose task goes on; see `ekiden job list`)"
+                } else if all_run {
+                    " (it runs, so its checks may need longer)"
+                } else {
+                    ""
+                };
                 format!("{scope} is not ready after {} s{hint}", self.flags.timeout.as_secs_f64())
             }
             Verdict::Ended(Outcome::Failed) => format!("the cluster has rolled {scope} back"),
@@ -95,8 +101,18 @@ impl<'a> Wait<'a> {
                 "somebody has stopped or replaced the deployment; see `ekiden app history {scope}`"
             ),
         };
-        self.explain().await.with_context(|| problem.clone())?;
-        match self.change(deployment).await? {
+        let change = self.change(deployment).await.with_context(|| problem.clone())?;
+        self.explain(change.as_ref().and_then(|it| it.reason.as_deref()).unwrap_or_default())
+            .await
+            .with_context(|| problem.clone())?;
+        match change {
+            Some(Change { reason: Some(reason), .. })
+                if reason.starts_with(marathon_core::change::Outcome::BY_JOB) =>
+            {
+                bail!(
+                    "the deployment has stopped, and the apps that waited are as before: {reason}"
+                )
+            }
             Some(Change { reason: Some(reason), .. }) => {
                 bail!("the cluster has rolled {scope} back: {reason}")
             }
@@ -185,11 +201,17 @@ impl<'a> Wait<'a> {
         Ok(())
     }
 
-    async fn explain(&self) -> Result<()> {
+    /// `reason` is why the cluster has ended the deployment. Other failures of jobs are not its own.
+    async fn explain(&self, reason: &str) -> Result<()> {
         let mut concerns = self.api.attention(self.scope).await?.concerns;
-        concerns.retain(
-            |it| !matches!(&it.subject, Subject::App { id, .. } if !self.apps.contains(id)),
-        );
+        concerns.retain(|it| match &it.subject {
+            Subject::App { id, .. } => self.apps.contains(id),
+            Subject::Job { id } => {
+                reason.contains(&format!(" {id} "))
+                    && it.raw.iter().any(|why| reason.ends_with(why))
+            }
+            _ => true,
+        });
         for mut concern in concerns.into_iter().take(MAX_CAUSES) {
             if let (Subject::App { id, .. }, Some(task)) = (&concern.subject, &mut concern.task) {
                 let path = format!(

@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use host::duration::FlagDuration;
 use model::{PathId, Timestamp};
 
-use super::{ContextCommand, Format, LoginFlags, MarathonTarget, whole_number};
+use super::{ContextCommand, Format, JobCommand, LoginFlags, MarathonTarget, whole_number};
 
 #[derive(Debug, Subcommand)]
 pub enum DailyCommand {
@@ -24,7 +24,7 @@ pub enum DailyCommand {
         #[command(flatten)]
         format: Format,
     },
-    /// Creates or updates an app, a pod or a group, and waits until it runs.
+    /// Creates or updates an app, a pod, a group or a job, and waits until the apps run.
     Deploy {
         #[command(flatten)]
         flags: DeployFlags,
@@ -35,6 +35,13 @@ pub enum DailyCommand {
     App {
         #[command(subcommand)]
         command: AppCommand,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Lists, runs, stops and removes jobs, and prints their output.
+    Job {
+        #[command(subcommand)]
+        command: JobCommand,
         #[command(flatten)]
         target: MarathonTarget,
     },

@@ -46,7 +46,10 @@ fn decode(bytes: &[u8]) -> Result<String> {
 
 fn parse(bytes: &[u8], extension: &str) -> Result<Value> {
     let text = decode(bytes)?;
-    ensure!(!text.trim().is_empty(), "it is empty, but must define an app, a pod or a group");
+    ensure!(
+        !text.trim().is_empty(),
+        "it is empty, but must define an app, a pod, a group or a job"
+    );
     // Damaged JSON is often valid YAML with another meaning, so one is never tried after the other.
     if extension == "json" || (!matches!(extension, "yaml" | "yml") && looks_like_json(&text)) {
         return wire::json_text::read(text.as_bytes()).map_err(|mistake| anyhow!("{mistake}"));

@@ -109,9 +109,11 @@ pub(crate) fn summary(rows: &[AppRow]) -> String {
     ] {
         text.extend((count > 0).then(|| format!(", {count} {what}")));
     }
-    for (activity, what) in
-        [(Activity::Paused, "; paused"), (Activity::AwaitingPromotion, "; waiting for promotion")]
-    {
+    for (activity, what) in [
+        (Activity::Paused, "; paused"),
+        (Activity::AwaitingJob, "; waiting for a job"),
+        (Activity::AwaitingPromotion, "; waiting for promotion"),
+    ] {
         text.extend(rows.iter().any(|it| it.activity == Some(activity)).then_some(what));
     }
     text

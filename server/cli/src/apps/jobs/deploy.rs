@@ -1,0 +1,123 @@
+//! The jobs in a file for `ekiden deploy`. They are stored before the apps, whose deployment may wait for them.
+
+use anyhow::{Context as _, Result, anyhow, bail};
+use http::Method;
+use jobs_core::dialect::{chronos, metronome, typed};
+use marathon_core::difference::between;
+use model::PathId;
+use serde_json::{Value, json};
+use wire::changes::Kind::{Create, Update};
+use wire::jobs::{Definition, PATH};
+
+use super::tables;
+use crate::apps::{Api, diff};
+use crate::output::{note, print, warn};
+
+/// The job that a file defines, in our form; `None` if it defines something else.
+pub(in crate::apps) fn of_file(json: &Value) -> Result<Option<Value>> {
+    let has = |name| json.get(name).is_some();
+    let translated = if has("task") || (!has("run") && (has("schedules") || has("after"))) {
+        return Ok(Some(json.clone()));
+    } else if has("run") {
+        metronome::read_job(json, None)
+    } else if has("name") && has("command") && !has("id") {
+        chronos::read_job(json, None, host::clock::Clock.wall())
+    } else {
+        return Ok(None);
+    };
+    translated.map(|it| Some(json!(it))).map_err(|error| anyhow!(error.explained()))
+}
+
+/// Jobs that the cluster has checked, each after those that it follows.
+#[derive(Default)]
+pub(in crate::apps) struct Plan {
+    changed: Vec<Definition>,
+    diffs: String,
+}
+
+impl Plan {
+    pub(in crate::apps) async fn of(api: &Api, jobs: Vec<(&PathId, &Value)>) -> Result<Self> {
+        let read = |(id, json): (&PathId, _)| {
+            typed(json)
+                .map(|it| (id.clone(), it))
+                .map_err(|error| anyhow!("cannot deploy {id}: {}", error.explained()))
+        };
+        let mut open: Vec<(PathId, Definition)> =
+            jobs.into_iter().map(read).collect::<Result<_>>()?;
+        let (mut plan, all) =
+            (Self::default(), Vec::from_iter(open.iter().map(|(id, _)| id.clone())));
+        let parent = |id: &PathId, text: &str| {
+            PathId::resolve(text, &id.parent()?).ok().filter(|it| all.contains(it))
+        };
+        while let Some((first, _)) = open.first() {
+            let is_open = |parent: PathId| open.iter().any(|(id, _)| *id == parent);
+            let Some(at) = open.iter().position(|(id, job)| {
+                !job.after.iter().filter_map(|it| parent(id, it)).any(is_open)
+            }) else {
+                bail!("cannot deploy {first}: its `after` leads in a circle");
+            };
+            let (id, job) = open.remove(at);
+            // The cluster may not know the other jobs of the file yet.
+            let after = job.after.iter().filter(|it| parent(&id, it).is_none()).cloned().collect();
+            let (path, alone) =
+                (format!("{PATH}{id}?dryRun=true"), Definition { after, ..job.clone() });
+            api.client
+                .send(Method::PUT, &path, &alone)
+                .await
+                .with_context(|| format!("cannot deploy {id}"))?;
+            plan.add(api.find_job(&id).await?.and_then(|it| it.definition), job);
+        }
+        Ok(plan)
+    }
+
+    fn add(&mut self, old: Option<Definition>, job: Definition) {
+        let paused = job.paused.or(old.as_ref().and_then(|it| it.paused)).filter(|it| *it);
+        let new = Definition { paused, ..job.clone() };
+        if old.as_ref() == Some(&new) {
+            return note(&format!("{} is unchanged.", job.id));
+        }
+        // Beside the job's own members, those of its task are compared and hidden as an app's are.
+        let flat = |mut it: Definition| {
+            let (task, mut json) = (std::mem::take(&mut it.task), json!(it));
+            json.as_object_mut().into_iter().for_each(|all| drop(all.remove("task")));
+            task.into_iter().for_each(|(name, value)| json[name] = value);
+            json
+        };
+        let (kind, before) = old.map_or((Create, json!({})), |it| (Update, flat(it)));
+        self.diffs +=
+            &diff::render(&format!("job {}", job.id), kind, &between(&before, &flat(new)));
+        self.changed.push(job);
+    }
+
+    pub(in crate::apps) async fn carry_out(self, api: &Api, is_dry_run: bool) -> Result<()> {
+        if is_dry_run || self.changed.is_empty() {
+            return print(&self.diffs);
+        }
+        note(&self.diffs);
+        for job in self.changed {
+            // Storing the same definition twice does no harm, so this can be repeated during a failover.
+            let stored = api
+                .client
+                .read(Method::PUT, &format!("{PATH}{}", job.id), serde_json::to_vec(&job)?)
+                .await;
+            note(&tables::outlook(&stored.with_context(|| format!("cannot deploy {}", job.id))?));
+        }
+        Ok(())
+    }
+}
+
+/// Says which jobs of a group go on although `is_meant` does not hold for them. An older cluster has none.
+pub(in crate::apps) async fn warn_of_others(
+    api: &Api,
+    group: &PathId,
+    is_meant: impl Fn(&str) -> bool,
+) {
+    let all = api.jobs_within(group).await.unwrap_or_default();
+    let others = Vec::from_iter(all.iter().map(|it| it.id.as_str()).filter(|it| !is_meant(it)));
+    if !others.is_empty() {
+        warn(&format!(
+            "these jobs stay until `ekiden job remove`: {}",
+            wording::format::clipped(&others.join(", "), 500)
+        ));
+    }
+}
