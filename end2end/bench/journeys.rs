@@ -24,7 +24,7 @@ pub(crate) fn authority(cluster: &Cluster) -> Result<String> {
 }
 
 /// Returns the milliseconds from the POST of an app until all its tasks are reported as running, then destroys the app.
-async fn launch(cluster: &Cluster, instances: usize) -> Result<f64> {
+pub(crate) async fn launch(cluster: &Cluster, instances: usize) -> Result<f64> {
     let (took, mut events) = launch_and_keep(cluster, instances).await?;
     client::request(&authority(cluster)?, "DELETE", "/v2/apps/bench", "").await?;
     events.deployed().await?;

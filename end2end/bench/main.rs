@@ -18,6 +18,7 @@ mod first_visit;
 mod fleet;
 mod generated_data;
 mod groups;
+mod jobs;
 mod journeys;
 mod log_tail;
 mod logs;

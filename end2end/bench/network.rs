@@ -13,6 +13,7 @@ const ROUNDS: usize = 7;
 const NAMES: usize = 1_000;
 
 pub(crate) async fn rows() -> Result<Vec<Row>> {
+    let jobs = crate::jobs::due_together().await?;
     let cluster = TwoAgents::start().await?;
     for batch in 0..NAMES / 100 {
         let idle = |it| {
@@ -23,7 +24,7 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
         };
         cluster.marathon().deploy((0..100).map(idle).collect()).await?;
     }
-    Ok(vec![throughput(&cluster).await?, first_traffic(&cluster).await?])
+    Ok(vec![throughput(&cluster).await?, first_traffic(&cluster).await?, jobs])
 }
 
 /// Runs a line on the network on the first host, and returns its output.
