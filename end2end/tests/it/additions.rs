@@ -73,7 +73,7 @@ async fn troubles_are_explained(shell: &Shell, host: &str) -> Result<()> {
     Ok(())
 }
 
-async fn succeeds(shell: &Shell, line: &str) -> Result<String> {
+pub(crate) async fn succeeds(shell: &Shell, line: &str) -> Result<String> {
     let printed =
         shell.run(&format!("set -e; export EKIDEN_URL=http://$HOST:8080; {line}")).await?;
     ensure!(!printed.contains("[exit status"), "{line}\n{printed}");

@@ -30,6 +30,7 @@ mod health;
 mod http_clients;
 mod image_gc;
 mod java_drivers;
+mod jobs;
 mod joining;
 mod kill_points;
 mod libprocess;

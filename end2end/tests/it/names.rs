@@ -81,6 +81,7 @@ async fn apps_reach_each_other_across_machines_whatever_restarts() -> Result<()>
     cluster.start_master().await?;
 
     names_lead_to_ready_instances(&cluster).await.context("names")?;
+    jobs_use_the_same_names(&cluster).await.context("jobs")?;
     strangers_stay_out(&cluster).await.context("strangers")?;
     restarts_break_nothing(&mut cluster).await.context("restarts")?;
 
@@ -93,6 +94,16 @@ async fn apps_reach_each_other_across_machines_whatever_restarts() -> Result<()>
     marathon.send("DELETE", "/v2/groups?force=true", &Value::Null).await?;
     until("the agents have cleaned up", TIMEOUT, async || are_wired_as(&cluster, &untouched).await)
         .await
+}
+
+async fn jobs_use_the_same_names(cluster: &TwoAgents) -> Result<()> {
+    for container in [Value::Null, json!({"docker": {"image": IMAGE}})] {
+        let task = json!({"cmd": "echo | busybox nc db 5432", "cpus": 0.1, "container": container, "networks": [{"name": "ekiden"}]});
+        cluster.marathon().send("PUT", "/ekiden/v1/jobs/shop/ask", &json!({"task": task})).await?;
+        let (_, printed, notes) = cluster.master.attempt("export EKIDEN_URL=http://192.0.2.1:8080; ekiden job run shop/ask; ekiden job remove --yes shop/ask").await?;
+        ensure!(printed.contains("first"), "{printed}{notes}");
+    }
+    Ok(())
 }
 
 async fn are_wired_as(cluster: &TwoAgents, wanted: &[String; 2]) -> Result<()> {

@@ -173,7 +173,7 @@ pub(crate) fn test_materials(workspace: &Workspace) -> Result<()> {
 
 /// Installs the clients of Mesos and Marathon that come from PyPI.
 pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
-    for client in ["pymesos", "marathon", "mesos_cli", "spark"] {
+    for client in ["pymesos", "marathon", "jobs", "mesos_cli", "spark"] {
         let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
         let folder = workspace.target().join("clients").join(client);
         let install = || execute(Command::new("python3").arg(&script).arg(&folder));
