@@ -82,8 +82,8 @@ async fn is_replaced(cluster: &Cluster, recorded: &Value, id: &str) -> Result<()
 /// Checks that the sandbox of an ended task can still be read.
 async fn sandbox_is_readable(cluster: &Cluster, recorded: &Value) -> Result<()> {
     let rows = recorded["ended"].as_array().context("no task had ended")?;
-    let failed =
-        rows.iter().find(|row| row["state"] == "TASK_FAILED").context("no task had failed")?;
+    let mut of_apps = rows.iter().filter(|row| !row["task_id"].to_string().contains(".job-"));
+    let failed = of_apps.find(|row| row["state"] == "TASK_FAILED").context("no task had failed")?;
     let text = |name: &str| failed[name].as_str().unwrap_or_default();
     let path = format!(
         "/slaves/{}/frameworks/{}/executors/{}/runs/latest/stdout",
