@@ -79,6 +79,9 @@ async fn cluster() -> Result<Cluster> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let app = json!({"id": "/shop/web", "cmd": "exec sleep 3600", "cpus": 0.1, "mem": 16, "env": {"DB_PASSWORD": "hunter2"}});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
+    let job = json!({"id": "/export", "task": {"cmd": "echo done", "cpus": 0.1}});
+    send("POST", &cluster.marathon(wire::jobs::PATH), &job).await?.expect(201)?;
+    send("POST", &cluster.marathon("/ekiden/v1/runs/export"), &json!({})).await?.expect(201)?;
     cluster.settled("shop/web", 1).await?;
     Ok(cluster)
 }
