@@ -8,7 +8,6 @@ use http::Method;
 use marathon_core::difference::between;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
-use wire::changes::Outcome;
 use wire::marathon::additions::spell_out;
 
 use super::definition::{Definition, Part};
@@ -68,25 +67,22 @@ async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Resu
         return wait.carry_out(&order).await;
     }
     let running = api.deployments(id).await?.into_iter().next();
-    if flags.force {
-        // A request that changes nothing replaces no deployment, so the running one decides.
-        let (own, changes) = (order.send(api, id).await?, api.changes(id).await?);
-        let decides = |it: &String| {
-            changes.iter().any(|change| {
-                change.deployment_id == *it
-                    && matches!(change.outcome, Outcome::Running | Outcome::Failed)
-            })
-        };
-        return wait.join(Some(&running.filter(decides).unwrap_or(own))).await;
-    }
     // The dry run does not tell whether the settings of a group change.
-    if *kind == Kind::Group {
-        order.send(api, id).await?;
-    }
+    let own =
+        if flags.force || *kind == Kind::Group { Some(order.send(api, id).await?) } else { None };
     if wait.apps.is_empty() && !definition.jobs().is_empty() {
         return Ok(());
     }
-    wait.join(running.as_deref()).await
+    // The request does change apps if the running deployment has been rolled back meanwhile. Otherwise it takes
+    // no time, and that one decides.
+    let has_changed = own.is_some()
+        && api
+            .changes(id)
+            .await?
+            .iter()
+            .any(|it| Some(&it.deployment_id) == own.as_ref() && it.duration_ms != Some(0));
+    let decisive = if has_changed { own } else { running.or(own.filter(|_| flags.force)) };
+    wait.join(decisive.as_deref()).await
 }
 
 /// The cluster ignores such a dependency, so a misspelt migration would be skipped.
