@@ -405,6 +405,11 @@ pub enum Shortage {
     NoMesosContainerizer,
     /// The agents are too old for pods, images of type MESOS, GPUs or the cluster's network.
     AgentTooOld,
+    /// The volumes that it borrows do not exist.
+    NoLender {
+        /// The app that should have them.
+        app: String,
+    },
     /// The agents cannot set up the cluster's network.
     NoClusterNetwork,
     /// The agents are in another region than the master, and no constraint names a region.

@@ -21,6 +21,7 @@ mod progress;
 mod pull;
 mod resize;
 mod rotation;
+mod seeding;
 mod session;
 mod stagger;
 mod start;
@@ -115,6 +116,8 @@ pub struct Docker {
     stagger: Arc<Stagger>,
     /// Held while the holder's image is made.
     importing: Arc<tokio::sync::Mutex<()>>,
+    /// Held while volumes are filled, so that no container starts on half a copy.
+    seeding: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Docker {
@@ -130,6 +133,7 @@ impl Docker {
             live: Arc::default(),
             stagger: Arc::default(),
             importing: Arc::default(),
+            seeding: Arc::default(),
         }
     }
 
@@ -363,6 +367,7 @@ impl Containerizer for Docker {
 
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>> {
         async move {
+            self.seed_volumes(spec).await?;
             match spec.options.has_mesos_defaults {
                 true => self.create_container(&self.with_mesos_defaults(spec).await?).await?,
                 false => self.create_container(spec).await?,

@@ -53,7 +53,7 @@ pub struct DockerSettings<'a> {
     pub is_privileged: bool,
     /// Whether it chooses its seccomp profile or its capabilities, or shares the host's IPC or PID namespace.
     pub is_unconfined: bool,
-    /// The sources of its volumes, except for secret files and the volumes of its group.
+    /// The sources of its volumes, except for secret files, borrowed volumes and those of its group.
     pub volumes: Vec<&'a str>,
     /// Where in the sandbox its persistent volumes are.
     pub persistent: Vec<&'a str>,
@@ -105,7 +105,10 @@ impl<'a> DockerSettings<'a> {
         Some(Self {
             is_privileged: docker.is_some_and(|it| it.privileged()),
             is_unconfined: container.linux_info.as_ref().is_some_and(|it| is_unconfined(it, group)),
-            volumes: volumes.map(source_of).collect(),
+            volumes: volumes
+                .map(source_of)
+                .filter(|it| !it.starts_with(crate::docker::BORROWED))
+                .collect(),
             persistent: resources
                 .iter()
                 .filter_map(|it| Some(it.disk.as_ref()?.volume.as_ref()?.container_path.as_str()))

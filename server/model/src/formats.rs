@@ -99,8 +99,16 @@ pub const ADDITIONS: Format = Format {
 pub const JOBS: Format =
     Format { level: 13, since: "0.20.0", feature: "a job", data_folder: "0.20.0" };
 
+/// Borrowed volumes, and Docker's defaults. Masters of earlier versions would start such an app away from its data.
+pub const SHARING: Format = Format {
+    level: 14,
+    since: "0.21.0",
+    feature: "a compose service or a borrowed volume",
+    data_folder: "0.21.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 13] = [
+pub const ALL: [Format; 14] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -114,6 +122,7 @@ pub const ALL: [Format; 13] = [
     NETWORK,
     ADDITIONS,
     JOBS,
+    SHARING,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -19,6 +19,8 @@ pub enum Lack {
     TaskGroups,
     /// Its version cannot join the cluster's network.
     Network,
+    /// Its version knows neither borrowed volumes nor Docker's defaults.
+    Sharing,
 }
 
 impl Lack {
@@ -29,6 +31,7 @@ impl Lack {
             Self::Commands => "commands",
             Self::TaskGroups => "task-groups",
             Self::Network => "network",
+            Self::Sharing => "sharing",
         }
     }
 

@@ -9,6 +9,7 @@
 mod attributes;
 pub mod confinement;
 pub mod copying;
+pub mod docker;
 pub mod ended;
 pub mod formats;
 mod id;

@@ -106,6 +106,17 @@ fn within<'a>(map: &'a Map, group: &'a PathId) -> impl Iterator<Item = (&'a AppI
     })
 }
 
+/// Resolves a line `name:app` for the `/etc/hosts` of an instance of `own`. Its own app stands for its own `address`,
+/// to which it can bind, and which it reaches before it is ready. `None` if there is no such app in its group.
+pub fn aliased(map: &Map, line: &str, (own, address): (&AppId, Ipv4Addr)) -> Option<String> {
+    let (name, target) = line.split_once(':')?;
+    if target.contains(['.', ':']) || target == "host-gateway" {
+        return Some(line.to_owned());
+    }
+    let app = child(&own.parent()?, target)?;
+    Some(format!("{name}:{}", if app == *own { address } else { map.address_of(&app)? }))
+}
+
 /// The lines for the `/etc/hosts` of an app's container, as `name:address`. They work while no agent answers.
 pub fn hosts(map: &Map, app: &AppId) -> Vec<String> {
     let group = app.parent().unwrap_or_else(PathId::root);

@@ -81,6 +81,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             runs_executors: Some(true),
             runs_task_groups: Some(true),
             joins_network: Some(true),
+            shares_volumes: Some(true),
             lacks_docker: None,
             lacks_commands: None,
             boot_id: Some(format!("boot-{machine}-{boot}")),

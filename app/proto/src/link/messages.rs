@@ -134,6 +134,9 @@ pub struct AgentDescription {
     /// Whether the agent can join the cluster's network. Versions before 0.18.0 cannot.
     #[prost(bool, optional, tag = "11")]
     pub joins_network: ::core::option::Option<bool>,
+    /// Whether the agent knows borrowed volumes and Docker's defaults. Versions before 0.21.0 do not.
+    #[prost(bool, optional, tag = "12")]
+    pub shares_volumes: ::core::option::Option<bool>,
 }
 /// Registers an agent that has no id yet.
 #[derive(Clone, PartialEq, ::prost::Message)]

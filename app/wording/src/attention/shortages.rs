@@ -121,6 +121,9 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
             "No available agent runs commands without an image.",
             "没有能运行无镜像命令的可用节点。"
         ),
+        Shortage::NoLender { app } => {
+            say!(lang, "It waits for the volumes of {app}.", "正在等待 {app} 的卷。")
+        }
         Shortage::AgentTooOld => say!(
             lang,
             "The available agents are too old for it. Upgrade them.",

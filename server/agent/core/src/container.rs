@@ -12,10 +12,7 @@ pub use self::name::{ContainerName, Kind};
 
 use crate::engine_options::EngineOptions;
 
-/// The image of the containers that hold the namespaces of task groups. The agent makes it; no registry has it.
-pub const HOLDER_IMAGE: &str = "localhost/ekiden-holder:1";
-/// The path of the only file in that image.
-pub const HOLDER_PROGRAM: &str = "/ekiden-executor";
+pub use model::docker::{HOLDER_IMAGE, HOLDER_PROGRAM};
 
 /// Everything an engine needs to create one container.
 #[derive(Clone, PartialEq, Eq)]

@@ -69,6 +69,8 @@ pub struct EngineOptions {
     pub security_options: Vec<String>,
     /// `--group-add`.
     pub groups: Vec<String>,
+    /// Mounted folders that, while they are empty, get what the image has at their place.
+    pub seeded_folders: Vec<String>,
     /// `--link`.
     pub links: Vec<String>,
     /// `--volumes-from`.

@@ -6,6 +6,7 @@ mod volumes;
 use std::fmt;
 
 use model::AgentId;
+use model::docker::DEFAULTS_LABEL;
 use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
 pub(crate) use self::sources::borrowed;
@@ -14,7 +15,7 @@ use crate::docker_task::{self, Unrunnable};
 use crate::engine_options::Gpus;
 use crate::executor::Executor;
 use crate::fetch::FetchItem;
-use crate::holdings::Holdings;
+use crate::holdings::{Folder, Holdings};
 use crate::secrets::{self, SecretFile};
 use crate::settings::Settings;
 use crate::{check, environment, image_task, process_task};
@@ -144,6 +145,7 @@ impl Launch {
         mut program: TaskInfo,
         context: Context<'_>,
         holdings: &Holdings,
+        lent: &[Folder],
     ) -> Result<Self, Unrunnable> {
         let Context { executor, settings, .. } = context;
         let name = executor.name.clone();
@@ -165,7 +167,14 @@ impl Launch {
             volumes.extend(folders.persistent);
             shared_folders.extend(folders.shared);
         }
+        volumes.extend(lent.iter().map(|it| it.path(&settings.work_dir)));
         let mut spec = spec_of(&program, context)?;
+        let mut labels = program.labels.iter().flat_map(|it| &it.labels);
+        if let Spec::Docker(spec) = &mut spec
+            && labels.any(|it| it.key == DEFAULTS_LABEL && it.value() == "true")
+        {
+            spec.options.seeded_folders.clone_from(&volumes);
+        }
         let fetch = FetchItem::all_of(program.command.as_ref())
             .map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))?;
         let custom = executor.custom.as_ref().filter(|_| !executor.is_default());

@@ -136,6 +136,7 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
         runs_executors: Some(true),
         runs_task_groups: Some(true),
         joins_network: Some(true),
+        shares_volumes: Some(true),
         lacks_docker: Some(config.engine == Engine::None),
         lacks_commands: Some(!config.runs_commands()),
         capabilities: vec![

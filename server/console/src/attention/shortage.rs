@@ -27,7 +27,17 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
     if let Some((instance, home)) = waiting.find_map(|it| Some((it, snapshot.residence_of(it)?))) {
         let own =
             entry.offers.last_unused.get(&home.agent).filter(|it| it.timestamp >= instance.since);
-        return at_home(spec, home, own.map(|it| &**it));
+        let own = own.map(|it| UnusedOffer {
+            offer: Arc::new(home.share_of(&it.offer)),
+            ..UnusedOffer::clone(it)
+        });
+        return at_home(spec, home, own.as_ref());
+    }
+    if let Some(lender) = spec.lender() {
+        let Some(home) = snapshot.lent_residence(&lender) else {
+            return (Shortage::NoLender { app: lender.to_string() }, vec![Fix::Edit]);
+        };
+        return at_home(spec, home, offers.find(|it| it.offer.agent == home.agent));
     }
     let mut vacant = app.coverage.iter().flat_map(|it| &it.vacant);
     if let Some((id, agent)) = vacant.find_map(|it| snapshot.roster.agents.get_key_value(it)) {
@@ -70,9 +80,7 @@ pub(crate) fn no_agent(snapshot: &Snapshot, spec: &RunSpec) -> Option<(Shortage,
 /// Why an instance does not start beside its volumes, given the latest offer of their agent.
 fn at_home(spec: &RunSpec, home: &Residence, unused: Option<&UnusedOffer>) -> (Shortage, Vec<Fix>) {
     let host = home.host.to_string();
-    let own =
-        unused.map(|it| UnusedOffer { offer: Arc::new(home.share_of(&it.offer)), ..it.clone() });
-    match among(spec, own.iter()) {
+    match among(spec, unused.into_iter()) {
         (Shortage::NoOffer, _) => {
             (Shortage::WithData { host: host.clone(), why: None }, vec![Fix::SeeVolumes { host }])
         }

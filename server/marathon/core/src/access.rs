@@ -195,6 +195,7 @@ impl Scope {
             Request::Run { arguments, .. } => old.filter(|_| arguments.is_some()),
             Request::Remove { .. } | Request::Stop { .. } | Request::MarkSucceeded { .. } => None,
         };
+        changed.iter().try_for_each(|it| self.check_lender(state, it.spec()))?;
         match changed.filter(|_| !self.may_access_agents).and_then(|it| host::access_of(it.spec()))
         {
             Some(access) => Err(Forbidden::JobHostAccess(request.job().clone(), access).into()),
@@ -211,7 +212,22 @@ impl Scope {
         {
             return Err(Forbidden::HostAccess(spec.id().clone(), access).into());
         }
+        if state.tree.get(spec.id()).is_none_or(|current| spec.is_upgrade_from(&current.spec)) {
+            self.check_lender(state, spec)?;
+        }
         self.check_vips(state, spec)
+    }
+
+    fn check_lender(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
+        spec.lender().map_or(Ok(()), |it| self.check_data_of(state, &it))
+    }
+
+    /// Checks that a deployer may choose the files in the volumes of `app`, which may run what it finds there.
+    fn check_data_of(&self, state: &Snapshot, app: &PathId) -> Result<(), Refusal> {
+        self.check_id(app)?;
+        let access = state.tree.get(app).and_then(|it| host::access_of(&it.spec));
+        let access = access.filter(|_| !self.may_access_agents);
+        access.map_or(Ok(()), |it| Err(Forbidden::HostAccess(app.clone(), it).into()))
     }
 
     /// All apps with the same VIP share its traffic, and one with an address can take that of any machine.
@@ -286,11 +302,7 @@ impl Scope {
         match change {
             VolumeChange::Give { app, .. }
             | VolumeChange::Copy(CopyChange::Restore(Restore { app: Some(app), .. })) => {
-                self.check_id(app)?;
-                // The deployer has written the files, and the app may run what it finds there.
-                let access = state.tree.get(app).and_then(|it| host::access_of(&it.spec));
-                let access = access.filter(|_| !self.may_access_agents);
-                access.map_or(Ok(()), |it| Err(Forbidden::HostAccess(app.clone(), it).into()))
+                self.check_data_of(state, app)
             }
             VolumeChange::Wipe | VolumeChange::Copy(_) => Ok(()),
             VolumeChange::Delete => Err(Forbidden::OperatorsOnly.into()),

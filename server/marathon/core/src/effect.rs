@@ -116,6 +116,8 @@ pub struct Launch {
     pub env_vars_prefix: Arc<str>,
     /// Whether its top-level group has `enforceRole`.
     pub has_enforced_role: bool,
+    /// The volumes of its lender.
+    pub loan: Option<matching::Loan>,
 }
 
 /// The reply to a request.
@@ -334,6 +336,14 @@ pub enum VolumeRefusal {
         "app '{0}' may have only one instance, because its external volume `{1}` is not `shared`"
     )]
     OneInstance(AppId, String),
+    /// HTTP 422.
+    #[error(
+        "'{0}' borrows the persistent volume `{2}` of '{1}', which does not exist; check the spelling, or create that app first"
+    )]
+    NotLent(AppId, AppId, String),
+    /// HTTP 422.
+    #[error("app '{1}' may have only one instance, because '{0}' borrows its volumes")]
+    Lent(AppId, AppId),
     /// HTTP 422.
     #[error(
         "another app uses the external volume `{1}` of '{0}'; choose another name, or set `shared` in both"

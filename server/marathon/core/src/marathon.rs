@@ -206,6 +206,7 @@ impl Marathon {
     fn settle(&mut self) {
         loop {
             if let Some(app) = self.pending.next_touched() {
+                self.note_lender(&app);
                 self.review_residences(&app);
                 self.reconcile(&app);
                 self.prefer_suspended(&app);

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 pub use matching::LocalVolume;
-use matching::{Home, disks};
+use matching::{Home, Loan, disks};
 use model::identity::task_of;
 use model::{
     AgentId, AppId, Attributes, InstanceId, Kind, Quantity, Resources, Role, Scalar, TaskState,
@@ -131,6 +131,11 @@ impl Residence {
         self.standing == Standing::Held
     }
 
+    /// Whether tasks of other apps may start on its volumes.
+    pub(crate) fn can_lend(&self) -> bool {
+        self.is_held() && self.is_confirmed && !self.copies.is_halted()
+    }
+
     pub(crate) fn home(&self) -> Home<'_> {
         Home { volumes: &self.volumes, ports: &self.ports }
     }
@@ -210,6 +215,17 @@ impl Snapshot {
     /// The residence of an instance.
     pub fn residence_of(&self, instance: &Instance) -> Option<&Arc<Residence>> {
         self.residences.get(&instance.app)?.get(&instance.id)
+    }
+
+    /// The residence in which the only instance of `lender` is, or to which it would come back.
+    pub fn lent_residence(&self, lender: &AppId) -> Option<&Arc<Residence>> {
+        let held = self.residences_of(lender).filter(|it| it.is_held());
+        held.min_by_key(|it| (!self.tenant(it).is_some_and(|it| it.is_wanted()), it.order()))
+    }
+
+    pub(crate) fn loan_of(&self, lender: &AppId) -> Option<Loan> {
+        let home = self.lent_residence(lender).filter(|it| it.can_lend())?;
+        Some(Loan { agent: home.agent.clone(), volumes: home.volumes.clone() })
     }
 
     /// The residence that has the volume with this uuid.

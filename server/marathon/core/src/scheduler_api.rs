@@ -143,7 +143,7 @@ fn launch_operations(
 
 /// `None` if the instance has no task.
 fn placed(launch: &Launch) -> Option<task_info::Launch> {
-    let Launch { instance, definition, resources, env_vars_prefix, has_enforced_role } =
+    let Launch { instance, definition, resources, env_vars_prefix, has_enforced_role, loan } =
         launch.clone();
     let run = instance.run.as_ref()?;
     Some(task_info::Launch {
@@ -158,6 +158,7 @@ fn placed(launch: &Launch) -> Option<task_info::Launch> {
         resources,
         env_vars_prefix,
         has_enforced_role,
+        loan,
     })
 }
 

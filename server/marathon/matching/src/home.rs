@@ -1,6 +1,7 @@
 //! What an instance with persistent volumes already has on its agent.
 
-use model::{Scalar, Source, VolumeId};
+use model::{AgentId, Scalar, Source, VolumeId};
+use run_spec::RunSpec;
 use serde::{Deserialize, Serialize};
 
 /// The part of a residence that decides whether its instance fits there again.
@@ -28,5 +29,23 @@ impl LocalVolume {
     /// The last part of its id, by which clients name it.
     pub fn uuid(&self) -> &str {
         self.id.as_str().rsplit('#').next().unwrap_or_default()
+    }
+}
+
+/// The volumes that an app can lend now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Loan {
+    pub agent: AgentId,
+    pub volumes: Vec<LocalVolume>,
+}
+
+impl Loan {
+    /// Whether a task of `spec` would find all that it borrows on `agent`.
+    pub fn serves(&self, spec: &RunSpec, agent: &AgentId) -> bool {
+        self.agent == *agent && spec.borrowed_volumes().all(|it| self.id_of(&it.name).is_some())
+    }
+
+    pub fn id_of(&self, name: &str) -> Option<&VolumeId> {
+        self.volumes.iter().find(|it| it.name == name).map(|it| &it.id)
     }
 }

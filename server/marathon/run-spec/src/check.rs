@@ -49,6 +49,12 @@ pub enum ExecCommand {
 }
 
 impl ExecCommand {
+    /// What a Dockerfile would make of a line like `["curl", "-f"]`: words that need no shell.
+    pub fn as_json_array(&self) -> Option<Self> {
+        let words: Vec<String> = serde_json::from_str(&self.line()).ok()?;
+        (!words.is_empty()).then_some(Self::Argv(words))
+    }
+
     /// The command as one line, to be shown.
     pub fn line(&self) -> String {
         match self {

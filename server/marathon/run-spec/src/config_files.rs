@@ -9,7 +9,7 @@ use wire::marathon::PostedApp;
 use crate::{RunSpec, Violations, Workload};
 
 /// Each file is a mount.
-const MAX_FILES: usize = 500;
+pub const MAX_CONFIG_FILES: usize = 500;
 /// The text of all files of an instance. The whole definition must fit into one record of a megabyte.
 pub const MAX_CONFIG_BYTES: usize = 768 << 10;
 /// Linux's limit for a name, and a share of that for a path which leaves room for the sandbox.
@@ -69,9 +69,9 @@ fn bytes(workloads: &[Workload]) -> usize {
 pub(crate) fn check(workloads: &[Workload], errors: &mut Violations) {
     let count: usize = workloads.iter().map(|it| it.config_files.iter().len()).sum();
     let bytes = bytes(workloads);
-    if count > MAX_FILES || bytes > MAX_CONFIG_BYTES {
+    if count > MAX_CONFIG_FILES || bytes > MAX_CONFIG_BYTES {
         let error = format!(
-            "must be at most {MAX_FILES} files with {MAX_CONFIG_BYTES} bytes in all, but the count is {count} and the size {bytes} bytes; use `fetch` or the image for the rest"
+            "must be at most {MAX_CONFIG_FILES} files with {MAX_CONFIG_BYTES} bytes in all, but the count is {count} and the size {bytes} bytes; use `fetch` or the image for the rest"
         );
         return errors.add("/configFiles", error);
     }

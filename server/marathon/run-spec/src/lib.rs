@@ -44,7 +44,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::{AppId, PathId, Role, Scalar};
 
 pub use check::{Check, CheckAction, ExecCommand};
-pub use config_files::{ConfigFiles, MAX_CONFIG_BYTES};
+pub use config_files::{ConfigFiles, MAX_CONFIG_BYTES, MAX_CONFIG_FILES};
 pub use constraint::{Constraint, Operator, Pattern};
 pub use container::{
     Container, ContainerNetwork, Containerizer, Docker, Ipc, Linux, Networking, Parameter,
@@ -68,7 +68,7 @@ pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};
-pub use volume::{Disk, External, Persistent, Storage, Volume};
+pub use volume::{Borrowed, Disk, External, Persistent, Storage, Volume};
 pub use workload::{Command, SharedVolume, Workload};
 
 /// The definition of an app or a pod that has passed validation; only parsing and [`RunSpec::restore`] make one.

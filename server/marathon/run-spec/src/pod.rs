@@ -76,6 +76,12 @@ impl RunSpec {
             workloads.push(spec.adopt(&posted, container, &app, first_port));
         }
         let mut errors = Violations::default();
+        let mut hosts = posted.volumes.iter().flatten().flat_map(|it| &it.host);
+        errors.forbid(
+            hosts.any(|it| it.starts_with(model::docker::BORROWED)),
+            "/volumes",
+            "only apps and jobs can borrow a volume",
+        );
         crate::config_files::check(&workloads, &mut errors);
         parse::check_secret_count(workloads.iter().map(|it| &it.secrets), &mut errors);
         errors.or_invalid()?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::MESOS_BRIDGE;
+use model::docker::BORROWED;
 use proto::mesos::v1;
 use proto::mesos::v1::container_info::docker_info::Network;
 use proto::mesos::v1::container_info::{DockerInfo, MesosInfo, Type};
@@ -28,7 +29,7 @@ pub(super) fn of_task(launch: &Launch, workload: &Workload) -> Option<v1::Contai
     let mut volumes: Vec<_> = container
         .volumes
         .iter()
-        .filter_map(volume)
+        .filter_map(|it| volume(it, launch))
         .chain(shared)
         .chain(secrets)
         .chain(files)
@@ -190,10 +191,15 @@ fn shared_volume(volume: &SharedVolume) -> v1::Volume {
 }
 
 /// `None` for a persistent volume, which is among the task's resources.
-fn volume(volume: &Volume) -> Option<v1::Volume> {
+fn volume(volume: &Volume, launch: &Launch) -> Option<v1::Volume> {
     let (host_path, source) = match &volume.storage {
         Storage::Host(path) => (Some(path.clone()), None),
         Storage::External(external) => (None, Some(Box::new(driver_source(external)))),
+        Storage::Borrowed(it) => {
+            // Without an id the agent fails the task, which must not run without its data.
+            let id = launch.loan.as_ref().and_then(|loan| loan.id_of(&it.name));
+            (Some(format!("{BORROWED}{}", id.map_or("", |it| it.as_str()))), None)
+        }
         Storage::Persistent(_) => return None,
     };
     let container_path = volume.container_path.clone();

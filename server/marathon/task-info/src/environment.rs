@@ -37,7 +37,8 @@ pub(crate) fn variables(
             &ports::effective(spec.networking(), launch.lead(), &launch.ports),
         );
     }
-    let prefix = &launch.env_vars_prefix;
+    // Many images listen on `$HOST` and `$PORT`, which are not the container's own.
+    let prefix = if spec.has_docker_defaults() { "EKIDEN_" } else { &launch.env_vars_prefix };
     variables
         .extend(host_and_ports.into_iter().map(|(name, value)| (format!("{prefix}{name}"), value)));
     variables.extend(workload.env.clone());

@@ -37,7 +37,8 @@ pub(super) fn of_task(launch: &Launch, workload: &Workload) -> Option<v1::Health
         }
         Probe::Command(exec) => {
             info.r#type = Some(Type::Command.into());
-            info.command = Some(check_command(exec));
+            let words = exec.as_json_array().filter(|_| launch.spec().has_docker_defaults());
+            info.command = Some(check_command(words.as_ref().unwrap_or(exec)));
         }
     }
     Some(info)

@@ -26,6 +26,8 @@ pub struct Launch {
     pub env_vars_prefix: Arc<str>,
     /// Whether its top-level group has `enforceRole`.
     pub has_enforced_role: bool,
+    /// The volumes of its lender.
+    pub loan: Option<matching::Loan>,
 }
 
 impl Launch {

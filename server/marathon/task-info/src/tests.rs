@@ -24,6 +24,7 @@ pub(super) fn launch(posted: Value, ports: &[u16]) -> Launch {
         role: Role::any(),
         ports: ports.to_vec(),
         has_enforced_role: false,
+        loan: None,
         resources: matching::wanted(&definition, ports),
         definition: Arc::new(definition),
         env_vars_prefix: Arc::from(""),
@@ -205,6 +206,20 @@ fn the_environment_names_the_app_its_ports_and_its_labels() {
     ];
     for (name, value) in expected {
         assert_eq!(variables.get(name).map(String::as_str), Some(value), "{name}");
+    }
+}
+
+#[test]
+fn dockers_defaults_leave_port_to_the_image_and_need_no_shell_for_a_check() {
+    for has_defaults in [false, true] {
+        let mut posted = nginx();
+        posted["labels"][model::docker::DEFAULTS_LABEL] = has_defaults.to_string().into();
+        posted["healthChecks"] =
+            json!([{"protocol": "COMMAND", "command": {"value": r#"["/check", "a b"]"#}}]);
+        let launch = launch(posted, &[31_030, 31_500]);
+        let check = task_info(&launch).unwrap().health_check.unwrap().command.unwrap();
+        assert_eq!(check.arguments == ["/check", "a b"] && !check.shell(), has_defaults);
+        assert_eq!(variables_of(&launch).contains_key("PORT"), !has_defaults);
     }
 }
 

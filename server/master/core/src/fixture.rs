@@ -69,6 +69,7 @@ pub(crate) fn description(port: i32, total: &str) -> AgentDescription {
         runs_executors: Some(true),
         runs_task_groups: Some(true),
         joins_network: Some(true),
+        shares_volumes: Some(true),
         ..AgentDescription::default()
     }
 }

@@ -138,11 +138,14 @@ impl Agent {
             resources.extend(borrowed(&program, parent));
             self.share_memory(parent, &mut program);
         }
-        let launch = match Launch::of(program, context, &self.holdings) {
-            Ok(launch) => Arc::new(launch),
+        let launch = self
+            .lend(&mut program)
+            .and_then(|lent| Ok((Launch::of(program, context, &self.holdings, &lent)?, lent)));
+        let (launch, lent) = match launch {
+            Ok((launch, lent)) => (Arc::new(launch), lent),
             Err(refusal) => return self.end_executor(now, name, refused(&refusal)),
         };
-        match self.mount(now, name, &resources) {
+        match self.mount(now, name, &resources, lent) {
             Ok(claim) => {
                 let launching = Launching {
                     launch,

@@ -7,35 +7,39 @@
 
 use std::collections::BTreeMap;
 
+use model::docker::BORROWED;
 use model::v1::resources_from_v1;
-use model::{Instant, TaskState};
-use proto::mesos::v1::Resource;
+use model::{Instant, TaskState, VolumeId};
 use proto::mesos::v1::task_status::Reason;
+use proto::mesos::v1::{Resource, TaskInfo};
 
 use crate::Agent;
 use crate::container::{ContainerName, FoundState, Kind};
+use crate::docker_task::Unrunnable;
 use crate::effect::Effect;
 use crate::holdings::Folder;
 use crate::record::Entry;
 use crate::task::StatusChange;
 
 impl Agent {
-    /// Claims the volumes among `resources` for a container, or else returns the update that ends its launch.
+    /// Claims the volumes among `resources` and the `lent` ones for a container, or else returns the update that ends its launch.
     pub(super) fn mount(
         &mut self,
         now: Instant,
         name: &ContainerName,
         resources: &[Resource],
+        lent: Vec<Folder>,
     ) -> Result<Vec<Effect>, Box<StatusChange>> {
         let exclusive = self.folders_of(resources.iter().filter(|it| it.shared.is_none()));
         let parent_of = |name| self.executors.get(name)?.parent.as_ref();
         let is_sibling = |other| parent_of(name).is_some_and(|it| parent_of(other) == Some(it));
         for folder in &exclusive {
-            if let Some((other, _)) =
-                self.holdings.mounts.iter().find(|(other, all)| {
-                    *other != name && all.contains(folder) && !is_sibling(*other)
-                })
-            {
+            if let Some((other, _)) = self.holdings.mounts.iter().find(|(other, all)| {
+                *other != name
+                    && all.contains(folder)
+                    && !is_sibling(*other)
+                    && !self.is_borrower(other)
+            }) {
                 let text = format!(
                     "Container {other} has not ended yet, and may be using the task's persistent volume; launch the task again afterwards"
                 );
@@ -47,7 +51,7 @@ impl Agent {
                 .into());
             }
         }
-        let folders = self.folders_of(resources.iter());
+        let folders = [self.folders_of(resources.iter()), lent].concat();
         let busy = self.is_transferring(&folders).then(|| {
             "The task's persistent volume is still being copied; launch the task again afterwards".to_owned()
         });
@@ -62,6 +66,25 @@ impl Agent {
         let mut effects = self.disturb(&folders);
         effects.extend((!folders.is_empty()).then(|| self.set_mounts(name.clone(), folders)));
         Ok(effects)
+    }
+
+    /// Turns the borrowed volumes of `program` into host paths, and returns their folders.
+    pub(super) fn lend(&self, program: &mut TaskInfo) -> Result<Vec<Folder>, Unrunnable> {
+        let mut folders = Vec::new();
+        for volume in program.container.iter_mut().flat_map(|it| &mut it.volumes) {
+            let Some(id) = volume.host_path().strip_prefix(BORROWED) else { continue };
+            let unknown = || Unrunnable::Unsupported(format!("this agent has no volume `{id}`"));
+            let folder =
+                VolumeId::named(id).and_then(|it| self.folder_of(&it)).ok_or_else(unknown)?;
+            volume.host_path = Some(folder.path(&self.settings.work_dir));
+            folders.push(folder.clone());
+        }
+        Ok(folders)
+    }
+
+    fn is_borrower(&self, name: &ContainerName) -> bool {
+        let container = self.own_task(name).and_then(|it| it.info.container.as_ref());
+        container.is_some_and(|it| it.volumes.iter().any(|it| it.host_path().starts_with(BORROWED)))
     }
 
     /// Whether a container has all the volumes among `resources`.

@@ -20,7 +20,7 @@ fn spec(command: Value, mut container: Value) -> Result<ContainerSpec, String> {
     let executor = &Executor::new("/w", agent, "F".into(), "t".into(), "c".into(), &task);
     let settings = &Settings { seccomp_folder: Some("/profiles".to_owned()), ..settings() };
     let context = Context { executor, agent, settings, framework: Some(&framework), parent: None };
-    match Launch::of(task, context, &Default::default()).map_err(|it| it.to_string())?.spec {
+    match Launch::of(task, context, &Default::default(), &[]).map_err(|it| it.to_string())?.spec {
         Spec::Docker(spec) => Ok(*spec),
         other @ (Spec::Process(_) | Spec::Sandbox(_)) => panic!("{other:?}"),
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use matching::offer::Offer;
 use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
-use matching::{Placement, RejectReason, Spread};
-use model::{FrameworkId, Resources, Role, copying, identity};
+use matching::{Loan, Placement, RejectReason, Spread};
+use model::{AppId, FrameworkId, Resources, Role, copying, identity};
 use proto::mesos::v1;
 use task_info::{Launch, task_info};
 
@@ -29,6 +29,8 @@ pub struct Surroundings {
     pub env_vars_prefix: Arc<str>,
     /// How long before its maintenance an agent gets no more tasks.
     pub maintenance_lead: Option<Duration>,
+    /// The volumes of the [awaited lenders](Jobs::awaited_lenders).
+    pub loans: BTreeMap<AppId, Loan>,
 }
 
 struct Launching<'a> {
@@ -57,6 +59,11 @@ impl Queue for Launching<'_> {
         }
         if task.spec.is_attached() && self.around.keeper.is_none() {
             return Some(Err(vec![RejectReason::NoClusterNetwork]));
+        }
+        if let Some(lender) = task.spec.lender()
+            && !self.around.loans.get(&lender).is_some_and(|it| it.serves(&task.spec, &offer.agent))
+        {
+            return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
         }
         let placement =
             match matching::place(task, offer, left, &Spread::new(task), &mut self.core.entropy) {
@@ -99,6 +106,12 @@ impl Jobs {
             self.note_obstacles(&pass.offers);
             self.answer(pass.offers);
         }
+    }
+
+    /// The apps whose volumes a run may need with the next offers.
+    pub fn awaited_lenders(&self) -> impl Iterator<Item = AppId> {
+        let ids = self.turns.values().flat_map(|it| &it.apps).chain(&self.touched);
+        ids.filter_map(|id| self.job(id)?.definition.spec().lender())
     }
 
     pub(super) fn is_busy(&self, role: &Role) -> bool {
@@ -153,6 +166,7 @@ impl Jobs {
             resources: placement.used.clone(),
             env_vars_prefix: Arc::clone(&around.env_vars_prefix),
             has_enforced_role: false,
+            loan: job.definition.spec().lender().and_then(|it| around.loans.get(&it)).cloned(),
         })?;
         task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());
         if attempt.is_attached {
@@ -173,8 +187,9 @@ impl Jobs {
 
     fn note_obstacles(&mut self, offers: &[OfferInMatching<v1::TaskInfo>]) {
         // An agent that the constraints allow says more than one that they rule out.
-        let rank =
-            |it: &[RejectReason]| (it.contains(&RejectReason::UnfulfilledConstraint), it.len());
+        let elsewhere =
+            [RejectReason::NoCorrespondingReservationFound, RejectReason::UnfulfilledConstraint];
+        let rank = |it: &[RejectReason]| (elsewhere.map(|why| it.contains(&why)), it.len());
         let mut best = BTreeMap::new();
         for (id, reasons) in offers.iter().flat_map(|it| &it.refused) {
             let known = best.entry(id).or_insert(reasons);

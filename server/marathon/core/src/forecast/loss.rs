@@ -88,8 +88,9 @@ fn play(
             continue;
         }
         let staying = all.iter().filter(|it| !leaves(it) && it.is_ready()).count();
-        let waits_for_return = (leaving == Leaving::Lost || definition.spec.is_resident())
-            && definition.spec.unreachable_strategy() == UnreachableStrategy::Disabled;
+        let waits_for_return = definition.spec.lender().is_some()
+            || (leaving == Leaving::Lost || definition.spec.is_resident())
+                && definition.spec.unreachable_strategy() == UnreachableStrategy::Disabled;
         for (definition, count) in replacements(state, definition, &all, &there) {
             trial.begin(definition, all.iter().copied());
             trial.schedule(app, if waits_for_return { 0 } else { count });

@@ -190,7 +190,7 @@ impl Marathon {
         let is_ordinary =
             || self.state.definition_of(instance).is_some_and(|it| !it.spec.is_on_every_agent());
         (instance.waits_for_launch() && instance.version > in_force.version)
-            || (instance.is_wanted() && self.vacating.displaces(instance) && is_ordinary())
+            || (instance.is_wanted() && self.displaces(instance) && is_ordinary())
     }
 
     fn site(

@@ -44,6 +44,11 @@ impl Marathon {
                     keeper: self.state.framework.clone(),
                     env_vars_prefix: self.settings.env_vars_prefix.clone(),
                     maintenance_lead: self.settings.maintenance_lead,
+                    loans: self
+                        .jobs
+                        .awaited_lenders()
+                        .filter_map(|it| Some((it.clone(), self.state.loan_of(&it)?)))
+                        .collect(),
                 };
                 self.jobs.offered(offers, &around);
             }

@@ -151,7 +151,7 @@ impl Marathon {
 
     /// Kills the instance's task, so that the instance is relaunched. An unreachable task cannot be killed, so its
     /// instance is decommissioned and replaced instead.
-    fn kill_or_forget(&mut self, instance: &Instance) {
+    pub(super) fn kill_or_forget(&mut self, instance: &Instance) {
         match (&instance.run, instance.condition) {
             (_, Condition::Unreachable | Condition::UnreachableInactive) => {
                 self.decommission(&instance.id);

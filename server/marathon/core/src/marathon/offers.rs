@@ -61,7 +61,16 @@ impl Queue for Launching<'_> {
         if core.awaits_copy(app) {
             return Some(Err(reasons));
         }
-        if core.avoids(offer) {
+        let definition = core.definition_for(&instance)?;
+        if let Some(lender) = definition.spec.lender() {
+            if !core
+                .state
+                .loan_of(&lender)
+                .is_some_and(|it| it.serves(&definition.spec, &offer.agent))
+            {
+                return Some(Err(reasons));
+            }
+        } else if core.avoids(offer) {
             // Compat: report maintenance as the reason for refusing the offer. The original Marathon reports an
             // unfulfilled constraint instead, which hides the real cause.
             return Some(Err(vec![RejectReason::AgentMaintenance]));
@@ -69,7 +78,6 @@ impl Queue for Launching<'_> {
         if core.moves.of(app).is_some_and(|planned| planned.to != offer.agent) {
             return Some(Err(vec![RejectReason::UnfulfilledConstraint]));
         }
-        let definition = core.definition_for(&instance)?;
         if definition.spec.is_on_every_agent() && !core.is_vacant(app, &offer.agent) {
             return None;
         }
@@ -172,7 +180,7 @@ impl Marathon {
         let app = definition.spec.id();
         let leaving = self.moves.of(app).map(|planned| &planned.leaving);
         let all = self.state.instances_of(app).map(|instance| &**instance);
-        let stays = |it: &&Instance| leaving != Some(&it.id) && !self.vacating.displaces(it);
+        let stays = |it: &&Instance| leaving != Some(&it.id) && !self.displaces(it);
         spread_of(definition, all.filter(stays))
     }
 
@@ -242,6 +250,7 @@ impl Marathon {
             resources,
             env_vars_prefix: Arc::clone(&self.settings.env_vars_prefix),
             has_enforced_role: self.state.tree.enforced_role(&instance.app).is_some(),
+            loan: definition.spec.lender().and_then(|it| self.state.loan_of(&it)),
         };
         self.watch_launch(&instance);
         self.backoffs.alive(&instance.app, self.now);

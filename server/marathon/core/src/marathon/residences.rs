@@ -4,6 +4,7 @@
 //!
 //! **Invariant:** an app gets a new, empty residence only while each one that it holds has an instance.
 
+mod lending;
 mod lodging;
 mod requests;
 mod upkeep;
@@ -38,6 +39,8 @@ pub(super) struct Register {
     doubtful: BTreeSet<InstanceId>,
     /// For each app, the version with which the standings of its residences are known to agree.
     reviewed: BTreeMap<AppId, Option<Timestamp>>,
+    /// For each app that borrows volumes, the one that has them.
+    lenders: BTreeMap<AppId, AppId>,
     /// The [`Residence::turn`] of the instances that the present command stops.
     pub(super) turn: u64,
     /// Until when offers are wanted just to see what is reserved.
@@ -69,6 +72,11 @@ impl Marathon {
         let (label, residence) = (residence.label.clone(), Arc::new(residence));
         self.register.roles.insert(residence.role.clone());
         let old = self.unlist_residence(&label);
+        if residence.can_lend()
+            && !old.as_ref().is_some_and(|it| it.can_lend() && it.agent == residence.agent)
+        {
+            self.invite_borrowers(&residence.app);
+        }
         if old.is_none_or(|old| old.standing != residence.standing) {
             // From here on, a jump of the wall clock deletes nothing early.
             let timer = Timer::Standing(label.clone());
@@ -204,6 +212,9 @@ impl Marathon {
 
     /// Takes a residence away from its app.
     pub(super) fn keep(&mut self, residence: &Residence, reason: Reason) {
+        if residence.is_held() {
+            self.evict_borrowers(residence);
+        }
         // A rollback tells destructions apart by this time, so it must not depend on which leader gets here.
         let changes = self.state.changes.values().rev().take_while(|_| reason == Reason::Destroyed);
         let since = destruction(changes, &residence.app).unwrap_or(self.wall());

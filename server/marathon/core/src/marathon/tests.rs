@@ -21,6 +21,7 @@ mod histories;
 mod job_gates;
 mod keeping;
 mod large;
+mod lending;
 mod networking;
 mod offering;
 mod operator;

@@ -52,17 +52,18 @@ impl Vacating {
     pub(super) fn includes(&self, agent: &AgentId) -> bool {
         self.agents.contains_key(agent)
     }
-
-    /// Whether the instance has to leave its agent. Unreachable instances follow the unreachable strategy instead,
-    /// and residents stay with their data.
-    pub(super) fn displaces(&self, instance: &Instance) -> bool {
-        !instance.condition.is_unreachable()
-            && !instance.is_resident()
-            && occupied_agent(instance).is_some_and(|agent| self.agents.contains_key(agent))
-    }
 }
 
 impl Marathon {
+    /// Whether the instance has to leave its agent. Unreachable instances follow the unreachable strategy instead,
+    /// and residents and borrowers stay with their data.
+    pub(super) fn displaces(&self, instance: &Instance) -> bool {
+        !instance.condition.is_unreachable()
+            && !instance.is_resident()
+            && occupied_agent(instance).is_some_and(|agent| self.vacating.includes(agent))
+            && !self.is_borrower(&instance.app)
+    }
+
     pub(super) fn inverse_offers(&mut self, offers: Vec<InverseOffer>) {
         for offer in offers {
             if let Some(period) = offer.unavailability.avoided(self.settings.maintenance_lead) {
@@ -215,7 +216,7 @@ impl Marathon {
             let apps = self.vacating.agents.get(agent).into_iter().flatten();
             for instance in apps.flat_map(|app| self.state.live_instances(app)) {
                 if instance.run.as_ref().is_some_and(|run| run.staged_at >= *since)
-                    && !self.vacating.displaces(instance)
+                    && !self.displaces(instance)
                     && let Some(definition) = self.state.definition_of(instance)
                 {
                     let checks = Checks::of(&definition.spec);

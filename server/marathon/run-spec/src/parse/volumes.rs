@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use model::PathId;
+use model::docker::BORROWED;
 use wire::marathon::{ExternalVolume, PersistentVolume, PostedApp, PostedContainer, PostedVolume};
 
 use super::container::is_docker;
 use super::is_blank;
 use crate::{
-    Constraint, Disk, External, Message, Operator, Pattern, Persistent, RunSpec, Storage,
+    Borrowed, Constraint, Disk, External, Message, Operator, Pattern, Persistent, RunSpec, Storage,
     UnreachableStrategy, Violations, Volume,
 };
 
@@ -44,7 +46,10 @@ fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
                 "Both host_path '{path}' and container_path '{container_path}' of a volume are relative"
             );
             errors.forbid(!path.starts_with('/') && !container_path.starts_with('/'), "/", error);
-            Storage::Host(path.clone())
+            match path.strip_prefix(BORROWED) {
+                Some(rest) => Storage::Borrowed(borrowed(rest, errors)),
+                None => Storage::Host(path.clone()),
+            }
         }
         (None, Some(given), None, None) => {
             check_name(&container_path, errors);
@@ -60,6 +65,16 @@ fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
     };
     check_path("/containerPath", &container_path, errors);
     Some(Volume { container_path, storage, is_writable })
+}
+
+fn borrowed(text: &str, errors: &mut Violations) -> Borrowed {
+    let (app, name) = text.split_once('/').unwrap_or_default();
+    let is_app = PathId::parse(app).is_ok_and(|it| it.name() == Some(app));
+    let error = format!(
+        "must be `{BORROWED}APP/NAME`, with an app of the same group and one of its persistent volumes"
+    );
+    errors.forbid(!is_app || name.is_empty() || name.contains('/'), "/hostPath", error);
+    Borrowed { app: app.to_owned(), name: name.to_owned() }
 }
 
 fn check_path(field: &str, text: &str, errors: &mut Violations) {
@@ -175,6 +190,9 @@ pub(super) fn check(spec: &RunSpec, posted: &PostedApp, errors: &mut Violations)
         "/container/volumes",
         "all external volumes of an app must have the same `dvdi/driver`",
     );
+    let lenders = BTreeSet::from_iter(spec.borrowed_volumes().map(|it| &it.app));
+    let error = "all persistent volumes of a task must belong to one app; give them to one, and borrow them all";
+    errors.forbid(lenders.len() + usize::from(spec.is_resident()) > 1, "/container/volumes", error);
     if !spec.is_resident() {
         // Compat: beside persistent volumes, it has no effect in the original either.
         let has_residency = posted.residency.as_ref().is_some_and(|it| !is_blank(it));

@@ -198,6 +198,10 @@ fn volume(volume: &crate::Volume) -> Volume {
     };
     match &volume.storage {
         Storage::Host(path) => Volume { host_path: path.clone(), ..plain },
+        Storage::Borrowed(it) => Volume {
+            host_path: format!("{}{}/{}", model::docker::BORROWED, it.app, it.name),
+            ..plain
+        },
         Storage::Persistent(it) => Volume { persistent: Some(persistent(it)), ..plain },
         Storage::External(it) => Volume { external: Some(external(it)), ..plain },
     }

@@ -101,7 +101,9 @@ impl Api {
         {
             return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
         }
-        let format = if app.has_additions() {
+        let format = if app.needs_sharing() {
+            formats::SHARING
+        } else if app.has_additions() {
             formats::ADDITIONS
         } else if app.is_attached() {
             formats::NETWORK

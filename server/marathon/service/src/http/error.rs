@@ -181,7 +181,13 @@ impl From<effect::Refusal> for ApiError {
             R::GroupExists(_)
             | R::GroupIsApp(_)
             | R::BelowApp(_)
-            | R::Volume(V::Changed(_) | V::OneInstance(..) | V::NameTaken(..))
+            | R::Volume(
+                V::Changed(_)
+                | V::OneInstance(..)
+                | V::NotLent(..)
+                | V::Lent(..)
+                | V::NameTaken(..),
+            )
             | R::CyclicDependencies(_)
             | R::ServicePortsExhausted { .. }
             | R::TooLarge { .. }

@@ -27,6 +27,18 @@ pub(super) async fn connect(api: Api, mut request: Request, next: Next) -> Respo
     next.run(request).await
 }
 
+impl Api {
+    fn check_job_format(&self, request: &jobs_core::Request) -> Result<(), ApiError> {
+        if let jobs_core::Request::Put { definition, .. } = request
+            && definition.spec().needs_sharing()
+        {
+            (self.require)(formats::SHARING)
+                .map_err(|it| ApiError::unprocessable(it.to_string()))?;
+        }
+        Ok(())
+    }
+}
+
 impl Backend for Api {
     fn state(&self) -> Answer<'_, Snapshot> {
         Box::pin(async { Ok(self.snapshot().await?.jobs.clone()) })
@@ -48,6 +60,7 @@ impl Backend for Api {
     fn check(&self, request: jobs_core::Request) -> Answer<'_, ()> {
         Box::pin(async move {
             let state = self.unfiltered_snapshot().await?;
+            self.check_job_format(&request)?;
             self.scope.iter().try_for_each(|it| it.check_job(&state, &request)).map_err(refused)?;
             state.check_job(&request, self.wall()).map_err(refused)
         })
@@ -56,6 +69,7 @@ impl Backend for Api {
     fn ask(&self, change: jobs_core::Request) -> Answer<'_, Arc<Job>> {
         Box::pin(async {
             self.unfiltered_snapshot().await?;
+            self.check_job_format(&change)?;
             match Self::ask(self, Box::new(|request| Command::Job { request, change }))
                 .await
                 .map_err(ApiError::from)?

@@ -96,6 +96,7 @@ fn lacks_of(agent: &AgentDescription) -> Option<pb::Attribute> {
         (Lack::Commands, agent.lacks_commands()),
         (Lack::TaskGroups, !agent.runs_task_groups()),
         (Lack::Network, !agent.joins_network()),
+        (Lack::Sharing, !agent.shares_volumes()),
     ];
     let value = Lack::text(all.into_iter().filter_map(|(lack, applies)| applies.then_some(lack)))?;
     Some(pb::Attribute {

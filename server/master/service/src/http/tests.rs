@@ -254,6 +254,7 @@ impl TestService {
             runs_executors: Some(true),
             runs_task_groups: Some(true),
             joins_network: Some(true),
+            shares_volumes: Some(true),
             ..link::AgentDescription::default()
         };
         let register = link::Register {

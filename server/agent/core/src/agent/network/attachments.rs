@@ -139,6 +139,12 @@ impl Agent {
         spec.network = container::Network::Named(self.settings.site.name.clone());
         let options = &mut spec.options;
         options.ip = Some(address.to_string());
+        options.extra_hosts = Vec::from_iter(
+            options
+                .extra_hosts
+                .iter()
+                .filter_map(|line| names::aliased(&plan.map, line, (&app, address))),
+        );
         let is_overridden = |line: &String| {
             options
                 .extra_hosts

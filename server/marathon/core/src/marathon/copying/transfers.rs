@@ -176,6 +176,8 @@ impl Marathon {
 
     /// Kills the task of a residence, and returns whether its end has to be awaited.
     fn stop_tenant(&mut self, home: &Residence) -> bool {
+        // The agent says when these have ended.
+        self.evict_borrowers(home);
         let live = self
             .state
             .tenant(home)

@@ -88,7 +88,7 @@ impl World {
     }
 
     /// Three agents, and `/db` on the first.
-    fn protected(protection: Protection) -> Self {
+    pub(super) fn protected(protection: Protection) -> Self {
         let mut world = world(3);
         world.roll_out(db(1, json!({})));
         world.protect(protection);
@@ -105,7 +105,7 @@ impl World {
         assert_eq!(reply, Some(Reply::Done));
     }
 
-    fn held(&self) -> String {
+    pub(super) fn held(&self) -> String {
         let app = id("/db");
         let mut held = self.core.state.residences_of(&app).filter(|it| it.is_held());
         held.next().unwrap().volumes[0].uuid().to_owned()
@@ -143,7 +143,7 @@ impl World {
             .flat_map(|(agent, request)| request.jobs.iter().map(|it| (agent.as_str(), &it.order)))
     }
 
-    fn running_on(&self) -> Vec<&str> {
+    pub(super) fn running_on(&self) -> Vec<&str> {
         self.tasks
             .values()
             .filter(|it| it.state == TaskState::Running)

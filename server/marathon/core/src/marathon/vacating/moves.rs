@@ -28,7 +28,7 @@ impl Marathon {
         }
         let mut next =
             self.vacate_part(target, target.spec.instances() as usize, &observed, |_| true);
-        let staying = observed.values().map(|it| &**it).filter(|it| !self.vacating.displaces(it));
+        let staying = observed.values().map(|it| &**it).filter(|it| !self.displaces(it));
         next.decommission.extend(rollout::surplus(target, staying));
         next.is_done &= next.decommission.is_empty();
         Some(next)
@@ -67,7 +67,7 @@ impl Marathon {
         let app = target.spec.id();
         let must_move = self.vacating.concerns(app)
             && target.spec.instances() > 0
-            && self.state.instances_of(app).any(|it| self.vacating.displaces(it));
+            && self.state.instances_of(app).any(|it| self.displaces(it));
         must_move.then(|| self.observe(app))
     }
 
@@ -81,7 +81,7 @@ impl Marathon {
         let all = || observed.values().map(|instance| &**instance);
         let part: Vec<&Instance> = all().filter(|it| is_included(it)).collect();
         let spare = rollout::spare(target, all());
-        rollout::vacate(target, wanted, &part, spare, |it| self.vacating.displaces(it))
+        rollout::vacate(target, wanted, &part, spare, |it| self.displaces(it))
     }
 
     /// Continues a rolling upgrade. Old instances on agents that are being vacated are replaced before any other old
@@ -95,11 +95,11 @@ impl Marathon {
         let is_serving_old =
             |it: &Instance| is_old(it, target) && it.is_wanted() && it.is_available();
         let chosen: BTreeSet<InstanceId> = next.decommission.iter().cloned().collect();
-        let urgent = observed.values().filter(|it| {
-            is_serving_old(it) && self.vacating.displaces(it) && !chosen.contains(&it.id)
-        });
+        let urgent = observed
+            .values()
+            .filter(|it| is_serving_old(it) && self.displaces(it) && !chosen.contains(&it.id));
         let can_wait = next.decommission.iter_mut().filter(|id| {
-            observed.get(&**id).is_some_and(|it| is_serving_old(it) && !self.vacating.displaces(it))
+            observed.get(&**id).is_some_and(|it| is_serving_old(it) && !self.displaces(it))
         });
         for (id, instance) in can_wait.zip(urgent) {
             id.clone_from(&instance.id);
@@ -109,8 +109,7 @@ impl Marathon {
 
     /// If the instance is being stopped to vacate its agent, records the move so that operators can see it.
     pub(in crate::marathon) fn note_departure(&mut self, id: &InstanceId) {
-        let displaced =
-            self.instance(id).filter(|it| it.is_wanted() && self.vacating.displaces(it));
+        let displaced = self.instance(id).filter(|it| it.is_wanted() && self.displaces(it));
         let Some(Instance { app, run: Some(run), .. }) = displaced.map(|it| (**it).clone()) else {
             return;
         };

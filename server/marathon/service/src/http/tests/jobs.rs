@@ -108,3 +108,37 @@ async fn jobs_wait_until_every_master_knows_them() {
             .contains("version 0.20.0")
     );
 }
+
+/// The same borrower of `/shop/db`, as an app and as a job.
+fn borrowers() -> [(&'static str, Value); 2] {
+    let volumes = json!([{"containerPath": "/data", "hostPath": "volume:db/data", "mode": "RW"}]);
+    let task = json!({"container": {"docker": {"image": "i"}, "volumes": volumes}});
+    [("PUT /ekiden/v1/jobs/shop/b", json!({"task": task})), ("PUT /v2/apps/shop/b", task)]
+}
+
+#[tokio::test]
+async fn a_deployer_borrows_only_from_an_app_that_it_could_define() {
+    for (group, is_privileged) in [("/shop/b", false), ("/shop", true)] {
+        let api = TestMarathon::leading().1;
+        let volumes = json!([{"containerPath": "data", "persistent": {"size": 1}}]);
+        let db = json!({"container": {"docker": {"image": "i", "privileged": is_privileged}, "volumes": volumes}});
+        expect(&api, "PUT /v2/apps/shop/db", db, 201).await;
+        for (request, body) in borrowers() {
+            assert!(
+                expect(&with_role(&api, deployer(group)), request, body, 403)
+                    .await
+                    .contains("/shop/db")
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn borrowers_wait_until_every_master_knows_them() {
+    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
+    api.require = Arc::new(|format| format.require(formats::SHARING.level - 1));
+    let api = router(api, Router::new());
+    for (request, body) in borrowers() {
+        assert!(expect(&api, request, body, 422).await.contains("version 0.21.0"));
+    }
+}
