@@ -13,6 +13,7 @@ use marathon_core::run_spec::RunSpec;
 use model::{AppId, RequestId};
 use serde_json::{Value, json};
 
+use crate::borrower::BORROWER;
 use crate::event::{Event, ProcessId};
 use crate::world::World;
 
@@ -100,6 +101,7 @@ impl World {
         let leading: Vec<usize> = leading.collect();
         let Some(node) = self.random.pick(&leading) else { return };
         let name = self.random.pick(&["/web", "/group/api", "/batch"]).unwrap_or("/web");
+        let name = if name == "/batch" && self.check.copies.has_borrower { BORROWER } else { name };
         let Ok(app) = AppId::parse(name) else { return };
         if let [_, _, ..] = leading.as_slice() {
             // Several nodes believe that they are the leader, although all but one have been deposed. Read from each of
@@ -193,6 +195,7 @@ impl World {
             posted["unreachableStrategy"] = json!("disabled");
             posted["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
         }
+        self.vary_loan(&mut posted, &mut instances);
         self.vary_network(&mut posted);
         self.vary_dependencies(&mut posted);
         self.vary_spread(&mut posted, &mut instances);
@@ -218,13 +221,15 @@ impl World {
         instances: u32,
         mark: String,
     ) -> (Command, Option<AppState>) {
+        // Without its lender, the borrower could never settle.
+        let is_fixed = self.check.copies.has_borrower && app.as_str() == crate::residents::APP;
         match self.random.below(100) {
             0..30 => {
                 let (spec, outcome) = self.new_definition(app);
                 let put = AppChange::Put { spec: Box::new(spec), based_on: None };
                 (self.change(request, put), Some(outcome))
             }
-            30..60 => {
+            30..60 if !is_fixed => {
                 let wanted = u32::try_from(self.random.between(0, 5)).unwrap_or(1);
                 let scale = AppChange::Scale { app: app.clone(), instances: wanted };
                 (self.change(request, scale), Some(Some((wanted, mark))))
@@ -233,7 +238,9 @@ impl World {
                 let restart = AppChange::Restart(app.clone());
                 (self.change(request, restart), Some(Some((instances, mark))))
             }
-            72..82 => (self.change(request, AppChange::Delete(app.clone())), Some(None)),
+            72..82 if !is_fixed => {
+                (self.change(request, AppChange::Delete(app.clone())), Some(None))
+            }
             _ => {
                 let tasks = TaskSelection::OfApp { app: app.clone(), host: None };
                 let after =

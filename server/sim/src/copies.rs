@@ -6,12 +6,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use agent_core::container::VolumeMount;
 use coordination::Election;
 use marathon_core::command::{CopyChange, Restore, VolumeChange};
 use marathon_core::{Command, Snapshot};
 use model::{AppId, RequestId};
 use wire::volumes::{Protection, Reason, State};
 
+use crate::borrower::TARGET;
 use crate::event::{Event, ProcessId};
 use crate::faults::Fault;
 use crate::random::Random;
@@ -30,6 +32,9 @@ pub(crate) struct Copies {
     /// How many runs each folder has had.
     runs: BTreeMap<String, usize>,
     parts: Vec<Part>,
+    pub(crate) has_borrower: bool,
+    /// How many of its containers have started on a copy.
+    followed: usize,
     /// The part with which each folder has been filled.
     origins: BTreeMap<String, Part>,
 }
@@ -51,6 +56,8 @@ pub struct Transfers {
     pub replaced: usize,
     /// With their machine.
     pub lost: usize,
+    /// How often a borrower has started on what took their place.
+    pub followed: usize,
 }
 
 impl Copies {
@@ -75,31 +82,32 @@ impl World {
     pub(crate) fn check_copies(&mut self, machine: usize, name: &str) {
         let container =
             self.machines[machine].engine.containers.get(name).filter(|it| it.is_running());
-        let Some(folder) =
-            container.and_then(|it| it.spec.volumes.first()).map(|it| it.source.clone())
+        let Some(VolumeMount { source: folder, target, .. }) =
+            container.and_then(|it| it.spec.volumes.first()).cloned()
         else {
             return;
         };
         let copies = &mut self.check.copies;
         *copies.runs.entry(folder.clone()).or_default() += 1;
+        copies.followed += usize::from(target == TARGET && copies.origins.contains_key(&folder));
         let copies = &self.check.copies;
         let running = self
             .machines
             .iter()
             .flat_map(|it| it.engine.containers.values())
             .filter(|it| it.is_running());
-        let in_use = running.filter_map(|it| it.spec.volumes.first());
-        let writers =
-            in_use.filter(|it| copies.ancestor(&it.source) == copies.ancestor(&folder)).count();
+        let mut in_use = running.filter_map(|it| it.spec.volumes.first());
+        // Who may share one folder is for `check_residents` to say.
+        let has_rival = in_use.any(|it| {
+            it.source != folder && copies.ancestor(&it.source) == copies.ancestor(&folder)
+        });
         let mut moves =
             copies.origins.iter().filter(|(to, it)| it.is_final && copies.runs.contains_key(*to));
         if let Some((to, from)) =
             moves.find(|(_, it)| copies.runs.get(&it.folder).copied().unwrap_or(0) != it.runs)
         {
             self.fail("copies", format!("{to} lacks a run of {}", from.folder));
-        } else if writers > 1
-            && copies.origins.keys().any(|it| copies.ancestor(it) == copies.ancestor(&folder))
-        {
+        } else if has_rival {
             self.fail("copies", format!("the data of {folder} has two writers"));
         }
     }
@@ -135,8 +143,11 @@ impl World {
 /// # Errors
 /// When an invariant is violated.
 pub fn run_with_copies(seed: u64, options: Options) -> Result<(Report, Transfers), Box<Failure>> {
-    let (mut world, mut random, mut left) =
-        (World::new(seed, options), Random::new(!seed), BTreeMap::new());
+    operate(seed, World::new(seed, options))
+}
+
+pub(crate) fn operate(seed: u64, mut world: World) -> Result<(Report, Transfers), Box<Failure>> {
+    let (mut random, mut left) = (Random::new(!seed), BTreeMap::new());
     world.check.residents = Some(Residents::default());
     while world.violation.is_none() && world.now < world.faults.ends_at + OVERTIME {
         world.run_until(world.now + Duration::from_secs(1));
@@ -160,6 +171,7 @@ pub fn run_with_copies(seed: u64, options: Options) -> Result<(Report, Transfers
         moved: count(Reason::Moved),
         replaced: count(Reason::Replaced),
         lost: count(Reason::Lost),
+        followed: world.check.copies.followed,
     };
     crate::settle(seed, world).map(|report| (report, transfers))
 }

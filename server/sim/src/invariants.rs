@@ -61,7 +61,7 @@ impl World {
             if let (Some(residents), Some(marathon)) =
                 (&mut self.check.residents, &self.nodes[node].marathon)
             {
-                residents.published(&marathon.published, self.now);
+                residents.decided(&marathon.decided(), self.now);
             }
             self.check_capacity(node, before);
             self.check_one_per_agent(node, before);

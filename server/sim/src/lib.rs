@@ -9,6 +9,7 @@
 #![forbid(unsafe_code)]
 
 mod batch;
+mod borrower;
 mod bug;
 mod candidacy;
 mod client;
@@ -35,6 +36,7 @@ mod world;
 use std::time::Duration;
 
 pub use crate::batch::volumes::run_with_volumes;
+pub use crate::borrower::run_with_borrower;
 pub use crate::bug::Bug;
 pub use crate::copies::{Transfers, run_with_copies};
 pub use crate::drains::run_with_drains;

@@ -23,7 +23,7 @@ pub(crate) const KEPT_FOR: Duration = Duration::from_secs(15);
 pub(crate) struct Residents {
     /// The folder of each instance, and the latest of its runs that has been seen there.
     folders: BTreeMap<InstanceId, (String, u64)>,
-    /// When a leader last published each volume as one of its app.
+    /// When a leader last counted each volume as one of its app.
     held_at: BTreeMap<String, Instant>,
     has_clock_jumped: bool,
 }
@@ -47,7 +47,8 @@ impl Residents {
         self.has_clock_jumped = true;
     }
 
-    pub(crate) fn published(&mut self, state: &Snapshot, now: Instant) {
+    /// A volume is kept from the decision on, which without a quorum is published much later.
+    pub(crate) fn decided(&mut self, state: &Snapshot, now: Instant) {
         let held = state.residences.values().flat_map(|it| it.values()).filter(|it| it.is_held());
         self.held_at.extend(held.flat_map(|it| &it.volumes).map(|it| (it.id.to_string(), now)));
     }
@@ -61,7 +62,11 @@ impl World {
         for container in
             self.machines[machine].engine.containers.values().filter(|it| it.is_running())
         {
-            let Some(volume) = container.spec.volumes.first() else { continue };
+            let Some(volume) =
+                container.spec.volumes.first().filter(|it| it.target != crate::borrower::TARGET)
+            else {
+                continue;
+            };
             let Some((instance, run)) = instance_of(&container.task()) else { continue };
             let folder = format!("{machine}:{}", volume.source);
             let before = residents.folders.insert(instance.clone(), (folder.clone(), run));
@@ -81,7 +86,7 @@ impl World {
             return;
         };
         let link = folder.link("");
-        // A state is published a moment after it was decided, and the next one may have been decided by then.
+        // A new leader takes the time from the wall clock, which is not exact.
         let least = KEPT_FOR - Duration::from_secs(1);
         let held_at = link.rsplit('/').next().and_then(|id| residents.held_at.get(id));
         if held_at.is_some_and(|at| self.now.duration_since(*at) < least) {
@@ -114,7 +119,7 @@ impl World {
             }
         }
         if reserved == recorded {
-            Ok(())
+            self.check_borrower_settled()
         } else {
             Err(format!("agents have {reserved:?}, and Marathon has {recorded:?}"))
         }

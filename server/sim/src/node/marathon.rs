@@ -26,6 +26,11 @@ impl LeadingMarathon {
     pub(crate) fn kills_in_progress(&self) -> usize {
         self.driver.pipeline.core().kills_in_progress()
     }
+
+    /// Its state with what has not been committed yet.
+    pub(crate) fn decided(&self) -> Snapshot {
+        self.driver.pipeline.core().snapshot()
+    }
 }
 
 impl World {

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Report, run, run_on_every_agent, run_with_copies, run_with_drains, run_with_jobs,
-    run_with_names, run_with_pods, run_with_residents, run_with_volumes,
+    Options, Report, run, run_on_every_agent, run_with_borrower, run_with_copies, run_with_drains,
+    run_with_jobs, run_with_names, run_with_pods, run_with_residents, run_with_volumes,
 };
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
@@ -95,6 +95,17 @@ fn seeds_pass_while_data_is_moved_restored_and_rescued() {
         counts.iter().all(|it| *it >= 3),
         "too few have been moved, replaced or lost: {counts:?}"
     );
+}
+
+#[test]
+fn seeds_pass_while_a_borrower_follows_its_data() {
+    let followed = (0..6).map(|seed| {
+        run_with_borrower(seed, Options::default())
+            .unwrap_or_else(|failure| panic!("{failure}"))
+            .1
+            .followed
+    });
+    assert!(followed.sum::<usize>() >= 3, "too few borrowers have followed their data");
 }
 
 #[test]
