@@ -1,4 +1,4 @@
-//! Config files and an app for every agent in a data folder.
+//! Config files, an app for every agent and a borrowed volume in a data folder.
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -6,13 +6,27 @@ use serde_json::{Value, json};
 use crate::cluster::Cluster;
 use crate::curl::{get, send};
 
-/// Leaves a suspended app with both.
+/// Leaves suspended apps with these.
 pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     let app = json!({
         "id": format!("/added/{name}"), "cmd": "true", "instances": 0,
         "onEveryAgent": true, "configFiles": {"app.conf": "name = 驿传\r\n"},
     });
-    send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201).map(drop)
+    let with = |role: &str, volume: Value| {
+        json!({
+            "id": format!("/added/{name}-{role}"), "instances": 0, "labels": {"EKIDEN_DOCKER_DEFAULTS": "true"},
+            "container": {"docker": {"image": "busybox"}, "volumes": [volume]},
+        })
+    };
+    let lender = with("lender", json!({"containerPath": "data", "persistent": {"size": 1}}));
+    let borrower = with(
+        "borrower",
+        json!({"containerPath": "/data", "hostPath": format!("volume:{name}-lender/data"), "mode": "RW"}),
+    );
+    send("PUT", &cluster.marathon("/v2/apps"), &json!([app, lender, borrower]))
+        .await?
+        .expect(200)
+        .map(drop)
 }
 
 /// Null for a folder without such apps.
