@@ -23,6 +23,7 @@ pub mod attention;
 pub mod audit;
 pub mod certificates;
 pub mod changes;
+pub mod compose;
 pub mod consumers;
 pub mod directory;
 pub mod hidden;

@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 49] = [
+const MAY_USE: [(&str, &[&str]); 50] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -31,6 +31,7 @@ const MAY_USE: [(&str, &[&str]); 49] = [
     ("matching", &["run-spec", "runtime"]),
     ("task-info", &["matching"]),
     ("jobs-core", &["task-info", "wording"]),
+    ("compose", &["jobs-core"]),
     ("marathon-core", &["jobs-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
@@ -51,8 +52,8 @@ const MAY_USE: [(&str, &[&str]); 49] = [
     ("master-service", &["driver", "master-core"]),
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),
-    ("cli", &["marathon-core", "web", "wording"]),
-    ("console", &["app", "dns", "lb", "marathon-service", "master-service"]),
+    ("cli", &["compose", "marathon-core", "web", "wording"]),
+    ("console", &["app", "compose", "dns", "lb", "marathon-service", "master-service"]),
     ("program", &["agent-service", "cli", "console"]),
     ("ekiden", &["program"]),
     // It runs in other people's processes.

@@ -5,10 +5,11 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 13] = [
+const PURE: [&str; 14] = [
     "server/runtime",
     "server/model",
     "server/allocator",
+    "server/compose",
     "server/jobs/core",
     "server/logs",
     "server/overlay",
@@ -22,7 +23,7 @@ const PURE: [&str; 13] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 36] = [
+const ALLOWED: [&str; 39] = [
     "agent-core",
     "allocator",
     "jobs-core",
@@ -41,7 +42,9 @@ const ALLOWED: [&str; 36] = [
     "base64",
     "bytes",
     "croner",
+    "encoding_rs",
     "foldhash",
+    "granit-parser",
     "imbl",
     "indexmap",
     "ipnet",
@@ -57,6 +60,7 @@ const ALLOWED: [&str; 36] = [
     "serde_path_to_error",
     "sha1",
     "sha2",
+    "shlex",
     "thiserror",
     "tracing",
 ];

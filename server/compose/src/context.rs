@@ -1,0 +1,136 @@
+//! What one translation draws on, and what it has noticed so far.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use indexmap::IndexSet;
+
+use crate::node::Node;
+use crate::{Entry, Input, Place, Problem, Project, Remark, Result, Translation};
+
+pub(crate) const MAX_SERVICES: usize = 500;
+/// Each service follows all of them once.
+pub(crate) const MAX_DEPENDENCIES: usize = 10_000;
+pub(crate) const MAX_DEPTH: usize = 32;
+/// Aliases, variables and files are copied to wherever they are used, so a small input could fill the memory.
+pub(crate) const MAX_MIB: usize = 32;
+
+pub(crate) struct Context<'a> {
+    pub(crate) input: &'a Input<'a>,
+    /// Those of `.env`.
+    pub(crate) variables: BTreeMap<String, String>,
+    /// The first required variable without a value. Reading goes on, to find the others.
+    pub(crate) lack: Option<Remark>,
+    /// The value of `$PWD`, once that has been used.
+    pub(crate) working_directory: Option<String>,
+    /// The values to store, by their names within the group.
+    pub(crate) secrets: BTreeMap<String, Vec<u8>>,
+    pub(crate) files: IndexSet<String>,
+    pub(crate) asked: IndexSet<String>,
+    pub(crate) warnings: BTreeSet<Remark>,
+    spent: usize,
+}
+
+impl<'a> Context<'a> {
+    pub(crate) fn new(input: &'a Input<'a>) -> Self {
+        let (variables, secrets, files, asked, warnings) = Default::default();
+        Self {
+            input,
+            variables,
+            lack: None,
+            working_directory: None,
+            secrets,
+            files,
+            asked,
+            warnings,
+            spent: 0,
+        }
+    }
+
+    pub(crate) fn finish(mut self, project: Result<Project>) -> Translation {
+        if let Some(Problem::Required { variable, .. }) = self.lack.as_ref().map(|it| &it.problem) {
+            self.warnings
+                .retain(|it| !matches!(&it.problem, Problem::Unset(name) if name == variable));
+        }
+        Translation {
+            project: self.lack.map_or(project, Err),
+            warnings: Vec::from_iter(self.warnings),
+            variables: Vec::from_iter(self.asked),
+            files: Vec::from_iter(self.files),
+        }
+    }
+
+    /// This warning stands for everything below `node`.
+    pub(crate) fn skip(&mut self, node: &Node, problem: Problem) {
+        node.pass_over();
+        self.warn(node, problem);
+    }
+
+    pub(crate) fn warn(&mut self, node: &Node, problem: Problem) {
+        self.warnings.insert(node.place.has(problem));
+    }
+
+    pub(crate) fn spend(&mut self, bytes: usize, place: &Place) -> Result<()> {
+        self.spent += bytes;
+        if self.spent > MAX_MIB << 20 { Err(place.has(Problem::TooLarge)) } else { Ok(()) }
+    }
+
+    pub(crate) fn variable(&self, name: &str) -> Option<&String> {
+        let Input { answers, environment, .. } = self.input;
+        answers.get(name).or(environment.get(name)).or(self.variables.get(name))
+    }
+
+    /// Like [`Self::variable`], for one that has no default.
+    pub(crate) fn ask(&mut self, name: &str, place: &Place) -> Option<String> {
+        let value = self.variable(name).cloned();
+        let is_open = value.is_none() || self.input.answers.contains_key(name);
+        if is_open && self.asked.insert(name.to_owned()) && value.is_none() {
+            self.warnings.insert(place.has(Problem::Unset(name.to_owned())));
+        }
+        value
+    }
+
+    pub(crate) fn is_typed_password(&self, name: &str) -> bool {
+        self.input.answers.contains_key(name) && wire::hidden::is_secret(name)
+    }
+
+    pub(crate) fn entry(&mut self, path: &str, place: &Place) -> Result<Entry> {
+        let unreadable = |reason| place.has(Problem::Unreadable { path: path.to_owned(), reason });
+        let entry = self.input.disk.read(tidied(path)).map_err(unreadable)?;
+        let bytes = match &entry {
+            Entry::Missing => 0,
+            Entry::File(bytes) => bytes.len(),
+            Entry::Folder(files) => {
+                files.iter().map(|(name, it)| size_of::<Node>() + name.len() + it.len()).sum()
+            }
+        };
+        self.spend(bytes, place).map(|()| entry)
+    }
+
+    /// A file that has to exist.
+    pub(crate) fn bytes(&mut self, path: &str, place: &Place) -> Result<Vec<u8>> {
+        self.files.insert(tidied(path).to_owned());
+        match self.entry(path, place)? {
+            Entry::File(bytes) => Ok(bytes),
+            Entry::Missing | Entry::Folder(_) => {
+                Err(place.has(Problem::MissingFile(path.to_owned())))
+            }
+        }
+    }
+
+    pub(crate) fn text(&mut self, path: &str, place: &Place) -> Result<String> {
+        decoded(&self.bytes(path, place)?, path, place)
+    }
+}
+
+/// The one spelling of `./data/` and `data`.
+pub(crate) fn tidied(path: &str) -> &str {
+    path.trim_end_matches('/').trim_start_matches("./")
+}
+
+/// UTF-8, or what a byte-order mark says.
+pub(crate) fn decoded(bytes: &[u8], path: &str, place: &Place) -> Result<String> {
+    match encoding_rs::UTF_8.decode(bytes) {
+        (text, _, false) if !text.contains('\0') => Ok(text.into_owned()),
+        _ => Err(place.has(Problem::NotText(path.to_owned()))),
+    }
+}

@@ -1,0 +1,222 @@
+//! The texts of warnings and errors.
+
+use wording::{Lang, say};
+
+use crate::Problem;
+use crate::context::{MAX_DEPENDENCIES, MAX_DEPTH, MAX_MIB, MAX_SERVICES};
+
+impl Problem {
+    /// What to say after the key.
+    pub fn text(&self, lang: Lang) -> String {
+        match self {
+            Self::Syntax(why) => say!(lang, "is not valid YAML: {why}", "不是有效的 YAML：{why}"),
+            Self::Expected(example) => {
+                say!(lang, "must be written like `{example}`", "应写成类似 `{example}` 的形式")
+            }
+            Self::Twice(name) => say!(
+                lang,
+                "`{name}` occurs twice; rename or remove one",
+                "`{name}` 出现了两次，请重命名或删除其中一个"
+            ),
+            Self::TooLarge => say!(
+                lang,
+                "exceeds {MAX_SERVICES} services, {MAX_DEPENDENCIES} dependencies, {MAX_DEPTH} levels, or {MAX_MIB} MiB with everything filled in; split the project",
+                "超过了 {MAX_SERVICES} 个服务、{MAX_DEPENDENCIES} 个依赖、{MAX_DEPTH} 层嵌套或展开后 {MAX_MIB} MiB 的上限，请拆分项目"
+            ),
+            Self::NoServices => say!(
+                lang,
+                "there is no service to run; add one under `services`, or choose a profile",
+                "没有可运行的服务，请在 `services` 下添加，或选择一个 profile"
+            ),
+            Self::NoName => say!(
+                lang,
+                "a name with Latin letters or digits is needed; for the project, add a line such as `name: shop`",
+                "需要包含英文字母或数字的名称；项目名称可写成 `name: shop`"
+            ),
+            Self::NoImage => say!(
+                lang,
+                "has no image; name one, such as `nginx:1.27`",
+                "缺少镜像，请指定一个，例如 `nginx:1.27`"
+            ),
+            Self::NeedsBuild => say!(
+                lang,
+                "images are not built here; add `image: REGISTRY/NAME`, run `docker compose build --push`, and deploy again",
+                "这里不构建镜像。请添加 `image: REGISTRY/NAME`，运行 `docker compose build --push`，然后重新部署"
+            ),
+            Self::Required { variable, message } => say!(
+                lang,
+                "the variable {variable} needs a value{message}",
+                "变量 {variable} 必须有值{message}"
+            ),
+            Self::Unknown { name, list } => say!(
+                lang,
+                "`{name}` is not among the `{list}` in use; add it, or check the spelling",
+                "启用的 `{list}` 中没有 `{name}`，请添加它或检查拼写"
+            ),
+            Self::Cycle(name) => say!(
+                lang,
+                "leads back to `{name}`; remove one link of the circle",
+                "循环指回了 `{name}`，请去掉其中一环"
+            ),
+            Self::Unreadable { path, reason } => {
+                say!(lang, "cannot read `{path}`: {reason}", "无法读取 `{path}`：{reason}")
+            }
+            Self::MissingFile(path) => {
+                say!(lang, "the file `{path}` is missing; add it", "缺少文件 `{path}`，请添加")
+            }
+            Self::NotText(path) => say!(
+                lang,
+                "`{path}` is not text in UTF-8 or UTF-16; put such files into the image, and data into a named volume",
+                "`{path}` 不是 UTF-8 或 UTF-16 文本。请把此类文件放入镜像，把数据放入命名卷"
+            ),
+            Self::SecretSize => say!(
+                lang,
+                "a secret must have 1 byte to 64 KiB",
+                "密钥的大小必须在 1 字节到 64 KiB 之间"
+            ),
+            Self::Unsupported => say!(
+                lang,
+                "is not supported, and the service would behave differently without it; remove it if that is all right",
+                "不受支持，而忽略它会改变服务的行为；如果可以接受，请将其删除"
+            ),
+            Self::UnknownOption(option) => say!(
+                lang,
+                "`{option}` is not a known option of `docker run`, or lacks its value",
+                "`{option}` 不是 `docker run` 的已知选项，或缺少值"
+            ),
+            Self::NeedsShell => say!(
+                lang,
+                "must be one command without pipes or `$(…)`; write the values out, and end continued lines with a backslash",
+                "必须是一条不含管道或 `$(…)` 的命令；请直接写出各个值，续行时以反斜杠结尾"
+            ),
+            Self::NoEffect => say!(lang, "has no effect here", "在这里不起作用"),
+            Self::OptionIgnored(option) => {
+                say!(lang, "`{option}` has no effect here", "`{option}` 在这里不起作用")
+            }
+            Self::Unset(name) => {
+                say!(lang, "the variable {name} has no value", "变量 {name} 没有值")
+            }
+            Self::NotBuilt => say!(
+                lang,
+                "images are not built here; push this one first",
+                "这里不构建镜像，请先推送该镜像"
+            ),
+            Self::NotIncluded => say!(
+                lang,
+                "has no effect here; give each of its files to `ekiden deploy` with -f",
+                "在这里不起作用；请用 -f 把其中的每个文件传给 `ekiden deploy`"
+            ),
+            Self::OtherProfile => say!(
+                lang,
+                "is left out, since neither --profile nor COMPOSE_PROFILES has one of its `profiles`",
+                "未用 --profile 或 COMPOSE_PROFILES 选择它的任何 `profiles`，因此跳过该服务"
+            ),
+            Self::LeftOut(path) => say!(
+                lang,
+                "`{path}` is missing, so nothing is mounted in its place",
+                "`{path}` 不存在，因此不会挂载"
+            ),
+            Self::BecomesVolume(path) => say!(
+                lang,
+                "`{path}` brings no files, so it becomes a persistent volume in the cluster",
+                "`{path}` 没有附带文件，因此将成为集群中的持久卷"
+            ),
+            Self::ReadOnly(path) => say!(
+                lang,
+                "`{path}` becomes a read-only copy, and nothing written there is kept; add `:ro`, or use a named volume for data",
+                "`{path}` 将成为只读副本，写入的内容不会保留。请加上 `:ro`，或用命名卷保存数据"
+            ),
+            Self::OnAgent(path) => say!(
+                lang,
+                "`{path}` is that of whichever agent runs the service; for data, use a plain named volume or a constraint",
+                "`{path}` 位于运行该服务的那台机器上；如需保存数据，请使用普通命名卷或添加约束"
+            ),
+            Self::Undeclared(name) => say!(
+                lang,
+                "`{name}` is not declared under `volumes`, and is created anyway",
+                "`{name}` 未在 `volumes` 中声明，但仍会创建"
+            ),
+            Self::NotIsolated => say!(
+                lang,
+                "all services are on the cluster's one network, which isolates nothing",
+                "所有服务都在集群的同一个网络上，彼此不隔离"
+            ),
+            Self::NotReserved => say!(
+                lang,
+                "GPUs are passed in, but not reserved; choose an agent that has them with `x-ekiden.constraints`",
+                "GPU 会传入容器，但不会预留；请用 `x-ekiden.constraints` 选择带 GPU 的机器"
+            ),
+            Self::PortTaken { port, app } => say!(
+                lang,
+                "port {port} is published by `{app}` already; choose another",
+                "端口 {port} 已由 `{app}` 发布，请换一个"
+            ),
+            Self::VolumesFixed { volume, app } => say!(
+                lang,
+                "`{volume}` would have to join the volumes of `{app}`, which are fixed; mount an absolute path of the agent instead, or deploy a new project and copy the data",
+                "`{volume}` 必须加入 `{app}` 的卷，但这些卷已固定；请改为挂载机器上的绝对路径，或部署新项目并复制数据"
+            ),
+            Self::OwnerChanges => say!(
+                lang,
+                "has volumes, and so must stay an app with at most one replica; rename the service for this change, and it keeps its data",
+                "拥有卷，因此只能是至多一个副本的应用；如需此更改，请同时重命名该服务，数据会保留"
+            ),
+            Self::BalancersPort(port) => say!(
+                lang,
+                "load balancers normally keep port {port} for themselves; publish another, or add `x-ekiden.vhost`",
+                "负载均衡器通常自己占用端口 {port}；请发布其他端口，或添加 `x-ekiden.vhost`"
+            ),
+            Self::DataLeaves(app) => say!(
+                lang,
+                "`{app}` has left the file, so its volumes are kept only for a while; see `ekiden volume list`",
+                "`{app}` 已不在文件中，它的卷只会保留一段时间；见 `ekiden volume list`"
+            ),
+            Self::NotSecret(name) => say!(
+                lang,
+                "`{name}` becomes plain text in the definition; use `secrets` for passwords",
+                "`{name}` 将以明文写入定义；密码请使用 `secrets`"
+            ),
+            Self::OpenQuote => say!(
+                lang,
+                "ends within quotes or after a backslash; complete the line",
+                "在引号内或反斜杠后结束，请补全该行"
+            ),
+            Self::NoNames => say!(
+                lang,
+                "this service is not on the cluster's network, so it neither has a name nor finds others by theirs",
+                "该服务不在集群网络上，因此无法与其他服务按名称互访"
+            ),
+            Self::NoHealthCheck(name) => say!(
+                lang,
+                "`{name}` has no `healthcheck` with a `test`, so only its start is awaited; its image's check does not count",
+                "`{name}` 没有带 `test` 的 `healthcheck`，因此只等待它启动；镜像自带的检查不算在内"
+            ),
+            Self::AlwaysRestarts => say!(
+                lang,
+                "the service is restarted whenever it ends; for one that runs once, set `deploy.mode: replicated-job`",
+                "该服务每次结束后都会重启；如果只需运行一次，请设置 `deploy.mode: replicated-job`"
+            ),
+            Self::BadGroup => say!(
+                lang,
+                "the group must be like `/shop`: lower-case letters, digits and inner `-`",
+                "分组应类似 `/shop`，由小写字母、数字和位于中间的 `-` 组成"
+            ),
+            Self::Exists(id) => say!(
+                lang,
+                "`{id}` exists; choose another group, or update it with `ekiden deploy`",
+                "`{id}` 已存在，请选择其他分组，或用 `ekiden deploy` 更新它"
+            ),
+            Self::Replaces(id) => {
+                say!(lang, "`{id}` exists, and will be replaced", "`{id}` 已存在，将被替换")
+            }
+            Self::NoSecret(path) => say!(
+                lang,
+                "the external secret `{path}` does not exist; set it first",
+                "外部密钥 `{path}` 不存在，请先设置"
+            ),
+            Self::Refused(why) => {
+                say!(lang, "the cluster would refuse it: {why}", "集群会拒绝它：{why}")
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Translates compose files and `docker run` lines into ordinary apps, jobs and secrets.
+//!
+//! `load` makes one tree of the files. `service` reads each service from it, `order` and `sharing` settle what concerns
+//! several, and `project` writes the definitions. Only the cluster validates those.
+//!
+//! **Invariants:**
+//! * The same input gives the same definitions, so deploying it again restarts nothing.
+//! * No key is dropped silently: the tree remembers what was read, and each of the rest becomes a warning.
+#![forbid(unsafe_code)]
+
+mod context;
+mod dotenv;
+mod i18n;
+mod interpolation;
+mod load;
+mod node;
+mod order;
+mod project;
+mod remark;
+mod run_line;
+mod service;
+mod sharing;
+mod units;
+mod yaml;
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use model::PathId;
+
+use self::context::Context;
+pub use self::project::{Member, Project, Published};
+pub use self::remark::{Place, Problem, Remark};
+pub use self::service::Kind;
+
+type Result<T> = std::result::Result<T, Remark>;
+
+/// What to translate.
+#[derive(Debug)]
+pub struct Input<'a> {
+    /// The name and the text of each compose file. Later ones override earlier ones.
+    pub files: Vec<(String, String)>,
+    /// What the files refer to.
+    pub disk: &'a dyn Disk,
+    /// The variables of the user's shell.
+    pub environment: BTreeMap<String, String>,
+    /// Files with more variables, such as `.env`.
+    pub env_files: Vec<String>,
+    /// What the user has typed for [`Translation::variables`]. Passwords among them become secrets.
+    pub answers: BTreeMap<String, String>,
+    /// The profiles whose services run too.
+    pub profiles: Vec<String>,
+    /// The group, if the user has chosen it.
+    pub group: Option<PathId>,
+    /// Otherwise the group is in this one, and has the project's name.
+    pub parent: PathId,
+    /// The name of a project that states none: that of its folder.
+    pub name: Option<String>,
+    /// The definitions of the apps that the group has now, by the last parts of their ids. Their data stays with them.
+    pub deployed: BTreeMap<String, serde_json::Value>,
+}
+
+impl<'a> Input<'a> {
+    /// These files, and no choices of the user.
+    pub fn new(files: Vec<(String, String)>, disk: &'a dyn Disk) -> Self {
+        let (environment, env_files, answers, profiles) = Default::default();
+        Self {
+            files,
+            disk,
+            environment,
+            env_files,
+            answers,
+            profiles,
+            group: None,
+            parent: PathId::root(),
+            name: None,
+            deployed: BTreeMap::new(),
+        }
+    }
+}
+
+/// The user's files.
+pub trait Disk: Debug + Sync {
+    /// What is at `path`, which starts from the project's folder unless it is absolute or begins with `~`.
+    ///
+    /// # Errors
+    /// With the reason why it cannot be read.
+    fn read(&self, path: &str) -> std::result::Result<Entry, String>;
+}
+
+/// What a path leads to.
+#[derive(Debug)]
+pub enum Entry {
+    Missing,
+    File(Vec<u8>),
+    /// All files below a folder, by their paths within it.
+    Folder(BTreeMap<String, Vec<u8>>),
+}
+
+/// Texts by their paths.
+impl Disk for BTreeMap<String, String> {
+    fn read(&self, path: &str) -> std::result::Result<Entry, String> {
+        let prefix = format!("{path}/");
+        let below = self.range(prefix.clone()..).map_while(|(name, text)| {
+            Some((name.strip_prefix(&prefix)?.to_owned(), text.clone().into()))
+        });
+        Ok(match (self.get(path), BTreeMap::from_iter(below)) {
+            (Some(text), _) => Entry::File(text.clone().into()),
+            (None, files) if files.is_empty() => Entry::Missing,
+            (None, files) => Entry::Folder(files),
+        })
+    }
+}
+
+/// The outcome, and what was noticed on the way to it.
+#[derive(Debug)]
+pub struct Translation {
+    pub project: Result<Project>,
+    /// In the order of their lines.
+    pub warnings: Vec<Remark>,
+    /// The variables for which neither the files nor the environment have a value.
+    pub variables: Vec<String>,
+    /// The files that were needed, whether they exist or not.
+    pub files: Vec<String>,
+}
+
+/// Translates compose files, or a `docker run` line in the place of one.
+pub fn translate(input: &Input<'_>) -> Translation {
+    let mut cx = Context::new(input);
+    let project = load::all(&mut cx).and_then(|root| project::read(&root, &mut cx));
+    cx.finish(project)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,152 @@
+//! The tree of a compose file. Scalars stay text until they are read, since any of them may come from a variable.
+
+use std::cell::Cell;
+
+use indexmap::IndexMap;
+
+use crate::{Place, Problem, Remark, Result};
+
+/// About the memory of one node.
+const NODE_BYTES: usize = 200;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Node {
+    pub(crate) value: Value,
+    pub(crate) place: Place,
+    pub(crate) tag: Option<Tag>,
+    /// Whether a password that the user has typed is part of it.
+    pub(crate) is_secret: bool,
+    is_read: Cell<bool>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) enum Value {
+    #[default]
+    Null,
+    Text(String),
+    List(Vec<Node>),
+    Map(IndexMap<String, Node>),
+}
+
+/// How a node acts on that of an earlier file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tag {
+    Reset,
+    Override,
+}
+
+impl Node {
+    pub(crate) fn new(value: Value, place: Place) -> Self {
+        Self { value, place, ..Self::default() }
+    }
+
+    pub(crate) fn expected(&self, example: &'static str) -> Remark {
+        self.place.has(Problem::Expected(example))
+    }
+
+    pub(crate) fn is_null(&self) -> bool {
+        matches!(self.value, Value::Null)
+    }
+
+    pub(crate) fn is_map(&self) -> bool {
+        matches!(self.value, Value::Map(_))
+    }
+
+    fn map(&self) -> Result<Option<&IndexMap<String, Self>>> {
+        match &self.value {
+            Value::Map(members) => Ok(Some(members)),
+            Value::Null => Ok(None),
+            Value::Text(_) | Value::List(_) => Err(self.expected("key: value")),
+        }
+    }
+
+    /// One member, even if it is null. It counts as read from now on.
+    pub(crate) fn member(&self, name: &str) -> Result<Option<&Self>> {
+        Ok(self.map()?.and_then(|it| it.get(name)).inspect(|it| it.is_read.set(true)))
+    }
+
+    /// All members, likewise.
+    pub(crate) fn members(&self) -> Result<Vec<(&str, &Self)>> {
+        let all = self.map()?.into_iter().flatten().inspect(|(_, it)| it.is_read.set(true));
+        Ok(all.map(|(name, it)| (name.as_str(), it)).collect())
+    }
+
+    /// What is at a path such as `deploy.replicas`, unless that is null.
+    pub(crate) fn at(&self, path: &str) -> Result<Option<&Self>> {
+        match path.split_once('.') {
+            Some((first, rest)) => self.member(first)?.map_or(Ok(None), |it| it.at(rest)),
+            None => Ok(self.member(path)?.filter(|it| !it.is_null())),
+        }
+    }
+
+    pub(crate) fn read<'a, T>(
+        &'a self,
+        path: &str,
+        read: fn(&'a Self) -> Result<T>,
+    ) -> Result<Option<T>> {
+        self.at(path)?.map(read).transpose()
+    }
+
+    /// A member of an item in its long form. The short form has none.
+    pub(crate) fn detail(&self, path: &str) -> Result<Option<&Self>> {
+        if self.is_map() { self.at(path) } else { Ok(None) }
+    }
+
+    /// The items at `path`, where a single one needs no list.
+    pub(crate) fn list(&self, path: &str) -> Result<&[Self]> {
+        Ok(self.at(path)?.map_or(&[], Self::items))
+    }
+
+    pub(crate) fn members_at(&self, path: &str) -> Result<Vec<(&str, &Self)>> {
+        Ok(self.read(path, Self::members)?.unwrap_or_default())
+    }
+
+    pub(crate) fn items(&self) -> &[Self] {
+        if let Value::List(items) = &self.value { items } else { std::slice::from_ref(self) }
+    }
+
+    pub(crate) fn text(&self) -> Result<&str> {
+        match &self.value {
+            Value::Text(text) => Ok(text),
+            Value::Null => Ok(""),
+            Value::List(_) | Value::Map(_) => Err(self.expected("\"some text\"")),
+        }
+    }
+
+    fn children(&self) -> Vec<(Option<&str>, &Self)> {
+        match &self.value {
+            Value::Map(members) => members.iter().map(|(name, it)| (Some(&**name), it)).collect(),
+            Value::List(items) => items.iter().map(|it| (None, it)).collect(),
+            Value::Null | Value::Text(_) => Vec::new(),
+        }
+    }
+
+    /// Counts all below it as read.
+    pub(crate) fn pass_over(&self) {
+        self.is_read.set(true);
+        self.children().iter().for_each(|(_, it)| it.pass_over());
+    }
+
+    /// The outermost members that nobody has read. Extensions are not meant to be.
+    pub(crate) fn unread(&self) -> Vec<&Self> {
+        let of_child = self.children().into_iter().flat_map(|(name, it)| {
+            match name.filter(|_| !it.is_read.get()) {
+                None => it.unread(),
+                Some(name) if name.starts_with("x-") && name != "x-ekiden" => Vec::new(),
+                Some(_) => vec![it],
+            }
+        });
+        of_child.collect()
+    }
+
+    /// The bytes that a copy takes.
+    pub(crate) fn weight(&self) -> usize {
+        let below =
+            self.children().into_iter().map(|(name, it)| name.map_or(0, str::len) + it.weight());
+        NODE_BYTES + self.text().map_or(0, str::len) + below.sum::<usize>()
+    }
+
+    pub(crate) fn depth(&self) -> usize {
+        self.children().iter().map(|(_, it)| it.depth() + 1).max().unwrap_or(0)
+    }
+}

@@ -1,0 +1,113 @@
+//! Warnings and errors. None quotes the value of a variable, which may be a password.
+
+use std::fmt;
+use std::sync::Arc;
+
+use wording::Lang;
+
+/// Where something is written.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Place {
+    pub file: Arc<str>,
+    /// From 1; 0 for the whole file.
+    pub line: usize,
+    /// Such as `services.web.ports`.
+    pub key: Arc<str>,
+}
+
+/// A problem at a place.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Remark {
+    pub place: Place,
+    pub problem: Problem,
+}
+
+/// What is wrong, or works differently than under Docker. [`Problem::text`] explains each.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Problem {
+    Syntax(String),
+    /// With an example of what is right.
+    Expected(&'static str),
+    Twice(String),
+    TooLarge,
+    NoServices,
+    NoName,
+    NoImage,
+    NeedsBuild,
+    Required {
+        variable: String,
+        message: String,
+    },
+    Unknown {
+        name: String,
+        list: &'static str,
+    },
+    Cycle(String),
+    Unreadable {
+        path: String,
+        reason: String,
+    },
+    MissingFile(String),
+    NotText(String),
+    SecretSize,
+    Unsupported,
+    UnknownOption(String),
+    NeedsShell,
+    OpenQuote,
+    PortTaken {
+        port: u16,
+        app: String,
+    },
+    VolumesFixed {
+        volume: String,
+        app: String,
+    },
+    OwnerChanges,
+    // The warnings.
+    NoEffect,
+    OptionIgnored(String),
+    Unset(String),
+    NotBuilt,
+    NotIncluded,
+    OtherProfile,
+    LeftOut(String),
+    BecomesVolume(String),
+    ReadOnly(String),
+    OnAgent(String),
+    Undeclared(String),
+    NotIsolated,
+    NoNames,
+    BalancersPort(u16),
+    DataLeaves(String),
+    NotSecret(String),
+    NotReserved,
+    NoHealthCheck(String),
+    AlwaysRestarts,
+    // For callers that know the cluster.
+    BadGroup,
+    Exists(String),
+    Replaces(String),
+    NoSecret(String),
+    Refused(String),
+}
+
+impl Place {
+    pub(crate) fn new(file: &str, line: usize) -> Self {
+        Self { file: file.into(), line, key: Arc::default() }
+    }
+
+    pub(crate) fn has(&self, problem: Problem) -> Remark {
+        Remark { place: self.clone(), problem }
+    }
+}
+
+impl fmt::Display for Remark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Place { file, line, key } = &self.place;
+        let file = if *line > 0 { &format!("{file}:{line}") } else { &**file };
+        [file, key].iter().filter(|it| !it.is_empty()).try_for_each(|it| write!(f, "{it}: "))?;
+        f.write_str(&self.problem.text(Lang::En))
+    }
+}
+
+impl std::error::Error for Remark {}

@@ -1,0 +1,152 @@
+//! One service on its way to an app or a job. Each module reads the keys of one concern.
+
+mod deploy;
+mod environment;
+mod files;
+mod health;
+mod lifetime;
+mod mounts;
+mod network;
+pub(crate) mod options;
+mod ports;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use indexmap::IndexSet;
+use serde_json::{Value, json};
+
+pub use self::lifetime::Kind;
+pub(crate) use self::mounts::Mount;
+pub(crate) use self::ports::OF_BALANCERS;
+use crate::context::Context;
+use crate::node::Node;
+use crate::{Place, Problem, Published, Result};
+
+#[derive(Debug, Default)]
+pub(crate) struct Service {
+    /// The last part of its id.
+    pub(crate) id: String,
+    pub(crate) place: Place,
+    pub(crate) kind: Kind,
+    pub(crate) instances: u32,
+    /// The members that an app and the task of a job both have, but for the lists below.
+    pub(crate) task: Value,
+    /// Those that only its own kind has, and the labels.
+    pub(crate) own: Value,
+    pub(crate) parameters: IndexSet<(&'static str, String)>,
+    pub(crate) constraints: IndexSet<Vec<String>>,
+    pub(crate) volumes: Vec<Value>,
+    /// Its named volumes, until it is known which app has them.
+    pub(crate) mounts: Vec<Mount>,
+    /// The names of the group's secrets that it uses.
+    pub(crate) secrets: BTreeSet<String>,
+    /// Its further names; `None` if it is not on the cluster's network.
+    pub(crate) aliases: Option<BTreeSet<String>>,
+    /// Its own names for other services.
+    pub(crate) links: BTreeMap<String, String>,
+    pub(crate) dependencies: BTreeSet<String>,
+    pub(crate) published: Vec<Published>,
+    /// Whether an instance has something that its successor needs.
+    pub(crate) stops_first: bool,
+}
+
+/// Reads one service.
+struct Reader<'a, 'b> {
+    cx: &'a mut Context<'b>,
+    root: &'a Node,
+    node: &'a Node,
+    service: Service,
+}
+
+impl Service {
+    /// `is_awaited` says whether another service waits for its end.
+    pub(crate) fn read(
+        (name, node): (&str, &Node),
+        is_awaited: bool,
+        root: &Node,
+        cx: &mut Context<'_>,
+    ) -> Result<Self> {
+        let service = Self { id: id_of(name), place: node.place.clone(), ..Self::default() };
+        if service.id.is_empty() {
+            return Err(node.place.has(Problem::NoName));
+        }
+        let mut reader = Reader { cx, root, node, service };
+        reader.program()?;
+        reader.lifetime(is_awaited)?;
+        reader.options()?;
+        reader.environment()?;
+        reader.mounts()?;
+        reader.configs()?;
+        reader.secrets()?;
+        reader.network(name)?;
+        reader.resources()?;
+        reader.placement()?;
+        if reader.service.kind == Kind::App {
+            reader.ports()?;
+            reader.health()?;
+            reader.upgrades()?;
+        }
+        Ok(reader.service)
+    }
+}
+
+impl Reader<'_, '_> {
+    fn program(&mut self) -> Result<()> {
+        let node = self.node;
+        let image = node.read("image", Node::text)?.filter(|it| !it.is_empty());
+        match (image, node.at("build")?) {
+            (None, None) => return Err(node.place.has(Problem::NoImage)),
+            (None, Some(build)) => return Err(build.place.has(Problem::NeedsBuild)),
+            (Some(_), Some(build)) => self.cx.skip(build, Problem::NotBuilt),
+            (Some(_), None) => {}
+        }
+        let mut docker = json!({"image": image});
+        if node.read("privileged", Node::switch)? == Some(true) {
+            docker["privileged"] = true.into();
+        }
+        if let Some(policy) = node.at("pull_policy")? {
+            match policy.text()? {
+                "always" => docker["forcePullImage"] = true.into(),
+                "never" => self.parameter("pull", "never"),
+                "missing" | "if_not_present" => {}
+                _ => self.cx.warn(policy, Problem::NoEffect),
+            }
+        }
+        self.service.task["container"] = json!({"type": "DOCKER", "docker": docker});
+        let (entrypoint, command) =
+            (node.read("entrypoint", Node::words)?, node.read("command", Node::words)?);
+        // The engine's option takes one word, and an empty entry point leaves it to the command.
+        let mut words = entrypoint
+            .iter()
+            .flatten()
+            .skip_while(|it| it.is_empty())
+            .chain(command.iter().flatten());
+        if entrypoint.is_some() {
+            self.parameter("entrypoint", words.next().map_or("", |it| it));
+        }
+        if let arguments @ [_, ..] = &Vec::from_iter(words)[..] {
+            self.service.task["args"] = json!(arguments);
+        }
+        self.service.task["taskKillGracePeriodSeconds"] =
+            node.read("stop_grace_period", Node::seconds)?.unwrap_or(10).into();
+        Ok(())
+    }
+
+    fn parameter(&mut self, key: &'static str, value: impl Into<String>) {
+        self.service.parameters.insert((key, value.into()));
+    }
+}
+
+/// A name as a part of an id.
+pub(crate) fn slug(name: &str) -> String {
+    name.to_ascii_lowercase()
+        .replace(|c: char| !c.is_ascii_alphanumeric(), "-")
+        .trim_matches('-')
+        .to_owned()
+}
+
+/// Marathon's paths keep some words from ending an id.
+pub(crate) fn id_of(service: &str) -> String {
+    let id = slug(service);
+    if matches!(&*id, "restart" | "tasks" | "versions") { id + "-service" } else { id }
+}

@@ -1,0 +1,117 @@
+//! What a service reserves, where it runs, and how it is upgraded.
+
+use serde_json::json;
+
+use super::Reader;
+use crate::node::Node;
+use crate::{Problem, Result};
+
+/// What is reserved for a service that says nothing. It may use more.
+const CPUS: f64 = 0.1;
+const MEBIBYTES: u32 = 128;
+
+impl Reader<'_, '_> {
+    pub(super) fn resources(&mut self) -> Result<()> {
+        let node = self.node;
+        let cpus = |key| Ok(node.read(key, Node::cpus)?.filter(|it| *it > 0.0));
+        let memory = |key| Ok(node.read(key, Node::mebibytes)?.filter(|it| *it > 0));
+        let most_cpus = cpus("deploy.resources.limits.cpus")?.or(cpus("cpus")?);
+        let most_memory = memory("deploy.resources.limits.memory")?.or(memory("mem_limit")?);
+        let least_memory =
+            memory("deploy.resources.reservations.memory")?.or(memory("mem_reservation")?);
+        let task = &mut self.service.task;
+        // Time on a processor can be taken back, and memory cannot. So only a limit of memory is also reserved.
+        task["cpus"] = cpus("deploy.resources.reservations.cpus")?
+            .unwrap_or(most_cpus.map_or(CPUS, |it| it.min(CPUS)))
+            .into();
+        task["mem"] = least_memory.or(most_memory).unwrap_or(MEBIBYTES).into();
+        for (name, limit) in [("cpus", most_cpus), ("mem", most_memory.map(f64::from))] {
+            task["resourceLimits"][name] = limit.map_or("unlimited".into(), Into::into);
+        }
+        for device in node.list("deploy.resources.reservations.devices")? {
+            self.device(device)?;
+        }
+        Ok(())
+    }
+
+    /// Marathon reserves GPUs only for containers of type MESOS, so the engine is asked for them.
+    fn device(&mut self, device: &Node) -> Result<()> {
+        let is_gpu = device.list("capabilities")?.iter().any(|it| it.text() == Ok("gpu"));
+        if !is_gpu || device.read("driver", Node::text)?.is_some_and(|it| it != "nvidia") {
+            self.cx.skip(device, Problem::NoEffect);
+            return Ok(());
+        }
+        match device.read("device_ids", Node::words)? {
+            Some(ids) => self.parameter("gpus", format!("\"device={}\"", ids.join(","))),
+            None => self.parameter("gpus", device.read("count", Node::text)?.unwrap_or("all")),
+        }
+        self.cx.warn(device, Problem::NotReserved);
+        Ok(())
+    }
+
+    pub(super) fn placement(&mut self) -> Result<()> {
+        let constraints = &mut self.service.constraints;
+        for item in self.node.list("x-ekiden.constraints")? {
+            let parts = item
+                .text()
+                .map(|it| it.splitn(3, ':').map(str::to_owned).collect())
+                .or_else(|_| item.words())?;
+            if parts.len() < 2 {
+                return Err(item.expected("[\"rack:LIKE:a.*\", \"hostname:UNIQUE\"]"));
+            }
+            constraints.insert(parts);
+        }
+        for item in self.node.list("deploy.placement.constraints")? {
+            match of_swarm(item.text()?) {
+                Some(parts) => drop(constraints.insert(parts)),
+                None => self.cx.warn(item, Problem::OptionIgnored(item.text()?.to_owned())),
+            }
+        }
+        if let Some(most) = self.node.read("deploy.placement.max_replicas_per_node", Node::count)? {
+            constraints.insert(vec!["hostname".to_owned(), "MAX_PER".to_owned(), most.to_string()]);
+        }
+        for (name, value) in self.node.members_at("deploy.labels")? {
+            self.service.own["labels"][name] = value.text()?.into();
+        }
+        Ok(())
+    }
+
+    pub(super) fn upgrades(&mut self) -> Result<()> {
+        let service = &mut self.service;
+        let order = self.node.read("deploy.update_config.order", |it| {
+            it.parsed("start-first | stop-first", |text| {
+                matches!(text, "start-first" | "stop-first").then_some(text == "stop-first")
+            })
+        })?;
+        // With one instance on each agent, there may be no place for a further one.
+        let is_spread =
+            service.constraints.iter().any(|it| matches!(&*it[1], "UNIQUE" | "MAX_PER"));
+        let has_no_choice = !service.mounts.is_empty() || service.own.get("onEveryAgent").is_some();
+        if let Some(order) = self
+            .node
+            .at("deploy.update_config.order")?
+            .filter(|_| has_no_choice && order == Some(false))
+        {
+            self.cx.warn(order, Problem::NoEffect);
+        }
+        if service.own.get("onEveryAgent").is_some() {
+            return Ok(());
+        }
+        if has_no_choice || order.unwrap_or(service.stops_first || is_spread) {
+            // Half of one instance is rounded up, unless it has volumes.
+            let share = if has_no_choice || service.instances > 1 { 0.5 } else { 0.0 };
+            service.own["upgradeStrategy"] =
+                json!({"minimumHealthCapacity": share, "maximumOverCapacity": 0});
+        }
+        Ok(())
+    }
+}
+
+/// Reads `node.hostname == a` or `node.labels.rack != b`.
+fn of_swarm(text: &str) -> Option<Vec<String>> {
+    let (field, value) = text.split_once("==").or(text.split_once("!="))?;
+    let field = field.trim().strip_prefix("node.")?;
+    let field = field.strip_prefix("labels.").or((field == "hostname").then_some(field))?;
+    let operator = if text.contains("==") { "LIKE" } else { "UNLIKE" };
+    Some(vec![field.to_owned(), operator.to_owned(), value.trim().replace('.', "\\.")])
+}

@@ -1,0 +1,99 @@
+//! Whether a service is kept running or is meant to end.
+
+use serde_json::json;
+
+use super::Reader;
+use crate::node::Node;
+use crate::{Problem, Result};
+
+/// What a service becomes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Kind {
+    #[default]
+    App,
+    /// An app that only has the volumes of others.
+    Holder,
+    /// A job that runs once for each definition.
+    Once,
+    /// A job with a schedule.
+    Scheduled,
+}
+
+impl Kind {
+    pub fn is_job(self) -> bool {
+        matches!(self, Self::Once | Self::Scheduled)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Restart {
+    Never,
+    /// Perhaps only so many times.
+    OnFailure(Option<u32>),
+    Always,
+}
+
+impl Restart {
+    fn read(node: &Node) -> Result<Self> {
+        node.parsed("no | on-failure | on-failure:3 | always | unless-stopped", |text| match text {
+            "no" | "none" | "false" => Some(Self::Never),
+            "always" | "unless-stopped" | "any" | "" => Some(Self::Always),
+            "on-failure" => Some(Self::OnFailure(None)),
+            _ => Some(Self::OnFailure(Some(text.strip_prefix("on-failure:")?.parse().ok()?))),
+        })
+    }
+}
+
+impl Reader<'_, '_> {
+    pub(super) fn lifetime(&mut self, is_awaited: bool) -> Result<()> {
+        let (node, service) = (self.node, &mut self.service);
+        let policy = node.at("deploy.restart_policy.condition")?.or(node.at("restart")?);
+        let restart = policy.map(Restart::read).transpose()?;
+        let mode = node.read("deploy.mode", |it| {
+            it.parsed("replicated | global | replicated-job", |text| {
+                ["replicated", "global", "replicated-job"].into_iter().find(|it| *it == text)
+            })
+        })?;
+        let is_server =
+            || Ok(node.at("ports")?.or(node.at("expose")?).or(node.at("healthcheck")?).is_some());
+        let replicas = node.at("deploy.replicas")?.or(node.at("scale")?);
+        service.instances = replicas.map_or(Ok(1), Node::count)?;
+        if let Some(cron) = node.read("x-ekiden.schedule", Node::text)? {
+            service.kind = Kind::Scheduled;
+            service.own["schedules"] = json!([{"cron": cron, "timezone": node.read("x-ekiden.timezone", Node::text)?, "overlap": node.read("x-ekiden.overlap", Node::text)?}]);
+        } else if is_awaited
+            || mode == Some("replicated-job")
+            || (restart == Some(Restart::Never) && !is_server()?)
+        {
+            service.kind = Kind::Once;
+        }
+        if let Some(delay) = node.read("deploy.restart_policy.delay", Node::seconds)? {
+            service.own
+                [if service.kind.is_job() { "retryDelaySeconds" } else { "backoffSeconds" }] =
+                delay.max(1).into();
+        }
+        if !service.kind.is_job() {
+            service.own["instances"] = service.instances.into();
+            if mode == Some("global") {
+                service.own["onEveryAgent"] = true.into();
+            }
+            policy
+                .iter()
+                .filter(|_| restart != Some(Restart::Always))
+                .for_each(|it| self.cx.warn(it, Problem::AlwaysRestarts));
+            return Ok(());
+        }
+        if let Some(Restart::OnFailure(times)) = restart {
+            let times = node.read("deploy.restart_policy.max_attempts", Node::count)?.or(times);
+            service.own["retries"] =
+                times.map_or(wire::jobs::UNLIMITED.into(), serde_json::Value::from);
+        }
+        let only_for_apps = [
+            policy.filter(|_| restart == Some(Restart::Always)),
+            replicas.filter(|_| service.instances > 1),
+            node.at("deploy.mode")?.filter(|_| mode == Some("global")),
+        ];
+        only_for_apps.iter().flatten().for_each(|it| self.cx.warn(it, Problem::NoEffect));
+        Ok(())
+    }
+}

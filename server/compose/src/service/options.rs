@@ -1,0 +1,107 @@
+//! The keys that are options of `docker run` under another name.
+
+use super::Reader;
+use crate::node::Node;
+use crate::{Problem, Result};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Shape {
+    One,
+    Switch,
+    List,
+    /// A map, or a list of `name=value`.
+    Pairs,
+}
+
+/// Each key with its option.
+pub(crate) const OPTIONS: [(&str, &str, Shape); 49] = [
+    ("annotations", "annotation", Shape::Pairs),
+    ("blkio_config.weight", "blkio-weight", Shape::One),
+    ("cap_add", "cap-add", Shape::List),
+    ("cap_drop", "cap-drop", Shape::List),
+    ("cgroup", "cgroupns", Shape::One),
+    ("cgroup_parent", "cgroup-parent", Shape::One),
+    ("cpu_period", "cpu-period", Shape::One),
+    ("cpu_quota", "cpu-quota", Shape::One),
+    ("cpu_shares", "cpu-shares", Shape::One),
+    ("cpuset", "cpuset-cpus", Shape::One),
+    ("deploy.resources.limits.pids", "pids-limit", Shape::One),
+    ("device_cgroup_rules", "device-cgroup-rule", Shape::List),
+    ("devices", "device", Shape::List),
+    ("dns", "dns", Shape::List),
+    ("dns_opt", "dns-option", Shape::List),
+    ("dns_search", "dns-search", Shape::List),
+    ("domainname", "domainname", Shape::One),
+    ("expose", "expose", Shape::List),
+    ("gpus", "gpus", Shape::List),
+    ("group_add", "group-add", Shape::List),
+    ("hostname", "hostname", Shape::One),
+    ("init", "init", Shape::Switch),
+    ("ipc", "ipc", Shape::One),
+    ("labels", "label", Shape::Pairs),
+    ("logging.driver", "log-driver", Shape::One),
+    ("logging.options", "log-opt", Shape::Pairs),
+    ("mac_address", "mac-address", Shape::One),
+    ("mem_swappiness", "memory-swappiness", Shape::One),
+    ("memswap_limit", "memory-swap", Shape::One),
+    ("oom_kill_disable", "oom-kill-disable", Shape::Switch),
+    ("oom_score_adj", "oom-score-adj", Shape::One),
+    ("pid", "pid", Shape::One),
+    ("pids_limit", "pids-limit", Shape::One),
+    ("platform", "platform", Shape::One),
+    ("read_only", "read-only", Shape::Switch),
+    ("runtime", "runtime", Shape::One),
+    ("security_opt", "security-opt", Shape::List),
+    ("shm_size", "shm-size", Shape::One),
+    ("stdin_open", "interactive", Shape::Switch),
+    ("stop_signal", "stop-signal", Shape::One),
+    ("storage_opt", "storage-opt", Shape::Pairs),
+    ("sysctls", "sysctl", Shape::Pairs),
+    ("tmpfs", "tmpfs", Shape::List),
+    ("tty", "tty", Shape::Switch),
+    ("ulimits", "ulimit", Shape::Pairs),
+    ("user", "user", Shape::One),
+    ("userns_mode", "userns", Shape::One),
+    ("uts", "uts", Shape::One),
+    ("working_dir", "workdir", Shape::One),
+];
+
+impl Reader<'_, '_> {
+    pub(super) fn options(&mut self) -> Result<()> {
+        for (key, option, shape) in OPTIONS {
+            let Some(node) = self.node.at(key)? else { continue };
+            let values = match shape {
+                // The containers of other services may be on other machines.
+                Shape::One if matches!(key, "ipc" | "pid") && node.text()?.contains(':') => {
+                    return Err(node.place.has(Problem::Unsupported));
+                }
+                Shape::One => vec![node.text()?.to_owned()],
+                Shape::Switch => Vec::from_iter(node.switch()?.then(|| "true".to_owned())),
+                Shape::Pairs if node.is_map() => pairs(node)?,
+                Shape::List | Shape::Pairs => node
+                    .items()
+                    .iter()
+                    .map(|it| it.text().map(str::to_owned))
+                    .collect::<Result<_>>()?,
+            };
+            values
+                .into_iter()
+                .filter(|it| !it.is_empty())
+                .for_each(|it| self.parameter(option, it));
+        }
+        Ok(())
+    }
+}
+
+/// Sorted, so that their order in the file restarts nothing.
+fn pairs(map: &Node) -> Result<Vec<String>> {
+    let pair = |(name, node): (&str, &Node)| {
+        Ok(match node.detail("soft")?.zip(node.detail("hard")?) {
+            Some((soft, hard)) => format!("{name}={}:{}", soft.text()?, hard.text()?),
+            None => format!("{name}={}", node.text()?),
+        })
+    };
+    let mut all = map.members()?.into_iter().map(pair).collect::<Result<Vec<_>>>()?;
+    all.sort();
+    Ok(all)
+}

@@ -1,0 +1,148 @@
+//! `ports`, and the virtual host.
+//!
+//! A published port becomes a service port of the load balancers, so that it follows the instances. What they cannot
+//! serve is opened on the instance's own agent: UDP, ranges, and a port that is meant for one address only.
+
+use std::net::IpAddr;
+
+use indexmap::IndexSet;
+use serde_json::json;
+
+use super::Reader;
+use crate::node::Node;
+use crate::{Problem, Published, Result};
+
+const EXAMPLE: &str = "\"8080:80\" | \"127.0.0.1:5353:53/udp\"";
+
+/// Unless their flags say otherwise.
+pub(crate) const OF_BALANCERS: [u16; 4] = [80, 443, 9090, 9091];
+
+/// The first port and the last.
+type Range = (u16, u16);
+
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct Port {
+    address: Option<IpAddr>,
+    outer: Option<Range>,
+    inner: Range,
+    protocol: &'static str,
+}
+
+impl Port {
+    fn read(item: &Node) -> Result<Self> {
+        if !item.is_map() {
+            return item.parsed(EXAMPLE, Self::parse);
+        }
+        let part = |key| Ok(item.read(key, Node::text)?.unwrap_or_default());
+        let text = format!(
+            "{}:{}:{}/{}",
+            part("host_ip")?,
+            part("published")?,
+            part("target")?,
+            part("protocol")?
+        );
+        Self::parse(&text).ok_or_else(|| item.expected("{published: 8080, target: 80}"))
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let (ports, protocol) = text.split_once('/').unwrap_or((text, ""));
+        let protocol = match &*protocol.to_ascii_lowercase() {
+            "" | "tcp" => "tcp",
+            "udp" => "udp",
+            _ => return None,
+        };
+        let mut parts = ports.rsplitn(3, ':');
+        let inner = range(parts.next()?)?;
+        let outer = match parts.next() {
+            None | Some("" | "0") => None,
+            // Any port of the range will do for a single one.
+            Some(text) if inner.0 == inner.1 => Some(range(text).map(|(first, _)| (first, first))?),
+            Some(text) => Some(range(text).filter(|it| it.1 - it.0 == inner.1 - inner.0)?),
+        };
+        let address = parts
+            .next()
+            .filter(|it| !it.is_empty())
+            .map(|it| it.trim_matches(['[', ']']).parse::<IpAddr>());
+        let address = address.transpose().ok()?.filter(|it| !it.is_unspecified());
+        Some(Self { address, outer, inner, protocol })
+    }
+
+    fn is_direct(&self) -> bool {
+        self.address.is_some()
+            || self.inner.0 != self.inner.1
+            || (self.protocol == "udp" && self.outer.is_some())
+    }
+}
+
+fn range(text: &str) -> Option<Range> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    first.parse().ok().zip(last.parse().ok()).filter(|(first, last)| (1..=*last).contains(first))
+}
+
+fn written((first, last): Range) -> String {
+    if first == last { first.to_string() } else { format!("{first}-{last}") }
+}
+
+impl Reader<'_, '_> {
+    pub(super) fn ports(&mut self) -> Result<()> {
+        if self.service.aliases.is_none() {
+            return Ok(());
+        }
+        let all =
+            self.node.list("ports")?.iter().map(Port::read).collect::<Result<IndexSet<_>>>()?;
+        let (direct, mut mapped): (Vec<_>, Vec<_>) = all.into_iter().partition(Port::is_direct);
+        self.virtual_host(&mut mapped)?;
+        let mut mappings = Vec::new();
+        for (index, Port { outer, inner: (inner, _), protocol, .. }) in
+            mapped.into_iter().enumerate()
+        {
+            let outer = outer.map(|it| it.0);
+            if let Some(port) = outer.filter(|it| OF_BALANCERS.contains(it))
+                && self.node.at("x-ekiden.vhost")?.is_none()
+            {
+                self.cx.warn(
+                    self.node.at("ports")?.unwrap_or(self.node),
+                    Problem::BalancersPort(port),
+                );
+            }
+            mappings.push(json!({"containerPort": inner, "hostPort": 0, "servicePort": outer.unwrap_or(0), "protocol": protocol}));
+            self.service.published.push(Published::Balanced { index, inner, outer });
+            let group = &mut self.service.own["labels"]["HAPROXY_GROUP"];
+            *group = group.as_str().unwrap_or("external").into();
+        }
+        self.service.task["container"]["portMappings"] = mappings.into();
+        for Port { address, outer, inner, protocol } in direct {
+            let (outer, inner) =
+                (written(outer.unwrap_or(inner)), format!("{}/{protocol}", written(inner)));
+            let prefix = address.map(|it| format!("{it}:")).unwrap_or_default();
+            self.parameter("publish", format!("{prefix}{outer}:{inner}"));
+            self.service.published.push(Published::Direct { address, inner, outer });
+            self.service.stops_first = true;
+            if self.service.instances > 1 {
+                self.service.constraints.insert(vec!["hostname".to_owned(), "UNIQUE".to_owned()]);
+            }
+        }
+        Ok(())
+    }
+
+    fn virtual_host(&mut self, mapped: &mut Vec<Port>) -> Result<()> {
+        let Some(hosts) = self.node.at("x-ekiden.vhost")? else { return Ok(()) };
+        let exposed = self.node.list("expose")?.first().filter(|_| mapped.is_empty());
+        let chosen = self.node.at("x-ekiden.port")?.or(exposed);
+        let chosen = chosen
+            .map(|it| it.parsed("8080", |it| Port::parse(it).filter(|it| !it.is_direct())))
+            .transpose()?;
+        let is_meant = |it: &Port| {
+            it.protocol == "tcp" && chosen.as_ref().is_none_or(|own| own.inner == it.inner)
+        };
+        let index = mapped.iter().position(is_meant).unwrap_or(mapped.len());
+        if index == mapped.len() {
+            mapped.push(chosen.ok_or_else(|| {
+                hosts.expected("x-ekiden: {vhost: shop.example.com, port: 8080}")
+            })?);
+        }
+        self.service.own["labels"][format!("HAPROXY_{index}_VHOST")] =
+            hosts.words()?.join(",").into();
+        Ok(())
+    }
+}

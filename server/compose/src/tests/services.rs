@@ -1,0 +1,137 @@
+//! What the keys of a service become.
+
+use super::*;
+
+#[test]
+fn no_limit_is_invented() {
+    for (members, expected) in [
+        ("", json!([0.1, 128, {"cpus": "unlimited", "mem": "unlimited"}])),
+        ("cpus: 2, mem_limit: 1.5GB", json!([0.1, 1536, {"cpus": 2.0, "mem": 1536.0}])),
+        (
+            "deploy: {resources: {reservations: {cpus: '1', memory: 64M}}}",
+            json!([1.0, 64, {"cpus": "unlimited", "mem": "unlimited"}]),
+        ),
+    ] {
+        let all = of(&file(members));
+        assert_eq!(json!(["cpus", "mem", "resourceLimits"].map(|it| &all.json("a")[it])), expected);
+    }
+}
+
+#[test]
+fn commands_are_split_but_need_no_shell() {
+    for (members, entrypoint, arguments) in [
+        (r#"command: 'x "a b" #c'"#, None, json!(["x", "a b", "#c"])),
+        ("entrypoint: [sh, -c], command: ['a b']", Some("sh"), json!(["-c", "a b"])),
+        ("entrypoint: '', command: x y", Some("x"), json!(["y"])),
+        ("entrypoint: x", Some("x"), Value::Null),
+    ] {
+        let all = of(&file(members));
+        assert_eq!(
+            (all.parameters("a", "entrypoint").pop(), &all.json("a")["args"]),
+            (entrypoint, &arguments)
+        );
+    }
+}
+
+#[test]
+fn a_check_is_as_patient_as_under_docker() {
+    let all = of(&file(
+        "healthcheck: {test: [CMD, /check, a b], interval: 1m30s, retries: 2, timeout: 500ms, start_period: 10m}",
+    ));
+    let check = &all.json("a")["healthChecks"][0];
+    assert_eq!(check["command"]["value"], r#"["/check","a b"]"#);
+    assert_eq!(
+        ["intervalSeconds", "maxConsecutiveFailures", "timeoutSeconds", "gracePeriodSeconds"]
+            .map(|it| &check[it]),
+        [10, 18, 1, 600]
+    );
+    assert_eq!(
+        of(&file("healthcheck: {test: [NONE]}")).parameters("a", "no-healthcheck"),
+        ["true"]
+    );
+}
+
+#[test]
+fn conditions_restarts_and_schedules_decide_what_is_a_job() {
+    let all = of("services:
+  web: {image: i, restart: 'no', ports: [80], depends_on: {migrate: {condition: service_completed_successfully}, gone: {required: false}}}
+  migrate: {image: i, restart: 'on-failure:2', depends_on: {db: {condition: service_healthy}}}
+  seed: {image: i, restart: 'no', depends_on: [web]}
+  db: {image: i, restart: unless-stopped}
+  report: {image: i, x-ekiden: {schedule: '@daily', timezone: Asia/Shanghai}}");
+    let members = all.project.iter().flat_map(|it| &it.members);
+    assert_eq!(
+        Vec::from_iter(members.map(|it| (it.id.name().unwrap(), it.kind, it.is_awaited))),
+        [
+            ("db", Kind::App, true),
+            ("report", Kind::Scheduled, false),
+            ("migrate", Kind::Once, true),
+            ("web", Kind::App, false),
+            ("seed", Kind::Once, false)
+        ]
+    );
+    assert_eq!(
+        (&all.json("web")["dependencies"], &all.json("migrate")["retries"]),
+        (&json!(["/shop/migrate"]), &json!(2))
+    );
+    assert_eq!(all.problems(), [Problem::AlwaysRestarts, Problem::NoHealthCheck("db".into())]);
+}
+
+#[test]
+fn ports_go_to_the_balancer_unless_they_are_meant_for_one_address() {
+    let all = of(&file(
+        "ports: [22:22, '8080:80', {target: 80, published: 8080}, '127.0.0.1:5432:5432', '53:53/udp', '1-2:3-4'], x-ekiden: {vhost: [a.test, b.test], port: 80}",
+    ));
+    let mappings = all.json("a")["container"]["portMappings"].as_array().unwrap();
+    assert_eq!(Vec::from_iter(mappings.iter().map(|it| &it["servicePort"])), [22, 8080]);
+    assert_eq!(
+        all.parameters("a", "publish"),
+        ["127.0.0.1:5432:5432/tcp", "53:53/udp", "1-2:3-4/tcp"]
+    );
+    assert_eq!(all.json("a")["labels"]["HAPROXY_1_VHOST"], "a.test,b.test");
+    assert_eq!(all.json("a")["upgradeStrategy"]["minimumHealthCapacity"], 0.0);
+}
+
+#[test]
+fn deploy_says_how_many_run_and_where() {
+    let all = of(&file(
+        "deploy: {replicas: 3, placement: {constraints: [node.labels.rack != a.1, node.role == manager]}}, x-ekiden: {constraints: ['hostname:UNIQUE']}",
+    ));
+    assert_eq!(
+        all.json("a")["constraints"],
+        json!([["hostname", "UNIQUE"], ["rack", "UNLIKE", "a\\.1"]])
+    );
+    assert_eq!((&all.json("a")["instances"], all.warnings.len()), (&json!(3), 1));
+    assert_eq!(of(&file("deploy: {mode: global}")).json("a")["onEveryAgent"], true);
+}
+
+#[test]
+fn every_name_of_a_service_leads_to_it() {
+    let all = of("services:
+  my_db: {image: i, container_name: pg, networks: {default: {aliases: [db.local]}}}
+  tasks: {image: i}
+  web: {image: i, links: ['my_db:sql']}");
+    assert_eq!(
+        all.parameters("web", "add-host"),
+        ["db.local:my-db", "pg:my-db", "sql:my-db", "tasks:tasks-service", "web:web"]
+    );
+}
+
+#[test]
+fn gpus_are_asked_of_the_engine() {
+    let all = of(&file(
+        "deploy: {resources: {reservations: {devices: [{capabilities: [gpu], count: 2}]}}}",
+    ));
+    assert_eq!(
+        (all.parameters("a", "gpus"), all.problems()),
+        (vec!["2"], vec![Problem::NotReserved])
+    );
+}
+
+#[test]
+fn no_service_takes_the_port_of_another() {
+    let all = of(&file("ports: ['80:80', '81:80']"));
+    let check = |port| all.project.as_ref().unwrap().check_ports([(port, "/b".to_owned())].into());
+    assert_eq!(check(81).unwrap_err().problem, Problem::PortTaken { port: 81, app: "/b".into() });
+    assert_eq!((check(80), all.problems()), (Ok(()), vec![Problem::BalancersPort(80)]));
+}

@@ -1,0 +1,78 @@
+//! Reads scalars as switches, numbers, sizes, times and command lines.
+
+use crate::Result;
+use crate::node::{Node, Value};
+
+impl Node {
+    pub(crate) fn parsed<T>(
+        &self,
+        example: &'static str,
+        parse: impl FnOnce(&str) -> Option<T>,
+    ) -> Result<T> {
+        self.text().ok().and_then(parse).ok_or_else(|| self.expected(example))
+    }
+
+    pub(crate) fn switch(&self) -> Result<bool> {
+        self.parsed("true", |text| match &*text.to_ascii_lowercase() {
+            "true" | "yes" | "y" | "on" => Some(true),
+            "false" | "no" | "n" | "off" => Some(false),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn count(&self) -> Result<u32> {
+        self.parsed("2", |text| text.parse().ok())
+    }
+
+    pub(crate) fn cpus(&self) -> Result<f64> {
+        self.parsed("0.5", |text| text.parse().ok().filter(|it: &f64| it.is_finite() && *it >= 0.0))
+    }
+
+    pub(crate) fn mebibytes(&self) -> Result<u32> {
+        self.parsed("512m", |text| {
+            let (amount, unit) = leading_number(text)?;
+            let unit = unit.trim().to_ascii_lowercase();
+            let unit = unit.strip_suffix("ib").or(unit.strip_suffix('b')).unwrap_or(&unit);
+            let (power, _) = (-2..).zip(["", "k", "m", "g", "t"]).find(|it| it.1 == unit)?;
+            // Less than a mebibyte means that the unit is missing.
+            Some(amount * 1024_f64.powi(power))
+                .filter(|it| *it <= 0.0 || *it >= 1.0)
+                .and_then(rounded_up)
+        })
+    }
+
+    pub(crate) fn seconds(&self) -> Result<u32> {
+        const UNITS: [(&str, f64); 6] =
+            [("ns", 1e-9), ("us", 1e-6), ("ms", 1e-3), ("s", 1.0), ("m", 60.0), ("h", 3_600.0)];
+        self.parsed("1m30s", |mut rest| {
+            let mut sum = 0.0;
+            while !matches!(rest, "" | "0") {
+                let (amount, after) = leading_number(rest)?;
+                let (unit, factor) = UNITS.iter().find(|it| after.starts_with(it.0))?;
+                (sum, rest) = (sum + amount * factor, &after[unit.len()..]);
+            }
+            rounded_up(sum)
+        })
+    }
+
+    /// A list of words, or a line that is split as a shell would, but is not run by one.
+    pub(crate) fn words(&self) -> Result<Vec<String>> {
+        if let Value::List(items) = &self.value {
+            return items.iter().map(|it| it.text().map(str::to_owned)).collect();
+        }
+        // No comment begins here, so `#` hides behind a character that no argument can have.
+        let words =
+            self.parsed("sh -c 'echo hello'", |line| shlex::split(&line.replace('#', "\0")))?;
+        Ok(words.iter().map(|it| it.replace('\0', "#")).collect())
+    }
+}
+
+fn leading_number(text: &str) -> Option<(f64, &str)> {
+    let rest = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    Some((text.strip_suffix(rest)?.parse().ok()?, rest))
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
+fn rounded_up(amount: f64) -> Option<u32> {
+    (0.0..=f64::from(i32::MAX)).contains(&amount).then(|| amount.ceil() as u32)
+}
