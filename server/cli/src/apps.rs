@@ -4,6 +4,7 @@ mod api;
 mod causes;
 mod changes;
 pub(crate) mod completion;
+mod compose;
 mod definition;
 pub(crate) mod deploy;
 mod diff;

@@ -21,7 +21,9 @@ pub use self::ca::CaFlags;
 pub(crate) use self::ca::ClientTls;
 pub use self::cluster::{ClusterCommand, MarathonTarget, MemberCommand, Target};
 pub use self::daily::DailyCommand;
-pub(crate) use self::daily::{AppCommand, Changing, DeployFlags, ExecFlags, LogsFlags, Waiting};
+pub(crate) use self::daily::{
+    AppCommand, Changing, ComposeFlags, DeployFlags, ExecFlags, LogsFlags, Waiting,
+};
 pub use self::examples::with_examples;
 pub(crate) use self::job::JobCommand;
 pub(crate) use self::login::{ContextCommand, LoginFlags};

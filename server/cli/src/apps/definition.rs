@@ -13,6 +13,7 @@ use wire::hidden::{HIDDEN, has_hidden_line};
 use wire::marathon::additions::{CONFIG_FILES, spell_out, workloads};
 use wording::unknown::{dropped, members, unknown, unknown_in_group};
 
+pub(super) use self::file::Source;
 use super::Kind;
 
 const LISTS: [(&str, Kind); 4] =
@@ -42,10 +43,9 @@ impl Part {
 }
 
 impl Definition {
-    pub(super) fn read(path: &Path) -> Result<Self> {
-        let name = if path == "-" { "standard input".into() } else { path.to_string_lossy() };
+    pub(super) fn read(source @ Source { path, name, .. }: &Source<'_>) -> Result<Self> {
         let read = || {
-            let mut definition = Self::new(file::read(path)?)?;
+            let mut definition = Self::new(source.json()?)?;
             definition.include_files(path.parent().unwrap_or(path))?;
             anyhow::Ok(definition)
         };

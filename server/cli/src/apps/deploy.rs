@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use console_data::{AppRow, Review};
 use http::Method;
 use marathon_core::difference::between;
@@ -10,24 +10,46 @@ use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
 use wire::marathon::additions::spell_out;
 
-use super::definition::{Definition, Part};
+use super::definition::{Definition, Part, Source};
 use super::jobs::deploy::{Plan, warn_of_others};
 use super::order::Order;
 use super::wait::Wait;
 use super::{Api, Kind, diff};
-use crate::flags::{DeployFlags, MarathonTarget};
+use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, print, warn};
 
 const REVIEW: &str = "/ui/api/v1/app/review";
 
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
-    let mut definition = Definition::read(&flags.file)?;
+    let sources: Vec<_> = flags.files.iter().map(|it| Source::read(it)).collect::<Result<_>>()?;
+    let is_misspelt = |it: &Source<'_>| {
+        it.path.file_stem().is_some_and(|it| it == "compose" || it == "docker-compose")
+            && Definition::read(it).is_err()
+    };
+    if sources.iter().any(|it| wire::compose::is_meant(&it.text) || is_misspelt(it)) {
+        return Box::pin(super::compose::run(target, &sources, &flags)).await;
+    }
+    ensure!(
+        sources.len() == 1 && flags.compose == ComposeFlags::default(),
+        "several files, --project-name, --env-file and --profile are for compose files, but {} has no `services`",
+        sources[0].name
+    );
+    let mut definition = Definition::read(&sources[0])?;
     flags.image.iter().try_for_each(|it| definition.set_image(it))?;
     definition.warnings().iter().for_each(|it| warn(it));
     deploy(&Api::connect(target).await?, &definition, &flags).await
 }
 
-async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
+/// Has the cluster check a group, and prints nothing.
+pub(super) async fn check(api: &Api, definition: &Definition) -> Result<()> {
+    Box::pin(Plan::of(api, definition.jobs())).await?;
+    Box::pin(plan(api, definition))
+        .await
+        .map(drop)
+        .with_context(|| format!("cannot deploy {}", definition.parts[0].id))
+}
+
+pub(super) async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
     let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
     Box::pin(warn_of_missing(api, definition)).await;

@@ -83,7 +83,7 @@ async fn list(api: &Api, id: &PathId, format: Format) -> Result<()> {
     print(&format.show(jobs.as_slice(), tables::jobs)?)
 }
 
-async fn run_now(api: &Api, id: &PathId, detaches: bool) -> Result<()> {
+pub(super) async fn run_now(api: &Api, id: &PathId, detaches: bool) -> Result<()> {
     api.job(id).await?;
     let run: Run = serde_json::from_slice(
         &api.client.call(Method::POST, &format!("{RUNS_PATH}{id}"), Vec::new()).await?,

@@ -24,7 +24,7 @@ pub enum DailyCommand {
         #[command(flatten)]
         format: Format,
     },
-    /// Creates or updates an app, a pod, a group or a job, and waits until the apps run.
+    /// Creates or updates an app, a pod, a group, a job or a compose project, and waits until the apps run.
     Deploy {
         #[command(flatten)]
         flags: DeployFlags,
@@ -184,11 +184,12 @@ pub struct Waiting {
 
 #[derive(Debug, Args)]
 pub struct DeployFlags {
-    /// The whole definition as JSON or YAML, or `-` for standard input.
-    pub file: PathBuf,
+    /// The whole definition as JSON or YAML, or `-` for standard input. Of several compose files, later ones override earlier ones.
+    #[arg(value_name = "FILE", required = true)]
+    pub files: Vec<PathBuf>,
     /// Lets people write `-f FILE`, as in other tools.
-    #[arg(short = 'f', hide = true)]
-    pub names_file: bool,
+    #[arg(short = 'f', hide = true, action = clap::ArgAction::Count)]
+    pub named_files: u8,
     /// Checks the definition and prints what would change.
     #[arg(long, alias = "dry_run")]
     pub dry_run: bool,
@@ -203,6 +204,21 @@ pub struct DeployFlags {
     pub force: bool,
     #[command(flatten)]
     pub waiting: Waiting,
+    #[command(flatten)]
+    pub compose: ComposeFlags,
+}
+
+#[derive(Debug, Default, PartialEq, Eq, Args)]
+pub struct ComposeFlags {
+    /// The group for a compose file, such as `shop` or `/team/shop`. By default its `name`, or that of its folder.
+    #[arg(long, short, alias = "project_name", value_name = "GROUP", value_parser = PathId::parse)]
+    pub project_name: Option<PathId>,
+    /// Variables for a compose file, in place of the `.env` beside it. May be repeated.
+    #[arg(long, alias = "env_file", value_name = "FILE")]
+    pub env_file: Vec<PathBuf>,
+    /// Also deploys the compose services with this profile. May be repeated.
+    #[arg(long, value_name = "NAME")]
+    pub profile: Vec<String>,
 }
 
 #[derive(Debug, Args)]

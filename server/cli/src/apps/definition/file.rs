@@ -4,15 +4,39 @@ use std::fs::File;
 use std::io::{Read, stdin};
 use std::path::Path;
 
-use anyhow::{Result, anyhow, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use marathon_core::run_spec::MAX_CONFIG_BYTES;
 use serde_json::Value;
 
 /// Marathon takes no larger request.
 const MAX_MIB: u64 = 40;
 
-/// Reads a file, or standard input for `-`.
-pub(super) fn read(path: &Path) -> Result<Value> {
+/// A file that the command line names.
+pub(in crate::apps) struct Source<'a> {
+    pub(in crate::apps) path: &'a Path,
+    /// For messages.
+    pub(in crate::apps) name: String,
+    pub(in crate::apps) text: String,
+}
+
+impl<'a> Source<'a> {
+    /// Reads a file, or standard input for `-`.
+    pub(in crate::apps) fn read(path: &'a Path) -> Result<Self> {
+        let name =
+            if path == "-" { "standard input".to_owned() } else { path.display().to_string() };
+        let text = read(path).with_context(|| format!("cannot read {name}"))?;
+        Ok(Self { path, name, text })
+    }
+
+    pub(super) fn json(&self) -> Result<Value> {
+        parse(
+            &self.text,
+            &self.path.extension().unwrap_or_default().to_string_lossy().to_lowercase(),
+        )
+    }
+}
+
+fn read(path: &Path) -> Result<String> {
     let source: Box<dyn Read> =
         if path == "-" { Box::new(stdin()) } else { Box::new(File::open(path)?) };
     let (mut source, mut bytes) = (source.take(MAX_MIB << 20), Vec::new());
@@ -21,7 +45,7 @@ pub(super) fn read(path: &Path) -> Result<Value> {
         source.limit() > 0,
         "it must be smaller than {MAX_MIB} MiB; deploy its groups one by one"
     );
-    parse(&bytes, &path.extension().unwrap_or_default().to_string_lossy().to_lowercase())
+    decode(&bytes)
 }
 
 /// Reads a config file. Only its encoding changes.
@@ -44,19 +68,18 @@ fn decode(bytes: &[u8]) -> Result<String> {
     Ok(text.into_owned())
 }
 
-fn parse(bytes: &[u8], extension: &str) -> Result<Value> {
-    let text = decode(bytes)?;
+fn parse(text: &str, extension: &str) -> Result<Value> {
     ensure!(
         !text.trim().is_empty(),
         "it is empty, but must define an app, a pod, a group or a job"
     );
     // Damaged JSON is often valid YAML with another meaning, so one is never tried after the other.
-    if extension == "json" || (!matches!(extension, "yaml" | "yml") && looks_like_json(&text)) {
+    if extension == "json" || (!matches!(extension, "yaml" | "yml") && looks_like_json(text)) {
         return wire::json_text::read(text.as_bytes()).map_err(|mistake| anyhow!("{mistake}"));
     }
     // `NO` is a country, and the lines around a mistake may hold a password.
     let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
-    let documents: Vec<Value> = serde_saphyr::from_str_multiple_with_options(&text, options)
+    let documents: Vec<Value> = serde_saphyr::from_str_multiple_with_options(text, options)
         .map_err(|error| {
             anyhow!("{}", error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
         })?;
@@ -99,7 +122,7 @@ mod tests {
                 &utf16(u16::to_le_bytes),
                 &utf16(u16::to_be_bytes),
             ] {
-                assert_eq!(parse(bytes, "").unwrap(), expected);
+                assert_eq!(decode(bytes).and_then(|it| parse(&it, "")).unwrap(), expected);
             }
         }
     }
@@ -113,7 +136,7 @@ mod tests {
             (b"id: a\n---\nid: b", "2 documents"),
             (b"id: a\nkey: hunter2\nid: b", "line 3"),
         ] {
-            let error = parse(bytes, "").unwrap_err().to_string();
+            let error = decode(bytes).and_then(|it| parse(&it, "")).unwrap_err().to_string();
             assert!(error.contains(problem) && !error.contains("hunter2"), "{error}");
         }
     }

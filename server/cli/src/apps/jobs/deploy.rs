@@ -32,6 +32,7 @@ pub(in crate::apps) fn of_file(json: &Value) -> Result<Option<Value>> {
 #[derive(Default)]
 pub(in crate::apps) struct Plan {
     changed: Vec<Definition>,
+    unchanged: Vec<String>,
     diffs: String,
 }
 
@@ -74,7 +75,7 @@ impl Plan {
         let paused = job.paused.or(old.as_ref().and_then(|it| it.paused)).filter(|it| *it);
         let new = Definition { paused, ..job.clone() };
         if old.as_ref() == Some(&new) {
-            return note(&format!("{} is unchanged.", job.id));
+            return self.unchanged.push(job.id);
         }
         // Beside the job's own members, those of its task are compared and hidden as an app's are.
         let flat = |mut it: Definition| {
@@ -90,6 +91,7 @@ impl Plan {
     }
 
     pub(in crate::apps) async fn carry_out(self, api: &Api, is_dry_run: bool) -> Result<()> {
+        self.unchanged.iter().for_each(|id| note(&format!("{id} is unchanged.")));
         if is_dry_run || self.changed.is_empty() {
             return print(&self.diffs);
         }

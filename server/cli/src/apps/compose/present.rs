@@ -1,0 +1,73 @@
+//! What the cluster has already. A project's group is often just named after a folder, so it may be somebody else's.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Result, bail, ensure};
+use compose::{Kind, Project};
+use model::PathId;
+use model::docker::DEFAULTS_LABEL;
+use serde_json::Value;
+use wire::routes::{ROUTES_PATH, Routes};
+
+use crate::apps::Api;
+
+/// The definitions of the apps directly in `group`, by the last parts of their ids.
+pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
+    ensure!(
+        !group.is_root(),
+        "a project needs a group of its own, but --project-name is `/`; give a name"
+    );
+    if api.rows(group).await?.iter().all(|it| it.id == group.as_str()) {
+        return Ok(BTreeMap::new());
+    }
+    let mut all = BTreeMap::new();
+    for app in api.get::<Vec<Value>>(&format!("/v2/groups{group}/apps")).await? {
+        let id = app["id"].as_str().unwrap_or_default();
+        ensure!(
+            app["labels"][DEFAULTS_LABEL] == "true",
+            "{id} is from no compose file, and would be lost; destroy it, or choose another group with --project-name"
+        );
+        all.insert(id.rsplit('/').next().unwrap_or_default().to_owned(), app);
+    }
+    Ok(all)
+}
+
+/// Refuses a project that would take the place or the port of something else.
+pub(super) async fn check(
+    api: &Api,
+    project: &Project,
+    apps: &BTreeMap<String, Value>,
+    is_forced: bool,
+) -> Result<()> {
+    let (group, jobs) = (&project.group, api.jobs_within(&project.group).await?);
+    let mut is_known = apps.is_empty();
+    for compose::Member { id, kind, .. } in
+        project.members.iter().filter(|it| it.kind != Kind::Holder)
+    {
+        let was_app = apps.contains_key(id.name().unwrap_or_default());
+        let was_job = jobs.iter().any(|it| it.id == id.as_str());
+        if kind.is_job() && was_app {
+            bail!(
+                "{id} is an app, and would become a job; rename the service, or run `ekiden app destroy {id}` first"
+            );
+        } else if !kind.is_job() && was_job {
+            bail!(
+                "{id} is a job, and would become an app; rename the service, or run `ekiden job remove {id}` first"
+            );
+        }
+        is_known |= was_app || was_job;
+    }
+    ensure!(
+        is_known || is_forced,
+        "{group} has only other services than this file; choose another group with --project-name, or replace them with --force"
+    );
+    let routes = api.get::<Routes>(ROUTES_PATH).await?;
+    let is_own =
+        |id: &str| id.strip_prefix(&format!("{group}/")).is_some_and(|it| apps.contains_key(it));
+    let others = routes.apps.iter().filter(|it| !is_own(&it.id));
+    Ok(project.check_ports(
+        others
+            .flat_map(|app| app.ports.iter().map(|it| (it.service_port, app.id.clone())))
+            .collect(),
+    )?)
+}
