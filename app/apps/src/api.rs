@@ -2,6 +2,7 @@
 
 mod actions;
 pub mod batch;
+pub mod compose;
 pub mod fit;
 mod review;
 pub mod secrets;
@@ -73,22 +74,27 @@ async fn dry_run<T: serde::de::DeserializeOwned>(
     path: &str,
     body: &str,
 ) -> Result<T, FailedChange> {
+    let text = exchange("POST", path, body).await?;
+    serde_json::from_str(&text).map_err(|_| FailedChange::from_body(200, &text))
+}
+
+/// Returns the body of a successful answer.
+async fn exchange(method: &str, path: &str, body: &str) -> Result<String, FailedChange> {
     #[cfg(feature = "hydrate")]
     {
-        let response = kit::api::fetch::send("POST", path, Some(body)).await;
+        let response = kit::api::fetch::send(method, path, Some(body)).await;
         let (status, text) =
             response.map_err(|message| FailedChange { message, ..FailedChange::default() })?;
-        let refused = || FailedChange::from_body(status, &text);
-        if status == 200 {
-            serde_json::from_str(&text).map_err(|_| refused())
+        if (200..300).contains(&status) {
+            Ok(text)
         } else {
-            Err(refused())
+            Err(FailedChange::from_body(status, &text))
         }
     }
     #[cfg(not(feature = "hydrate"))]
     {
         // Never called on the server: only the browser sends changes.
-        let _ = (path, body);
+        let _ = (method, path, body);
         Err(FailedChange::default())
     }
 }

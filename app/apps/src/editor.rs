@@ -1,10 +1,12 @@
 //! The dialog for editing an app definition, as a form or as JSON. Changes to existing apps, and new pods, are
 //! reviewed before they are sent.
 //!
-//! The same component creates and edits apps. It sends a single request to Marathon's public API.
+//! The same component creates and edits apps, and takes pasted compose files. It sends only requests of the public API.
 
 mod draft;
 mod editing;
+mod import;
+mod import_panel;
 mod no_script;
 mod outcome;
 mod rejection;
@@ -21,6 +23,7 @@ use super::form::{AppForm, FormState, Issue};
 use super::new::text;
 use super::review::ReviewPanel;
 use crate::api::{Change, Outcome, curl};
+use crate::i18n::compose::ComposeWords;
 use crate::i18n::definition::phrases;
 use crate::i18n::phrases::Done;
 use crate::i18n::{AppWords, FormWords, PodWords};
@@ -28,6 +31,8 @@ use crate::json;
 use crate::json_editor::{JsonEditor, Note};
 use draft::Draft;
 use editing::{Editing, ExistingApp};
+use import::Import;
+use import_panel::{ImportFoot, ImportPanel};
 use no_script::NoScriptFallback;
 use outcome::{Discard, Problems, UnknownMembers};
 use summary_panel::SummaryPanel;
@@ -58,8 +63,8 @@ pub(super) enum Start {
 /// The app that is being edited.
 #[derive(Debug, Clone)]
 pub(super) enum Subject {
-    /// A new app.
-    New,
+    /// A new app, by default in this group.
+    New(String),
     /// An existing app.
     Running(Box<Running>),
 }
@@ -96,8 +101,12 @@ pub(super) fn Editor(
     let words = FormWords::here();
     let (lang, toasts) = (Boot::here().lang, Toasts::here());
     let draft = Draft::new(&initial, is_json);
+    let import = Import::new(
+        draft,
+        if let Subject::New(group) = &subject { Some(group.clone()) } else { None },
+    );
     let (purpose, existing, reviewed, instances) = match subject {
-        Subject::New => (Purpose::Create, None, None, 0),
+        Subject::New(_) => (Purpose::Create, None, None, 0),
         Subject::Running(running) => {
             let Running { now, start, instances, latest } = *running;
             let existing = ExistingApp {
@@ -122,6 +131,8 @@ pub(super) fn Editor(
         Effect::new(move |_| untrack(|| editing.review_immediately()));
     }
     let is_asking = RwSignal::new(false);
+    let offer = (purpose == Purpose::Create)
+        .then(|| view! { <ImportOffer import=import editing=editing initial=initial.clone()/> });
     let is_unsaved = Memo::new(move |_| draft.definition.with(|definition| *definition != initial));
     let ask = Callback::new(move |()| is_asking.set(true));
     let leave = keep_unsaved(is_unsaved, ask, close);
@@ -137,9 +148,17 @@ pub(super) fn Editor(
         announce(lang, toasts, &notification, &outcome);
         leave.run(());
     });
+    let on_created = Callback::new(move |outcome: Outcome| {
+        announce(lang, toasts, &Done::Created(outcome.app.clone().unwrap_or_default()), &outcome);
+        leave.run(());
+    });
     let submit = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
-        editing.submit(lang, on_sent);
+        if import.is_active.get_untracked() {
+            import.submit(on_created)
+        } else {
+            editing.submit(lang, on_sent)
+        }
     };
     let form_state = FormState {
         form: draft.form,
@@ -155,7 +174,7 @@ pub(super) fn Editor(
             };
             panel.into_any()
         } else if draft.is_json.get() {
-            view! { <JsonMode draft=draft issues=form_state.issues/> }.into_any()
+            view! { <JsonMode draft=draft import=import issues=form_state.issues/> }.into_any()
         } else {
             let is_running = purpose != Purpose::Create;
             view! { <AppForm form_state=form_state definition=draft.definition is_running=is_running/> }
@@ -169,26 +188,46 @@ pub(super) fn Editor(
     let changes = Signal::derive(move || {
         editing.change().filter(|_| !draft.is_broken()).into_iter().collect()
     });
-    let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
+    let has_no_form = Memo::new(move |_| is_reviewing.get() || import.is_active.get());
+    let switch = move || view! { <Switch draft=draft is_hidden=has_no_form/> };
     let only_json = move || {
         (draft.is_pod.get() && !is_reviewing.get()).then(|| view! { <p class="strip" data-testid="only-json"><Icon name="info"/><span>{PodWords::here().only_json}</span></p> })
     };
     // Without JavaScript the editor cannot handle input, so it is hidden. A review only shows a diff, and stays visible.
     let takes_input = !opens_on_review;
+    let is_single = move || !import.is_active.get();
     view! {
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
                 {super::deployer::limits()}
-                {only_json}
-                <Problems editing=editing issues=form_state.issues/>
-                <UnknownMembers definition=draft.definition/>
+                {offer}
+                <Show when=is_single>
+                    {only_json}
+                    <Problems editing=editing issues=form_state.issues/>
+                    <UnknownMembers definition=draft.definition/>
+                </Show>
                 <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
                 <div class="fill" class:scripted=takes_input>{body}</div>
-                <WhereItFits changes=changes/>
+                <Show when=is_single><WhereItFits changes=changes/></Show>
                 <Discard is_asking=is_asking leave=leave/>
-                <Foot editing=editing purpose=purpose command=command cancel=request_close/>
+                <Show when=is_single fallback=move || view! { <ImportFoot import=import cancel=request_close/> }>
+                    <Foot editing=editing purpose=purpose command=command cancel=request_close/>
+                </Show>
             </form>
         </Dialog>
+    }
+}
+
+/// The way to a compose file, and back.
+#[component]
+fn ImportOffer(import: Import, editing: Editing, initial: String) -> impl IntoView {
+    let words = ComposeWords::here();
+    view! {
+        <p class="import-offer scripted" hidden=move || editing.reviewed.with(Option::is_some)>
+            <button type="button" class="btn quiet sm" data-testid="compose-toggle" on:click=move |_| import.toggle(&initial)>
+                <Icon name="file"/>{move || if import.is_active.get() { words.back } else { words.offer }}
+            </button>
+        </p>
     }
 }
 
@@ -265,11 +304,17 @@ fn Switch(draft: Draft, is_hidden: Memo<bool>) -> impl IntoView {
 }
 
 #[component]
-fn JsonMode(draft: Draft, issues: Memo<Vec<Issue>>) -> impl IntoView {
+fn JsonMode(draft: Draft, import: Import, issues: Memo<Vec<Issue>>) -> impl IntoView {
     let words = FormWords::here();
     let lang = Boot::here().lang;
     let (text, definition) = (draft.text, draft.definition);
     let notes = Signal::derive(move || {
+        if import.is_active.get() {
+            // The panel beside it has the texts.
+            let plan = import.plan.read();
+            let remarks = plan.iter().flat_map(|it| it.refusal.iter().chain(&it.warnings));
+            return remarks.map(|it| Note { line: it.line, text: String::new() }).collect();
+        }
         if let Some(mistake) = draft.mistake.get() {
             return vec![Note { line: mistake.line, text: phrases::not_json(lang, &mistake.kind) }];
         }
@@ -285,12 +330,16 @@ fn JsonMode(draft: Draft, issues: Memo<Vec<Issue>>) -> impl IntoView {
                 text.set(pretty);
             }
         };
-        view! { <button type="button" class="btn quiet sm" on:click=format>{words.format_json}</button> }
+        view! { <button type="button" class="btn quiet sm" hidden=import.is_active on:click=format>{words.format_json}</button> }
     };
+    let label = ComposeWords::here().label;
+    let other_label = Signal::derive(move || import.is_active.get().then_some(label));
     view! {
         <div class="cols json">
-            <JsonEditor text=text notes=notes tools=tools/>
-            <SummaryPanel definition=definition/>
+            <JsonEditor text=text notes=notes tools=tools other_label=other_label/>
+            <Show when=move || import.is_active.get() fallback=move || view! { <SummaryPanel definition=definition/> }>
+                <ImportPanel import=import/>
+            </Show>
         </div>
     }
 }

@@ -16,7 +16,7 @@ use crate::api::fit::{Request, fit, request};
 use crate::i18n::fit::sentences;
 
 /// How long typing must pause before the server is asked.
-const PAUSE: Duration = Duration::from_millis(250);
+pub(crate) const PAUSE: Duration = Duration::from_millis(250);
 
 /// Follows `changes`, which are what the dialog would send now, and the cluster.
 #[component]
@@ -55,7 +55,7 @@ pub(crate) fn WhereItFits(changes: Signal<Vec<Change>>) -> impl IntoView {
     }
 }
 
-fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
+pub(crate) fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
     let (tone, icon) = match result {
         Ok(fit) if fit.beyond.is_some() || fit.placed < fit.needed => ("is-warn", "warn"),
         Ok(fit) if fit.needed > 0 => ("is-ok", "ok"),

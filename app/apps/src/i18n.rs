@@ -1,5 +1,6 @@
 //! Strings for the application console.
 
+pub mod compose;
 pub mod copies;
 pub mod definition;
 pub mod deployer;

@@ -56,6 +56,9 @@ pub fn JsonEditor(
     /// Buttons above the editor.
     #[prop(into)]
     tools: ViewFn,
+    /// What the text is called while it is not JSON. It is then not highlighted, and Tab leaves the editor.
+    #[prop(optional, into)]
+    other_label: Signal<Option<&'static str>>,
 ) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
@@ -69,7 +72,7 @@ pub fn JsonEditor(
     let key = move |event: KeyboardEvent| {
         let is_plain =
             !event.shift_key() && !event.ctrl_key() && !event.alt_key() && !event.meta_key();
-        if event.key() == "Tab" && is_plain {
+        if event.key() == "Tab" && is_plain && other_label.get_untracked().is_none() {
             event.prevent_default();
             type_text("  ");
         }
@@ -82,11 +85,11 @@ pub fn JsonEditor(
         <div class="ed">
             <div class="tools">{tools.run()}<span class="grow"></span><span>{caret_label}</span></div>
             <div class="code">
-                <div class="typed">
+                <div class="typed" class:plain=move || other_label.get().is_some()>
                     <div aria-hidden="true"><JsonLines text=text notes=notes/></div>
                     <textarea
                         node_ref=textarea_ref
-                        aria-label=words.json_label
+                        aria-label=move || other_label.get().unwrap_or(words.json_label)
                         data-testid="json-editor"
                         autofocus=true
                         spellcheck="false"

@@ -31,8 +31,9 @@ pub(super) fn NewApp(
 
 /// The editor with the template `name`.
 fn new_app(group: String, name: String, close: Callback<()>) -> impl IntoView {
-    let initial = prefix_id_with_group(&viewer::group_for_new(&group), template(&name));
-    view! { <Editor subject=Subject::New initial=initial is_json=name == "json" close=close/> }
+    let group = viewer::group_for_new(&group);
+    let initial = prefix_id_with_group(&group, template(&name));
+    view! { <Editor subject=Subject::New(group) initial=initial is_json=name == "json" close=close/> }
 }
 
 /// Prefixes the template's app id with `group`, and returns the resulting definition.

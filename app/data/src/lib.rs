@@ -11,6 +11,7 @@ pub mod app;
 pub mod apps;
 pub mod attention;
 pub mod cluster;
+pub mod compose;
 pub mod definition;
 pub mod deployments;
 pub mod escapes;

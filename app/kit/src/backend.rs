@@ -9,7 +9,7 @@ use console_data::{
     FileEntry, FilePart, Fit, FitQuery, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks,
     Home, ListQuery, LogQuery, Loss, LossQuery, MaintenancePlan, MaintenanceQuery, MapQuery,
     Overview, Page, PartQuery, Review, RoleList, SandboxPath, SearchQuery, TaskRow, TaskScope,
-    UseQuery, VolumeList, VolumesQuery, WhatIf, ZnodeLookup, ZnodeQuery,
+    UseQuery, VolumeList, VolumesQuery, WhatIf, ZnodeLookup, ZnodeQuery, compose,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -155,6 +155,8 @@ pub trait AppsBackend: FilesBackend + UseBackend {
     ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>>;
     /// Says where the instances would go that a change needs.
     fn fit(&self, query: FitQuery, body: Vec<u8>) -> BackendFuture<'_, Fit>;
+    /// What a compose file or a `docker run` line would create.
+    fn compose(&self, pasted: compose::Pasted) -> BackendFuture<'_, compose::Plan>;
     /// Says what would become of the apps on agents that go away.
     fn loss(&self, query: LossQuery) -> BackendFuture<'_, Loss>;
     /// Reads one page of an app's logs.

@@ -240,6 +240,8 @@ pub(super) fn apps_routes() -> Router {
             Err(message) => refusal(&ConsoleError::Refused { message }),
         }
     };
+    let compose =
+        |backend: Shared, Json(pasted)| async move { reply(backend.compose(pasted).await) };
     let loss = |backend: Shared, Json(query): Json<LossQuery>| async move {
         reply(backend.loss(query).await)
     };
@@ -252,6 +254,7 @@ pub(super) fn apps_routes() -> Router {
         .route("/volumes", get(volumes))
         .layer(middleware::from_fn(etag::tag))
         .route("/app/review", post(review))
+        .route("/compose", post(compose))
         .route("/fit", post(fit))
         .route(LOSS_PATH, post(loss))
 }

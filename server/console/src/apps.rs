@@ -18,6 +18,7 @@ mod list;
 mod logs;
 mod output;
 mod overview;
+mod pasted;
 mod preview;
 mod records;
 mod review;
@@ -37,6 +38,7 @@ mod waits;
 use std::sync::Arc;
 
 use axum::response::Response;
+use console_data::compose::{Pasted, Plan};
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
     DeploymentsQuery, FileEntry, FilePart, Fit, FitQuery, Folder, Found, ListQuery, LogQuery, Loss,
@@ -384,6 +386,10 @@ impl AppsBackend for AppsConsole {
             let (snapshot, _) = self.state()?;
             Ok(review::review(&snapshot, &settings, &id, &update, is_whole))
         })
+    }
+
+    fn compose(&self, pasted: Pasted) -> BackendFuture<'_, Plan> {
+        Box::pin(self.plan_for(pasted))
     }
 
     fn fit(&self, query: FitQuery, body: Vec<u8>) -> BackendFuture<'_, Fit> {

@@ -48,8 +48,18 @@ impl AppsConsole {
         };
         let is_new = *query == FitQuery::New;
         let draft = (is_new && !is_pod_text(body)).then(|| read(body).ok()).flatten();
+        self.fit_of(&snapshot, specs, is_new, draft).await
+    }
+
+    pub(super) async fn fit_of(
+        &self,
+        snapshot: &Snapshot,
+        specs: Vec<RunSpec>,
+        is_new: bool,
+        draft: Option<PostedApp>,
+    ) -> Result<Fit, ConsoleError> {
         if let Some(beyond) =
-            specs.iter().find_map(|it| self.beyond_role(&snapshot, it, draft.as_ref()))
+            specs.iter().find_map(|it| self.beyond_role(snapshot, it, draft.as_ref()))
         {
             return Ok(Fit { beyond: Some(beyond), ..Fit::default() });
         }
@@ -76,7 +86,7 @@ impl AppsConsole {
     }
 
     /// Why a deployer may not store a definition. What only stands in for the missing parts of a `draft` does not count.
-    fn beyond_role(
+    pub(super) fn beyond_role(
         &self,
         snapshot: &Snapshot,
         spec: &RunSpec,
@@ -251,7 +261,8 @@ pub(super) fn fate(
     agents: &BTreeSet<AgentId>,
     leaving: Leaving,
 ) -> Fate {
-    let app = fate.outlook.definition.spec.id();
+    let spec = &fate.outlook.definition.spec;
+    let app = &spec.lender().unwrap_or_else(|| spec.id().clone());
     let homes = || state.residences_of(app).filter(|it| it.is_held() && agents.contains(&it.agent));
     let (home, protection) = (homes().next(), state.protection_of(app));
     let follows_data = home.is_some()

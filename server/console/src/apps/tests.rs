@@ -13,6 +13,7 @@ mod jobs;
 mod lists;
 mod logs;
 mod overview;
+mod pasted;
 mod placement;
 mod pods;
 mod quotas;

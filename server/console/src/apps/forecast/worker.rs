@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 pub(in crate::apps) struct Worker(Arc<Mutex<()>>);
 
 impl Worker {
-    pub(super) async fn run<T: Send + 'static>(
+    pub(in crate::apps) async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ConsoleError> {

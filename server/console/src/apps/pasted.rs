@@ -1,0 +1,202 @@
+//! Plans what a pasted compose file would create. The browser then sends ordinary requests, with the user's own rights.
+//!
+//! **Invariant:** the text sees only the variables and the files that came with it, never those of this machine.
+
+use std::sync::Arc;
+
+use compose::{Input, Kind, Member, Place, Problem, Project, Published, translate};
+use console_data::Fit;
+use console_data::compose::{Item, Pasted, Plan, Remark, Role};
+use jobs_core::dialect::typed;
+use jobs_core::{Defaults, Definition};
+use kit::backend::ConsoleError;
+use marathon_core::document::Collection;
+use marathon_core::run_spec::{InvalidDefinition, RunSpec};
+use marathon_core::{Settings, Snapshot};
+use model::{PathId, Timestamp};
+use wording::Lang;
+
+use super::{AppsConsole, review};
+
+impl AppsConsole {
+    pub(super) async fn plan_for(&self, pasted: Pasted) -> Result<Plan, ConsoleError> {
+        let ((snapshot, _), settings) = (self.state()?, self.marathon.settings());
+        let state = Arc::clone(&snapshot);
+        let planning = self.forecasts.run(move || {
+            let lang = Lang::from_tag(&pasted.lang).unwrap_or_default();
+            let mut planner =
+                Planner { state: &state, settings: &settings, lang, plan: Plan::default() };
+            let specs = planner.translate(pasted).and_then(|it| planner.check(&it));
+            (planner.plan, specs)
+        });
+        let (plan, specs) = match planning.await? {
+            (plan, Ok(specs)) => (plan, specs),
+            (plan, Err(refusal)) => {
+                return Ok(Plan {
+                    refusal: Some(refusal),
+                    requests: Vec::new(),
+                    items: Vec::new(),
+                    ..plan
+                });
+            }
+        };
+        if let beyond @ Some(_) =
+            specs.iter().find_map(|(_, it)| self.beyond_role(&snapshot, it, None))
+        {
+            return Ok(Plan {
+                fit: Some(Fit { beyond, ..Fit::default() }),
+                requests: Vec::new(),
+                ..plan
+            });
+        }
+        let apps = specs.into_iter().filter(|(kind, _)| !kind.is_job()).map(|(_, it)| it).collect();
+        Ok(Plan { fit: Some(self.fit_of(&snapshot, apps, true, None).await?), ..plan })
+    }
+}
+
+struct Planner<'a> {
+    state: &'a Snapshot,
+    settings: &'a Settings,
+    lang: Lang,
+    plan: Plan,
+}
+
+impl Planner<'_> {
+    fn translate(
+        &mut self,
+        Pasted { text, group, parent, variables, files, .. }: Pasted,
+    ) -> Result<Project, Remark> {
+        let id = |text: &str| {
+            PathId::parse(&format!("/{}", text.trim().trim_matches('/')))
+                .map_err(|_| self.remark(&Place::default(), &Problem::BadGroup))
+        };
+        let (parent, group) =
+            (id(&parent)?, (!group.trim().is_empty()).then(|| id(&group)).transpose());
+        let translation = translate(&Input {
+            environment: [("PWD".to_owned(), ".".to_owned())].into(),
+            env_files: files.keys().filter(|it| *it == ".env").cloned().collect(),
+            answers: variables,
+            // A single container needs no group of its own.
+            group: group
+                .clone()
+                .unwrap_or_default()
+                .or(wire::compose::run_arguments(&text).map(|_| parent.clone())),
+            parent,
+            name: Some("project".to_owned()),
+            ..Input::new(vec![(String::new(), text)], &files)
+        });
+        self.plan.warnings =
+            translation.warnings.iter().map(|it| self.remark(&it.place, &it.problem)).collect();
+        (self.plan.variables, self.plan.files) = (translation.variables, translation.files);
+        // Only now, so that the dialog keeps its fields.
+        group?;
+        translation.project.map_err(|it| self.remark(&it.place, &it.problem))
+    }
+
+    /// Finds what Marathon would refuse, so that no request is sent unless all can succeed.
+    fn check(&mut self, project: &Project) -> Result<Vec<(Kind, RunSpec)>, Remark> {
+        let stored = Vec::from_iter(
+            self.state.documents_in(Collection::Secrets).map(|(name, _)| name.to_string()),
+        );
+        self.plan.group = project.group.to_string();
+        for (path, value) in &project.secrets {
+            if stored.contains(path) {
+                self.plan
+                    .warnings
+                    .push(self.remark(&Place::default(), &Problem::Replaces(path.clone())));
+            }
+            self.plan.secrets.push(path.clone());
+            self.plan.requests.push((
+                format!("{}{path}", wire::secrets::PATH),
+                String::from_utf8_lossy(value).into_owned(),
+            ));
+        }
+        let mut specs = Vec::new();
+        for member @ Member { id, kind, place, definition, .. } in &project.members {
+            let is_job = self.state.jobs.jobs.contains_key(id);
+            if self.state.apps.contains_key(id)
+                || (!kind.is_job() && (is_job || self.state.tree.group(id).is_some()))
+            {
+                return Err(self.remark(place, &Problem::Exists(id.to_string())));
+            } else if is_job {
+                self.plan.warnings.push(self.remark(place, &Problem::Replaces(id.to_string())));
+            }
+            let spec = self
+                .parse(member)
+                .map_err(|it| self.remark(place, &Problem::Refused(it.explained())))?;
+            let mut paths = spec.workload().secrets.files.iter().map(|it| it.path.to_string());
+            if let Some(path) =
+                paths.find(|it| !stored.contains(it) && !project.secrets.contains_key(it))
+            {
+                return Err(self.remark(place, &Problem::NoSecret(path)));
+            }
+            self.plan.items.push(item(member, &spec));
+            self.plan.requests.extend(
+                kind.is_job()
+                    .then(|| (format!("{}{id}", wire::jobs::PATH), definition.to_string())),
+            );
+            specs.push((*kind, spec));
+        }
+        let ports = self.state.apps.iter().flat_map(|(id, app)| {
+            app.definition.spec.service_ports().into_iter().map(|it| (it, id.to_string()))
+        });
+        project.check_ports(ports.collect()).map_err(|it| self.remark(&it.place, &it.problem))?;
+        // Unlike a request to the group, this leaves its other apps alone.
+        if specs.iter().any(|(kind, _)| !kind.is_job()) {
+            self.plan
+                .requests
+                .push(("/v2/apps".to_owned(), project.definition()["apps"].to_string()));
+        }
+        Ok(specs)
+    }
+
+    fn parse(
+        &self,
+        Member { id, kind, definition, .. }: &Member,
+    ) -> Result<RunSpec, InvalidDefinition> {
+        if !kind.is_job() {
+            return review::whole(
+                self.state,
+                self.settings,
+                definition.to_string().as_bytes(),
+                false,
+                |id| id,
+            );
+        }
+        let defaults = Defaults { role: self.state.tree.default_role(id), network: None };
+        Ok(Definition::parse(typed(definition)?, defaults, Timestamp::default())?.spec().clone())
+    }
+
+    fn remark(&self, Place { file, line, key }: &Place, problem: &Problem) -> Remark {
+        let (line, key) =
+            if file.is_empty() { (*line, key.to_string()) } else { (0, format!("{file}:{line}")) };
+        Remark { line, key, text: problem.text(self.lang) }
+    }
+}
+
+fn item(member: &Member, spec: &RunSpec) -> Item {
+    let port = |it: &Published| match it {
+        Published::Balanced { inner, outer: None, .. } => inner.to_string(),
+        Published::Balanced { inner, outer: Some(outer), .. } => format!("{outer} → {inner}"),
+        Published::Direct { inner, outer, .. } => format!("{outer} → {inner}"),
+    };
+    Item {
+        id: member.id.to_string(),
+        role: match member.kind {
+            Kind::App => Role::App,
+            Kind::Holder => Role::Holder,
+            Kind::Once if member.is_awaited => Role::Step,
+            Kind::Once => Role::OnDemand,
+            Kind::Scheduled => Role::Scheduled(
+                member.definition["schedules"][0]["cron"].as_str().unwrap_or_default().to_owned(),
+            ),
+        },
+        image: spec.workload().image().map(|it| it.image.clone()).unwrap_or_default(),
+        instances: spec.instances(),
+        cpus: spec.cpus().to_f64(),
+        mem: spec.mem().to_f64(),
+        volumes: spec.persistent_volumes().map(|(name, it)| (name.to_owned(), it.size)).collect(),
+        lender: spec.lender().map(|it| it.to_string()),
+        ports: member.published.iter().map(port).collect(),
+    }
+}
