@@ -10,7 +10,7 @@ use crate::hosts::{Host, Switch};
 use crate::private_engine::PrivateEngine;
 use crate::waiting::until;
 
-/// The only image that the engines have.
+/// The image that the engines start with.
 pub const IMAGE: &str = "docker.io/busybox";
 /// How long anything may take on a busy machine.
 pub const TIMEOUT: Duration = Duration::from_secs(90);
@@ -30,6 +30,24 @@ impl EngineHost {
         let host = switch.host(last).await?;
         let engine = PrivateEngine::start_on(&host.machine, IMAGE).await?;
         Ok(Self { host, engine })
+    }
+
+    /// Starts the agent of the host at 192.0.2.`last`. `secret` is the path of the cluster's.
+    pub fn start_agent(&mut self, last: u8, master: &str, secret: &str) -> Result<()> {
+        let (ip, work_dir) =
+            (format!("192.0.2.{last}"), self.host.machine.path("var/lib/ekiden/agent-1"));
+        for (flag, value) in [
+            ("master", master),
+            ("ip", &ip),
+            ("hostname", &ip),
+            ("work_dir", &work_dir.display().to_string()),
+            ("cluster_secret_file", secret),
+            ("containerizers", "docker,mesos"),
+            ("docker_socket", &self.engine.socket().display().to_string()),
+        ] {
+            self.host.write(&format!("etc/mesos-slave/{flag}"), value)?;
+        }
+        self.host.start("ekiden agent")
     }
 
     /// Runs a line in the newest container of an app, and returns its output.
@@ -88,22 +106,9 @@ impl TwoAgents {
         let secret = this.master.machine.path("master/cluster_secret").display().to_string();
         let resolver =
             json!({"docker": [{"network_mode": "USER", "dns": {"nameservers": ["192.0.2.1"]}}]});
-        for (last, EngineHost { host, engine }) in (11..).zip(&mut this.agents) {
-            let (ip, work_dir) =
-                (format!("192.0.2.{last}"), host.machine.path("var/lib/ekiden/agent-1"));
-            for (flag, value) in [
-                ("master", "192.0.2.1:5050"),
-                ("ip", &ip),
-                ("hostname", &ip),
-                ("work_dir", &work_dir.display().to_string()),
-                ("cluster_secret_file", &secret),
-                ("containerizers", "docker,mesos"),
-                ("docker_socket", &engine.socket().display().to_string()),
-                ("default_container_dns", &resolver.to_string()),
-            ] {
-                host.write(&format!("etc/mesos-slave/{flag}"), value)?;
-            }
-            host.start("ekiden agent")?;
+        for (last, agent) in (11..).zip(&mut this.agents) {
+            agent.host.write("etc/mesos-slave/default_container_dns", &resolver.to_string())?;
+            agent.start_agent(last, "192.0.2.1:5050", &secret)?;
         }
         Ok(this)
     }

@@ -145,7 +145,8 @@ impl PrivateEngine {
         containers::inspect(&["--host", &self.host()], &ids).await
     }
 
-    async fn copy_image(&self, image: &str) -> Result<()> {
+    /// Copies an image from the machine's own engine.
+    pub async fn copy_image(&self, image: &str) -> Result<()> {
         let archive = self.file("image.tar").display().to_string();
         containers::docker(&["save", "--output", &archive, image]).await?;
         self.docker(&["load", "--input", &archive]).await?;

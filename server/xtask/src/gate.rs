@@ -24,8 +24,9 @@ mod slowest;
 use run::Run;
 
 /// Debian packages for the tests with a browser or with containers.
-const HEAVY_PACKAGES: [&str; 7] = [
+const HEAVY_PACKAGES: [&str; 8] = [
     "conntrack",
+    "docker-compose",
     "nftables",
     "chromium",
     "chromium-headless-shell",

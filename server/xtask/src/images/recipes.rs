@@ -49,13 +49,29 @@ const DEBIAN_COMMAND: &str = "CMD \
 pub(crate) const POSTGRES: Recipe = Recipe {
     name: "postgres",
     image: "ekiden-test-postgres",
-    edition: 1,
+    edition: 2,
     packages: &["postgresql", "busybox-static"],
-    changes: &["USER www-data", "ENV PGDATA=/var/lib/postgresql/data/main PGUSER=postgres"],
+    changes: &[
+        "USER www-data",
+        "ENV PGDATA=/var/lib/postgresql/data/main PGUSER=postgres",
+        "CMD [\"sh\", \"/start\"]",
+    ],
     contents: Contents::Files(fill_postgres),
 };
 
+/// Like the image from the registry, it makes a database at its first start, for which others need a password.
+const POSTGRES_START: &str = "\
+set -e
+if [ ! -d $PGDATA ]; then
+    echo \"${POSTGRES_PASSWORD:?}\" | initdb -U postgres -A trust --pwfile=/dev/stdin
+    echo 'host all all all scram-sha-256' >> $PGDATA/pg_hba.conf
+fi
+exec postgres -h '*' -k '' -c jit=off
+";
+
 fn fill_postgres(root: &Root<'_>) -> Result<()> {
+    root.write("start", POSTGRES_START)?;
+    root.make_open_folder("var/lib/postgresql/data")?;
     root.add_busybox()?;
     write_users(root)?;
     let versions = entries(&root.packages_folder().join("usr/lib/postgresql"));

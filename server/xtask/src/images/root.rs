@@ -95,7 +95,6 @@ impl<'a> Root<'a> {
             "var/log",
             "var/lib",
             "root",
-            "tmp",
             "dev",
             "proc",
             "sys",
@@ -111,10 +110,16 @@ impl<'a> Root<'a> {
         ] {
             root.link(link, to)?;
         }
-        let tmp = root.folder.join("tmp");
-        fs::set_permissions(&tmp, fs::Permissions::from_mode(0o1777))
-            .map_err(|error| Failure::file("change the permissions of", &tmp, &error))?;
+        root.make_open_folder("tmp")?;
         Ok(root)
+    }
+
+    /// Makes a folder to which every user may write.
+    pub(crate) fn make_open_folder(&self, path: &str) -> Result<()> {
+        self.make_folder(path)?;
+        let folder = self.folder.join(path);
+        fs::set_permissions(&folder, fs::Permissions::from_mode(0o1777))
+            .map_err(|error| Failure::file("change the permissions of", &folder, &error))
     }
 
     /// Folder of the unpacked packages.
