@@ -17,7 +17,7 @@ use crate::cluster::{Member, Progress, Role};
 use crate::log::lock;
 use crate::membership::Roster;
 use crate::raft::{LeaderId, RaftId, node_of};
-use crate::replica::{Replica, Unavailable};
+use crate::replica::{Replica, Round, Unavailable};
 
 /// The status that a member sends to the raft leader with every lease renewal request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -125,15 +125,16 @@ impl Replica {
         if self.leader().is_none_or(|leader| Some(leader) == lock(&self.grants).given_up) {
             return Err(Unavailable::no_leader());
         }
-        let session = report.session;
+        let (session, arrived) = (report.session, self.now());
         self.record_report(from, report);
-        let confirmed = self.confirm().await?;
+        let round = session.map_or(Round::Own, |session| self.round_for(session, arrived));
+        let confirmed = self.confirm_in(round).await?;
         let mut grants = lock(&self.grants);
         let deadlines = self.deadlines_of(confirmed.leader_id, &mut grants)?;
         let (state, roster) = (self.published.state(), self.roster());
         let is_granted = session.is_some_and(|session| match from == self.identity.id {
             true => state.session(session).is_some(),
-            false => roster.includes(from) && deadlines.renewed(session, self.now()),
+            false => roster.includes(from) && deadlines.renewed(session, arrived),
         });
         Ok(Renewal {
             is_granted,
@@ -144,6 +145,16 @@ impl Replica {
                 .is_none()
                 .then(|| Election::ALL.map(|election| election.leader(&state))),
         })
+    }
+
+    /// Lets a renewal wait for the leader's own if the lease has time, so that one round of heartbeats serves all masters.
+    fn round_for(&self, session: SessionId, arrived: Instant) -> Round {
+        let (leader, mut grants) = (self.leader(), lock(&self.grants));
+        let leading = grants.leading.as_mut().filter(|leading| Some(leading.id) == leader);
+        match leading.is_some_and(|leading| leading.deadlines.postpone(session, arrived)) {
+            true => Round::Shared,
+            false => Round::Own,
+        }
     }
 
     fn record_report(&self, from: RaftId, report: Report) {
@@ -186,9 +197,7 @@ impl Replica {
         } else if now >= leading.confirmed_at + timing.quorum_lease() {
             // This node was stalled or had no quorum, so the other masters had no chance to renew their sessions.
             // Extend the deadlines of all those sessions.
-            for (id, _) in others() {
-                leading.deadlines.renewed(id, now);
-            }
+            leading.deadlines.restart(now);
         }
         leading.confirmed_at = now;
         Ok(&mut leading.deadlines)

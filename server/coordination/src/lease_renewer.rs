@@ -126,6 +126,7 @@ impl LeaseRenewer {
                 () = replica.leader_changed(Some(leader)) => return None,
             }
         };
+        replica.renewed.notify_waiters();
         if renewal.is_granted {
             self.lease.confirmed(sent, duration);
             self.session_lease.hold(&self.lease);

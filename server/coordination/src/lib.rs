@@ -41,6 +41,7 @@ mod stopped;
 mod storage;
 mod submitter;
 mod subscription;
+mod ticks;
 
 pub use backup::{RestoreError, restore};
 pub use clients::Clients;

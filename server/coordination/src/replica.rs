@@ -7,9 +7,10 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Duration;
 
 use model::{Instant, RecordWrite};
-use openraft::ReadPolicy;
+use openraft::LinearizerOption;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::impls::ProgressResponder;
 use tokio::sync::{Notify, watch};
@@ -47,9 +48,20 @@ pub(crate) struct Replica {
     /// rare, so a lock is sufficient.
     pub(crate) roster_lock: tokio::sync::Mutex<()>,
     pub(crate) roster_changed: Notify,
+    /// Notified when a confirmed leader has answered this node's request for a renewal.
+    pub(crate) renewed: Notify,
     pub(crate) queries: OnceLock<Handler>,
     /// Why this node has stopped itself.
     pub(crate) expelled: OnceLock<String>,
+}
+
+/// The messages to which a quorum answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Round {
+    /// Heartbeats that are sent at once.
+    Own,
+    /// Whatever the leader sends next, at the latest for the renewal of its own lease.
+    Shared,
 }
 
 /// A temporary failure. Any error can be converted to this type, because callers only ever retry or display the reason.
@@ -132,7 +144,13 @@ impl Replica {
     /// were committed by that point. The returned log id belongs to the confirmed leadership, and is at or after the
     /// last of those entries.
     pub(crate) async fn confirm(&self) -> Result<LogId, Unavailable> {
-        let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex);
+        self.confirm_in(Round::Own).await
+    }
+
+    /// Like [`Self::confirm`]. In either kind of round, only answers to messages that are sent after this call count.
+    pub(crate) async fn confirm_in(&self, round: Round) -> Result<LogId, Unavailable> {
+        let option = LinearizerOption::new(Some(Duration::ZERO), round == Round::Own);
+        let confirmed = self.raft.ensure_linearizable(option);
         match timeout(self.config.timing.quorum_lease(), confirmed).await {
             Ok(Ok(read)) => Ok(*read.log_id()),
             Ok(Err(_)) | Err(_) => Err(Unavailable::no_leader()),

@@ -32,7 +32,7 @@ impl Default for Timing {
 }
 
 impl Timing {
-    /// How often the raft leader contacts an idle follower.
+    /// How often the raft leader contacts an idle follower while its own renewals fail.
     pub fn heartbeat_interval(self) -> Duration {
         self.election_timeout / 5
     }
@@ -106,6 +106,8 @@ struct Deadline {
     at: Instant,
     /// Whether a proposal to close the session is pending. It may commit at any moment.
     is_closing: bool,
+    /// When the last renewal that was granted had arrived.
+    renewed_at: Option<Instant>,
 }
 
 impl Deadlines {
@@ -117,7 +119,11 @@ impl Deadlines {
     /// Updates the list of open sessions. A new session gets the full time-out, counted from `now`. Sessions that are
     /// no longer open are forgotten.
     pub fn observe(&mut self, open: impl IntoIterator<Item = SessionId>, now: Instant) {
-        let fresh = Deadline { at: now + self.timing.session_timeout(), is_closing: false };
+        let fresh = Deadline {
+            at: now + self.timing.session_timeout(),
+            is_closing: false,
+            renewed_at: None,
+        };
         let mut before = std::mem::take(&mut self.by_session);
         for session in open {
             self.by_session.insert(session, before.remove(&session).unwrap_or(fresh));
@@ -128,11 +134,33 @@ impl Deadlines {
     /// refused, because the session is unknown or being closed.
     pub fn renewed(&mut self, session: SessionId, now: Instant) -> bool {
         match self.by_session.get_mut(&session) {
-            Some(Deadline { at, is_closing: false }) => {
+            Some(Deadline { at, is_closing: false, renewed_at }) => {
+                *renewed_at = Some(now);
                 *at = (*at).max(now + self.timing.session_timeout());
                 true
             }
             Some(Deadline { is_closing: true, .. }) | None => false,
+        }
+    }
+
+    /// Returns whether the answer to a renewal that arrives `now` can wait for one renewal interval. If so, the holder has
+    /// as much of its lease left by then as the raft leader has of its own, and the wait does not count against its session.
+    pub fn postpone(&mut self, session: SessionId, now: Instant) -> bool {
+        let timing = self.timing;
+        let spare = timing.renewal_lease() - timing.quorum_lease();
+        match self.by_session.get_mut(&session) {
+            Some(Deadline { at, renewed_at: Some(last), .. }) if now < *last + spare => {
+                *at = (*at).max(now + timing.session_timeout());
+                true
+            }
+            Some(_) | None => false,
+        }
+    }
+
+    /// Gives the full time-out to every session that is not being closed.
+    pub fn restart(&mut self, now: Instant) {
+        for deadline in self.by_session.values_mut().filter(|it| !it.is_closing) {
+            deadline.at = deadline.at.max(now + self.timing.session_timeout());
         }
     }
 
@@ -149,7 +177,7 @@ impl Deadlines {
     /// is again due to be closed.
     pub fn closing(&mut self, session: SessionId, until: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
-            *deadline = Deadline { at: until, is_closing: true };
+            *deadline = Deadline { at: until, is_closing: true, renewed_at: None };
         }
     }
 

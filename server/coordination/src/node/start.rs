@@ -32,6 +32,7 @@ use crate::session::Session;
 use crate::session_lease::SessionLease;
 use crate::snapshot::{SnapshotScheduler, Snapshots};
 use crate::submitter::{self, Submitter};
+use crate::ticks;
 
 /// Starts a node on the current runtime.
 ///
@@ -193,6 +194,7 @@ async fn start_raft(
         members: watch::Sender::default(),
         roster_lock: tokio::sync::Mutex::default(),
         roster_changed: Notify::new(),
+        renewed: Notify::new(),
         queries: OnceLock::new(),
         expelled: OnceLock::new(),
     }))
@@ -256,6 +258,7 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
     spawn_with_raft(&replica, |replica| {
         LeaseRenewer::new(replica, Arc::clone(&session_lease), submitter.clone()).run()
     });
+    spawn_with_raft(&replica, ticks::pause_while_renewing);
     spawn_with_raft(&replica, membership::reconcile);
     spawn_with_raft(&replica, membership::discover);
     spawn_with_raft(&replica, health::watch);

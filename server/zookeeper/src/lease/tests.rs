@@ -178,3 +178,17 @@ fn replay(renewals: &[Renewal], closed: u64, rate: u64, offset: u64) -> bool {
     }
     lease.is_held(clock_at(closed, rate, offset))
 }
+
+#[test]
+fn only_a_renewal_with_time_to_spare_waits_and_the_wait_does_not_move_its_deadline() {
+    let (session, at) = (SessionId(1), |millis| Instant::ZERO + Duration::from_millis(millis));
+    let mut deadlines = Deadlines::default();
+    deadlines.observe([session], at(0));
+    assert!(!deadlines.postpone(session, at(10)), "it has no lease yet");
+    assert!(deadlines.renewed(session, at(10)));
+    assert!(deadlines.postpone(session, at(110)));
+    assert_eq!([709, 710].map(|now| deadlines.due(at(now)).count()), [0, 1]);
+    assert!(!deadlines.postpone(session, at(210)), "the one before was not granted");
+    deadlines.restart(at(900));
+    assert!(!deadlines.postpone(session, at(910)), "its lease ran out while the leader stalled");
+}
