@@ -1,6 +1,7 @@
 //! The openraft integration: types, state machine, transport and timing. The log is implemented elsewhere.
 
 mod network;
+mod notices;
 mod runtime;
 mod state;
 

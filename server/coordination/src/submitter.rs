@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use openraft::raft::AppendEntriesRequest;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 use tracing::debug;
@@ -21,7 +22,7 @@ use crate::log::lock;
 use crate::membership::Roster;
 use crate::peer::Message;
 use crate::proposer::WriteError;
-use crate::raft::{LeaderId, Proposal, RaftId};
+use crate::raft::{LeaderId, LogId, Proposal, RaftId, Vote};
 use crate::replica::{Replica, Unavailable};
 
 /// Once a batch reaches this many bytes, no more proposals are added to it.
@@ -66,7 +67,7 @@ pub(crate) struct Batch {
 /// The leader's answer to a batch.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Committed {
-    /// Index of the batch's last entry.
+    /// Index of the batch's last entry, which is of the term that the batch was sent to.
     index: u64,
     outcomes: Vec<Outcome>,
 }
@@ -148,10 +149,27 @@ impl Replica {
     ) -> Result<Committed, Unavailable> {
         let leader = leader.ok_or_else(Unavailable::no_leader)?;
         if leader.node_id == self.identity.id {
-            return self.commit(proposals).await;
+            return self.commit(leader, proposals).await;
         }
         let batch = Batch { leader, applied: self.published.index(), proposals };
-        Ok(self.peers.call(leader.node_id, Message::Submit(batch)).await?)
+        let committed: Committed = self.peers.call(leader.node_id, Message::Submit(batch)).await?;
+        if self.published.index() < committed.index {
+            self.note_commit(leader, committed.index);
+        }
+        Ok(committed)
+    }
+
+    /// Hands raft the leader's answer as the heartbeat that would say the same.
+    fn note_commit(&self, leader: LeaderId, index: u64) {
+        let notice = AppendEntriesRequest {
+            vote: Vote { leader_id: leader, committed: true },
+            prev_log_id: None,
+            entries: Vec::new(),
+            leader_commit: Some(LogId::new(leader, index)),
+        };
+        // Raft applies the entries at once, but replies only when they are on this node's disk. If it refuses, a later leader tells it.
+        let raft = self.raft.clone();
+        tokio::spawn(async move { raft.append_entries(notice).await });
     }
 
     /// Commits a batch of proposals that another member has submitted.
@@ -169,7 +187,7 @@ impl Replica {
         if self.leader() != Some(batch.leader) || !lock(&self.accepted).begin(from, &batch) {
             return Err(Unavailable::new("the batch is out of date, or an earlier one is pending"));
         }
-        let committed = self.commit(batch.proposals).await;
+        let committed = self.commit(batch.leader, batch.proposals).await;
         lock(&self.accepted).end(
             from,
             batch.leader,
@@ -178,12 +196,19 @@ impl Replica {
         committed
     }
 
-    async fn commit(&self, proposals: Vec<Proposal>) -> Result<Committed, Unavailable> {
+    async fn commit(
+        &self,
+        leader: LeaderId,
+        proposals: Vec<Proposal>,
+    ) -> Result<Committed, Unavailable> {
         // This is a single message to raft, which appends all of the proposals or none.
         let mut results = self.raft.client_write_many(proposals).await?;
         let mut committed = Committed::default();
         while let Some(result) = results.next().await {
             let written = result??;
+            if written.log_id.leader_id != leader {
+                return Err(Unavailable::new("the term has changed"));
+            }
             committed.index = written.log_id.index();
             committed.outcomes.extend(written.response.0);
         }

@@ -3,22 +3,26 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::Stream;
+use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
+use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{AnyError, BasicNode, OptionalSend};
 
-use super::{Image, RaftId, TypeConfig, Vote};
+use super::{Image, RaftId, TypeConfig, Vote, notices};
 use crate::execution::free;
 use crate::peer::{Appended, Ballot, CallError, Message, Peers, VoteKind};
 use crate::snapshot::Snapshots;
 
 /// How long a follower may take to check and install a snapshot after receiving the last part.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(120);
+
+type Replies<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
 
 /// Creates a [`Client`] for each member.
 #[derive(Clone)]
@@ -99,6 +103,18 @@ impl RaftNetworkV2<TypeConfig> for Client {
             Appended::Conflict => AppendEntriesResponse::Conflict,
             Appended::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote),
         })
+    }
+
+    fn stream_append<'s, S>(
+        &'s mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, Result<Replies<'s>, RPCError<TypeConfig>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
+    {
+        let requests = notices::thin_out(requests, |it| it.entries.is_empty());
+        stream_append_sequential(self, Box::pin(requests), option)
     }
 
     async fn vote(
