@@ -102,32 +102,6 @@ impl History {
     }
 }
 
-pub(crate) async fn insert(
-    connection: &mut SqliteConnection,
-    record: &AuditRecord,
-) -> sqlx::Result<()> {
-    sqlx::query(
-        "INSERT OR REPLACE INTO audit (id, recorded_ms, user, client_ip, request, action, subjects, changes, \
-         omitted, outcome, status, is_relayed) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12 \
-         WHERE NOT EXISTS (SELECT 1 FROM audit WHERE id = $1 AND is_relayed >= $12)",
-    )
-    .bind(record.id)
-    .bind(record.recorded_ms)
-    .bind(&record.user)
-    .bind(&record.client_ip)
-    .bind(&record.request)
-    .bind(&record.action)
-    .bind(serde_json::Value::from(record.subjects.clone()).to_string())
-    .bind(serde_json::Value::from(record.changes.clone()).to_string())
-    .bind(record.omitted)
-    .bind(&record.outcome)
-    .bind(record.status)
-    .bind(record.is_relayed)
-    .execute(connection)
-    .await?;
-    Ok(())
-}
-
 /// Limits the number of records of failed anonymous requests, keeping the newest. The limit is derived from
 /// `max_bytes`. One call deletes at most `max_rows` records.
 pub(crate) async fn trim(

@@ -12,11 +12,14 @@ use sqlx::{FromRow, Row as _};
 
 use crate::{History, ReadError, Record};
 
-/// Maximum batch size, in records and in bytes of JSON.
+/// Maximum batch size, in records and in bytes of their values.
 const MAX_BATCH: (usize, usize) = (500, 1 << 20);
 /// How far each export round overlaps the previous round. The overlap catches records that were completed or queued
 /// slightly later than their timestamp says.
 const OVERLAP_MS: i64 = 1_000;
+
+/// A reader that is at most so far behind gets no round for copies alone, since it asks their sources too.
+const CLOSE_BEHIND_MS: i64 = 3_000;
 
 /// A reader's position in the export. The default value starts at the beginning.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,8 +127,13 @@ impl History {
     /// If the file cannot be read.
     pub async fn export(&self, from: Bookmark) -> Result<Export, ReadError> {
         let stored_ms = self.shared.stored_ms.load(Ordering::Acquire);
-        if from.read_ms == stored_ms && !from.has_more() {
-            return Ok(Export { records: Vec::new(), next: from });
+        let lacks_only_copies = self.shared.own_stored_ms.load(Ordering::Relaxed) <= from.read_ms
+            && (0..=CLOSE_BEHIND_MS).contains(&stored_ms.saturating_sub(from.read_ms));
+        if (from.read_ms == stored_ms || lacks_only_copies) && !from.has_more() {
+            return Ok(Export {
+                records: Vec::new(),
+                next: Bookmark { read_ms: stored_ms, ..from },
+            });
         }
         let round =
             from.round.unwrap_or(Round { stored_ms, table: Table::Versions, after: (0, 0) });
@@ -144,11 +152,13 @@ async fn read(readers: &sqlx::SqlitePool, from: Bookmark, round: Round) -> sqlx:
     let mut rows = query.fetch(readers);
     let (mut records, mut bytes) = (Vec::new(), 0);
     while let Some(row) = rows.try_next().await? {
-        let record = round.table.record(&row)?;
-        bytes += serde_json::to_vec(&record).map_or(0, |json| json.len());
-        records.push(record);
+        let after = (row.try_get("recorded_ms")?, row.try_get(0)?);
+        records.push(round.table.record(&row)?);
+        bytes += (0..row.len())
+            .map(|column| row.try_get_unchecked(column).map_or(0, <[u8]>::len))
+            .sum::<usize>();
+
         if records.len() >= MAX_BATCH.0 || bytes >= MAX_BATCH.1 {
-            let after = (row.try_get("recorded_ms")?, row.try_get(0)?);
             return Ok(Export {
                 records,
                 next: Bookmark { round: Some(Round { after, ..round }), ..from },

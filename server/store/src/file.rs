@@ -163,6 +163,8 @@ async fn try_open(path: &Path, schema: &Schema, busy_timeout: Duration) -> Resul
         .filename(path)
         .vfs(VFS)
         .busy_timeout(busy_timeout)
+        // In KiB for each connection. The kernel caches the file for all of them.
+        .pragma("cache_size", "-512")
         .disable_statement_logging();
     let writing = options
         .clone()

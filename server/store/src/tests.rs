@@ -645,3 +645,28 @@ async fn an_export_has_every_record_once_and_picks_up_later_deployment_ends() {
     assert_eq!(running.until(async || round(bookmark, 1).await).await.0, [ended]);
     running.stop().await;
 }
+
+#[tokio::test]
+async fn copies_are_exported_only_to_a_reader_that_has_been_away() {
+    let (folder, now) = (tempfile::tempdir().unwrap(), std::sync::Arc::new(AtomicI64::new(60_000)));
+    let clock = std::sync::Arc::clone(&now);
+    let now_ms = std::sync::Arc::new(move || clock.load(std::sync::atomic::Ordering::SeqCst));
+    let running = start(Settings { now_ms, ..settings(folder.path()) });
+    let history = &running.history;
+    history.opened().await;
+    let mut away = history.export(Bookmark::default()).await.unwrap().next;
+    while away.has_more() {
+        away = history.export(away).await.unwrap().next;
+    }
+    let mut close = away;
+    for (ms, is_own) in [(62_000, false), (64_000, false), (65_000, true)] {
+        now.store(ms, std::sync::atomic::Ordering::SeqCst);
+        let record = if is_own { History::record } else { History::record_copy };
+        record(history, task(1, ms, &ms.to_string()));
+        let moved = async || Some(history.export(close).await.ok()?.next).filter(|it| *it != close);
+        close = running.until(moved).await;
+        assert_eq!(close.has_more(), is_own, "at {ms}");
+        assert_eq!(history.export(away).await.unwrap().next.has_more(), ms > 63_000, "at {ms}");
+    }
+    running.stop().await;
+}

@@ -20,6 +20,8 @@ use crate::record::Record;
 
 /// Maximum number of records in one transaction.
 const BATCH: usize = 256;
+/// Unless many records are waiting, they are collected for this long after each batch.
+const PAUSE: Duration = Duration::from_millis(20);
 /// Number of pruning steps between two batches.
 const PRUNE_STEPS: usize = 4;
 /// Delay before trying again to open the file.
@@ -91,6 +93,8 @@ pub(crate) struct Shared {
     /// The last time that the queue was empty after a batch was stored successfully. The initial value is the writer's
     /// creation time.
     pub(crate) stored_ms: AtomicI64,
+    /// What `stored_ms` became with the last batch that had more than copies.
+    pub(crate) own_stored_ms: AtomicI64,
     status: watch::Sender<Status>,
     /// Notified whenever the writer takes records from the queue, and once more when the writer stops.
     taken: Notify,
@@ -128,17 +132,32 @@ impl Shared {
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Own,
+    Copied,
+}
+
 /// Records and reads history; cheap to clone.
 #[derive(Debug, Clone)]
 pub struct History {
-    queue: mpsc::Sender<Record>,
+    queue: mpsc::Sender<(Origin, Record)>,
     pub(crate) shared: Arc<Shared>,
 }
 
 impl History {
     /// Hands a record to the writer and returns immediately. If the queue is full, the record is skipped and counted.
     pub fn record(&self, record: Record) {
-        match self.queue.try_send(record) {
+        self.enqueue(Origin::Own, record);
+    }
+
+    /// Like [`Self::record`], for what another master has exported.
+    pub fn record_copy(&self, record: Record) {
+        self.enqueue(Origin::Copied, record);
+    }
+
+    fn enqueue(&self, origin: Origin, record: Record) {
+        match self.queue.try_send((origin, record)) {
             Ok(()) => {}
             Err(mpsc::error::TrySendError::Full(_)) => {
                 let capacity_limit = self.queue.max_capacity();
@@ -176,7 +195,9 @@ impl History {
 
     /// Counts records that were lost before they could be queued.
     pub fn missed(&self, records: u64) {
-        self.shared.status.send_modify(|status| status.skipped += records);
+        if records > 0 {
+            self.shared.status.send_modify(|status| status.skipped += records);
+        }
     }
 
     /// Subscribes to changes of the [`Status`].
@@ -189,7 +210,7 @@ impl History {
 #[derive(Debug)]
 pub struct Writer {
     settings: Settings,
-    queue: mpsc::Receiver<Record>,
+    queue: mpsc::Receiver<(Origin, Record)>,
     shared: Arc<Shared>,
     open: Option<Open>,
     next_attempt: Option<Instant>,
@@ -201,10 +222,12 @@ pub struct Writer {
 /// Creates the handle and the writer for one file. The file is not opened until [`Writer::run`] is called.
 pub fn open(settings: Settings) -> (History, Writer) {
     let (sender, queue) = mpsc::channel(settings.queue.max(1));
+    let now_ms = (settings.now_ms)();
     let shared = Arc::new(Shared {
         readers: watch::Sender::new(None),
         is_damaged: AtomicBool::new(false),
-        stored_ms: AtomicI64::new((settings.now_ms)()),
+        stored_ms: AtomicI64::new(now_ms),
+        own_stored_ms: AtomicI64::new(now_ms),
         status: watch::Sender::new(Status::default()),
         taken: Notify::new(),
     });
@@ -239,6 +262,9 @@ impl Writer {
                     }
                     self.shared.taken.notify_waiters();
                     self.store(&mut batch).await;
+                    if self.queue.len() < BATCH.min(self.settings.queue / 2) {
+                        tokio::time::sleep(PAUSE).await;
+                    }
                 }
                 _ = ticker.tick() => self.maintain().await,
             }
@@ -252,22 +278,24 @@ impl Writer {
     }
 
     /// Stores a batch in one transaction, or skips it.
-    async fn store(&mut self, batch: &mut Vec<Record>) {
+    async fn store(&mut self, taken: &mut Vec<(Origin, Record)>) {
+        let (origins, batch): (Vec<_>, Vec<_>) = taken.drain(..).unzip();
         let caught_up_ms = self.queue.is_empty().then(|| (self.settings.now_ms)());
-        let mut outcome = self.try_store(batch).await;
+        let mut outcome = self.try_store(&batch).await;
         if outcome.as_ref().is_err_and(is_damage) {
             // The damaged file was set aside, so retry the batch with a new file.
-            outcome = self.try_store(batch).await;
+            outcome = self.try_store(&batch).await;
         }
         match outcome {
             Ok(()) => {
                 // `stored_ms` must change with every batch, because an export takes an unchanged value to mean that
                 // there are no new records.
                 let before = self.shared.stored_ms.load(Ordering::Relaxed);
-                self.shared.stored_ms.store(
-                    caught_up_ms.filter(|ms| *ms != before).unwrap_or(before + 1),
-                    Ordering::Release,
-                );
+                let stored_ms = caught_up_ms.filter(|ms| *ms != before).unwrap_or(before + 1);
+                if origins.contains(&Origin::Own) {
+                    self.shared.own_stored_ms.store(stored_ms, Ordering::Relaxed);
+                }
+                self.shared.stored_ms.store(stored_ms, Ordering::Release);
                 self.last_batch_failed = false;
                 self.shared.clear_problem();
                 self.prune().await;
@@ -277,7 +305,6 @@ impl Writer {
                 self.shared.skip(batch.len(), &error.to_string());
             }
         }
-        batch.clear();
     }
 
     async fn try_store(&mut self, batch: &[Record]) -> Result<(), FileError> {
@@ -376,9 +403,7 @@ impl Writer {
 /// Stores a batch in one transaction. After an error, the connection must be closed, which rolls the transaction back.
 async fn write(connection: &mut SqliteConnection, batch: &[Record]) -> Result<(), sqlx::Error> {
     sqlx::query(BEGIN).execute(&mut *connection).await?;
-    for record in batch {
-        insert(&mut *connection, record).await?;
-    }
+    insert(&mut *connection, batch).await?;
     sqlx::query("COMMIT").execute(&mut *connection).await?;
     Ok(())
 }
