@@ -52,7 +52,8 @@ struct Shared {
     recent: Mutex<Recent>,
     /// Why the last points could not be stored.
     problem: Mutex<Option<String>>,
-    added: watch::Sender<()>,
+    /// The newest of the shortest steps among the blocks that were added last.
+    added: watch::Sender<u64>,
 }
 
 impl std::fmt::Debug for Usage {
@@ -139,8 +140,11 @@ impl Usage {
 
     async fn add(&self, blocks: Vec<Block>) -> Result<(), BlocksError> {
         self.remember(&blocks);
+        let shortest =
+            blocks.iter().filter(|(id, _)| layout::tier_of(*id) == Some(UsePeriod::Hour));
+        let slot = shortest.map(|(id, _)| layout::slot_of(*id)).max();
         let added = self.0.blocks.add(blocks).await;
-        self.0.added.send_replace(());
+        self.0.added.send_modify(|newest| *newest = slot.unwrap_or(*newest));
         added
     }
 

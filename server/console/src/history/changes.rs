@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use host::clock::Clock;
 use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
 use marathon_core::Snapshot;
 use marathon_core::effect::Refusal;
 use marathon_core::run_spec::{VersionedRunSpec, render};
@@ -154,14 +155,12 @@ impl Changes {
     /// Queues the app definitions that are new since the previous snapshot.
     fn state(&mut self, state: &Snapshot) {
         let known = std::mem::replace(&mut self.versions, state.versions.clone());
-        if known.ptr_eq(&state.versions) {
-            return;
-        }
-        for (app, versions) in &state.versions {
-            let known = known.get(app);
-            if known.is_some_and(|known| known.ptr_eq(versions)) {
-                continue;
-            }
+        for difference in known.diff(&state.versions) {
+            let (known, versions) = match difference {
+                DiffItem::Add(_, versions) => (None, versions),
+                DiffItem::Update { old, new } => (Some(old.1), new.1),
+                DiffItem::Remove(..) => continue,
+            };
             let is_new = |at: &Timestamp| known.is_none_or(|known| !known.contains_key(at));
             for (_, definition) in versions.iter().filter(|(at, _)| is_new(at)) {
                 self.enqueue(definition);

@@ -52,7 +52,7 @@ async fn follow_history(cluster: &Cluster, history: &History) {
 async fn follow_use(cluster: &Cluster, usage: Option<Usage>) {
     let Some(usage) = usage else { return };
     loop {
-        for other in others(cluster) {
+        for other in if usage.lacks_present_step() { others(cluster) } else { Vec::new() } {
             if let Err(error) =
                 usage.copy(|query| async move { Ok(cluster.query(other, query).await?) }).await
             {
@@ -87,7 +87,7 @@ async fn copy(
             *bookmark = bookmark.for_any_version();
         }
         let Export { records, next } = serde_json::from_slice(&answer)?;
-        records.into_iter().for_each(|record| history.record(record));
+        records.into_iter().for_each(|record| history.record_copy(record));
         *bookmark = next;
         if !next.has_more() {
             return Ok(());

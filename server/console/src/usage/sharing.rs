@@ -22,6 +22,11 @@ impl Usage {
         postcard::to_stdvec(&blocks).ok().map(Bytes::from)
     }
 
+    /// Whether asking is worthwhile. The leader adds blocks only once in a step.
+    pub(crate) fn lacks_present_step(&self) -> bool {
+        *self.0.added.borrow() != self.slot(UsePeriod::Hour)
+    }
+
     /// Copies from the master that answers `ask`, until it has nothing newer.
     pub(crate) async fn copy<F>(&self, ask: impl Fn(Bytes) -> F) -> anyhow::Result<()>
     where
