@@ -30,6 +30,8 @@ use super::work_dir;
 /// Maximum number of concurrent exit-time queries, for containers whose exit the agent did not observe.
 const MAX_CONCURRENT_END_QUERIES: usize = 4;
 
+/// How many sandboxes are created at once. Each takes a thread, and all need the lock of the same folder.
+const MAX_CONCURRENT_SANDBOXES: usize = 8;
 /// Pause before retrying an engine call that got no answer.
 const RETRY: Duration = Duration::from_secs(2);
 
@@ -52,6 +54,7 @@ pub(super) struct Containers {
     line_times: LineTimes,
     inbox: mpsc::Sender<Command>,
     ends: Arc<Semaphore>,
+    sandbox_turns: Arc<Semaphore>,
     preparations: Arc<Mutex<steps::Preparations>>,
     tracker: TaskTracker,
     stop: CancellationToken,
@@ -94,6 +97,7 @@ impl Containers {
             line_times: services.line_times,
             inbox,
             ends: Arc::new(Semaphore::new(MAX_CONCURRENT_END_QUERIES)),
+            sandbox_turns: Arc::new(Semaphore::new(MAX_CONCURRENT_SANDBOXES)),
             preparations: Arc::default(),
             tracker,
             stop,

@@ -320,6 +320,10 @@ pub(crate) fn note_failure(sandbox: &Path, message: &str) -> std::io::Result<()>
 
 /// Points `folder/latest` to `name` atomically.
 fn point_latest(folder: &Path, name: &str) -> Result<(), Error> {
+    // Usually there is no link to replace.
+    if symlink(name, folder.join("latest")).is_ok() {
+        return Ok(());
+    }
     let new = folder.join(".latest.new");
     durable::remove_if_exists(&new).map_err(failed("remove", &new))?;
     symlink(name, &new).map_err(failed("create", &new))?;

@@ -145,14 +145,12 @@ impl Containers {
             Some(Err(work_dir::Error::NoUser(_))) if may_be_of_image => None,
             found => found.transpose().map_err(text)?,
         };
-        let sandbox = Path::new(launch.sandbox()).to_owned();
-        let created = tokio::task::spawn_blocking(move || {
-            work_dir::create_sandbox(&sandbox)?;
+        self.on_sandbox(launch, move |sandbox| {
+            work_dir::create_sandbox(sandbox)?;
             let owner = owner.filter(|_| is_handed_over);
-            owner.map_or(Ok(()), |owner| work_dir::chown_sandbox(&sandbox, owner))
-        });
-        created.await.map_err(text)?.map_err(text)?;
-        self.protect(launch).await?;
+            owner.map_or(Ok(()), |owner| work_dir::chown_sandbox(sandbox, owner))
+        })
+        .await?;
         if launch.wants_network()
             && self.engine(&launch.name).has_network(overlay::NAME).await.map_err(text)?
         {
@@ -180,15 +178,25 @@ impl Containers {
         self.activity.counts().fetches_succeeded += u64::from(fetched.is_ok());
         self.activity.counts().fetches_failed += u64::from(fetched.is_err());
         fetched.map_err(text)?;
-        self.protect(launch).await
+        self.on_sandbox(launch, |_| Ok(())).await
     }
 
-    async fn protect(&self, launch: &Launch) -> Result<(), String> {
-        let (access, sandbox, kind) = (self.access, launch.sandbox(), launch.name.kind());
-        let path = Path::new(sandbox).to_owned();
-        let protected = tokio::task::spawn_blocking(move || access.protect(&path, kind)).await;
-        let protected = protected.unwrap_or_else(|error| Err(error.into()));
-        protected.map_err(|error| format!("could not set the permissions of `{sandbox}`: {error}"))
+    /// Changes a sandbox, and then sets its permissions.
+    async fn on_sandbox(
+        &self,
+        launch: &Launch,
+        change: impl FnOnce(&Path) -> Result<(), work_dir::Error> + Send + 'static,
+    ) -> Result<(), String> {
+        let (access, sandbox, kind) =
+            (self.access, launch.sandbox().to_owned(), launch.name.kind());
+        let _turn = self.sandbox_turns.acquire().await;
+        let work = tokio::task::spawn_blocking(move || {
+            change(Path::new(&sandbox)).map_err(text)?;
+            let protected = access.protect(Path::new(&sandbox), kind);
+            protected
+                .map_err(|error| format!("could not set the permissions of `{sandbox}`: {error}"))
+        });
+        work.await.map_err(text)?
     }
 
     /// Sends a progress report if the fetch is slow, so that the launch does not look stuck.

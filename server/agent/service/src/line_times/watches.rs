@@ -1,6 +1,7 @@
 //! The watched streams. Each waits either for its one event or, if it is busy or cannot be watched, for its turn.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::io::ErrorKind;
 use std::mem::MaybeUninit;
 use std::os::fd::OwnedFd;
@@ -22,7 +23,8 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// A stream is busy once it has had this many looks more than one a period.
 const BURST: u32 = 20;
 
-type Key = (Arc<Path>, Stream);
+/// A sandbox and a stream. Bytes are quicker to compare than paths.
+type Key = (Arc<OsStr>, Stream);
 
 struct Watched {
     marks: MarksFile,
@@ -115,7 +117,7 @@ impl Watches {
     }
 
     fn look(&mut self, key: Key, mut watched: Watched) {
-        let (now, (sandbox, stream)) = (Instant::now(), &key);
+        let (now, sandbox, stream) = (Instant::now(), Path::new(&key.0), key.1);
         let is_busy = watched.rested_at > now + PERIOD * BURST;
         // The watch comes before the look, so that no write falls between them.
         watched.watch = self.inotify.as_ref().filter(|_| !is_busy).and_then(|inotify| {
@@ -151,6 +153,6 @@ impl Watches {
 }
 
 fn keys(sandbox: &Path) -> [Key; 2] {
-    let sandbox = Arc::from(sandbox);
+    let sandbox = Arc::from(sandbox.as_os_str());
     Stream::BOTH.map(|stream| (Arc::clone(&sandbox), stream))
 }
