@@ -159,7 +159,11 @@ fn read_spec() -> Result<Spec, String> {
 /// Applies the task's limits to this process, and returns the account that the process must switch to.
 fn enter_limits(spec: &Spec) -> Result<Option<Account>, String> {
     for cgroup in &spec.cgroups {
-        let procs = cgroup.join("cgroup.procs");
+        // Moving a process takes a lock that stops every fork on the machine. Version 1 can move a thread without it, and this
+        // process has only one.
+        let procs = Some(cgroup.join("tasks"))
+            .filter(|it| it.is_file())
+            .unwrap_or_else(|| cgroup.join("cgroup.procs"));
         fs::write(&procs, "0")
             .map_err(|error| format!("could not enter the cgroup {}: {error}", procs.display()))?;
     }

@@ -6,6 +6,7 @@
 //! the agent itself runs in a container, commands run without limits. The agent then logs a warning at startup.
 
 mod delegated;
+mod protection;
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -80,7 +81,10 @@ impl Cgroups {
         let mut reasons = Vec::new();
         for hierarchy in hierarchies(mounts).into_iter().map(delegated::subtree) {
             match found.make_parent(&hierarchy) {
-                Ok(()) => found.hierarchies.push(hierarchy),
+                Ok(()) => {
+                    protection::recount(&hierarchy.mount().join(&found.parent));
+                    found.hierarchies.push(hierarchy);
+                }
                 Err(error) => reasons.push(format!("{}: {error}", hierarchy.name())),
             }
         }
@@ -139,12 +143,11 @@ impl Cgroups {
                 }
                 Hierarchy::One { .. } => created.pids = limit_processes(&folder, spec)?,
                 Hierarchy::Two { .. } => {
-                    limit_v2(&folder, limits)?;
+                    protection::follow(&folder, || limit_v2(&folder, limits))?;
                     confine_v2(&folder, spec, &mut created)?;
                 }
             }
             created.folders.push(folder);
-            self.protect(hierarchy);
         }
         Ok(created)
     }
@@ -161,12 +164,11 @@ impl Cgroups {
                 }
                 Hierarchy::One { .. } => Ok(()),
                 Hierarchy::Two { .. } => keep_memory(&folder.join("memory.max"), limits)
-                    .and_then(|limits| limit_v2(&folder, limits)),
+                    .and_then(|limits| protection::follow(&folder, || limit_v2(&folder, limits))),
             };
             // Look only now, since the command may be removed at any moment.
             if folder.exists() {
                 resized?;
-                self.protect(hierarchy);
             }
         }
         Ok(())
@@ -193,10 +195,11 @@ impl Cgroups {
     pub(crate) fn remove(&self, name: &str) -> Result<(), Error> {
         for hierarchy in &self.hierarchies {
             let folder = self.folder(hierarchy, name);
-            remove_tree(&folder).map_err(Error::io("remove the cgroup", &folder))?;
+            protection::follow(&folder, || remove_tree(&folder))
+                .map_err(Error::io("remove the cgroup", &folder))?;
         }
         self.remove_parents();
-        self.hierarchies.iter().for_each(|hierarchy| self.protect(hierarchy));
+
         Ok(())
     }
 
@@ -204,22 +207,6 @@ impl Cgroups {
     fn remove_parents(&self) {
         for hierarchy in &self.hierarchies {
             let _ = fs::remove_dir(hierarchy.mount().join(&self.parent));
-        }
-    }
-
-    /// Sets the memory protection of each parent cgroup to the total memory requested by the commands below it. This is
-    /// needed because, in the unified hierarchy, a cgroup gets no more protection than its ancestors have.
-    ///
-    /// Source: Linux: Documentation/admin-guide/cgroup-v2.rst (`memory.low`).
-    fn protect(&self, hierarchy: &Hierarchy) {
-        let Hierarchy::Two { mount } = hierarchy else { return };
-        let parent = mount.join(&self.parent);
-        for folder in parent.ancestors().take_while(|folder| *folder != mount) {
-            let sum =
-                folders(folder).iter().map(|child| memory_low(child)).fold(0, u64::saturating_add);
-            // Ignore errors. The cgroup may not have the memory controller, or it may have been removed when its last
-            // command ended.
-            let _ = fs::write(folder.join("memory.low"), sum.to_string());
         }
     }
 
@@ -378,12 +365,6 @@ fn confine_v2(folder: &Path, spec: &ProcessSpec, created: &mut TaskCgroups) -> R
     let _ = fs::write(folder.join("memory.oom.group"), "1");
     created.memory = Some(MemoryCgroup::V2(folder.to_owned()));
     Ok(())
-}
-
-/// The cgroup's `memory.low`: the bytes protected from reclaim under memory pressure.
-fn memory_low(folder: &Path) -> u64 {
-    let text = fs::read_to_string(folder.join("memory.low")).unwrap_or_default();
-    if text.trim() == "max" { u64::MAX } else { text.trim().parse().unwrap_or(0) }
 }
 
 /// Converts cgroup v1 CPU shares (range [2, 262144]) to a cgroup v2 weight (range [1, 10000]); 1024 becomes 100. From
