@@ -5,21 +5,19 @@
 
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::os::fd::AsFd as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use serde_json::Value;
 use tokio::process::Child;
 use tokio::time::timeout;
 use wire::members::{Member, Members, Role};
 
 use crate::cluster::STEADY_ELECTION_TIMEOUT;
-use crate::isolated_machine::IsolatedMachine;
+use crate::isolated_machine::{IsolatedMachine, Visit};
 use crate::waiting::until;
 use crate::{commands, plain_http};
 
@@ -35,8 +33,7 @@ pub struct Ensemble {
     /// Indexed by master number; index 0 is the agent.
     processes: [Option<Child>; 4],
     machines: Vec<IsolatedMachine>,
-    /// The calling thread's original network namespace.
-    original_namespace: File,
+    _visit: Visit,
 }
 
 /// Which masters currently lead Raft, Mesos and Marathon.
@@ -110,11 +107,8 @@ impl Ensemble {
             .mode(0o600)
             .open(&secret)?
             .write_all(&[7; 32])?;
-        let ensemble = Self {
-            processes: Default::default(),
-            machines,
-            original_namespace: File::open("/proc/thread-self/ns/net")?,
-        };
+        let ensemble =
+            Self { processes: Default::default(), _visit: machines[0].visit()?, machines };
         for n in 0..=3 {
             let (role, last) = if n == 0 { ("slave", 11) } else { ("master", n) };
             ensemble.configure(n, "etc/mesos/zk", ZK)?;
@@ -129,8 +123,6 @@ impl Ensemble {
                 &secret.to_string_lossy(),
             )?;
         }
-        let hub = File::open(format!("/proc/{}/ns/net", ensemble.machines[0].pid()))?;
-        move_into_link_name_space(hub.as_fd(), Some(LinkNameSpaceType::Network))?;
         Ok(ensemble)
     }
 
@@ -336,8 +328,13 @@ const fn name(machine: usize) -> &'static str {
 }
 
 async fn leaders_seen_by(master: usize) -> Result<Leaders> {
+    timeout(Duration::from_secs(10), leaders_at(&address(master, 5050))).await?
+}
+
+/// The leaders as the master at `address` sees them. Fails unless three masters are in service.
+pub async fn leaders_at(address: &str) -> Result<Leaders> {
     let Members { members } =
-        serde_json::from_value(get(master, 5050, wire::members::PATH).await?)?;
+        serde_json::from_str(&plain_http::request(address, "GET", wire::members::PATH, "").await?)?;
     ensure!(members.iter().filter(|it| it.is_in_service()).count() == 3, "{members:?}");
     let find = |leads: fn(&Member) -> bool| {
         members.iter().position(leads).map(|index| index + 1).context("a leader is missing")
@@ -353,9 +350,5 @@ impl Drop for Ensemble {
     fn drop(&mut self) {
         self.processes = Default::default();
         commands::end_all(&self.machines[0].path(""));
-        let _ = move_into_link_name_space(
-            self.original_namespace.as_fd(),
-            Some(LinkNameSpaceType::Network),
-        );
     }
 }

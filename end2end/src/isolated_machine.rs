@@ -4,12 +4,14 @@
 
 use std::{
     fs,
+    os::fd::AsFd as _,
     path::{Path, PathBuf},
     process::Stdio,
     time::Duration,
 };
 
 use anyhow::{Context, Result, ensure};
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
@@ -56,6 +58,14 @@ impl IsolatedMachine {
     /// Id of the process that holds the namespace.
     pub fn pid(&self) -> u32 {
         self.pid
+    }
+
+    /// Moves the calling thread into this namespace, and with it the threads and processes that it starts.
+    pub fn visit(&self) -> Result<Visit> {
+        let visit = Visit { home: fs::File::open("/proc/thread-self/ns/net")? };
+        let namespace = fs::File::open(format!("/proc/{}/ns/net", self.pid))?;
+        move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))?;
+        Ok(visit)
     }
 
     /// Runs a shell command in this namespace.
@@ -120,5 +130,17 @@ impl IsolatedMachine {
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         let (body, status) = text.rsplit_once('\n').context("curl printed no status code")?;
         Ok((status.to_owned(), body.to_owned()))
+    }
+}
+
+/// Takes the thread back to its former network namespace when it is dropped.
+#[derive(Debug)]
+pub struct Visit {
+    home: fs::File,
+}
+
+impl Drop for Visit {
+    fn drop(&mut self) {
+        let _ = move_into_link_name_space(self.home.as_fd(), Some(LinkNameSpaceType::Network));
     }
 }
