@@ -10,6 +10,7 @@ mod scheduler;
 
 use std::io::{Read as _, Write as _};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::path::Path;
 use std::time::Duration;
 use std::{env, fs, thread};
 
@@ -21,7 +22,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
 use self::connections::{CONNECTIONS, Endpoint, Pool};
-use self::scheduler::Scheduler;
+pub(crate) use self::scheduler::Scheduler;
 use crate::{Row, client};
 
 const TASKS: u32 = 10_000;
@@ -41,14 +42,14 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
     cluster.run().await?;
     let master = format!("{}:5050", cluster.network().address(1));
     let errors = cluster.data().join("executors.log");
-    let (program, role) = (env::current_exe()?, executor::ARGUMENT);
-    let command = format!("exec '{}' {role} 2>>'{}'", program.display(), errors.display());
+    let command = command(&errors)?;
     let address = master.clone();
-    let elapsed = spawn_blocking(move || Scheduler::run(&address, &command)).await?;
-    let elapsed = elapsed.with_context(|| {
+    let outcome = spawn_blocking(move || Scheduler::run(&address, &command, TASKS)).await?;
+    let (elapsed, agents) = outcome.with_context(|| {
         let errors = fs::read_to_string(errors).unwrap_or_default();
         format!("the executors have written `{errors}`\n{}", cluster.logs())
     })?;
+    ensure!(agents == usize::from(AGENTS), "only {agents} agents had tasks");
     until("the master has counted each task once", Duration::from_secs(10), async || {
         let metrics = client::request(&master, "GET", "/metrics/snapshot", "").await?;
         let finished = &serde_json::from_str::<Value>(&metrics)?["master/tasks_finished"];
@@ -67,6 +68,12 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
             rate / floor
         ),
     }])
+}
+
+/// The shell command that starts an executor.
+pub(crate) fn command(errors: &Path) -> Result<String> {
+    let (program, role) = (env::current_exe()?, executor::ARGUMENT);
+    Ok(format!("exec '{}' {role} 2>>'{}'", program.display(), errors.display()))
 }
 
 /// How long the same client needs for as many calls, if the server does nothing but answer them.

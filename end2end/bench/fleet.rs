@@ -82,12 +82,17 @@ impl Master {
     }
 }
 
+/// The request that opens an agent link.
+pub(crate) fn upgrade_request(master: &str) -> String {
+    let (path, protocol) = (link::PATH, link::PROTOCOL);
+    format!(
+        "GET {path} HTTP/1.1\r\nHost: {master}\r\nConnection: upgrade\r\nUpgrade: {protocol}\r\n\r\n"
+    )
+}
+
 /// Sends the registrations and waits until every socket has a reply to read. Blocks, so run it on a dedicated thread.
 async fn register(master: SocketAddrV4, registrations: &[Vec<u8>]) -> Result<Vec<TcpStream>> {
-    let (path, protocol) = (link::PATH, link::PROTOCOL);
-    let upgrade = format!(
-        "GET {path} HTTP/1.1\r\nHost: {master}\r\nConnection: upgrade\r\nUpgrade: {protocol}\r\n\r\n"
-    );
+    let upgrade = upgrade_request(&master.to_string());
     let [a, b, c, _] = master.ip().octets();
     let (mut sockets, mut buffer) = (Vec::new(), [0; 1_024]);
     for (batch, host) in registrations.chunks(BATCH_SIZE).zip((100..200_u8).cycle()) {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use end2end::cluster::Cluster;
+use end2end::cluster::{Cluster, program};
 use serde_json::json;
 use tokio::time::Instant;
 
 use crate::client::{self, Events};
-use crate::{Row, disk_latency, machine, median};
+use crate::{Row, disk_latency, earlier_program, median, middle};
 
 /// Each pair holds an instance count and the number of launches to measure at that count.
 const NO_OP: [(usize, usize); 4] = [(1, 15), (10, 9), (100, 7), (1_000, 5)];
@@ -50,22 +50,35 @@ pub(crate) async fn launch_and_keep(cluster: &Cluster, instances: usize) -> Resu
     Ok((took, events))
 }
 
-/// Measures the platform's own launch overhead, using a containerizer that starts nothing. Also measures the memory use
-/// of the idle processes.
+/// Measures the platform's own launch overhead, using a containerizer that starts nothing. Takes turns with the earlier
+/// version, if one is given.
 pub(crate) async fn no_op_launches() -> Result<Vec<Row>> {
-    let cluster = Cluster::start_with(1, &["--containerizers=noop"]).await?;
-    let mut rows = machine::memory(&cluster)?;
-    let disk = disk_latency::fdatasync(cluster.data())?;
+    let mut clusters = Vec::new();
+    for program in [program()?].into_iter().chain(earlier_program()) {
+        let mut cluster = Cluster::prepare(1, &["--containerizers=noop"])?;
+        cluster.start_from(program);
+        cluster.run().await?;
+        clusters.push(cluster);
+    }
+    let disk = disk_latency::fdatasync(clusters[0].data())?;
+    let mut rows = Vec::new();
     for (instances, rounds) in NO_OP {
-        let mut samples = Vec::new();
+        let mut samples = [Vec::new(), Vec::new()];
         for _ in 0..rounds {
-            samples.push(launch(&cluster, instances).await?);
+            for (cluster, samples) in clusters.iter().zip(&mut samples) {
+                samples.push(launch(cluster, instances).await?);
+                // The history of these tasks is still being written.
+                tokio::time::sleep(Duration::from_millis(instances as u64)).await;
+            }
         }
-        rows.push(Row {
-            what: format!("POST to TASK_RUNNING, no-op container calls, {instances} instances"),
-            ours: median(samples),
-            floor: format!("fdatasync {disk:.2} ms"),
-        });
+        let [ours, earlier] = samples;
+        let mut floor = format!("fdatasync {disk:.2} ms");
+        if !earlier.is_empty() {
+            let ratio = middle(&ours) / middle(&earlier);
+            floor += &format!("; earlier {}: {ratio:.2} x", median(earlier));
+        }
+        let what = format!("POST to TASK_RUNNING, no-op container calls, {instances} instances");
+        rows.push(Row { what, ours: median(ours), floor });
     }
     Ok(rows)
 }

@@ -4,9 +4,6 @@ use std::fmt::Display;
 use std::fs;
 
 use anyhow::{Context, Result};
-use end2end::cluster::Cluster;
-
-use crate::Row;
 
 /// Load averages of the last 1, 5 and 15 minutes.
 pub(crate) fn load() -> Result<String> {
@@ -26,22 +23,6 @@ pub(crate) fn description() -> Result<String> {
         .context("/proc/meminfo has no MemTotal")?;
     let name = model.map_or("unknown processor", |(_, name)| name);
     Ok(format!("{cores} cores of {name}, {} GiB", kib >> 20))
-}
-
-/// Reports the proportional set size (PSS) of each process in an idle cluster, next to its target value.
-pub(crate) fn memory(cluster: &Cluster) -> Result<Vec<Row>> {
-    let mut rows = Vec::new();
-    for pid in cluster.nodes()? {
-        let cmdline = fs::read_to_string(format!("/proc/{pid}/cmdline"))?;
-        let role = cmdline.split('\0').nth(1).unwrap_or_default().to_owned();
-        let goal = if role == "master" { 48 } else { 20 };
-        rows.push(Row {
-            what: format!("memory of an idle {role} (PSS)"),
-            ours: format!("{:.1} MiB", pss_mib(pid)?),
-            floor: format!("goal {goal} MiB"),
-        });
-    }
-    Ok(rows)
 }
 
 /// Proportional set size of a process.

@@ -1,14 +1,15 @@
 //! `cargo xtask bench`: measures typical operations and compares each with a baseline from the same run.
 //!
-//! Prints one Markdown table, along with a description of the machine and its load. `end2end/bench/README.md` lists the
+//! Prints Markdown tables, along with a description of the machine and its load. `end2end/bench/README.md` lists the
 //! results. A result that misses its goal does not make the run fail. Arguments select which [`Journey`]s to run;
-//! `swarm=N` runs the comparison with Docker Swarm once, with at most N containers.
+//! `swarm=N` runs the comparison with Docker Swarm once, with at most N containers, and `soak=N` lasts N minutes.
 #![forbid(unsafe_code)]
 
 mod app_list;
 mod client;
 mod commands;
 mod consoles;
+mod contest;
 mod disk_latency;
 mod engine;
 mod executors;
@@ -30,6 +31,7 @@ mod placement;
 mod pods;
 mod reregister;
 mod restarts;
+mod soak;
 mod spark;
 mod starts;
 mod state;
@@ -39,7 +41,11 @@ mod upgrade;
 mod volumes;
 mod zookeeper;
 
+use std::path::PathBuf;
+
 use anyhow::{Context as _, Result};
+use futures_util::future::LocalBoxFuture;
+use futures_util::{FutureExt as _, TryFutureExt as _};
 
 /// One row of the table.
 struct Row {
@@ -48,156 +54,71 @@ struct Row {
     floor: String,
 }
 
-/// A benchmark that can be run on its own.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Journey {
-    NoOp,
-    Docker,
-    Pods,
-    Agent,
-    LogTail,
-    Losses,
-    /// The comparison with Docker Swarm. If a container limit is given, only one round is run.
-    Swarm(Option<usize>),
-    Commands,
-    Executors,
-    Spark,
-    Master,
-    State,
-    Reregister,
-    Groups,
-    Failover,
-    Bundle,
-    Consoles,
-    OpenTab,
-    Logs,
-    Terminal,
-    Placement,
-    Find,
-    AppList,
-    Network,
-    Volumes,
-    /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
-    Upgrade,
-    /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
-    ZooKeeper,
+/// A benchmark that has not begun.
+type Journey = LocalBoxFuture<'static, Result<Vec<Row>>>;
+
+/// These need another program or half an hour, so they run only when they are named.
+const ON_REQUEST: [&str; 3] = ["nomad", "soak", "upgrade"];
+
+/// All benchmarks by name. `size` follows the name after `=`.
+fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
+    vec![
+        ("no-op", journeys::no_op_launches().boxed_local()),
+        ("floors", contest::floors().boxed_local()),
+        ("nomad", contest::with_nomad().boxed_local()),
+        ("docker", starts::rows().boxed_local()),
+        ("pods", pods::rows().boxed_local()),
+        ("agent", journeys::agent_restart().boxed_local()),
+        ("log-tail", log_tail::latency().boxed_local()),
+        ("losses", lost_containers::replacements().boxed_local()),
+        ("swarm", swarm::comparison(size).boxed_local()),
+        ("commands", commands::launches().boxed_local()),
+        ("executors", executors::rows().boxed_local()),
+        ("spark", spark::rows().boxed_local()),
+        ("master", restarts::master().boxed_local()),
+        ("state", state::rows().boxed_local()),
+        ("reregister", reregister::rows().boxed_local()),
+        ("groups", groups::rows().boxed_local()),
+        ("failover", failover::rows().boxed_local()),
+        ("bundle", first_visit::bytes().boxed_local()),
+        ("consoles", consoles::rows().boxed_local()),
+        ("open-tab", open_tab::rows().boxed_local()),
+        ("logs", logs::rows().boxed_local()),
+        ("terminal", terminal::rows().boxed_local()),
+        ("placement", placement::rows().boxed_local()),
+        ("find", find::rows().boxed_local()),
+        ("app-list", app_list::rows().boxed_local()),
+        ("network", network::rows().boxed_local()),
+        ("volumes", volumes::rows().boxed_local()),
+        ("upgrade", upgrade::rows().boxed_local()),
+        ("soak", soak::rows(size).boxed_local()),
+        ("zookeeper", zookeeper::print_tables().map_ok(|()| Vec::new()).boxed_local()),
+    ]
 }
 
-impl Journey {
-    const ALL: [Self; 26] = [
-        Self::NoOp,
-        Self::Docker,
-        Self::Pods,
-        Self::Agent,
-        Self::LogTail,
-        Self::Losses,
-        Self::Swarm(None),
-        Self::Commands,
-        Self::Executors,
-        Self::Spark,
-        Self::Master,
-        Self::State,
-        Self::Reregister,
-        Self::Groups,
-        Self::Failover,
-        Self::Bundle,
-        Self::Consoles,
-        Self::OpenTab,
-        Self::Logs,
-        Self::Terminal,
-        Self::Placement,
-        Self::Find,
-        Self::AppList,
-        Self::Network,
-        Self::Volumes,
-        Self::ZooKeeper,
-    ];
-
-    const fn name(self) -> &'static str {
-        match self {
-            Self::NoOp => "no-op",
-            Self::Docker => "docker",
-            Self::Pods => "pods",
-            Self::Agent => "agent",
-            Self::LogTail => "log-tail",
-            Self::Losses => "losses",
-            Self::Swarm(_) => "swarm",
-            Self::Commands => "commands",
-            Self::Executors => "executors",
-            Self::Spark => "spark",
-            Self::Master => "master",
-            Self::State => "state",
-            Self::Reregister => "reregister",
-            Self::Groups => "groups",
-            Self::Failover => "failover",
-            Self::Bundle => "bundle",
-            Self::Consoles => "consoles",
-            Self::OpenTab => "open-tab",
-            Self::Logs => "logs",
-            Self::Terminal => "terminal",
-            Self::Placement => "placement",
-            Self::Find => "find",
-            Self::AppList => "app-list",
-            Self::Network => "network",
-            Self::Volumes => "volumes",
-            Self::Upgrade => "upgrade",
-            Self::ZooKeeper => "zookeeper",
-        }
+/// The benchmarks named on the command line, or else the usual ones.
+fn chosen(arguments: &[String]) -> Result<Vec<(&'static str, Journey)>> {
+    if arguments.is_empty() {
+        return Ok(all(None).into_iter().filter(|(name, _)| !ON_REQUEST.contains(name)).collect());
     }
-
-    async fn measure(self) -> Result<Vec<Row>> {
-        match self {
-            Self::NoOp => journeys::no_op_launches().await,
-            Self::Docker => starts::rows().await,
-            Self::Pods => pods::rows().await,
-            Self::Agent => journeys::agent_restart().await,
-            Self::LogTail => log_tail::latency().await,
-            Self::Losses => lost_containers::replacements().await,
-            Self::Swarm(max_containers) => swarm::comparison(max_containers).await,
-            Self::Commands => commands::launches().await,
-            Self::Executors => executors::rows().await,
-            Self::Spark => spark::rows().await,
-            Self::Master => restarts::master().await,
-            Self::State => state::rows().await,
-            Self::Reregister => reregister::rows().await,
-            Self::Groups => groups::rows().await,
-            Self::Failover => failover::rows().await,
-            Self::Bundle => first_visit::bytes().await,
-            Self::Consoles => consoles::rows().await,
-            Self::OpenTab => Box::pin(open_tab::rows()).await,
-            Self::Logs => Box::pin(logs::rows()).await,
-            Self::Terminal => Box::pin(terminal::rows()).await,
-            Self::Placement => Box::pin(placement::rows()).await,
-            Self::Find => Box::pin(find::rows()).await,
-            Self::AppList => Box::pin(app_list::rows()).await,
-            Self::Network => Box::pin(network::rows()).await,
-            Self::Volumes => Box::pin(volumes::rows()).await,
-            Self::Upgrade => upgrade::rows().await,
-            Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
-        }
-    }
-}
-
-/// The benchmarks named on the command line, or all of them.
-fn chosen(names: impl Iterator<Item = String>) -> Result<Vec<Journey>> {
-    let chosen: Vec<Journey> = names
-        .map(|name| {
-            if let Some(max_containers) = name.strip_prefix("swarm=") {
-                return Ok(Journey::Swarm(Some(max_containers.parse()?)));
+    let find = |argument: &String| {
+        let (wanted, size) = match argument.split_once('=') {
+            Some((name @ ("swarm" | "soak"), size)) => {
+                (name, Some(size.parse().with_context(|| format!("`{name}=` needs a number"))?))
             }
-            if name == Journey::Upgrade.name() {
-                return Ok(Journey::Upgrade);
-            }
-            let journey = Journey::ALL.into_iter().find(|journey| journey.name() == name);
-            journey.with_context(|| {
-                format!(
-                    "unknown benchmark `{name}`; the benchmarks are {}",
-                    Journey::ALL.map(Journey::name).join(", ")
-                )
-            })
+            Some(_) | None => (argument.as_str(), None),
+        };
+        all(size).into_iter().find(|(name, _)| *name == wanted).with_context(|| {
+            let names = Vec::from_iter(all(None).into_iter().map(|(name, _)| name)).join(", ");
+            format!("unknown benchmark `{wanted}`; the benchmarks are {names}")
         })
-        .collect::<Result<_>>()?;
-    Ok(if chosen.is_empty() { Journey::ALL.to_vec() } else { chosen })
+    };
+    arguments.iter().map(find).collect()
+}
+
+/// The version of Ekiden to compare with, or to upgrade from.
+fn earlier_program() -> Option<PathBuf> {
+    std::env::var_os(xtask::bench::EARLIER).map(PathBuf::from)
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -205,26 +126,20 @@ async fn main() -> Result<()> {
     if std::env::args().nth(1).as_deref() == Some(executors::executor::ARGUMENT) {
         return executors::executor::run();
     }
-    let journeys = chosen(std::env::args().skip(1))?;
-    let before = machine::load()?;
-    let mut rows = Vec::new();
-    for journey in journeys {
-        rows.extend(
-            journey.measure().await.with_context(|| format!("could not measure {journey:?}"))?,
-        );
+    let journeys = chosen(&Vec::from_iter(std::env::args().skip(1)))?;
+    say(&format!("Machine: {}.\n", machine::description()?))?;
+    for (name, journey) in journeys {
+        let before = machine::load()?;
+        let rows = journey.await.with_context(|| format!("could not measure `{name}`"))?;
+        if !rows.is_empty() {
+            say(&format!("| `{name}` | ours | peer or floor, same run |\n|---|---|---|"))?;
+        }
+        for Row { what, ours, floor } in rows {
+            say(&format!("| {what} | {ours} | {floor} |"))?;
+        }
+        say(&format!("\nLoad {before} before and {} after.\n", machine::load()?))?;
     }
-    if rows.is_empty() {
-        return Ok(());
-    }
-    let after = machine::load()?;
-    let mut table = format!(
-        "Machine: {}; load {before} before and {after} after.\n\n| journey | ours | floor, same run |\n|---|---|---|\n",
-        machine::description()?
-    );
-    for Row { what, ours, floor } in rows {
-        table += &format!("| {what} | {ours} | {floor} |\n");
-    }
-    say(&table)
+    Ok(())
 }
 
 fn say(text: &str) -> Result<()> {
@@ -239,13 +154,16 @@ fn middle(samples: &[f64]) -> f64 {
 }
 
 /// Median and range of the samples, in milliseconds.
-fn median(mut samples: Vec<f64>) -> String {
-    samples.sort_by(f64::total_cmp);
-    let middle = samples[samples.len() / 2];
-    match (samples.first(), samples.last()) {
-        (Some(min), Some(max)) if samples.len() > 1 => {
-            format!("{middle:.1} ms ({min:.1}-{max:.1}, {} rounds)", samples.len())
-        }
-        _ => format!("{middle:.1} ms"),
+fn median(samples: Vec<f64>) -> String {
+    spread(&samples, "ms")
+}
+
+fn spread(samples: &[f64], unit: &str) -> String {
+    let (middle, rounds) = (middle(samples), samples.len());
+    let [min, max] = [f64::min, f64::max].map(|pick| samples.iter().copied().fold(middle, pick));
+    let digits = if middle < 10.0 { 2 } else { 1 };
+    match rounds {
+        1 => format!("{middle:.digits$} {unit}"),
+        _ => format!("{middle:.digits$} {unit} ({min:.digits$}-{max:.digits$}, {rounds} rounds)"),
     }
 }

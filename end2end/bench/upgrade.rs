@@ -1,7 +1,5 @@
 //! The rolling upgrade that `cargo xtask upgrade-test` runs.
 
-use std::path::Path;
-
 use anyhow::{Context as _, Result};
 
 use crate::Row;
@@ -11,9 +9,9 @@ const WRITES: usize = 100;
 
 /// Upgrades a cluster from the older binary named by `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.
 pub(crate) async fn rows() -> Result<Vec<Row>> {
-    let earlier = std::env::var_os("EKIDEN_EARLIER_PROGRAM")
+    let earlier = crate::earlier_program()
         .context("EKIDEN_EARLIER_PROGRAM is not set; run `cargo xtask upgrade-test REV|PROGRAM`")?;
-    let writes = Box::pin(end2end::upgrade::from(Path::new(&earlier), WRITES)).await?;
+    let writes = Box::pin(end2end::upgrade::from(&earlier, WRITES)).await?;
     Ok(vec![Row {
         what: "rolling upgrade of three masters and an agent".to_owned(),
         ours: format!("all {writes} acknowledged writes kept, equal states, the same tasks"),

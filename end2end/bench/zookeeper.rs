@@ -42,7 +42,7 @@ impl Part {
 pub(crate) async fn print_tables() -> Result<()> {
     let names = std::env::var("EKIDEN_BENCH_PARTS").unwrap_or_else(|_| ALL_PARTS.to_owned());
     let parts: Vec<Part> = names.split(',').map(Part::parse).collect::<Result<_>>()?;
-    say(&format!("Machine: {}; load {}.\n", machine::description()?, machine::load()?))?;
+
     for part in parts {
         let table = match part {
             Part::Throughput { servers } => throughput::table(servers).await?,

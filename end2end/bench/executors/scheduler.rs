@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::connections::{Endpoint, Events, Pool};
 use super::fields::{ID_VALUE, choice, get, put, require, status, task_number, wrap};
-use super::{AGENTS, EXECUTOR_RESOURCES, TASK_RESOURCES, TASKS, TIMEOUT};
+use super::{EXECUTOR_RESOURCES, TASK_RESOURCES, TIMEOUT};
 
 const EVENT_UPDATE: u8 = 5;
 const UPDATE_STATUS: u8 = 1;
@@ -32,7 +32,7 @@ const TASK_INFO_AGENT_ID: u8 = 3;
 const RUNNING: &[u8] = &[TaskState::TaskRunning as u8];
 const FINISHED: &[u8] = &[TaskState::TaskFinished as u8];
 
-pub(super) struct Scheduler {
+pub(crate) struct Scheduler {
     endpoint: Endpoint,
     pool: Pool,
     /// The fields that all such calls and tasks have in common, encoded. A task's ids are empty here: of a field that
@@ -45,6 +45,7 @@ pub(super) struct Scheduler {
     /// The agents that have an executor.
     agents: BTreeSet<String>,
     first_accept: Option<Instant>,
+    tasks: u32,
     launched: u32,
     finished: u32,
     /// For each task, the uuid of its TASK_FINISHED.
@@ -53,24 +54,27 @@ pub(super) struct Scheduler {
 
 impl Scheduler {
     /// Runs all tasks, and returns the time from the first ACCEPT until the last acknowledgement has been answered.
-    /// `command` starts the executor.
-    pub(super) fn run(master: &str, command: &str) -> Result<Duration> {
+    /// Also returns how many agents had tasks. `command` starts the executor.
+    pub(crate) fn run(master: &str, command: &str, tasks: u32) -> Result<(Duration, usize)> {
         let mut endpoint = Endpoint::new(master, "/api/v1/scheduler");
         let mut events = Events::subscribe(&endpoint, &subscription().encode_to_vec())?;
         endpoint.add_header("Mesos-Stream-Id", events.header("Mesos-Stream-Id")?);
         let subscribed = Event::decode(events.receive()?)?.subscribed;
         let framework = subscribed.context("the first event is not SUBSCRIBED")?.framework_id;
-        let mut scheduler = Self::new(endpoint, &framework, command)?;
+        let mut scheduler = Self::new(endpoint, &framework, command, tasks)?;
         let outcome = scheduler.follow(&mut events);
         // A refused call explains more than what has followed from it.
         scheduler.pool.finish().and(outcome)?;
         let elapsed = scheduler.first_accept.context("nothing was launched")?.elapsed();
-        let agents = scheduler.agents;
-        ensure!(agents.len() == usize::from(AGENTS), "only these agents had tasks: {agents:?}");
-        Ok(elapsed)
+        Ok((elapsed, scheduler.agents.len()))
     }
 
-    fn new(endpoint: Endpoint, framework: &pb::FrameworkId, command: &str) -> Result<Self> {
+    fn new(
+        endpoint: Endpoint,
+        framework: &pb::FrameworkId,
+        command: &str,
+        tasks: u32,
+    ) -> Result<Self> {
         let start = |kind: call::Type| {
             let framework_id = Some(framework.clone());
             Call { framework_id, r#type: Some(kind.into()), ..Call::default() }.encode_to_vec()
@@ -103,15 +107,16 @@ impl Scheduler {
             task_size,
             agents: BTreeSet::new(),
             first_accept: None,
+            tasks,
             launched: 0,
             finished: 0,
-            ends: vec![None; TASKS as usize],
+            ends: vec![None; tasks as usize],
         })
     }
 
     fn follow(&mut self, events: &mut Events) -> Result<()> {
         let deadline = Instant::now() + TIMEOUT;
-        while self.finished < TASKS {
+        while self.finished < self.tasks {
             let event = events.receive()?;
             if let Some(update) = get(&event, EVENT_UPDATE) {
                 self.acknowledge(require(update, UPDATE_STATUS)?)?;
@@ -134,7 +139,8 @@ impl Scheduler {
 
     /// Launches as many tasks as fit. Offers that are not needed stay unanswered, so that they do not come again.
     fn fill(&mut self, offer: &pb::Offer) -> Result<()> {
-        if self.launched == TASKS {
+        // Simulated agents run no programs.
+        if self.launched == self.tasks || offer.hostname.ends_with(".invalid") {
             return Ok(());
         }
         let mut free = resources_from_v1(&offer.resources)?;
@@ -143,7 +149,7 @@ impl Scheduler {
         }
         let room =
             |name| free.scalar(name).thousandths() / self.task_size.scalar(name).thousandths();
-        let count = u32::try_from(room("cpus").min(room("mem")))?.min(TASKS - self.launched);
+        let count = u32::try_from(room("cpus").min(room("mem")))?.min(self.tasks - self.launched);
         let agent = offer.agent_id.encode_to_vec();
         let mut launch = Vec::new();
         for number in self.launched..self.launched + count {
@@ -197,8 +203,7 @@ fn subscription() -> Call {
         user: "root".to_owned(),
         name: "bench".to_owned(),
         checkpoint: Some(true),
-        // Keeps the tasks in the master's books after the scheduler has gone.
-        failover_timeout: Some(TIMEOUT.as_secs_f64()),
+
         ..Default::default()
     };
     Call {

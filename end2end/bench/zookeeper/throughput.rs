@@ -20,7 +20,8 @@ const OPERATIONS: [(&str, Operation); 5] = [
     ("creates", Operation::Create),
 ];
 const IN_FLIGHT: [usize; 3] = [1, 64, 1_000];
-const TIME_PER_ROW: Duration = Duration::from_millis(1_250);
+const TIME_PER_ROUND: Duration = Duration::from_millis(900);
+const ROUNDS: usize = 5;
 
 struct Figures {
     per_second: f64,
@@ -44,7 +45,8 @@ pub(super) async fn table(count: usize) -> Result<String> {
         let Load { operation, in_flight, .. } = load;
         let goal = Goal::AtLeast(match (operation, in_flight) {
             (Operation::Get, _) => 1.2,
-            (_, 1) => 1.0,
+            (_, 1) if count == 1 => 1.0,
+            (_, 1) => 1.1,
             _ => 1.5,
         });
         rates += &format!(
@@ -71,8 +73,9 @@ fn rows() -> impl Iterator<Item = (&'static str, Load)> {
     OPERATIONS.into_iter().flat_map(|(name, operation)| {
         IN_FLIGHT.map(|in_flight| {
             // Limit the number of creates, because on a fast machine the tree would otherwise reach `--tree_max_bytes`.
-            let max_operations = if operation == Operation::Create { 300_000 } else { usize::MAX };
-            (name, Load { operation, in_flight, max_operations, max_time: TIME_PER_ROW })
+            let max_operations =
+                if operation == Operation::Create { 300_000 / ROUNDS } else { usize::MAX };
+            (name, Load { operation, in_flight, max_operations, max_time: TIME_PER_ROUND })
         })
     })
 }
@@ -117,7 +120,15 @@ fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
     Ok(())
 }
 
+/// The round with the median rate.
 fn measure_row(generator: &Generator, pids: &[u32], load: Load) -> Result<Figures> {
+    let mut rounds =
+        (0..ROUNDS).map(|_| measure_round(generator, pids, load)).collect::<Result<Vec<_>>>()?;
+    rounds.sort_by(|a, b| a.per_second.total_cmp(&b.per_second));
+    Ok(rounds.swap_remove(ROUNDS / 2))
+}
+
+fn measure_round(generator: &Generator, pids: &[u32], load: Load) -> Result<Figures> {
     let (compiler_before, before) = (usage::compiler_cpu(pids)?, usage::cpu(pids)?);
     let outcome = generator.run(load)?;
     let server_cpu: Duration = usage::cpu_since(pids, &before)?.into_iter().sum();

@@ -41,6 +41,7 @@ pub use crate::bug::Bug;
 pub use crate::copies::{Transfers, run_with_copies};
 pub use crate::drains::run_with_drains;
 pub use crate::every_agent::run_on_every_agent;
+pub use crate::machine::settings as agent_settings;
 pub use crate::names::run_with_names;
 pub use crate::pods::run_with_pods;
 pub use crate::residents::run_with_residents;

@@ -61,7 +61,8 @@ pub(crate) struct Machine {
 pub(crate) const RESOURCES: &str =
     "cpus:4.4;cpus(batch):0.2;mem:2048;mem(batch):64;disk:5000;ports:[31000-31011]";
 
-fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
+/// The settings of a simulated agent, after so many boots of its machine and starts of its process.
+pub fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
     let total = Resources::parse(RESOURCES).unwrap_or_default();
     let (host, ip) = (format!("host{machine}"), format!("10.0.0.{}", 11 + machine));
     let address = v1::Address { hostname: Some(host.clone()), ip: Some(ip.clone()), port: 5_051 };

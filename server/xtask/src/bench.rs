@@ -1,75 +1,173 @@
-//! `cargo xtask bench`: builds Ekiden in the same way as `cargo xtask up`, then benchmarks Ekiden and the systems that
-//! it is compared with.
+//! `cargo xtask bench`: builds the program of the package, then benchmarks it and the systems that it is compared with.
 
-use crate::{Result, Workspace, command, images, packages, up, web};
+use std::path::{self, Path, PathBuf};
+
+use crate::up::{self, Profile};
+use crate::{Failure, Result, Workspace, command, images, packages, upgrade, web};
+
+/// The variable that names an earlier version's program.
+pub const EARLIER: &str = "EKIDEN_EARLIER_PROGRAM";
+/// The variable that names Nomad's program.
+pub const NOMAD: &str = "EKIDEN_NOMAD_PROGRAM";
 
 /// The benchmarks that run without a cluster, each with its package and its example.
 const ALONE: [[&str; 3]; 2] =
     [["commits", "coordination", "commit_bench"], ["allocator", "allocator", "cycle"]];
-/// The benchmark that needs Debian's ZooKeeper.
-const ZOOKEEPER: &str = "zookeeper";
-/// The benchmark that needs Debian's nginx.
-const STATE: &str = "state";
-/// The benchmark that needs Java.
-const SPARK: &str = "spark";
-/// The benchmark that needs restic.
-const VOLUMES: &str = "volumes";
-const WITH_A_BROWSER: [&str; 3] = ["consoles", "bundle", "open-tab"];
-const WITHOUT_DOCKER: [&str; 7] =
-    [ZOOKEEPER, STATE, SPARK, "reregister", "executors", "placement", "find"];
+const BROWSER: &[&str] = &["chromium-driver", "chromium-headless-shell", "python3"];
+/// The Debian packages that benchmarks need.
+const PACKAGES: [(&str, &[&str]); 11] = [
+    ("zookeeper", &["zookeeper"]),
+    ("state", &["nginx"]),
+    ("spark", &["python3-venv", "default-jdk-headless"]),
+    ("network", &["conntrack", "curl", "iperf3", "iproute2", "nftables"]),
+    ("volumes", &["restic"]),
+    ("floors", &["iproute2"]),
+    ("nomad", &["iproute2"]),
+    ("consoles", BROWSER),
+    ("bundle", BROWSER),
+    ("open-tab", BROWSER),
+    ("soak", BROWSER),
+];
+const WITHOUT_DOCKER: [&str; 11] = [
+    "zookeeper",
+    "state",
+    "spark",
+    "reregister",
+    "executors",
+    "placement",
+    "find",
+    "no-op",
+    "floors",
+    "nomad",
+    "soak",
+];
 
-/// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
-/// `end2end/bench/README.md`.
-pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
-    let with_a_cluster: Vec<_> =
-        journeys.iter().filter(|journey| ALONE.iter().all(|[name, ..]| name != journey)).collect();
-    let is_selected = |is_named: bool| journeys.is_empty() || is_named;
-    if is_selected(!with_a_cluster.is_empty()) {
-        if is_selected(
-            with_a_cluster.iter().any(|journey| !WITHOUT_DOCKER.contains(&journey.as_str())),
-        ) {
-            images::run()?;
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Options {
+    /// Empty for all the usual ones.
+    journeys: Vec<String>,
+    program: Option<PathBuf>,
+    earlier: Option<String>,
+    nomad: Option<PathBuf>,
+}
+
+impl Options {
+    fn parse(arguments: &[String]) -> Result<Self> {
+        let (mut options, mut rest) = (Self::default(), arguments.iter().map(String::as_str));
+        while let Some(argument) = rest.next() {
+            let mut parts = argument.splitn(2, '=');
+            let flag = parts.next().unwrap_or_default();
+            let mut value = || {
+                parts
+                    .next()
+                    .or_else(|| rest.next())
+                    .ok_or_else(|| Failure::new(format!("`{flag}` needs a program")))
+            };
+            match flag {
+                "--program" => options.program = Some(existing(flag, value()?)?),
+                "--nomad" => options.nomad = Some(existing(flag, value()?)?),
+                "--earlier" => options.earlier = Some(value()?.to_owned()),
+                _ if flag.starts_with('-') => {
+                    return Err(Failure::new(format!(
+                        "`cargo xtask bench` has no option `{flag}`; it takes --program FILE, --earlier REV|FILE and --nomad FILE"
+                    )));
+                }
+                _ => options.journeys.push(argument.to_owned()),
+            }
         }
-        if is_selected(journeys.iter().any(|journey| journey == ZOOKEEPER)) {
-            packages::ensure(&["zookeeper"], "the comparison with ZooKeeper")?;
+        if options.journeys.iter().any(|it| it == "nomad") != options.nomad.is_some() {
+            return Err(Failure::new(
+                "the comparison with Nomad is `cargo xtask bench nomad --nomad FILE`",
+            ));
         }
-        if is_selected(journeys.iter().any(|journey| journey == STATE)) {
-            packages::ensure(&["nginx"], "the comparison with nginx")?;
-        }
-        if is_selected(journeys.iter().any(|journey| journey == SPARK)) {
-            packages::ensure(&["python3-venv", "default-jdk-headless"], "Spark")?;
-        }
-        if is_selected(journeys.iter().any(|journey| journey == "network")) {
-            packages::ensure(
-                &["conntrack", "curl", "iperf3", "iproute2", "nftables"],
-                "the cluster's network",
-            )?;
-        }
-        if is_selected(journeys.iter().any(|journey| journey == VOLUMES)) {
-            packages::ensure(&["restic"], "copying volumes")?;
-        }
-        if is_selected(journeys.iter().any(|journey| WITH_A_BROWSER.contains(&journey.as_str()))) {
-            packages::ensure(
-                &["chromium-driver", "chromium-headless-shell", "python3"],
-                "the consoles",
-            )?;
-        }
-        let program = up::build(workspace, up::Profile::Release)?;
-        let mut cargo = workspace.cargo();
-        cargo.args(["run", "--quiet", "--package", "end2end", "--example", "bench"]);
-        cargo.args(["--profile", up::Profile::Dev.name(), "--"]).args(with_a_cluster);
-        cargo.env("EKIDEN_PROGRAM", program);
-        cargo.env("EKIDEN_BUNDLE_DIR", web::folder(workspace, up::Profile::Release));
-        command::run(&mut cargo)?;
+        Ok(options)
+    }
+
+    fn selects(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
+        self.journeys.is_empty()
+            || self.journeys.iter().filter_map(|it| it.split('=').next()).any(is_wanted)
+    }
+}
+
+fn existing(flag: &str, file: &str) -> Result<PathBuf> {
+    let found = path::absolute(file).ok().filter(|_| Path::new(file).is_file());
+    found.ok_or_else(|| Failure::new(format!("`{flag}` needs a program, but `{file}` is no file")))
+}
+
+fn has_cluster(journey: &str) -> bool {
+    ALONE.iter().all(|[name, ..]| *name != journey)
+}
+
+/// Runs the benchmarks, which print their results as tables.
+pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
+    let options = Options::parse(arguments)?;
+    if options.selects(has_cluster) {
+        run_with_clusters(workspace, &options)?;
     }
     for [name, package, example] in ALONE {
-        if !is_selected(journeys.iter().any(|journey| journey == name)) {
-            continue;
+        if options.selects(|it| it == name) {
+            let mut cargo = workspace.cargo();
+            cargo.args(["run", "--quiet", "--package", package, "--example", example]);
+            cargo.args(["--profile", Profile::Release.name(), "--"]).arg(workspace.target());
+            command::run(&mut cargo)?;
         }
-        let mut cargo = workspace.cargo();
-        cargo.args(["run", "--quiet", "--package", package, "--example", example]);
-        cargo.args(["--profile", up::Profile::Release.name(), "--"]).arg(workspace.target());
-        command::run(&mut cargo)?;
     }
     Ok(())
+}
+
+fn run_with_clusters(workspace: &Workspace, options: &Options) -> Result<()> {
+    if options.selects(|it| has_cluster(it) && !WITHOUT_DOCKER.contains(&it)) {
+        images::run()?;
+    }
+    for (name, needed) in PACKAGES {
+        if options.selects(|it| it == name) {
+            packages::ensure(needed, &format!("the benchmark `{name}`"))?;
+        }
+    }
+    let mut cargo = workspace.cargo();
+    cargo.args(["run", "--quiet", "--package", "end2end", "--example", "bench"]);
+    cargo.args(["--profile", Profile::Dev.name(), "--"]);
+    cargo.args(options.journeys.iter().filter(|it| has_cluster(it)));
+    cargo.envs(options.nomad.iter().map(|program| (NOMAD, program)));
+    if let Some(earlier) = &options.earlier {
+        cargo.env(EARLIER, upgrade::program(workspace, earlier, Profile::Package.name())?);
+    }
+    let program =
+        options.program.clone().map_or_else(|| up::build(workspace, Profile::Package), Ok)?;
+    cargo.env("EKIDEN_PROGRAM", program);
+    command::run(cargo.env("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Package)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(line: &str) -> Result<Options> {
+        Options::parse(&Vec::from_iter(line.split(' ').map(str::to_owned)))
+    }
+
+    #[test]
+    fn options_may_stand_among_the_benchmarks() {
+        let options = parse("soak=3 --earlier HEAD~1 nomad --nomad=/bin/sh").unwrap();
+        assert_eq!(options.journeys, ["soak=3", "nomad"]);
+        assert!(options.selects(|it| it == "soak") && !options.selects(|it| it == "spark"));
+        assert_eq!(
+            (options.earlier, options.nomad),
+            (Some("HEAD~1".into()), Some("/bin/sh".into()))
+        );
+    }
+
+    #[test]
+    fn a_missing_program_is_refused_before_anything_is_built() {
+        for (line, words) in [
+            ("nomad", "--nomad FILE"),
+            ("--nomad /bin/sh", "bench nomad"),
+            ("--program /nowhere", "`/nowhere` is no file"),
+            ("--earlier", "needs a program"),
+            ("--quick", "has no option"),
+        ] {
+            let failure = parse(line).unwrap_err().to_string();
+            assert!(failure.contains(words), "{line}: {failure}");
+        }
+    }
 }

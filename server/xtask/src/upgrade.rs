@@ -15,17 +15,23 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
             "`cargo xtask upgrade-test` takes one argument: the revision or the program to upgrade from",
         ));
     };
-    let file = Path::new(earlier);
-    let earlier = if file.is_file() {
-        path::absolute(file).map_err(|error| Failure::file("find", file, &error))?
-    } else {
-        build(workspace, &resolve(workspace, earlier)?)?
-    };
+    // In commits up to version 0.1.0, only `ci` has the settings that make a cluster fast enough.
+    let earlier = program(workspace, earlier, "ci")?;
     let program = up::build(workspace, Profile::Dev)?;
     let mut cargo = workspace.cargo();
     cargo.args(["run", "--package", "end2end", "--example", "bench"]);
     cargo.args(["--profile", Profile::Dev.name(), "--", "upgrade"]);
-    command::run(cargo.env("EKIDEN_PROGRAM", program).env("EKIDEN_EARLIER_PROGRAM", earlier))
+    command::run(cargo.env("EKIDEN_PROGRAM", program).env(crate::bench::EARLIER, earlier))
+}
+
+/// The program that `earlier` names: a file, or a revision to build with `profile`.
+pub(crate) fn program(workspace: &Workspace, earlier: &str, profile: &str) -> Result<PathBuf> {
+    let file = Path::new(earlier);
+    if file.is_file() {
+        path::absolute(file).map_err(|error| Failure::file("find", file, &error))
+    } else {
+        build(workspace, &resolve(workspace, earlier)?, profile)
+    }
 }
 
 /// The hash of the commit that `revision` names.
@@ -43,20 +49,21 @@ fn resolve(workspace: &Workspace, revision: &str) -> Result<String> {
 }
 
 /// Builds `ekiden` from the given commit, without the consoles' browser code. The binary is cached for later runs.
-fn build(workspace: &Workspace, commit: &str) -> Result<PathBuf> {
+fn build(workspace: &Workspace, commit: &str, profile: &str) -> Result<PathBuf> {
     let folder = workspace.target().join("earlier");
-    let cached = folder.join(format!("ekiden-{commit}"));
+    let cached = folder.join(format!("ekiden-{commit}-{profile}"));
     if cached.is_file() {
         return Ok(cached);
     }
     let earlier = workspace.elsewhere(folder.join("source"), folder.join("target"));
     export(workspace, commit, earlier.root())?;
     let mut cargo = earlier.cargo();
-    // In commits up to version 0.1.0, only `ci` has the settings that make a cluster fast enough.
-    cargo.args(["build", "--package", "ekiden", "--profile", "ci"]);
-    cargo.env_remove("EKIDEN_BUNDLE_DIR").env_remove(crate::libmesos::VARIABLE);
+    cargo.args(["build", "--package", "ekiden", "--profile", profile]);
+    let no_bundle = folder.join("no-bundle");
+    fs::create_dir_all(&no_bundle).map_err(|error| Failure::file("create", &no_bundle, &error))?;
+    cargo.env("EKIDEN_BUNDLE_DIR", no_bundle).env_remove(crate::libmesos::VARIABLE);
     command::run(cargo.env("CARGO_TARGET_DIR", earlier.target()))?;
-    let built = earlier.output("ci").join("ekiden");
+    let built = earlier.output(profile).join("ekiden");
     fs::rename(&built, &cached).map_err(|error| Failure::file("move", &built, &error))?;
     Ok(cached)
 }

@@ -1,0 +1,74 @@
+//! Every second, creates an app, a pod, a job and a command, changes older ones and destroys the oldest.
+//!
+//! No name is used twice, so whatever is kept by name shows as growth.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use end2end::ensemble::TIMEOUT;
+use end2end::waiting::until;
+use serde_json::{Value, json};
+use tokio::net::TcpStream;
+use tokio::time::{MissedTickBehavior, interval};
+
+use super::agent::BRIEF;
+use crate::client::exchange;
+
+/// A change of this size in every second ages the log as days would.
+const BALLAST_BYTES: usize = 400_000;
+
+pub(super) async fn run(mut marathons: [String; 3]) -> Result<Infallible> {
+    let (mut seconds, mut step) = (interval(Duration::from_secs(1)), 0);
+    seconds.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    loop {
+        seconds.tick().await;
+        for (method, path, body) in requests(step) {
+            let body = if body.is_null() { String::new() } else { body.to_string() };
+            let mut is_repeated = false;
+            until(&format!("{method} {path} succeeds"), TIMEOUT, async || {
+                let may_be_done = std::mem::replace(&mut is_repeated, true) && method == "DELETE";
+                marathons.rotate_left(1);
+                let socket = TcpStream::connect(&marathons[0]).await?;
+                let (status, text) = exchange(socket, &marathons[0], method, &path, &body).await?;
+                ensure!(status < 300 || (status == 404 && may_be_done), "{status}: {text}");
+                Ok(())
+            })
+            .await?;
+        }
+        step += 1;
+    }
+}
+
+fn requests(step: usize) -> Vec<(&'static str, String, Value)> {
+    let on = |operator| json!([["hostname", operator, ".*[.]invalid"]]);
+    let container = json!({"type": "DOCKER", "docker": {"image": "nginx"}});
+    let app = json!({"cpus": 0.1, "mem": 16, "instances": 5, "container": container, "constraints": on("LIKE")});
+    let member = |name| json!({"name": name, "resources": {"cpus": 0.1, "mem": 16}, "image": {"kind": "DOCKER", "id": "nginx"}});
+    let pod = json!({"id": format!("/pod-{step}"), "containers": [member("a"), member("b")],
+        "scheduling": {"placement": {"constraints": [{"fieldName": "hostname", "operator": "LIKE", "value": ".*[.]invalid"}]}}});
+    let job = json!({"schedules": [{"cron": "* * * * *"}],
+        "task": {"cpus": 0.1, "mem": 16, "container": container, "constraints": on("LIKE")}});
+    let command = json!({"cmd": "date; exec sleep 1000", "cpus": 0.01, "mem": 16, "constraints": on("UNLIKE")});
+    let ballast = json!({"cmd": format!("echo {step}"), "instances": 0, "labels": {"ballast": "x".repeat(BALLAST_BYTES)}});
+    let jobs = format!("{}/{BRIEF}-#", wire::jobs::PATH);
+    // Each request is for what was created so many seconds ago.
+    let plan = [
+        (0, "PUT", "/v2/apps/team-#/web?force=true", app),
+        (20, "PUT", "/v2/apps/team-#/web?force=true", json!({"instances": 10})),
+        (100, "POST", "/v2/apps/team-#/web/restart?force=true", Value::Null),
+        (200, "DELETE", "/v2/groups/team-#?force=true", Value::Null),
+        (0, "PUT", "/v2/pods/pod-#?force=true", pod),
+        (100, "DELETE", "/v2/pods/pod-#?force=true", Value::Null),
+        (0, "PUT", &jobs, job),
+        (100, "DELETE", &format!("{jobs}?stopRuns=true"), Value::Null),
+        (0, "PUT", "/v2/apps/command-#?force=true", command),
+        (20, "DELETE", "/v2/apps/command-#?force=true", Value::Null),
+        (0, "PUT", "/v2/apps/ballast?force=true", ballast),
+    ];
+    let due = plan.into_iter().filter(|(age, ..)| *age <= step);
+    due.map(|(age, method, path, body)| {
+        (method, path.replace('#', &(step - age).to_string()), body)
+    })
+    .collect()
+}
