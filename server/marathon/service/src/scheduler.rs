@@ -1,6 +1,6 @@
 //! Client of the Mesos scheduler API. It keeps one subscription to the leading Mesos master, for apps or for jobs.
 //!
-//! Both calls and events are encoded as Protobuf. Calls are sent one at a time, so the master receives them in the
+//! Both calls and events are encoded as Protobuf. Requests are sent one at a time, so the master receives the calls in the
 //! order in which Marathon issued them. If the master is too busy for a call, the call is retried and the subscription
 //! is kept. Any other failure ends the subscription. The next subscription starts with a reconciliation, which makes up
 //! for any calls and events that were lost.
@@ -32,7 +32,7 @@ pub(super) use self::calls::{Calls, Outgoing, calls};
 use host::clock::Clock;
 use net::discovery::master_address;
 
-use self::connection::{Connection, ConnectionError, Subscription};
+use self::connection::{Connection, ConnectionError, Stream, Subscription};
 use self::refused::Roles;
 use super::config::MarathonConfig;
 use super::event_stream::Events;
@@ -132,7 +132,7 @@ impl Scheduler {
             Err(error) => return (false, error.into()),
         };
         let (accepted, mut accepted_id) = watch::channel(None);
-        let stream_id = subscription.stream_id.clone();
+        let stream = subscription.stream.clone();
         let (core, calls) = (self.core.clone(), &mut self.calls);
         let lease = core.lease().clone();
         let (state, seal) = (core.clone(), self.config.seal.as_ref());
@@ -155,7 +155,7 @@ impl Scheduler {
             let id = accepted_id.wait_for(Option::is_some).await.ok().and_then(|id| id.clone());
             let Some(id) = id else { return std::future::pending().await };
             let framework = framework_info(&self.config, kind, Some(&id));
-            send(&lease, &connection, &stream_id, &framework, calls, encode).await
+            send(&lease, &connection, &stream, &framework, calls, encode).await
         };
         let ended = tokio::select! {
             ended = reading => ended,
@@ -291,7 +291,7 @@ fn command(
 async fn send(
     lease: &Lease,
     connection: &Connection,
-    stream_id: &str,
+    stream: &Stream,
     framework: &v1::FrameworkInfo,
     calls: &mut Outgoing,
     encode: impl Fn(&mut Call, &v1::FrameworkInfo) -> v1::scheduler::Call,
@@ -302,9 +302,15 @@ async fn send(
         if !roles.screen(&mut call) {
             continue;
         }
-        let message = encode(&mut call, framework);
+        let mut messages = vec![encode(&mut call, framework)];
+        while matches!(call, Call::Acknowledge { .. })
+            && messages.len() < stream.max_acknowledgements
+            && let Some(mut next) = calls.next_acknowledgement()
+        {
+            messages.push(encode(&mut next, framework));
+        }
         debug!(?call, "calling the Mesos master");
-        match send_one(lease, connection, stream_id, &message).await {
+        match send_one(lease, connection, stream, &messages).await {
             Ok(()) => {}
             Err(error) if error.is_refusal() && matches!(call, Call::SetRoles(_)) => {
                 let role = roles.refuse_newest();
@@ -318,19 +324,19 @@ async fn send(
     Ended::NoCore
 }
 
-/// Sends one call, and retries while the master is too busy to accept it.
+/// Sends one request, and retries while the master is too busy to accept it.
 async fn send_one(
     lease: &Lease,
     connection: &Connection,
-    stream_id: &str,
-    call: &v1::scheduler::Call,
+    stream: &Stream,
+    calls: &[v1::scheduler::Call],
 ) -> Result<(), ConnectionError> {
     let mut pause = FIRST_PAUSE;
     loop {
         // Send a call only while this process holds the leader's lease. If the lease has expired, even a call that was
         // queued earlier must wait until the lease is renewed.
         lease.held().await;
-        match connection.call(stream_id, call).await {
+        match connection.call(stream, calls).await {
             // The master did not accept the call, so retry the call. Retrying cannot hide a master that is gone for
             // good, because the code that reads the event stream detects that case.
             Err(error) if error.is_busy() => {

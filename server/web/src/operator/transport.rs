@@ -70,6 +70,14 @@ impl IntoResponse for Rejection {
     }
 }
 
+/// The media type of several ACKNOWLEDGE calls in one request, each a RecordIO record of protobuf. Mesos has nothing like it,
+/// so a master that takes it says so in the header [`ACCEPT_POST`] of its answer to SUBSCRIBE.
+pub const ACKNOWLEDGEMENTS: &str = "application/x-ekiden-acknowledgements";
+/// See [`ACKNOWLEDGEMENTS`].
+pub const ACCEPT_POST: &str = "accept-post";
+/// How many calls such a request may have.
+pub const MAX_ACKNOWLEDGEMENTS: usize = 256;
+
 /// Reads the call from the request body, which may be at most `limit` bytes long.
 pub async fn read_call<T: DeserializeOwned + Message + Default>(
     head: &Parts,

@@ -22,7 +22,9 @@ pub(crate) struct Calls {
 pub(crate) struct Outgoing {
     calls: mpsc::UnboundedReceiver<Call>,
     waiting: watch::Sender<usize>,
-    has_call_in_flight: bool,
+    /// Taken from the channel, but not handed out yet.
+    peeked: Option<Call>,
+    in_flight: usize,
 }
 
 /// Tracks how many calls are waiting to be sent.
@@ -35,7 +37,7 @@ pub(crate) fn calls() -> (Calls, Outgoing) {
     let (waiting, _) = watch::channel(0);
     (
         Calls { calls: sender, waiting: waiting.clone() },
-        Outgoing { calls: receiver, waiting, has_call_in_flight: false },
+        Outgoing { calls: receiver, waiting, peeked: None, in_flight: 0 },
     )
 }
 
@@ -52,12 +54,22 @@ impl Outgoing {
     /// Returns the next call, or `None` when the core has ended. The returned call still counts towards the backlog
     /// until this method is invoked again.
     pub(super) async fn next(&mut self) -> Option<Call> {
-        if std::mem::take(&mut self.has_call_in_flight) {
-            self.waiting.send_modify(|waiting| *waiting = waiting.saturating_sub(1));
-        }
-        let call = self.calls.recv().await;
-        self.has_call_in_flight = call.is_some();
-        call
+        let sent = std::mem::take(&mut self.in_flight);
+        self.waiting.send_modify(|waiting| *waiting = waiting.saturating_sub(sent));
+        let call = match self.peeked.take() {
+            Some(call) => call,
+            None => self.calls.recv().await?,
+        };
+        self.in_flight = 1;
+        Some(call)
+    }
+
+    /// Returns the next call if it is waiting and is an acknowledgement.
+    pub(super) fn next_acknowledgement(&mut self) -> Option<Call> {
+        self.peeked = self.peeked.take().or_else(|| self.calls.try_recv().ok());
+        let call = self.peeked.take_if(|call| matches!(call, Call::Acknowledge { .. }))?;
+        self.in_flight += 1;
+        Some(call)
     }
 
     pub(super) fn backlog(&self) -> Backlog {
@@ -78,6 +90,23 @@ mod tests {
     use futures_util::FutureExt as _;
 
     use super::*;
+
+    #[tokio::test]
+    async fn no_acknowledgement_overtakes_another_call() {
+        let (calls, mut outgoing) = calls();
+        let acknowledge =
+            || Call::Acknowledge { agent: "a".into(), task: "t".into(), uuid: Default::default() };
+        for call in [acknowledge(), Call::Revive(model::Role::any()), acknowledge()] {
+            calls.push(call);
+        }
+        assert_eq!(
+            [(); 3].map(|()| outgoing.next_acknowledgement().is_some()),
+            [true, false, false]
+        );
+        assert!(matches!(outgoing.next().await, Some(Call::Revive(_))));
+        assert_eq!(*calls.waiting.borrow(), 2);
+        assert!(outgoing.next_acknowledgement().is_some());
+    }
 
     #[tokio::test]
     async fn a_long_backlog_pauses_events_and_no_call_is_dropped() {

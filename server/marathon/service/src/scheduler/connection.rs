@@ -13,6 +13,7 @@ use prost::Message as _;
 use proto::mesos::v1::scheduler::{Call, Event};
 use proto::recordio;
 use web::auth::Login;
+use web::operator::transport::{ACCEPT_POST, ACKNOWLEDGEMENTS, MAX_ACKNOWLEDGEMENTS};
 
 /// Media type of the messages.
 const PROTOBUF: &str = "application/x-protobuf";
@@ -84,19 +85,27 @@ impl Connection {
 
     /// Opens the event stream.
     pub(super) async fn subscribe(&self, call: &Call) -> Result<Subscription, ConnectionError> {
-        let response = self.post(call, None).await?;
+        let response = self.post(std::slice::from_ref(call), None).await?;
         if response.status() != StatusCode::OK {
             return Err(refusal(response).await);
         }
         let stream_id = response.headers().get(STREAM_ID).and_then(|id| id.to_str().ok());
-        let stream_id = stream_id.ok_or(ConnectionError::NoStreamId)?.to_owned();
+        let id = stream_id.ok_or(ConnectionError::NoStreamId)?.to_owned();
+        let takes_many =
+            response.headers().get(ACCEPT_POST).is_some_and(|it| it == ACKNOWLEDGEMENTS);
+        let stream =
+            Stream { id, max_acknowledgements: if takes_many { MAX_ACKNOWLEDGEMENTS } else { 1 } };
         let decoder = recordio::Decoder::new(MAX_EVENT);
-        Ok(Subscription { stream_id, body: response.into_body(), decoder })
+        Ok(Subscription { stream, body: response.into_body(), decoder })
     }
 
-    /// Sends one call on the subscription identified by `stream_id`, and waits until the master has accepted the call.
-    pub(super) async fn call(&self, stream_id: &str, call: &Call) -> Result<(), ConnectionError> {
-        let response = self.post(call, Some(stream_id)).await?;
+    /// Sends one call or several acknowledgements, and waits until the master has accepted them.
+    pub(super) async fn call(
+        &self,
+        stream: &Stream,
+        calls: &[Call],
+    ) -> Result<(), ConnectionError> {
+        let response = self.post(calls, Some(&stream.id)).await?;
         if response.status().is_success() {
             // Read the empty body to its end, so that the connection can be reused.
             let _ = response.into_body().collect().await;
@@ -107,18 +116,23 @@ impl Connection {
 
     async fn post(
         &self,
-        call: &Call,
+        calls: &[Call],
         stream_id: Option<&str>,
     ) -> Result<Response<Incoming>, ConnectionError> {
+        let record = |call: &Call| recordio::encode(&call.encode_to_vec());
+        let (media, body) = match calls {
+            [call] => (PROTOBUF, call.encode_to_vec()),
+            _ => (ACKNOWLEDGEMENTS, Vec::from_iter(calls.iter().map(record)).concat()),
+        };
         let mut request = Request::builder()
             .method(Method::POST)
             .uri(format!("{}://{}/api/v1/scheduler", tls::scheme(), self.address))
-            .header(CONTENT_TYPE, PROTOBUF)
+            .header(CONTENT_TYPE, media)
             .header(ACCEPT, PROTOBUF);
         if let Some(stream_id) = stream_id {
             request = request.header(STREAM_ID, stream_id);
         }
-        let body = Full::new(Bytes::from(call.encode_to_vec()));
+        let body = Full::new(Bytes::from(body));
         let request = request.body(body).map_err(|error| ConnectionError::Status {
             status: StatusCode::BAD_REQUEST,
             message: format!("`{}` is not a valid address: {error}", self.address),
@@ -143,9 +157,17 @@ async fn refusal(response: Response<Incoming>) -> ConnectionError {
     ConnectionError::Status { status, message: String::from_utf8_lossy(&bytes).into_owned() }
 }
 
+/// What the calls of a subscription need to know.
+#[derive(Clone)]
+pub(super) struct Stream {
+    id: String,
+    /// How many the master takes in one request.
+    pub(super) max_acknowledgements: usize,
+}
+
 /// An open event stream.
 pub(super) struct Subscription {
-    pub(super) stream_id: String,
+    pub(super) stream: Stream,
     body: Incoming,
     decoder: recordio::Decoder,
 }

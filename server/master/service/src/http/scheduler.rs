@@ -2,6 +2,7 @@
 //!
 //! The checks run in the same order as in Mesos. Checks that need the master's state run in the core.
 
+mod acknowledgements;
 mod acls;
 mod principal;
 
@@ -44,6 +45,9 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         return responses::not_leading(&shared, path);
     };
     let (parts, body) = request.into_parts();
+    if parts.headers.get(CONTENT_TYPE).is_some_and(|it| it == transport::ACKNOWLEDGEMENTS) {
+        return acknowledgements::take(&shared, &leading, &parts, body).await.into_response();
+    }
     let mut call: Call = match transport::read_call(&parts, body, MAX_CALL).await {
         Ok(call) => call,
         Err(rejection) => return rejection.into_response(),
@@ -164,6 +168,8 @@ async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Re
             if let Ok(id) = HeaderValue::try_from(id.as_str()) {
                 response.headers_mut().insert(STREAM_ID, id);
             }
+            let batches = HeaderValue::from_static(transport::ACKNOWLEDGEMENTS);
+            response.headers_mut().insert(transport::ACCEPT_POST, batches);
             response
         }
         Err(busy) => responses::unavailable(busy),

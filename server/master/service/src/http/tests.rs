@@ -527,6 +527,45 @@ async fn a_task_goes_from_offer_to_acknowledgement() {
 }
 
 #[tokio::test]
+async fn acknowledgements_may_share_a_request_but_none_of_a_bad_one_counts() {
+    let cluster = cluster().await;
+    let mut agent = cluster.agent().await;
+    let (stream, mut events) = cluster.subscribe(PROTOBUF).await;
+    events.next().await.subscribed.unwrap();
+    events.next().await;
+    let agent_id = events.next().await.offers.unwrap().offers.remove(0).agent_id;
+    let record = |kind: &str, task: &str| {
+        let call = json!({"type": kind, "framework_id": {"value": "m-0000"}, "acknowledge": {
+            "agent_id": agent_id, "task_id": {"value": task}, "uuid": "jWofDFseTg+aNXwvQLHZ6A=="}});
+        proto::recordio::encode(&serde_json::from_value::<Call>(call).unwrap().encode_to_vec())
+    };
+    let post = async |stream: &str, records: &[Bytes]| {
+        let request = Request::post("/api/v1/scheduler")
+            .header("mesos-stream-id", stream)
+            .header(header::CONTENT_TYPE, web::operator::transport::ACKNOWLEDGEMENTS);
+        status_and_text(cluster.send(request, records.concat()).await).await
+    };
+    let unwanted = record("ACKNOWLEDGE", "unwanted");
+    for (stream, records, words) in [
+        (&*stream, vec![unwanted.clone(), record("TEARDOWN", "t")], "send TEARDOWN by itself"),
+        (&stream, vec![unwanted.clone(), unwanted.slice(..9)], "in the middle"),
+        (&stream, vec![unwanted.clone(); 257], "at most 256"),
+        ("another", vec![unwanted], "stream"),
+    ] {
+        let (status, text) = post(stream, &records).await;
+        assert!(status == 400 && text.contains(words), "{status} {text}");
+    }
+    assert_eq!(post(&stream, &["a", "b"].map(|task| record("ACKNOWLEDGE", task))).await.0, 202);
+    for task in ["a", "b"] {
+        let frame = agent.next().await.body;
+        assert!(
+            matches!(&frame, Some(master_frame::Body::AcknowledgeUpdate(it)) if it.task_id.value == task),
+            "{frame:?}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn reconcile_operations_honours_the_accept_header() {
     let cluster = cluster().await;
     let (stream, mut events) = cluster.subscribe(JSON).await;
