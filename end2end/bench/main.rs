@@ -1,6 +1,6 @@
 //! `cargo xtask bench`: measures typical operations and compares each with a baseline from the same run.
 //!
-//! Prints Markdown tables, along with a description of the machine and its load. `end2end/bench/README.md` lists the
+//! Prints Markdown tables, along with a description of the machine and its load. `server/docs/figures.md` lists the
 //! results. A result that misses its goal does not make the run fail. Arguments select which [`Journey`]s to run;
 //! `swarm=N` runs the comparison with Docker Swarm once, with at most N containers, and `soak=N` lasts N minutes.
 #![forbid(unsafe_code)]

@@ -1,4 +1,4 @@
-//! Measures one allocation of a whole cluster, and prints the table for `end2end/bench/README.md`.
+//! Measures one allocation of a whole cluster, and prints the table for `server/docs/figures.md`.
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,

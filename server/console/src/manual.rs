@@ -5,6 +5,9 @@ use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 
 /// The name and the Markdown of every page.
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
+/// The former names of pages that have become part of others.
+const MERGED: [(&str, &str); 3] =
+    [("changes", "history"), ("moving", "maintenance"), ("overview", "application-console")];
 const README: &str = include_str!("../../../README.md");
 const ABOUT: &str = concat!(
     "## About\n\nThis is Ekiden ",
@@ -20,7 +23,11 @@ pub(crate) fn chapter(path: &str) -> Option<Chapter> {
             let contents = README.split_once("## Manual\n\n")?.1.split_once("\n\n")?.0;
             &format!("# Manual\n\n{contents}\n\n{ABOUT}")
         }
-        name => PAGES.iter().find(|(it, _)| Some(*it) == name.strip_prefix('/'))?.1,
+        name => {
+            let name = name.strip_prefix('/')?;
+            let name = MERGED.iter().find(|(it, _)| *it == name).map_or(name, |(_, now)| now);
+            PAGES.iter().find(|(it, _)| *it == name)?.1
+        }
     };
     let title = markdown.lines().next()?.trim_start_matches("# ").replace('`', "");
     Some(Chapter { title, html: render(markdown) })
@@ -88,6 +95,25 @@ mod tests {
                     "{link} in {path}"
                 );
             }
+        }
+    }
+
+    #[test]
+    fn the_contents_list_every_page_for_users() {
+        let contents = chapter(ADDRESS).unwrap().html;
+        for (name, _) in PAGES.iter().filter(|(name, _)| *name != "internals") {
+            assert!(contents.contains(&format!("\"{ADDRESS}/{name}\"")), "{name}");
+        }
+    }
+
+    #[test]
+    fn the_address_of_a_merged_page_leads_to_its_text() {
+        for (name, words) in [
+            ("changes", "A record"),
+            ("moving", "How apps leave an agent"),
+            ("overview", "Last log lines"),
+        ] {
+            assert!(chapter(&format!("{ADDRESS}/{name}")).unwrap().html.contains(words), "{name}");
         }
     }
 

@@ -52,7 +52,7 @@ usage: cargo xtask <command>
   test --clients                           the tests with other people's programs that are too heavy for CI
   check                                    format, tidy, and every test that needs neither Docker nor a browser
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables; all by default.
-                                           end2end/bench/README.md has their names, and explains
+                                           server/docs/figures.md has their names, and explains
                                            --program FILE, --earlier REV|FILE and --nomad FILE
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
