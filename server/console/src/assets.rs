@@ -66,6 +66,8 @@ struct Assets {
     style: String,
 }
 
+static EMBEDDED: OnceLock<&[(&str, &[u8])]> = OnceLock::new();
+/// Made on first use, so that agents and commands never load the bundle's pages of memory.
 static ASSETS: OnceLock<Assets> = OnceLock::new();
 static FOLDERS: OnceLock<Folders> = OnceLock::new();
 
@@ -78,11 +80,11 @@ pub fn read_from(search_path: &OsStr) {
 
 /// Serves these files of a bundle, given by name.
 pub fn embed(files: &'static [(&'static str, &'static [u8])]) {
-    ASSETS.get_or_init(|| Assets::of(files));
+    EMBEDDED.get_or_init(|| files);
 }
 
 fn assets() -> &'static Assets {
-    ASSETS.get_or_init(|| Assets::of(&[]))
+    ASSETS.get_or_init(|| Assets::of(EMBEDDED.get().copied().unwrap_or_default()))
 }
 
 /// URLs of the files that every page of a console loads.

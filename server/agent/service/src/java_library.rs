@@ -1,6 +1,6 @@
 //! `libmesos.so`, which the program carries with it, and which frameworks and executors on the JVM load.
 
-use std::io::Write as _;
+use std::io::{Read, Seek as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs, io};
@@ -34,7 +34,31 @@ impl JavaLibrary {
         let mut file = fs::File::options().write(true).create_new(true).mode(MODE).open(path)?;
         // The umask may have taken some of them away.
         file.set_permissions(fs::Permissions::from_mode(MODE))?;
-        file.write_all(self.0)
+        io::copy(&mut self.content(), &mut file).map(drop)
+    }
+
+    /// Prefers the program's file to its memory, where the pages would stay mapped for as long as the agent runs.
+    fn content(self) -> Box<dyn Read> {
+        match self.in_program() {
+            Some(file) => Box::new(file),
+            None => Box::new(self.0),
+        }
+    }
+
+    fn in_program(self) -> Option<io::Take<fs::File>> {
+        let mut program = fs::File::open("/proc/self/exe").ok()?;
+        let inode = program.metadata().ok()?.ino().to_string();
+        let (address, length) = (self.0.as_ptr().addr() as u64, self.0.len() as u64);
+        let offset = fs::read_to_string("/proc/self/maps").ok()?.lines().find_map(|line| {
+            let fields = Vec::from_iter(line.split(' '));
+            let [range, _, offset, _, file, ..] = fields[..] else { return None };
+            let (start, end) = range.split_once('-')?;
+            let number = |text| u64::from_str_radix(text, 16).ok();
+            let within = address.checked_sub(number(start)?)?;
+            (file == inode && address + length <= number(end)?).then_some(number(offset)? + within)
+        })?;
+        program.seek(io::SeekFrom::Start(offset)).ok()?;
+        Some(program.take(length))
     }
 
     /// A file that somebody else could still change does not count, whatever it contains now.
@@ -42,7 +66,10 @@ impl JavaLibrary {
         let is_ours = fs::symlink_metadata(path).is_ok_and(|file| {
             file.uid() == rustix::process::geteuid().as_raw() && file.mode() & 0o7777 == MODE
         });
-        is_ours && fs::read(path).is_ok_and(|found| found == self.0)
+        let mut content = Vec::new();
+        is_ours
+            && self.content().read_to_end(&mut content).is_ok()
+            && fs::read(path).is_ok_and(|found| found == content)
     }
 }
 
@@ -54,9 +81,17 @@ impl fmt::Debug for JavaLibrary {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read as _;
-
     use super::*;
+
+    #[test]
+    fn the_content_is_read_from_the_programs_file_if_it_is_there() {
+        let embedded = JavaLibrary(b"embedded").in_program().unwrap();
+        assert_eq!(io::read_to_string(embedded).unwrap(), "embedded");
+
+        let elsewhere = JavaLibrary(b"elsewhere".to_vec().leak());
+        assert!(elsewhere.in_program().is_none());
+        assert_eq!(io::read_to_string(elsewhere.content()).unwrap(), "elsewhere");
+    }
 
     #[test]
     fn the_library_is_replaced_only_if_it_differs_or_others_could_change_it() {
