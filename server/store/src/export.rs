@@ -85,10 +85,15 @@ impl Table {
                 "SELECT rowid, * FROM app_versions WHERE recorded_ms >= max($1, $2) \
                  AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
             }
-            // Also match on `ended_ms`, because a deployment's row is updated when the deployment ends.
+            // Also match on `ended_ms`, because a deployment's row is updated when the deployment ends. A round
+            // begins with the oldest of those.
             Self::Deployments => {
-                "SELECT rowid, * FROM deployments WHERE (recorded_ms >= $1 OR ended_ms >= $1) \
-                 AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
+                "SELECT rowid, * FROM deployments INDEXED BY deployments_by_age \
+                 WHERE recorded_ms >= CASE WHEN $2 > 0 THEN $2 ELSE ( \
+                     SELECT min($1, coalesce(min(recorded_ms), $1)) FROM deployments \
+                     INDEXED BY deployments_by_end WHERE ended_ms >= $1) END \
+                 AND (recorded_ms >= $1 OR ended_ms >= $1) \
+                 AND (+recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
             }
             Self::Audit => {
                 "SELECT rowid, * FROM audit WHERE recorded_ms >= max($1, $2) \
@@ -170,4 +175,26 @@ async fn read(readers: &sqlx::SqlitePool, from: Bookmark, round: Round) -> sqlx:
         None => Bookmark { read_ms: round.stored_ms, round: None, ..from },
     };
     Ok(Export { records, next })
+}
+
+#[cfg(test)]
+mod tests {
+    use sqlx::{Connection as _, SqliteConnection};
+
+    use super::*;
+    use crate::file::HISTORY;
+
+    #[tokio::test]
+    async fn deployments_that_have_just_ended_are_found_without_reading_the_older_ones() {
+        let fill = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000) \
+            INSERT INTO deployments SELECT i, i, '[]', '[]', 'succeeded', NULL, i + 5, NULL, NULL, i FROM n";
+        let mut file = SqliteConnection::connect("sqlite::memory:").await.unwrap();
+        for statements in [&[HISTORY.migrations[0].1][..], HISTORY.additions, &[fill]].concat() {
+            sqlx::query(statements).execute(&mut file).await.unwrap();
+        }
+        // Fails the query after that many of SQLite's instructions.
+        file.lock_handle().await.unwrap().set_progress_handler(1_000, || false);
+        let query = sqlx::query(Table::Deployments.query()).bind(10_000).bind(0).bind(0);
+        assert_eq!(query.fetch_all(&mut file).await.unwrap().len(), 6);
+    }
 }

@@ -23,7 +23,10 @@ pub(crate) struct Schema {
 
 pub(crate) const HISTORY: Schema = Schema {
     migrations: &[("history", include_str!("../../../migrations/sqlite/0001_history.sql"))],
-    additions: &[crate::audit::SCHEMA],
+    additions: &[
+        crate::audit::SCHEMA,
+        include_str!("../../../migrations/sqlite/additions/deployments_by_end.sql"),
+    ],
 };
 
 /// SQLite's sidecar files. They must never be carried over from an old database to a new one.
