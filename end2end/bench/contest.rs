@@ -1,4 +1,4 @@
-//! The same work for Ekiden and a rival, each with three masters and one agent that runs plain processes.
+//! The same work for Ekiden and its rivals, each with three masters and one agent that runs plain processes.
 //!
 //! They take turns, and every round has a new cluster. All of it runs in a network namespace without a route out.
 
@@ -7,6 +7,7 @@ mod ekiden;
 mod nomad;
 mod shells;
 
+use std::ffi::OsStr;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -21,7 +22,7 @@ use self::shells::Shells;
 use crate::client::request;
 use crate::machine::pss_mib;
 use crate::zookeeper::usage::{cpu, cpu_since};
-use crate::{Row, earlier_program, middle, spread};
+use crate::{Row, earlier_program, middle, say, spread};
 
 const ROUNDS: usize = 5;
 const APPS: usize = 1_000;
@@ -52,49 +53,56 @@ struct Leaders {
 /// What was measured, its value and its unit.
 type Figure = (&'static str, f64, &'static str);
 
-/// Beside the earlier version, if one is given.
 pub(crate) async fn floors() -> Result<Vec<Row>> {
-    let earlier = async || match earlier_program() {
-        Some(program) => round(&Ekiden::start(program).await?).await,
-        None => Ok(Vec::new()),
-    };
-    Box::pin(compare("earlier", earlier)).await
+    Box::pin(compare(None)).await
 }
 
 pub(crate) async fn with_nomad() -> Result<Vec<Row>> {
     let program = std::env::var_os(xtask::bench::NOMAD)
         .context("name Nomad's program: `cargo xtask bench nomad --nomad FILE`")?;
-    let rival = async || {
-        let nomad = Nomad::start(&program).await?;
-        let figures = round(&nomad).await;
-        nomad.stop().await.and(figures)
-    };
-    Box::pin(compare("Nomad", rival)).await
+    Box::pin(compare(Some(&program))).await
 }
 
-async fn compare(name: &str, rival: impl AsyncFn() -> Result<Vec<Figure>>) -> Result<Vec<Row>> {
+/// An earlier version takes part too, if one is given.
+async fn compare(nomad: Option<&OsStr>) -> Result<Vec<Row>> {
     let _visit = IsolatedMachine::start(&[]).await?.visit()?;
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let (mut ours, mut earlier, mut nomads) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
-        ours.push(round(&Ekiden::start(program()?).await?).await?);
-        theirs.push(rival().await.with_context(|| format!("could not measure {name}"))?);
+        ours.push(round("Ekiden", &Ekiden::start(program()?).await?).await?);
+        if let Some(program) = earlier_program() {
+            earlier.push(round("earlier", &Ekiden::start(program).await?).await?);
+        }
+        if let Some(program) = nomad {
+            let nomad = Nomad::start(program).await?;
+            let figures = round("Nomad", &nomad).await;
+            nomads.push(nomad.stop().await.and(figures)?);
+        }
     }
     let row = |(index, &(what, _, unit)): (usize, &Figure)| {
-        let [ours, theirs] = [&ours, &theirs]
-            .map(|rounds| Vec::from_iter(rounds.iter().filter_map(|it| Some(it.get(index)?.1))));
-        let floor = match theirs.is_empty() {
-            true => String::new(),
-            false => {
-                let ratio = middle(&ours) / middle(&theirs);
-                format!("{name} {}: {ratio:.2} x", spread(&theirs, unit))
-            }
-        };
-        Row { what: what.to_owned(), ours: spread(&ours, unit), floor }
+        let values = |rounds: &[Vec<Figure>]| Vec::from_iter(rounds.iter().map(|it| it[index].1));
+        let ours = values(&ours);
+        let rivals = [("earlier", values(&earlier)), ("Nomad", values(&nomads))];
+        let rivals =
+            rivals.iter().filter(|(_, theirs)| !theirs.is_empty()).map(|(name, theirs)| {
+                format!("{name} {}: {:.2} x", spread(theirs, unit), middle(&ours) / middle(theirs))
+            });
+        Row {
+            what: what.to_owned(),
+            ours: spread(&ours, unit),
+            floor: Vec::from_iter(rivals).join("; "),
+        }
     };
     Ok(ours[0].iter().enumerate().map(row).collect())
 }
 
-async fn round<P: Platform>(platform: &P) -> Result<Vec<Figure>> {
+/// Shows its values at once, since all rounds together take many minutes.
+async fn round(name: &str, platform: &impl Platform) -> Result<Vec<Figure>> {
+    let figures = measure(platform).await.with_context(|| format!("could not measure {name}"))?;
+    say(&format!("{name}: {:.2?}", Vec::from_iter(figures.iter().map(|it| it.1))))?;
+    Ok(figures)
+}
+
+async fn measure<P: Platform>(platform: &P) -> Result<Vec<Figure>> {
     let pids = platform.pids()?;
     let mut figures = idle(&pids).await?;
     let api = platform.leaders().await?.api;

@@ -12,7 +12,7 @@ use crate::journeys::launch;
 use crate::{Row, median};
 
 const JOBS: usize = 1_000;
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 /// Enough to create the jobs.
 const LEAD_SECONDS: u64 = 20;
 

@@ -12,7 +12,7 @@ use crate::client;
 use crate::journeys::{IMAGE, authority, launch_and_keep};
 use crate::{Row, median};
 
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 const INSTANCES: usize = 10;
 const REMOVALS: usize = 9;
 const POLL: Duration = Duration::from_millis(20);

@@ -105,6 +105,8 @@ async fn survey(cluster: &Cluster) -> Result<(Leaders, f64)> {
     let [agents, tasks] = ["master/slaves_active", "master/tasks_running"]
         .map(|name| metrics[name].as_f64().unwrap_or_default());
     ensure!(agents > AGENTS as f64, "only {agents} agents are active");
+    // As monitoring would. The first request starts the threads for all later ones.
+    request(&format!("{}:5051", cluster.network().address(11)), "GET", "/state", "").await?;
     Ok((leaders, tasks))
 }
 

@@ -24,7 +24,7 @@ const CHANGE_INTERVAL: Duration = Duration::from_millis(10);
 const READERS: usize = 20;
 /// Number of rounds. Each round measures every configuration in turn, so that changes in machine load and app count
 /// affect all configurations equally.
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 const READ_DURATION: Duration = Duration::from_millis(1_200);
 const POST_DURATION: Duration = Duration::from_secs(3);
 const BETWEEN_POSTS: Duration = Duration::from_millis(8);

@@ -108,7 +108,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
         if options.selects(|it| it == name) {
             let mut cargo = workspace.cargo();
             cargo.args(["run", "--quiet", "--package", package, "--example", example]);
-            cargo.args(["--profile", Profile::Release.name(), "--"]).arg(workspace.target());
+            cargo.args(["--profile", Profile::Package.name(), "--"]).arg(workspace.target());
             command::run(&mut cargo)?;
         }
     }
