@@ -1,5 +1,7 @@
 //! The manual at `/ui/manual`. It is part of the program, so it fits the version and needs no internet.
 
+use std::collections::BTreeMap;
+
 use app::manual::{ADDRESS, Chapter};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 
@@ -8,6 +10,8 @@ const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
 /// The former names of pages that have become part of others.
 const MERGED: [(&str, &str); 3] =
     [("changes", "history"), ("moving", "maintenance"), ("overview", "application-console")];
+/// A longer page begins with links to its sections.
+const SHORT_BYTES: usize = 8_000;
 const README: &str = include_str!("../../../README.md");
 const ABOUT: &str = concat!(
     "## About\n\nThis is Ekiden ",
@@ -24,21 +28,34 @@ pub(crate) fn chapter(path: &str) -> Option<Chapter> {
             &format!("# Manual\n\n{contents}\n\n{ABOUT}")
         }
         name => {
-            let name = name.strip_prefix('/')?;
+            let name = name.strip_prefix('/')?.trim_end_matches(".md");
             let name = MERGED.iter().find(|(it, _)| *it == name).map_or(name, |(_, now)| now);
             PAGES.iter().find(|(it, _)| *it == name)?.1
         }
     };
     let title = markdown.lines().next()?.trim_start_matches("# ").replace('`', "");
-    Some(Chapter { title, html: render(markdown) })
+    Some(Chapter { title, html: render(&with_index(markdown)) })
+}
+
+fn with_index(markdown: &str) -> String {
+    if markdown.len() <= SHORT_BYTES {
+        return markdown.to_owned();
+    }
+    let sections = markdown.lines().filter_map(|it| it.strip_prefix("## "));
+    let links = Vec::from_iter(sections.map(|it| format!("[{it}](#{})", anchor(it))));
+    markdown.replacen('\n', &format!("\n\n{}\n", links.join(" · ")), 1)
 }
 
 fn render(markdown: &str) -> String {
-    let mut leads_out = false;
+    let (mut leads_out, mut repeats) = (false, BTreeMap::<String, usize>::new());
     let events = Parser::new_ext(markdown, Options::ENABLE_TABLES).into_offset_iter();
     let events = events.filter_map(|(mut event, source)| {
         match &mut event {
-            Event::Start(Tag::Heading { id, .. }) => *id = Some(anchor(&markdown[source]).into()),
+            Event::Start(Tag::Heading { id, .. }) => {
+                let name = anchor(&markdown[source]);
+                let repeat = *repeats.entry(name.clone()).and_modify(|it| *it += 1).or_insert(0);
+                *id = Some(if repeat == 0 { name } else { format!("{name}-{repeat}") }.into());
+            }
             // A link to another file of the repository becomes plain text.
             Event::Start(Tag::Link { dest_url, .. }) => {
                 leads_out = dest_url.starts_with("../");
@@ -74,8 +91,6 @@ fn target(link: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
     use crate::tests::{assert_has, cluster, get};
 
@@ -114,6 +129,18 @@ mod tests {
             ("overview", "Last log lines"),
         ] {
             assert!(chapter(&format!("{ADDRESS}/{name}")).unwrap().html.contains(words), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_long_page_links_to_its_sections_and_numbers_equal_headings() {
+        let html = chapter("/ui/manual/flags.md").unwrap().html;
+        for part in [
+            "href=\"#ekiden-agent-flags-of-the-mesos-agent\"",
+            "id=\"refused\"",
+            "id=\"refused-2\"",
+        ] {
+            assert_eq!(html.matches(part).count(), 1, "{part}");
         }
     }
 
