@@ -82,7 +82,7 @@ fn locked_out(consumers: &[Consumer]) -> String {
         return names;
     }
     format!(
-        "warning: these get no updates until they have a token in --credentials_file:\n{names}\
+        "warning: unless `ekiden local` has started them, these get no updates until they have a token in --credentials_file:\n{names}\
          make one with `ekiden user add lb --role balancer` and `ekiden user token lb`\n"
     )
 }
