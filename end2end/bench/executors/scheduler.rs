@@ -9,6 +9,7 @@ use model::v1::{resources_from_v1, resources_to_v1};
 use prost::Message as _;
 use proto::mesos::v1::scheduler::{Call, Event, call, event};
 use proto::mesos::v1::{self as pb, TaskState, offer};
+use serde_json::json;
 use tokio::time::Instant;
 
 use super::connections::{Endpoint, Events, Pool};
@@ -57,7 +58,7 @@ impl Scheduler {
     /// Also returns how many agents had tasks. `command` starts the executor.
     pub(crate) fn run(master: &str, command: &str, tasks: u32) -> Result<(Duration, usize)> {
         let mut endpoint = Endpoint::new(master, "/api/v1/scheduler");
-        let mut events = Events::subscribe(&endpoint, &subscription().encode_to_vec())?;
+        let mut events = Events::subscribe(&endpoint, &subscription()?.encode_to_vec())?;
         endpoint.add_header("Mesos-Stream-Id", events.header("Mesos-Stream-Id")?);
         let subscribed = Event::decode(events.receive()?)?.subscribed;
         let framework = subscribed.context("the first event is not SUBSCRIBED")?.framework_id;
@@ -139,8 +140,7 @@ impl Scheduler {
 
     /// Launches as many tasks as fit. Offers that are not needed stay unanswered, so that they do not come again.
     fn fill(&mut self, offer: &pb::Offer) -> Result<()> {
-        // Simulated agents run no programs.
-        if self.launched == self.tasks || offer.hostname.ends_with(".invalid") {
+        if self.launched == self.tasks {
             return Ok(());
         }
         let mut free = resources_from_v1(&offer.resources)?;
@@ -198,17 +198,26 @@ impl Scheduler {
     }
 }
 
-fn subscription() -> Call {
+fn subscription() -> Result<Call> {
+    // Simulated agents run no programs.
+    let is_real = json!({"selector": {"pseudoattribute_type": "HOSTNAME"},
+        "predicate": {"text_not_matches": {"regex": ".*[.]invalid"}}});
+    let groups = json!([{"attribute_constraints": [is_real]}]);
+    let offer_constraints =
+        serde_json::from_value(json!({"role_constraints": {"*": {"groups": groups}}}))?;
     let framework_info = pb::FrameworkInfo {
         user: "root".to_owned(),
         name: "bench".to_owned(),
         checkpoint: Some(true),
-
         ..Default::default()
     };
-    Call {
+    Ok(Call {
         r#type: Some(call::Type::Subscribe.into()),
-        subscribe: Some(call::Subscribe { framework_info, ..Default::default() }),
+        subscribe: Some(call::Subscribe {
+            framework_info,
+            offer_constraints,
+            ..Default::default()
+        }),
         ..Call::default()
-    }
+    })
 }

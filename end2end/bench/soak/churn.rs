@@ -17,6 +17,8 @@ use crate::client::exchange;
 
 /// A change of this size in every second ages the log as days would.
 const BALLAST_BYTES: usize = 400_000;
+/// The same for the agent's journal, which is compacted only when it is long.
+const TASK_BALLAST_BYTES: usize = 100_000;
 
 pub(super) async fn run(mut marathons: [String; 3]) -> Result<Infallible> {
     let (mut seconds, mut step) = (interval(Duration::from_secs(1)), 0);
@@ -49,7 +51,8 @@ fn requests(step: usize) -> Vec<(&'static str, String, Value)> {
         "scheduling": {"placement": {"constraints": [{"fieldName": "hostname", "operator": "LIKE", "value": ".*[.]invalid"}]}}});
     let job = json!({"schedules": [{"cron": "* * * * *"}],
         "task": {"cpus": 0.1, "mem": 16, "container": container, "constraints": on("LIKE")}});
-    let command = json!({"cmd": "date; exec sleep 1000", "cpus": 0.01, "mem": 16, "constraints": on("UNLIKE")});
+    let command = json!({"cmd": "date; exec sleep 1000", "cpus": 0.01, "mem": 16, "constraints": on("UNLIKE"),
+        "labels": {"ballast": "x".repeat(TASK_BALLAST_BYTES)}});
     let ballast = json!({"cmd": format!("echo {step}"), "instances": 0, "labels": {"ballast": "x".repeat(BALLAST_BYTES)}});
     let jobs = format!("{}/{BRIEF}-#", wire::jobs::PATH);
     // Each request is for what was created so many seconds ago.
