@@ -84,7 +84,9 @@ async fn compare(nomad: Option<&OsStr>) -> Result<Vec<Row>> {
         let rivals = [("earlier", values(&earlier)), ("Nomad", values(&nomads))];
         let rivals =
             rivals.iter().filter(|(_, theirs)| !theirs.is_empty()).map(|(name, theirs)| {
-                format!("{name} {}: {:.2} x", spread(theirs, unit), middle(&ours) / middle(theirs))
+                let (text, ratio) =
+                    (format!("{name} {}", spread(theirs, unit)), middle(&ours) / middle(theirs));
+                if ratio.is_finite() { format!("{text}: {ratio:.2} x") } else { text }
             });
         Row {
             what: what.to_owned(),
