@@ -3,12 +3,12 @@
 //! Pages update live, so every step keeps looking up its element until it succeeds or times out. Elements are found by
 //! their test hooks, which are the consoles' stable `data-testid` attributes.
 
+mod chromedriver;
 mod errors;
 
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Stdio,
     time::Duration,
 };
 
@@ -16,23 +16,22 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use tempfile::TempDir;
 use thirtyfour::{ChromiumLikeCapabilities as _, prelude::*};
-use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::{Child, Command},
-};
+use tokio::process::Child;
 use xtask::Workspace;
 
-use self::errors::{NETWORK_CHANGED, is_fault};
+use self::errors::is_fault;
 use crate::{hosts_file::HostsFile, waiting::until};
 
 /// How long to wait for a page to show the expected content.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// How long to wait for hydration before loading the page again. A network change can abort the download of the
-/// script that loads the program, and browsers do not retry that.
+/// How long to wait for hydration before loading the page again. A browser does not repeat a download of the program
+/// that has broken off.
 const HYDRATION_TIMEOUT: Duration = Duration::from_secs(20);
 /// What a busy server sends in place of a page's data. Without JavaScript, only a reload brings the data. The notice of
 /// a lasting error differs by its link.
 const NO_DATA_YET: &str = "[data-testid=error-row]:not(:has([data-testid=way-back]))";
+const ALERTS: &str =
+    "return [...document.querySelectorAll('[role=alert]')].map(it => it.innerText);";
 /// Chromium without its own tabs and toolbars. It needs half the processor time to start and to load a page.
 const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
 
@@ -107,35 +106,19 @@ impl Browser {
                 .current_url()
                 .await
                 .map_or_else(|error| error.to_string(), |url| url.to_string());
-            outcome = outcome.with_context(|| format!("at {address}; {screenshot}"));
+            // Whoever has only the test's output cannot see the screenshot.
+            let alerts = browser.script(ALERTS).await.unwrap_or_default();
+            let errors = browser.console_errors().await.unwrap_or_default();
+            outcome = outcome.with_context(|| {
+                format!("at {address}, with alerts {alerts} and errors {errors:?}; {screenshot}")
+            });
         }
         browser.driver.quit().await?;
         outcome
     }
 
     async fn open(profile: BrowserProfile, hosts: Option<&HostsFile>) -> Result<Self> {
-        let mut process = Command::new("chromedriver")
-            .args(["--port=0", "--allowed-ips=127.0.0.1"])
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .kill_on_drop(true)
-            .spawn()
-            .context("could not start `chromedriver`")?;
-        let output = process.stdout.take().context("chromedriver has no output")?;
-        let mut lines = BufReader::new(output).lines();
-        let port = loop {
-            let line = lines
-                .next_line()
-                .await?
-                .context("chromedriver exited before it printed its port")?;
-            // "ChromeDriver was started successfully on port 41067."
-            if let Some((_, rest)) = line.split_once("successfully on port ") {
-                break rest.trim_end_matches('.').parse::<u16>().with_context(|| line.clone())?;
-            }
-        };
-        // Keep reading: chromedriver would block on a full pipe.
-        tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
+        let (process, port) = chromedriver::start().await?;
         let downloads = TempDir::with_prefix("ekiden-downloads-")?;
         // `reqwest` is built without a default TLS provider, because the server's crates enable `rustls-no-provider`.
         // The tests share that build, so they must install a provider too. This call does nothing if a provider is
@@ -154,7 +137,6 @@ impl Browser {
     pub async fn go(&self, address: &str) -> Result<()> {
         until(&format!("{address} is open"), TIMEOUT, async || {
             match self.driver.goto(address).await {
-                Err(error) if error.to_string().contains(NETWORK_CHANGED) => Err(error.into()),
                 Ok(()) if self.has_scripts => Box::pin(self.hydrated()).await.map(Ok),
                 outcome => Ok(outcome),
             }
@@ -483,14 +465,13 @@ impl Browser {
                 return Ok(element);
             }
         }
-        // A network change also aborts the navigation that a click has started. The error page does not name its cause,
-        // but a lasting fault still fails the step.
+        // A person would reload a page that has failed to load. A lasting fault still fails the step.
         let tree = self.driver.cdp().send_raw("Page.getFrameTree", json!({})).await?;
         if let Some(address) = tree["frameTree"]["frame"]["unreachableUrl"].as_str() {
             self.driver.refresh().await?;
             anyhow::bail!("the browser could not load {address}");
         }
-        // If it strikes after the headers, the page stays empty instead, and only its age tells it from one that loads.
+        // A page that breaks off after its headers stays empty instead, and only its age tells it from one that loads.
         let empty = "return performance.now() > 2000 && !document.body?.hasChildNodes()";
         let is_empty = self.script(empty).await? == true;
         let is_late =

@@ -26,7 +26,7 @@ impl HostsFile {
         Ok(Self { file, entries })
     }
 
-    /// The argument that gives Chromium the same names. Its own lookups can fail while network interfaces come and go.
+    /// The argument that gives Chromium the same names.
     pub fn chromium_argument(&self) -> String {
         let rules: Vec<_> =
             self.entries.iter().map(|(name, address)| format!("MAP {name} {address}")).collect();

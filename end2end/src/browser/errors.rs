@@ -1,12 +1,8 @@
 //! Tells the faults of a page from the errors that a browser also logs for a sound one.
 
-/// The error that Chromium reports when it aborts a request because a network interface was added or removed. Every
-/// container on a bridge network causes such interface changes.
-pub(super) const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
-
 /// Whether this error in the browser's console shows a fault.
 pub(super) fn is_fault(error: &str) -> bool {
-    !error.contains(NETWORK_CHANGED) && !is_unlucky_refresh(error)
+    !is_unlucky_refresh(error)
 }
 
 /// A page refreshes its data by itself, so a request can cross the removal of the page's app, task or volume, or a

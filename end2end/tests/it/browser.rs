@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use end2end::browser::{Browser, BrowserProfile};
+use end2end::isolated_machine::IsolatedMachine;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -27,6 +28,27 @@ async fn without_scripts_a_page_that_lacks_its_data_is_loaded_again() -> Result<
 async fn a_page_whose_download_breaks_off_is_loaded_again() -> Result<()> {
     let half = "Content-Length: 100\r\n\r\n<html>";
     outlasts(Fault { request: "GET / ", answer: half }, BrowserProfile::ENGLISH).await
+}
+
+#[tokio::test]
+async fn a_request_outlasts_changes_to_the_machines_addresses() -> Result<()> {
+    let machine = IsolatedMachine::start(&[]).await?;
+    let _visit = machine.visit()?;
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let address = format!("https://{}/", listener.local_addr()?);
+    // The browser waits for its handshake meanwhile, and is then refused.
+    let changes = async {
+        let _connection = listener.accept().await?;
+        drop(listener);
+        machine.run("for n in $(seq 100); do ip address add 192.0.2.$n/32 dev lo; done").await
+    };
+    Browser::run("changing-network", BrowserProfile::ENGLISH, async |browser| {
+        let (loaded, changed) = tokio::join!(browser.load(&address), changes);
+        let end = format!("{loaded:?}");
+        ensure!(end.contains("ERR_CONNECTION_") || end.contains("ERR_SOCKET_"), "{end}");
+        changed
+    })
+    .await
 }
 
 /// What the first request that begins with `request` gets after [`HEAD`].

@@ -364,7 +364,6 @@ impl Walkthrough<'_> {
         .await?;
         let Some(browser) = self.browser else { return Ok(()) };
         browser.go(url).await?;
-        // A network change can break off the download after the headers, which leaves the page empty.
         browser.text_by_reloading("body", |text| text.contains(wanted)).await
     }
 

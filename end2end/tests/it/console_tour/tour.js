@@ -29,8 +29,7 @@ function follow(page, how) {
   return arrival(page, how);
 }
 
-// Chromium aborts its requests whenever another test's container adds a network interface, and a busy server sends a
-// page without its data.
+// A busy server sends a page without its data.
 async function read(url) {
   for (const deadline = Date.now() + 20000; ;) {
     try {
