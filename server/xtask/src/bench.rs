@@ -15,8 +15,9 @@ const ALONE: [[&str; 3]; 2] =
     [["commits", "coordination", "commit_bench"], ["allocator", "allocator", "cycle"]];
 const BROWSER: &[&str] = &["chromium-driver", "chromium-headless-shell", "python3"];
 /// The Debian packages that benchmarks need.
-const PACKAGES: [(&str, &[&str]); 11] = [
+const PACKAGES: [(&str, &[&str]); 12] = [
     ("zookeeper", &["zookeeper"]),
+    ("commands", &["busybox-static"]),
     ("state", &["nginx"]),
     ("spark", &["python3-venv", "default-jdk-headless"]),
     ("network", &["conntrack", "curl", "iperf3", "iproute2", "nftables"]),
