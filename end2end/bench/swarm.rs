@@ -26,9 +26,9 @@ use crate::journeys::authority;
 use crate::{Row, median, middle};
 
 /// Each pair holds a container count and the number of rounds to measure at that count.
-const COUNTS: [(usize, usize); 4] = [(1, 7), (10, 5), (50, 3), (100, 3)];
+const COUNTS: [(usize, usize); 4] = [(1, 7), (10, 5), (50, 5), (100, 5)];
 const UPDATED: usize = 20;
-const UPDATES: usize = 3;
+const UPDATES: usize = 5;
 const IMAGE: &str = "busybox";
 /// Prints `up` when it is ready, and exits at once on SIGTERM.
 const COMMAND: &str = "trap 'exit 0' TERM; echo up; sleep 100000 & wait";
