@@ -29,9 +29,9 @@ const SOURCES: [&str; 7] = [
     "app",
     "frontend",
     "style",
-    "server/xtask/bundle",
+    "server/tools/xtask/bundle",
     "server/libmesos",
-    "server/notation",
+    "server/base/notation",
     "Cargo.lock",
 ];
 

@@ -113,7 +113,7 @@ impl Load {
     }
 }
 
-/// A backup, split into its first frame and the rest. `server/coordination/src/snapshot/format.rs` describes the
+/// A backup, split into its first frame and the rest. `server/zookeeper/coordination/src/snapshot/format.rs` describes the
 /// layout.
 struct Backup {
     position: Vec<u8>,

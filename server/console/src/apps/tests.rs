@@ -43,8 +43,8 @@ use super::{AppsConsole, Marathon, MasterFiles};
 use crate::tests::{assert_has, config, get};
 use crate::{ChangeFeed, apps_router};
 
-const NGINX: &[u8] = include_bytes!("../../../marathon/run-spec/tests/fixtures/nginx.json");
-const TOMCAT: &[u8] = include_bytes!("../../../marathon/run-spec/tests/fixtures/tomcat.json");
+const NGINX: &[u8] = include_bytes!("../../../definitions/run-spec/tests/fixtures/nginx.json");
+const TOMCAT: &[u8] = include_bytes!("../../../definitions/run-spec/tests/fixtures/tomcat.json");
 
 /// A leading Marathon core without a driver or a master.
 pub(super) struct Core(Mutex<(marathon_core::Marathon, Instant)>);

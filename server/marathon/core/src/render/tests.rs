@@ -25,7 +25,8 @@ fn time(text: &str) -> Timestamp {
 }
 
 fn nginx() -> RunSpec {
-    let file = include_bytes!("../../../run-spec/tests/fixtures/nginx-fixed-port.json");
+    let file =
+        include_bytes!("../../../../definitions/run-spec/tests/fixtures/nginx-fixed-port.json");
     RunSpec::parse(read(file).unwrap()).unwrap().with_instances(2)
 }
 
