@@ -13,6 +13,8 @@
 //! The legacy format has no file header and no header checksums. Such files are read as strictly as their format
 //! allows, and are no longer written.
 
+use std::ops::Range;
+
 use agent_core::Record;
 
 /// The first bytes of a file in the current format. Legacy files start with a record length instead. The two cannot be
@@ -35,10 +37,6 @@ const MAX_RECORD: usize = 32 << 20;
 /// Disk sector size. After a power loss, data that never reached the disk reads as zeros, and those zeros start at a
 /// sector boundary.
 const SECTOR: usize = 512;
-
-/// If the journal file ends in at least this many zero bytes, its last write never reached the disk. No valid record
-/// ends in this many zeros.
-const UNWRITTEN: usize = 64;
 
 /// The contents of a file.
 #[derive(Debug, PartialEq)]
@@ -132,7 +130,8 @@ fn current_format_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Unrea
         Some(body) if is_header_valid && crc32fast::hash(body) == read_u32(header, 4) => {
             Ok(Some(body))
         }
-        Some(_) | None if is_unwritten(bytes, at) => Ok(None),
+        Some(_) if is_header_valid && is_unwritten(bytes, at..end) => Ok(None),
+        Some(_) | None if is_unwritten(bytes, at..at + RECORD_HEADER) => Ok(None),
         Some(_) | None => Err(Unreadable::Damaged { offset: at }),
     }
 }
@@ -143,14 +142,14 @@ fn decode_legacy(bytes: &[u8]) -> Result<Content, Unreadable> {
         records.push(read(body, at)?);
         at = end;
     }
-    let is_end = at == bytes.len() || is_unwritten(bytes, at);
+    let is_end = is_unwritten(bytes, at..declared_end(bytes, at).unwrap_or(at));
     let looks_torn = declared_end(bytes, at)
         .is_none_or(|end| end > bytes.len() && end <= at + LEGACY_HEADER + MAX_RECORD);
     // A record with a corrupt length can look like an incomplete (torn) write. Only the last record can be torn, so if
     // valid records follow, this record is damaged.
     let has_later_records =
         || (at + 1..bytes.len()).any(|next| legacy_record(bytes, next).is_some());
-    if is_end || (looks_torn && !has_later_records()) {
+    if (is_end || looks_torn) && !has_later_records() {
         Ok(Content { records, valid_length: at })
     } else {
         Err(Unreadable::Damaged { offset: at })
@@ -174,13 +173,12 @@ fn read(body: &[u8], offset: usize) -> Result<Record, Unreadable> {
         .map_err(|error| Unreadable::Unknown { offset, reason: error.to_string() })
 }
 
-/// Whether the data at `at` clearly never reached the disk: the file ends in a run of zeros that starts at `at` or at a
-/// later sector boundary.
-fn is_unwritten(bytes: &[u8], at: usize) -> bool {
-    let zeros = bytes.iter().rev().take_while(|byte| **byte == 0).count();
-    let first = (bytes.len() - zeros).max(at);
-    let sector = if first == at { at } else { first.next_multiple_of(SECTOR) };
-    sector + UNWRITTEN <= bytes.len()
+/// Whether the `invalid` bytes never reached the disk: the file ends in zeros from their start, or from a sector boundary
+/// among them. Zeros that begin later do not explain what is wrong with these bytes.
+fn is_unwritten(bytes: &[u8], invalid: Range<usize>) -> bool {
+    let zeros_from = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+    zeros_from <= invalid.start
+        || zeros_from.next_multiple_of(SECTOR) < invalid.end.min(bytes.len())
 }
 
 fn read_u32(bytes: &[u8], at: usize) -> u32 {

@@ -113,6 +113,40 @@ fn a_tail_zeroed_by_a_power_loss_is_dropped() {
 }
 
 #[test]
+fn an_unfinished_last_write_of_any_length_is_dropped() {
+    for whole in [file(&some_records(), 2), encode_legacy(&some_records())] {
+        for zeros in 1..=2 * SECTOR {
+            let read = decode(&[whole.clone(), vec![0; zeros]].concat());
+            let expected = Content { records: some_records(), valid_length: whole.len() };
+            assert_eq!(read, Ok(expected), "{zeros} zeros");
+        }
+    }
+}
+
+#[test]
+fn a_last_record_is_dropped_wherever_an_unwritten_sector_begins_in_it() {
+    let mut torn = 0;
+    for padding in 1..SECTOR {
+        let records = [acknowledged(&"a".repeat(padding), 1), acknowledged("last", 7)];
+        let (start, mut bytes) = (file(&records[..1], 1).len(), file(&records, 1));
+        if (start..bytes.len()).contains(&SECTOR) {
+            bytes[SECTOR..].fill(0);
+            assert_eq!(decode(&bytes).map(|it| it.valid_length), Ok(start), "{padding}");
+            torn += 1;
+        }
+    }
+    assert_eq!(torn, encode(&[acknowledged("last", 7)]).len());
+}
+
+#[test]
+fn an_unfinished_last_write_does_not_hide_damage_before_it() {
+    let offset = file(&some_records()[..2], 2).len();
+    let mut bytes = [file(&some_records(), 2), vec![0; 2 * SECTOR]].concat();
+    bytes[offset + RECORD_HEADER] ^= 1;
+    assert_eq!(decode(&bytes), Err(Unreadable::Damaged { offset }));
+}
+
+#[test]
 fn a_record_from_a_newer_version_is_rejected_rather_than_dropped() {
     let mut bytes = file(&some_records(), 1);
     let offset = bytes.len();
