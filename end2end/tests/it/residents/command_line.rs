@@ -151,7 +151,38 @@ async fn volumes_are_copied_moved_and_restored_although_agents_die_at_every_step
         ensure!(!first.exists() && !site.volume(&["list"]).await?.contains("moved"));
         Ok(())
     })
-    .await
+    .await?;
+    a_vanished_folder_is_not_made_anew(&site).await
+}
+
+/// The machine starts without the disk that has its volumes.
+async fn a_vanished_folder_is_not_made_anew(site: &Site) -> Result<()> {
+    let (cluster, folder) = (&site.cluster, site.writing().await?.canonicalize()?);
+    let agent =
+        if folder.starts_with(cluster.data().join("agent-1")) { "agent-1" } else { "agent-2" };
+    let [volumes, unmounted] =
+        ["volumes", "unmounted"].map(|it| cluster.data().join(agent).join(it));
+    cluster.control("kill", agent).await?;
+    let written = log(&folder)?;
+    fs::rename(&volumes, &unmounted)?;
+    cluster.control("start", agent).await?;
+    let complaint = format!("{}` cannot be found", folder.display());
+    until("the failed launch needs attention", TIMEOUT, async || {
+        let concerns = get(&cluster.marathon("/ekiden/v1/attention")).await?.body;
+        ensure!(concerns.contains(&complaint), "{concerns}");
+        Ok(())
+    })
+    .await?;
+    let snapshot = cluster.manage(&["volume", "snapshot", "/db"]).await;
+    ensure!(format!("{snapshot:?}").contains(&complaint), "{snapshot:?}");
+    ensure!(!folder.exists(), "the folder has been made anew");
+
+    fs::create_dir_all(&volumes)?;
+    for part in ["roles", "data"] {
+        fs::rename(unmounted.join(part), volumes.join(part))?;
+    }
+    ensure!(log(&site.writing().await?)?.starts_with(&written), "the data has not come back");
+    Ok(())
 }
 
 async fn is_readable_without_ekiden(site: &Site) -> Result<()> {

@@ -87,8 +87,10 @@ pub struct Change {
     pub(crate) removed: Vec<Proto>,
     /// Those that come.
     pub(crate) added: Vec<Proto>,
-    pub(crate) created: Vec<Folder>,
-    pub(crate) destroyed: Vec<(Folder, Timestamp)>,
+    /// The folders of the new volumes.
+    pub created: Vec<Folder>,
+    /// Those of the destroyed volumes, each with the time of its end.
+    pub destroyed: Vec<(Folder, Timestamp)>,
     /// The `mesos.v1.Operation` with its outcome, if a framework has to acknowledge that.
     pub(crate) operation: Option<Proto>,
 }

@@ -15,6 +15,7 @@ use tracing::{debug, info, warn};
 
 use super::effects::EffectRunner;
 use super::journal::{self, Journal};
+use super::volumes::NewFolders;
 use super::work_dir::{self, WorkDir};
 
 /// Pause between attempts to write to a full disk.
@@ -44,6 +45,7 @@ pub(super) struct Driver {
     pub(super) clock: Clock,
     pub(super) journal: Journal,
     pub(super) work_dir: WorkDir,
+    pub(super) new_folders: NewFolders,
     pub(super) runner: EffectRunner,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) publisher: watch::Sender<Arc<Snapshot>>,
@@ -128,6 +130,7 @@ impl Driver {
                 self.work_dir.admit(agent.as_str())?;
             }
         }
+        self.new_folders.create_for(records, self.work_dir.path()).await;
         Ok(self.journal.append(records).await?)
     }
 

@@ -285,6 +285,7 @@ async fn recover_and_start(
         clock,
         journal,
         work_dir,
+        new_folders: volumes::NewFolders::default(),
         runner,
         commands,
         publisher,

@@ -1,16 +1,19 @@
 //! The folders of persistent volumes, and the disks that they are on. The core decides which exist.
 //!
 //! A task gets its volume as a mount, and may run as any user. So the volume is open, and `volumes` above it is closed.
+//!
+//! **Invariant:** only [`NewFolders`] creates a volume's folder, before the journal names it. A folder that is missing
+//! later has taken its data along, and an empty one in its place would start a database from nothing.
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, symlink};
-use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use agent_core::holdings::{Folder, Holdings, VOLUMES};
-use agent_core::{Command, Snapshot};
+use agent_core::{Command, Entry, Record, Snapshot};
 use host::durable;
 use host::private::{CLOSED, set_mode};
 use model::{Kind, Resources};
@@ -46,7 +49,7 @@ pub(crate) fn check_disks(total: &Resources) -> Result<(), UnusableDisk> {
         } else if source.is_mount && !may_be_mount_point(root) {
             "has the type MOUNT, but nothing is mounted there; mount it, or use the type PATH"
         } else if !data.is_dir() && total.volumes().any(|(kind, _)| kind.source() == Some(source)) {
-            "has volumes, but their folder `volumes/data` is missing; mount the disk, or create that folder to go on with empty volumes"
+            "has volumes, but their folder `volumes/data` is missing; mount the disk, or create that folder to start the agent without their data"
         } else if DirBuilder::new().recursive(true).mode(CLOSED).create(&data).is_err() {
             "does not let the agent create `volumes/data`; check its permissions and its free space"
         } else {
@@ -65,11 +68,55 @@ fn may_be_mount_point(folder: &Path) -> bool {
     })
 }
 
+/// A volume whose data is not where it belongs.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the volume's folder `{folder}` cannot be found ({cause}); mount its disk or put the folder back, restore a snapshot, \
+     or run `mkdir -p -m 777` on that path to go on with an empty volume"
+)]
+pub(crate) struct MissingFolder {
+    folder: PathBuf,
+    cause: io::Error,
+}
+
+/// Whoever uses a volume asks this first. The Docker engine would create a missing folder without a word.
+pub(crate) fn require(folder: &Path) -> Result<(), MissingFolder> {
+    fs::metadata(folder).map(drop).map_err(|cause| MissingFolder { folder: folder.into(), cause })
+}
+
+/// The volumes that this process has made, and whose folders do not exist yet.
+#[derive(Debug, Default)]
+pub(crate) struct NewFolders(BTreeSet<Folder>);
+
+impl NewFolders {
+    /// Creates the folders of the volumes that `records` add. One full disk must not stop the agent, so a failure is only
+    /// logged, and tried again before a container mounts any volume.
+    pub(crate) async fn create_for(&mut self, records: &[Record], work_dir: &Path) {
+        let mut is_due = false;
+        for Record::V1(entry) in records {
+            is_due |= matches!(entry, Entry::Converted(_) | Entry::Mounts { .. });
+            if let Entry::Converted(change) = entry {
+                self.0.extend(change.created.iter().cloned());
+                self.0.retain(|it| change.destroyed.iter().all(|(gone, _)| gone != it));
+            }
+        }
+        if !is_due {
+            return;
+        }
+        for folder in std::mem::take(&mut self.0) {
+            let path = folder.path(&work_dir.to_string_lossy());
+            let target = PathBuf::from(&path);
+            let created = spawn_blocking(move || create(&target)).await;
+            if let Err(error) = created.map_err(io::Error::from).flatten() {
+                warn!("could not create `{path}`, the folder of a new volume: {error}");
+                self.0.insert(folder);
+            }
+        }
+    }
+}
+
 /// Creates a volume's folder, unless it exists. The permissions of an existing one are its task's business.
-pub(crate) fn create(folder: &Path) -> io::Result<()> {
-    // A launch and `follow` may both get here for the same new volume.
-    static CREATING: Mutex<()> = Mutex::new(());
-    let _alone = CREATING.lock().unwrap_or_else(PoisonError::into_inner);
+fn create(folder: &Path) -> io::Result<()> {
     if folder.try_exists()? {
         return Ok(());
     }
@@ -80,7 +127,7 @@ pub(crate) fn create(folder: &Path) -> io::Result<()> {
     folder.ancestors().skip(1).take(3).try_for_each(durable::sync_folder)
 }
 
-/// Keeps folders and links in step with the volumes, so that people find a volume before any task has used it.
+/// Keeps the links in step with the volumes, so that people find a volume before any task has used it.
 pub(crate) async fn follow(mut snapshots: watch::Receiver<Arc<Snapshot>>) {
     let mut before = Holdings::default();
     loop {
@@ -119,7 +166,7 @@ fn relink(old: &Holdings, new: &Holdings, work_dir: &str) {
 fn link(folder: &Folder, work_dir: &str) -> io::Result<()> {
     let (path, link) = (folder.path(work_dir), folder.link(work_dir));
     let (path, link) = (Path::new(&path), Path::new(&link));
-    create(path)?;
+    require(path).map_err(io::Error::other)?;
     link.parent().map_or(Ok(()), fs::create_dir_all)?;
     unlink(link)?;
     // A relative link survives a move of the disk.

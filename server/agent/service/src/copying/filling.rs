@@ -71,7 +71,7 @@ impl Work<'_> {
 }
 
 fn has_content(volume: &Path) -> Result<bool> {
-    crate::volumes::create(volume)?;
+    crate::volumes::require(volume)?;
     Ok(fs::read_dir(volume)?.next().is_some())
 }
 

@@ -80,7 +80,7 @@ impl Work<'_> {
                     Some((began, limit)) if began.elapsed() > limit => Err(too_long(limit)),
                     _ => Ok(()),
                 };
-                crate::volumes::create(&volume)?;
+                crate::volumes::require(&volume)?;
                 let updated = mirror.update(&volume, &clone, pause.is_none(), &go_on);
                 Ok((mirror, updated))
             };
@@ -157,7 +157,7 @@ fn prepare(
     is_live: bool,
     since: Option<FileTime>,
 ) -> Result<FileTime> {
-    crate::volumes::create(volume)?;
+    crate::volumes::require(volume)?;
     let began = mirror::time_in(workshop)?;
     mirror::each_file(&File::open(volume)?, 0, &|file, facts| {
         if is_live {

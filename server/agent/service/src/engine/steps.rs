@@ -157,11 +157,8 @@ impl Containers {
             self.report(Command::NamesakeFound(launch.name.clone())).await;
         }
         for folder in launch.volumes.clone() {
-            let create = move || {
-                volumes::create(Path::new(&folder))
-                    .map_err(|error| format!("could not create the volume `{folder}`: {error}"))
-            };
-            tokio::task::spawn_blocking(create).await.map_err(text)??;
+            let require = move || volumes::require(Path::new(&folder));
+            tokio::task::spawn_blocking(require).await.map_err(text)?.map_err(text)?;
         }
         for folder in launch.shared_folders.clone() {
             let create = move || work_dir::create_shared_folder(Path::new(&folder));
