@@ -47,6 +47,9 @@ pub struct Volume {
     pub copies: Copies,
 }
 
+/// The `until_ms` of a volume that only a person deletes: the start of the year 9999, since clients expect a number.
+pub const NEVER_MS: i64 = 253_370_764_800_000;
+
 /// What a volume is doing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "state", rename_all = "snake_case")]
@@ -63,7 +66,7 @@ pub enum State {
         reason: Reason,
         /// Since when.
         since_ms: i64,
-        /// When it is deleted.
+        /// When it is deleted, or [`NEVER_MS`].
         until_ms: i64,
     },
     /// It is deleted as soon as its agent offers it.

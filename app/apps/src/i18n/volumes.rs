@@ -4,7 +4,7 @@ use kit::boot::Lang;
 use kit::format::{self, mebibytes};
 use kit::i18n::attention::roughly;
 use kit::{say, words};
-use wire::volumes::{Reason, State, Volume};
+use wire::volumes::{NEVER_MS, Reason, State, Volume};
 
 use crate::api::volumes::tag;
 
@@ -80,6 +80,13 @@ pub fn outlook(lang: Lang, state: State, is_lost: bool, now_ms: u64) -> String {
                 Reason::Lost => say!(lang, "Left on a lost machine", "遗留在失联过的机器上"),
                 Reason::Restored => say!(lang, "Restored from a snapshot", "从快照恢复"),
             };
+            if until_ms == NEVER_MS {
+                return say!(
+                    lang,
+                    "{reason}; kept until you delete it",
+                    "{reason}；保留至手动删除"
+                );
+            }
             say!(lang, "{reason}; deleted in {left}", "{reason}；{left}后删除")
         }
     }

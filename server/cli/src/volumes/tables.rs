@@ -5,7 +5,7 @@ use std::time::Duration;
 use host::duration::FlagDuration;
 use host::text::inert;
 use model::Timestamp;
-use wire::volumes::{Protection, Snapshot, State, Volume};
+use wire::volumes::{NEVER_MS, Protection, Snapshot, State, Volume};
 
 use crate::table;
 
@@ -76,7 +76,9 @@ pub(super) fn protection(it: &Protection) -> String {
 fn state(volume: &Volume) -> String {
     let mut parts = vec![match volume.state {
         State::Kept { reason, until_ms, .. } => {
-            format!("kept ({reason:?})").to_lowercase() + &format!(" until {}", time(until_ms))
+            let end =
+                if until_ms == NEVER_MS { "you remove it".to_owned() } else { time(until_ms) };
+            format!("kept ({reason:?})").to_lowercase() + &format!(" until {end}")
         }
         other => other.name().to_owned(),
     }];

@@ -18,7 +18,7 @@ use model::{
     Timestamp,
 };
 use serde::{Deserialize, Serialize};
-use wire::volumes::{Reason, State};
+use wire::volumes::{NEVER_MS, Reason, State};
 
 use crate::copies::Copies;
 use crate::health::Checks;
@@ -277,7 +277,8 @@ impl Snapshot {
             }
             (Standing::Held, Some(_)) => State::InUse,
             (Standing::Kept { reason, since, until }, _) => {
-                State::Kept { reason, since_ms: since.as_millis(), until_ms: until.as_millis() }
+                let until_ms = if reason == Reason::Found { NEVER_MS } else { until.as_millis() };
+                State::Kept { reason, since_ms: since.as_millis(), until_ms }
             }
             (Standing::Deleting { .. }, _) => State::Deleting,
         }

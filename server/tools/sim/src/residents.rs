@@ -11,6 +11,7 @@ use marathon_core::Snapshot;
 use marathon_core::residence::Standing;
 use model::identity::instance_of;
 use model::{InstanceId, Instant, Scalar};
+use wire::volumes::Reason;
 
 use crate::world::World;
 use crate::{Failure, Options};
@@ -104,8 +105,9 @@ impl World {
             reserved.extend(labelled);
         }
         for residence in state.residences.values().flat_map(|it| it.values()) {
-            // After the clock was set back, a new leader keeps one until the clock has caught up.
-            if matches!(residence.standing, Standing::Kept { since, .. } if since > self.wall()) {
+            // After the clock was set back, a new leader keeps one until the clock has caught up. A found one stays.
+            if matches!(residence.standing, Standing::Kept { since, reason, .. } if since > self.wall() || reason == Reason::Found)
+            {
                 recorded.insert((residence.label.to_string(), true));
                 continue;
             }

@@ -3,6 +3,8 @@
 //! The reconcilers know nothing of them. They stop one instance and ask for another, and get the stopped one back.
 //!
 //! **Invariant:** an app gets a new, empty residence only while each one that it holds has an instance.
+//!
+//! **Invariant:** no timer deletes a found volume. Nobody has given it up, and it may be newer than all records.
 
 mod lending;
 mod lodging;
@@ -81,7 +83,9 @@ impl Marathon {
             // From here on, a jump of the wall clock deletes nothing early.
             let timer = Timer::Standing(label.clone());
             match residence.standing {
-                Standing::Incoming | Standing::Held => self.timers.disarm(&timer),
+                Standing::Incoming
+                | Standing::Held
+                | Standing::Kept { reason: Reason::Found, .. } => self.timers.disarm(&timer),
                 Standing::Kept { until, .. } | Standing::Deleting { until } => {
                     let left =
                         u64::try_from(until.as_millis() - self.wall().as_millis()).unwrap_or(0);
@@ -219,8 +223,13 @@ impl Marathon {
         let changes = self.state.changes.values().rev().take_while(|_| reason == Reason::Destroyed);
         let since = destruction(changes, &residence.app).unwrap_or(self.wall());
         let until = self.wall_after(self.settings.keep_volumes_for);
+        let end = if reason == Reason::Found {
+            "an operator deletes them".to_owned()
+        } else {
+            until.to_string()
+        };
         tracing::info!(
-            "keeping the volumes of {} on {} until {until}",
+            "keeping the volumes of {} on {} until {end}",
             residence.instance,
             residence.host
         );
@@ -246,7 +255,7 @@ impl Marathon {
     pub(super) fn end_standing(&mut self, label: &InstanceId) {
         let Some(residence) = self.register.by_label.get(label).cloned() else { return };
         match residence.standing {
-            Standing::Incoming | Standing::Held => {}
+            Standing::Incoming | Standing::Held | Standing::Kept { reason: Reason::Found, .. } => {}
             Standing::Kept { .. } if residence.copies.is_away => {
                 self.store_residence(self.kept_anew(&residence))
             }

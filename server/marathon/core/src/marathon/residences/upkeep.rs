@@ -1,7 +1,7 @@
 //! Compares the residences with what offers show of them.
 //!
 //! An offer without a volume proves little, since a task may still be using it. So a confirmed residence is waited for
-//! for ever, and volumes without a record are kept like those of a destroyed app.
+//! for ever, and volumes without a record are kept until an operator decides.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

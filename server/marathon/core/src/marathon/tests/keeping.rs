@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use model::{Scalar, TaskId};
 use serde_json::json;
-use wire::volumes::{Reason, State};
+use wire::volumes::{NEVER_MS, Reason, State};
 
 use super::residents::{db, with_volume};
 use super::world::{World, app, id};
@@ -163,8 +163,8 @@ fn a_new_app_of_the_same_id_starts_empty_but_a_rollback_gets_the_data() {
     assert_eq!((world.mounted(), world.why_kept(&first)), (second, Some(Reason::Destroyed)));
 }
 
-#[test]
-fn a_volume_that_is_newer_than_a_restored_backup_is_found_and_kept() {
+/// Restores the records from before a volume was made.
+fn with_a_found_volume() -> (World, String) {
     let mut world = World::with_db(0);
     let backup = world.records.clone();
     world.roll_out(db(1, json!({})));
@@ -172,6 +172,12 @@ fn a_volume_that_is_newer_than_a_restored_backup_is_found_and_kept() {
     world.records = backup;
     world.restart();
     world.rest();
+    (world, uuid)
+}
+
+#[test]
+fn a_volume_that_is_newer_than_a_restored_backup_is_found_and_kept() {
+    let (mut world, uuid) = with_a_found_volume();
     assert_eq!(
         (world.why_kept(&uuid), world.reserved()[0].kinds().len()),
         (Some(Reason::Found), 1)
@@ -186,15 +192,31 @@ fn a_volume_that_is_newer_than_a_restored_backup_is_found_and_kept() {
 }
 
 #[test]
-fn a_found_volume_that_its_agent_has_never_made_is_forgotten_with_its_deletion() {
-    let mut world = World::with_db(0);
-    let backup = world.records.clone();
-    world.roll_out(db(1, json!({})));
-    world.records = backup;
-    world.restart();
+fn a_found_volume_is_deleted_by_a_person_and_never_by_a_timer() {
+    let (mut world, uuid) = with_a_found_volume();
+    for _ in 0..2 {
+        world.advance(40 * DAY);
+        world.restart();
+        world.rest();
+    }
+    let state = &world.core.state;
+    let kept = state.state_of(state.residence_with(&uuid).unwrap());
+    assert!(
+        matches!(kept, State::Kept { reason: Reason::Found, until_ms: NEVER_MS, .. }),
+        "{kept:?}"
+    );
+    assert!(world.stored_volumes().contains(&uuid));
+    assert_eq!(world.change_volume(&uuid, VolumeChange::Delete), Some(Reply::Done));
     world.rest();
+    assert!(world.stored_volumes().is_empty());
+}
+
+#[test]
+fn a_found_volume_that_its_agent_has_never_made_is_forgotten_with_its_deletion() {
+    let (mut world, uuid) = with_a_found_volume();
     world.rename_agent("S1", "S0");
-    world.advance(8 * DAY);
+    world.change_volume(&uuid, VolumeChange::Delete);
+    world.advance(DAY);
     assert_eq!(world.core.state.residences.len(), 0);
 }
 
