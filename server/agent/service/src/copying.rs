@@ -144,11 +144,14 @@ impl<'a> Work<'a> {
                 blocking(move || repositories.hold(&name, &token, at.as_deref())).await?;
                 return Ok(Outcome::Held(Place::Agent(copier.address.clone())));
             }
-            Order::Discard => blocking(move || repositories.discard(&name, &token)).await?,
+            Order::Discard => {
+                let known = job.known_parts.clone();
+                blocking(move || repositories.discard(&name, &token, known.as_deref())).await?;
+            }
             Order::Take { to, snapshot, max_pause_seconds, next_in_seconds } => {
                 return self.take(to, *snapshot, *max_pause_seconds, *next_in_seconds).await;
             }
-            Order::Thin { at, up_to, keep } => self.thin(at, *up_to, keep).await?,
+            Order::Thin { at, forget, .. } => self.thin(at, forget).await?,
             Order::Send { to, after } => return self.send(to, after.as_deref()).await,
             Order::Fill { from, is_final } => self.fill(from, *is_final).await?,
             Order::AwaitIdle => anyhow::bail!("only the core knows whether a volume is idle"),

@@ -81,6 +81,9 @@ pub struct Job {
     pub volumes: Vec<VolumeId>,
     /// What to do.
     pub order: Order,
+    /// Makes an [`Order::Discard`] leave the repository alone if it has any snapshot but these parts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known_parts: Option<Vec<String>>,
     /// Added on the way out, so that no core has them.
     pub keys: Keys,
 }
@@ -118,13 +121,16 @@ pub enum Order {
         /// How long the clone is worth keeping for the next snapshot.
         next_in_seconds: u32,
     },
-    /// Delete the snapshots up to an id, except for some. One that a later owner of the repository has taken is safe.
+    /// Delete the named snapshots and no others. Masters that were restored from a backup do not know the newest.
     Thin {
         /// Where.
         at: Vec<Place>,
-        /// The id.
+        /// The parts of those that go.
+        #[serde(default)]
+        forget: Vec<String>,
+        /// Compat: agents before 0.23.0 require this and `keep`, and delete all other snapshots up to this id. It is 0.
         up_to: i64,
-        /// The parts of those that stay.
+        /// Empty; see `up_to`.
         keep: Vec<String>,
     },
     /// Copy the volumes as they are, for a move.
@@ -199,6 +205,11 @@ pub struct Stored {
     pub added_bytes: u64,
     /// Whether the repository had to be created, and so has no earlier snapshot.
     pub is_first: bool,
+}
+
+/// Whether restic's snapshot with this id is one of `parts`. Some versions of restic report only the start of an id.
+pub fn is_among(id: &str, parts: &[String]) -> bool {
+    parts.iter().any(|part| !part.is_empty() && id.starts_with(part))
 }
 
 /// The `data` of the message that carries a request or a report.

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use wire::volumes::Activity;
 
 pub use self::protection::check_protection;
+pub use self::thinning::Unwanted;
 
 /// The part of a residence that concerns copies.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -49,6 +50,8 @@ pub struct Series {
     pub last_id: i64,
     /// How many have been thinned out of `taken`, but not out of the repositories.
     pub unpruned: u32,
+    #[serde(default, skip_serializing_if = "Unwanted::is_empty")]
+    pub unwanted: Unwanted,
     pub is_pruning: bool,
     /// The run of the instance that had ended before the newest snapshot began.
     pub complete_up_to: Option<u64>,
@@ -73,6 +76,15 @@ pub enum Duty {
     Active { failing_since: Option<Timestamp> },
     /// It only keeps the ones it has, until they are thinned out.
     Retired,
+}
+
+/// The order to an agent to delete a repository.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Discard {
+    /// When it is given up.
+    pub(crate) until: Timestamp,
+    /// The snapshots that may go with it. `None` if its volume has been deleted, and so all may.
+    pub(crate) known_parts: Option<Vec<String>>,
 }
 
 /// A snapshot that has been asked for.

@@ -18,6 +18,7 @@ use host::durable;
 use host::private::CLOSED;
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, RANGE};
 use http::{Method, StatusCode};
+use model::copying::is_among;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
@@ -72,9 +73,23 @@ impl Repositories {
         Ok(self.root.ancestors().take(2).try_for_each(durable::sync_folder)?)
     }
 
-    pub(super) fn discard(&self, name: &str, token: &str) -> Result<()> {
+    /// Deletes a repository. With `known` parts, it must have no other snapshot.
+    pub(super) fn discard(&self, name: &str, token: &str, known: Option<&[String]>) -> Result<()> {
         let folder = self.root.join(name);
         ensure!(!folder.join(TOKEN_FILE).exists() || self.admits(name, token.as_bytes()), UNKNOWN);
+        let snapshots = folder.join("snapshots");
+        if let Some(known) = known
+            && snapshots.try_exists()?
+        {
+            for snapshot in fs::read_dir(snapshots)? {
+                ensure!(
+                    is_among(&snapshot?.file_name().to_string_lossy(), known),
+                    "the repository `{}` stays, because it has snapshots that the masters do not know; \
+                     delete that folder once nobody needs them",
+                    folder.display()
+                );
+            }
+        }
         remove_all(folder)
     }
 
@@ -255,8 +270,20 @@ mod tests {
         for path in ["a/token", "a/../b/config", "a/data/../token"] {
             assert_eq!(ask("GET", path, "of-a", "").await, 400, "{path}");
         }
-        assert!(all.hold("a", "of-b", None).is_err() && all.discard("a", "of-b").is_err());
-        all.discard("a", "of-a").unwrap();
+        assert!(all.hold("a", "of-b", None).is_err() && all.discard("a", "of-b", None).is_err());
+        all.discard("a", "of-a", None).unwrap();
         assert_eq!(ask("GET", file, "of-a", "").await, 403);
+    }
+
+    #[test]
+    fn a_repository_with_a_snapshot_that_the_masters_do_not_know_is_not_given_up() {
+        let work_dir = tempfile::tempdir().unwrap();
+        let all = Repositories::open(work_dir.path());
+        all.hold("a", "token", None).unwrap();
+        let (snapshots, parts) = (all.root.join("a/snapshots"), ["1a", "2b"].map(str::to_owned));
+        fs::create_dir(&snapshots).unwrap();
+        parts.iter().for_each(|it| fs::write(snapshots.join(it.repeat(32)), "").unwrap());
+        assert!(all.discard("a", "token", Some(&parts[..1])).is_err() && snapshots.exists());
+        assert!(all.discard("a", "token", Some(&parts)).is_ok() && !snapshots.exists());
     }
 }

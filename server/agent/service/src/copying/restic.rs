@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use containerizer::Warden;
 use host::settings_file;
-use model::copying::{Job, Place, Stored};
+use model::copying::{Job, Place, Stored, is_among};
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};
 use tokio::time::{Instant, timeout_at};
@@ -152,7 +152,6 @@ struct Line {
 #[derive(Deserialize)]
 struct Listed {
     id: String,
-    tags: Option<Vec<String>>,
 }
 
 /// restic has run, and has failed.
@@ -281,8 +280,8 @@ impl<'a> Restic<'a> {
         Ok(changes)
     }
 
-    /// Deletes the snapshots whose tag is at most `up_to`, and that `keep` does not name.
-    pub(super) async fn thin(&self, up_to: i64, keep: &[String]) -> Result<()> {
+    /// Deletes the snapshots that `forget` names, as far as they are here.
+    pub(super) async fn thin(&self, forget: &[String]) -> Result<()> {
         self.quietly(&["unlock"]).await?;
         let mut listed = None;
         let mut read = |text: &str| {
@@ -297,11 +296,7 @@ impl<'a> Restic<'a> {
         )
         .await?;
         let listed = listed.context("restic has not listed the snapshots")?;
-        let is_old = |it: &Listed| {
-            it.tags.iter().flatten().any(|tag| tag.parse().is_ok_and(|id: i64| id <= up_to))
-        };
-        let unwanted =
-            listed.iter().filter(|it| is_old(it) && !keep.iter().any(|id| it.id.starts_with(id)));
+        let unwanted = listed.iter().filter(|it| is_among(&it.id, forget));
         let ids: Vec<_> = unwanted.map(|it| it.id.as_str()).take(MAX_FORGOTTEN).collect();
         if ids.is_empty() {
             Ok(())
@@ -407,6 +402,8 @@ async fn complaint(errors: impl AsyncRead + Unpin) -> Result<String> {
 
 #[cfg(test)]
 mod tests {
+    use model::copying::{Keys, Order};
+
     use super::*;
 
     #[test]
@@ -422,5 +419,37 @@ mod tests {
         std::fs::write(&file, "A=b\nhush").unwrap();
         let problem = offsite.variables().unwrap_err().to_string();
         assert!(problem.starts_with("line 2 ") && !problem.contains("hush"), "{problem}");
+    }
+
+    #[tokio::test]
+    async fn thinning_deletes_only_the_snapshots_that_it_names() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name| folder.path().join(name);
+        let offsite =
+            Offsite { location: path("offsite").display().to_string(), environment: None };
+        let config = SnapshotConfig { restic: "restic".into(), offsite: Some(offsite) };
+        let job = Job {
+            id: "thin".to_owned(),
+            repository: "db".to_owned(),
+            volumes: Vec::new(),
+            order: Order::Hold,
+            known_parts: None,
+            keys: Keys { password: "sesame".to_owned(), ..Keys::default() },
+        };
+        let (warden, cancel) = (Warden::open(path("warden"), &[]), CancellationToken::new());
+        let run = Run { config: &config, warden: &warden, job: &job, cache: path("cache"), cancel };
+        let (restic, mut stored) =
+            (Restic::open(run, &Place::Offsite).await.unwrap(), Stored::default());
+        std::fs::create_dir_all(path("volume/data")).unwrap();
+        for tag in ["1", "2"] {
+            let backup =
+                Backup { folder: &path("volume"), options: &["--tag", tag], is_live: false };
+            restic.back_up(&backup, &mut stored, &|_| {}).await.unwrap();
+        }
+        let (unknown, thinned) = stored.parts.split_at(1);
+        restic.thin(thinned).await.unwrap();
+        let left = std::fs::read_dir(path("offsite/db/snapshots")).unwrap();
+        let left = Vec::from_iter(left.map(|it| it.unwrap().file_name().into_string().unwrap()));
+        assert!(matches!(&left[..], [id] if is_among(id, unknown)), "{left:?}");
     }
 }

@@ -112,10 +112,10 @@ impl Work<'_> {
         Ok(stored)
     }
 
-    pub(super) async fn thin(&self, places: &[Place], up_to: i64, keep: &[String]) -> Result<()> {
+    pub(super) async fn thin(&self, places: &[Place], forget: &[String]) -> Result<()> {
         let mut outcome = Ok(());
         for place in places {
-            let thinned = async { self.restic(place).await?.thin(up_to, keep).await }.await;
+            let thinned = async { self.restic(place).await?.thin(forget).await }.await;
             outcome = outcome.and(thinned.with_context(|| place.to_string()));
         }
         outcome

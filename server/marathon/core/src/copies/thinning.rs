@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use model::copying::Place;
+use serde::{Deserialize, Serialize};
+
 use super::Wish;
 
 const NEWEST: usize = 5;
@@ -9,6 +12,30 @@ const MANUAL: usize = 10;
 const HOUR_MS: i64 = 3_600_000;
 /// The length of a period, and for how many of them the newest snapshot stays.
 const PERIODS: [(i64, usize); 3] = [(HOUR_MS, 24), (24 * HOUR_MS, 7), (7 * 24 * HOUR_MS, 4)];
+
+/// Bounds the record while a repository refuses deletions. The snapshots that drop out stay in that repository.
+const MAX_UNWANTED: usize = 500;
+
+/// The copies of snapshots that have been thinned out, and are still in their repositories. Nothing else is deleted there.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Unwanted(Vec<(Place, Vec<String>)>);
+
+impl Unwanted {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn add(&mut self, copies: Vec<(Place, Vec<String>)>) {
+        self.0.extend(copies);
+        self.0.drain(..self.0.len().saturating_sub(MAX_UNWANTED));
+    }
+
+    /// Removes the copies in these places, and returns their parts.
+    pub(crate) fn take(&mut self, places: &[Place]) -> Vec<String> {
+        let there = self.0.extract_if(.., |(place, _)| places.contains(place));
+        there.flat_map(|(_, parts)| parts).collect()
+    }
+}
 
 /// The ids of those that stay.
 pub(crate) fn survivors<'a>(newest_first: impl Iterator<Item = &'a Wish> + Clone) -> BTreeSet<i64> {

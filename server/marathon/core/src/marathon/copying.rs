@@ -278,5 +278,12 @@ fn job(id: String, repository: &str, home: Option<&Residence>, order: Order) -> 
     let mut volumes: Vec<_> = home.iter().flat_map(|it| &it.volumes).collect();
     volumes.sort_by_key(|it| &it.name);
     let volumes = volumes.into_iter().map(|it| it.id.clone()).collect();
-    Job { id, repository: repository.to_owned(), volumes, order, keys: Keys::default() }
+    Job {
+        id,
+        repository: repository.to_owned(),
+        volumes,
+        order,
+        known_parts: None,
+        keys: Keys::default(),
+    }
 }

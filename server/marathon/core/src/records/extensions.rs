@@ -16,6 +16,7 @@ use super::paths::parse_id;
 use super::{DamagedRecord, Stored, put, put_extended, read, read_extended};
 use crate::change::{Change, End, Kind, Transition};
 use crate::command::Caller;
+use crate::copies::Discard;
 use crate::document::{Collection, Document, DocumentKey};
 use crate::identity::DeploymentId;
 use crate::residence::Residence;
@@ -176,8 +177,8 @@ pub(crate) fn put_protection(app: &AppId, protection: &Protection) -> RecordWrit
     Path::Protection(app.clone()).put(json)
 }
 
-pub(crate) fn put_discard(agent: &AgentId, repository: &str, until: Timestamp) -> RecordWrite {
-    Path::Discard(agent.clone(), repository.to_owned()).put(until)
+pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) -> RecordWrite {
+    Path::Discard(agent.clone(), repository.to_owned()).put((discard.until, &discard.known_parts))
 }
 
 pub(crate) fn put_pause(deployment: &DeploymentId) -> RecordWrite {
@@ -237,7 +238,7 @@ pub(crate) struct Extensions {
     pub(crate) vacating: BTreeMap<AgentId, Timestamp>,
     pub(crate) residences: Vec<Residence>,
     pub(crate) protections: OrdMap<AppId, Protection>,
-    pub(crate) discards: Vec<(AgentId, String, Timestamp)>,
+    pub(crate) discards: Vec<(AgentId, String, Discard)>,
     pub(crate) pauses: BTreeSet<DeploymentId>,
     pub(crate) stages: Vec<(DeploymentId, AppId, StagedUpgrade)>,
     pub(crate) documents: OrdMap<DocumentKey, Document>,
@@ -275,7 +276,12 @@ impl Extensions {
             Path::Protection(app) => {
                 self.protections.insert(app, read_json(path, value)?);
             }
-            Path::Discard(agent, name) => self.discards.push((agent, name, read(path, value)?)),
+            Path::Discard(agent, name) => {
+                // Versions before 0.23.0 write only the time, and read no further.
+                let (until, known_parts) =
+                    read(path, value).or_else(|_| read(path, value).map(|until| (until, None)))?;
+                self.discards.push((agent, name, Discard { until, known_parts }));
+            }
             Path::Pause(deployment) => {
                 self.pauses.insert(deployment);
             }

@@ -59,6 +59,7 @@ impl Harness {
             repository: "r".to_owned(),
             volumes: volumes(),
             order,
+            known_parts: None,
             keys: Keys::default(),
         };
         self.request(&Request { jobs: vec![job], ..Request::default() })

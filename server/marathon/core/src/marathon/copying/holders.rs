@@ -164,8 +164,8 @@ impl Marathon {
         };
         for holder in series.holders.extract_if(.., |it| it.duty == Duty::Retired && !has_copy(it))
         {
-            if holder.place.is_some() {
-                self.discard(&holder.agent, &series.id);
+            if let Some(place) = holder.place {
+                self.discard(&holder.agent, &series.id, Some(series.unwanted.take(&[place])));
             }
         }
     }
@@ -173,7 +173,7 @@ impl Marathon {
     /// Has all repositories of a residence deleted, except the one off-site.
     pub(in crate::marathon) fn discard_snapshots(&mut self, home: &mut Residence) {
         if let Some(series) = Arc::make_mut(&mut home.copies).series.take() {
-            series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id));
+            series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id, None));
         }
     }
 }

@@ -159,11 +159,12 @@ impl Marathon {
             let kept = thinning::survivors(series.taken.iter().rev().map(|it| &it.wish));
             // A transfer that waits for this snapshot to end may want an older one.
             let awaited = home.copies.transfer.as_ref().and_then(|it| it.purpose.snapshot());
-            for _ in series
+            for thinned in series
                 .taken
                 .extract_if(.., |it| !kept.contains(&it.wish.id) && awaited != Some(it.wish.id))
             {
                 series.unpruned += 1;
+                series.unwanted.add(thinned.copies);
             }
             let is_frequent = protection.every_seconds.is_some_and(|it| it < FREQUENT_SECONDS);
             series.is_pruning = home.copies.transfer.is_none()
@@ -173,30 +174,19 @@ impl Marathon {
     }
 
     fn prune(&mut self, home: &Residence, series: &Series) {
-        let up_to = series.taken.last().map_or(0, |it| it.wish.id);
-        let keep = series
-            .taken
-            .iter()
-            .flat_map(|it| &it.copies)
-            .flat_map(|(_, parts)| parts)
-            .cloned()
-            .collect();
-        let at = series
-            .taken
-            .last()
-            .iter()
-            .flat_map(|it| &it.copies)
-            .map(|(place, _)| place.clone())
-            .collect();
+        let newest = series.taken.last();
+        let at = Vec::from_iter(newest.iter().flat_map(|it| &it.copies).map(|(at, _)| at.clone()));
+        let mut elsewhere = series.unwanted.clone();
         let job = super::job(
-            format!("{}/thin-{up_to}", series.id),
+            format!("{}/thin-{}", series.id, newest.map_or(0, |it| it.wish.id)),
             &series.id,
             Some(home),
-            Order::Thin { at, up_to, keep },
+            Order::Thin { forget: elsewhere.take(&at), at, up_to: 0, keep: Vec::new() },
         );
         if let Some(result) = self.pursue(&home.label, (&home.agent, &home.host), job) {
             // What a failure leaves goes with the next pruning.
-            let series = Series { is_pruning: false, unpruned: 0, ..series.clone() };
+            let unwanted = if result.is_ok() { elsewhere } else { series.unwanted.clone() };
+            let series = Series { is_pruning: false, unpruned: 0, unwanted, ..series.clone() };
             self.conclude(home, Activity::Thinning, result.err(), |it| it.series = Some(series));
         }
     }

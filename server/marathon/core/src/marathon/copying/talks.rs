@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use model::copying::{LeaseStatus, Moment, Order, Report, Request, Status};
+use model::copying::{Job, LeaseStatus, Moment, Order, Report, Request, Status};
 use model::{AgentId, InstanceId, Instant, Timestamp, VolumeId};
 
 use super::leases::LEASE;
-use crate::copies::Lease;
+use crate::copies::{Discard, Lease};
 use crate::effect::Call;
 use crate::marathon::Marathon;
 use crate::records::extensions::{self, Path};
@@ -31,8 +31,8 @@ pub(super) struct Talks {
 struct Talk {
     /// The residences that it is about.
     labels: BTreeSet<InstanceId>,
-    /// The repositories to delete, each with the time at which that is given up.
-    discards: BTreeMap<String, Timestamp>,
+    /// The repositories to delete.
+    discards: BTreeMap<String, Discard>,
     /// When the agent last reported, or could first have done so. No lease is counted from later than that.
     heard_at: Instant,
     /// The time in that report.
@@ -133,19 +133,24 @@ impl Marathon {
     }
 
     /// Has an agent delete a repository, whenever it can be reached.
-    pub(super) fn discard(&mut self, agent: &AgentId, repository: &str) {
-        let until = self.wall_after(DISCARD_TIMEOUT);
-        self.persist(extensions::put_discard(agent, repository, until));
-        self.restore_discard(agent, repository.to_owned(), until);
+    pub(super) fn discard(
+        &mut self,
+        agent: &AgentId,
+        repository: &str,
+        known_parts: Option<Vec<String>>,
+    ) {
+        let discard = Discard { until: self.wall_after(DISCARD_TIMEOUT), known_parts };
+        self.persist(extensions::put_discard(agent, repository, &discard));
+        self.restore_discard(agent, repository.to_owned(), discard);
     }
 
     pub(in crate::marathon) fn restore_discard(
         &mut self,
         agent: &AgentId,
         repository: String,
-        until: Timestamp,
+        discard: Discard,
     ) {
-        self.copying.talks.open(agent, self.now).discards.insert(repository, until);
+        self.copying.talks.open(agent, self.now).discards.insert(repository, discard);
     }
 
     pub(super) fn forget_discard(&mut self, agent: &AgentId, repository: &str) {
@@ -187,17 +192,18 @@ impl Marathon {
 
     fn end_discards(&mut self, agent: &AgentId) {
         let Some(talk) = self.copying.talks.all.get(agent) else { return };
-        let is_over = |(repository, until): &(&String, &Timestamp)| {
-            let status = talk.statuses.get(&discard_id(repository, **until));
-            **until < self.wall() || matches!(status, Some(Status::Ended(_)))
+        let is_over = |(repository, Discard { until, .. }): &(&String, &Discard)| {
+            let status = talk.statuses.get(&discard_id(repository, *until));
+            *until < self.wall() || matches!(status, Some(Status::Ended(_)))
         };
         let over: Vec<_> = talk.discards.iter().filter(is_over).map(|(it, _)| it.clone()).collect();
         over.iter().for_each(|repository| self.forget_discard(agent, repository));
     }
 
     fn request_for(&self, agent: &AgentId, talk: &Talk) -> Request {
-        let discard = |(name, until): (&String, &Timestamp)| {
-            super::job(discard_id(name, *until), name, None, Order::Discard)
+        let discard = |(name, it): (&String, &Discard)| Job {
+            known_parts: it.known_parts.clone(),
+            ..super::job(discard_id(name, it.until), name, None, Order::Discard)
         };
         let jobs = talk.labels.iter().filter_map(|it| self.copying.cases.get(it)?.job.as_ref());
         let jobs = jobs.filter(|(of, _)| of == agent).map(|(_, job)| job.clone());

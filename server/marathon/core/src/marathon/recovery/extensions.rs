@@ -32,7 +32,7 @@ impl Marathon {
         stored
             .discards
             .into_iter()
-            .for_each(|(agent, name, until)| self.restore_discard(&agent, name, until));
+            .for_each(|(agent, name, discard)| self.restore_discard(&agent, name, discard));
         self.state.protections = stored.protections;
 
         for id in stored.pauses {

@@ -1,6 +1,6 @@
 //! Snapshots, restores, moves and lost machines, with agents that do every job at once unless a test says otherwise.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use model::copying::{
     Job, LeaseStatus, Moment, Order, Outcome, Place, Report, Request, Status, Stored,
@@ -136,11 +136,28 @@ impl World {
     }
 
     fn orders(&self) -> impl Iterator<Item = (&str, &Order)> {
+        self.copy_jobs().map(|(agent, job)| (agent, &job.order))
+    }
+
+    /// The parts of the snapshots that have been ordered, and of those whose deletion has.
+    fn taken_and_forgotten(&self) -> [BTreeSet<String>; 2] {
+        let [mut taken, mut forgotten] = [BTreeSet::new(), BTreeSet::new()];
+        for (_, job) in self.copy_jobs() {
+            if let Order::Take { .. } = job.order {
+                taken.insert(job.id.clone());
+            } else if let Order::Thin { forget, up_to, .. } = &job.order {
+                assert_eq!(*up_to, 0, "an older agent would delete what it is not told to keep");
+                forgotten.extend(forget.iter().cloned());
+            }
+        }
+        [taken, forgotten]
+    }
+
+    fn copy_jobs(&self) -> impl Iterator<Item = (&str, &Job)> {
         let requests = self.calls.iter().filter_map(|call| {
             if let Call::Volumes { agent, request } = call { Some((agent, request)) } else { None }
         });
-        requests
-            .flat_map(|(agent, request)| request.jobs.iter().map(|it| (agent.as_str(), &it.order)))
+        requests.flat_map(|(agent, request)| request.jobs.iter().map(|it| (agent.as_str(), it)))
     }
 
     pub(super) fn running_on(&self) -> Vec<&str> {
@@ -176,7 +193,7 @@ fn a_schedule_keeps_copies_on_other_agents_thins_them_and_rests_with_its_app() {
         "{snapshots}"
     );
     assert!(world.orders().any(
-        |(_, it)| matches!(it, Order::Thin { at, keep, .. } if at.len() == 3 && keep.len() <= 18)
+        |(_, it)| matches!(it, Order::Thin { at, forget, .. } if at.len() == 3 && forget.len() == 3 * 8)
     ));
     world.scale("/db", 0).unwrap();
     world.wait(70);
@@ -184,6 +201,58 @@ fn a_schedule_keeps_copies_on_other_agents_thins_them_and_rests_with_its_app() {
     world.restart();
     world.wait(DAY);
     assert_eq!((world.copies().latest, world.copies().is_overdue), (last, false));
+}
+
+#[test]
+fn masters_from_a_backup_thin_only_the_snapshots_that_they_know() {
+    let mut world =
+        World::protected(Protection { every_seconds: Some(60), ..Protection::default() });
+    world.wait(3 * 60);
+    let (backup, [known, _]) = (world.records.clone(), world.taken_and_forgotten());
+    world.calls.clear();
+    world.wait(4 * 60);
+    let [unknown, _] = world.taken_and_forgotten();
+    world.records = backup;
+    world.restart();
+    world.wait(30 * 60);
+    let [_, forgotten] = world.taken_and_forgotten();
+    assert_eq!(unknown.len(), 4);
+    assert!(forgotten.is_disjoint(&unknown) && !forgotten.is_disjoint(&known), "{forgotten:?}");
+}
+
+#[test]
+fn what_a_failed_pruning_has_left_goes_with_the_next_under_any_leader() {
+    let mut world =
+        World::protected(Protection { every_seconds: Some(60), ..Protection::default() });
+    let is_thin: Selector = |it| matches!(it, Order::Thin { .. });
+    world.errands.upset = Some((is_thin, Status::Ended(Err("locked".to_owned()))));
+    let forgotten_within = |world: &mut World, minutes: u64| {
+        world.calls.clear();
+        world.wait(minutes * 60);
+        let [_, forgotten] = world.taken_and_forgotten();
+        assert!(!forgotten.is_empty());
+        forgotten
+    };
+    let left = forgotten_within(&mut world, 16);
+    world.errands.upset = None;
+    world.restart();
+    assert!(forgotten_within(&mut world, 10).is_superset(&left));
+    assert!(forgotten_within(&mut world, 10).is_disjoint(&left));
+}
+
+#[test]
+fn a_replaced_holder_is_told_which_snapshots_may_go_with_its_repository() {
+    let mut world =
+        World::protected(Protection { every_seconds: Some(30), ..Protection::default() });
+    let (holder, [taken, _]) =
+        (world.copies().latest.unwrap().hosts.remove(0), world.taken_and_forgotten());
+    world.lose_agent(&holder.replace("host", "S"));
+    world.wait(400);
+    world.calls.clear();
+    world.restart();
+    world.wait(20);
+    let (_, discard) = world.copy_jobs().find(|(_, it)| it.order == Order::Discard).unwrap();
+    assert_eq!(discard.known_parts, Some(Vec::from_iter(taken)));
 }
 
 #[test]
