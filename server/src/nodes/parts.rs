@@ -41,8 +41,9 @@ use super::address::Address;
 use super::{Process, client_port, register, warn_when_open};
 use crate::flags::{self, MasterFlags};
 
-/// How long to wait for a page's data before sending the page anyway.
-const PAGE_DEADLINE: Duration = Duration::from_millis(300);
+/// How long to wait for a page's data before sending the page anyway. A page without its data is of no use, so this
+/// outlasts a starved machine and a failover, and only ends the wait for something that hangs.
+const PAGE_DEADLINE: Duration = Duration::from_secs(10);
 /// How often the masters' status is sent to the consoles. The status includes the replication lag, which changes
 /// constantly, so the updates have to be throttled.
 const MASTERS_REFRESH: Duration = Duration::from_secs(1);

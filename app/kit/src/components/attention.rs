@@ -53,7 +53,7 @@ pub fn NeedsAttention(
         view! {
             <section class="panel attention" data-testid="attention" aria-label=words.title>
                 <div class=if is_start { "panel-head" } else { "sr" }>
-                    <h2>{words.title}<span class="n">{move || format::count(total.get() as u64)}</span></h2>
+                    <h2>{words.title}<span class="n">{move || attention.with(count)}</span></h2>
                 </div>
                 <Concerns concerns=open/>
                 {more}
@@ -61,6 +61,15 @@ pub fn NeedsAttention(
             </section>
         }
         .into_any()
+    }
+}
+
+/// How many concerns there are, as far as that is known.
+fn count(attention: &Attention) -> String {
+    match (attention.total as u64, attention.unanswered) {
+        (total, None) => format::count(total),
+        (0, Some(_)) => "?".to_owned(),
+        (least, Some(_)) => format::count(least) + "+",
     }
 }
 
@@ -223,4 +232,19 @@ pub fn explained(cause: Option<&Cause>, message: Option<String>) -> AnyView {
         None => (message, None),
     };
     view! { {text.map(|text| view! { <p class="named">{text}</p> })}{raw.map(folded)} }.into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::attention::Leader;
+
+    use super::*;
+
+    #[test]
+    fn a_count_is_exact_only_if_both_leaders_have_answered() {
+        let shown =
+            |total, unanswered| count(&Attention { concerns: Vec::new(), total, unanswered });
+        let silent = Some(Leader::Marathon);
+        assert_eq!([shown(2, None), shown(2, silent), shown(0, silent)], ["2", "2+", "?"]);
+    }
 }

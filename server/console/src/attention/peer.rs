@@ -1,7 +1,7 @@
 //! Asks the other leader for a list, such as its concerns.
 //!
-//! However many pages ask, there is at most one request under way, and at most one a second. A page does not wait for
-//! a slow answer.
+//! However many pages ask, there is at most one request under way, and at most one a second. A page waits for a slow
+//! answer only if it has nothing else to show.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -21,8 +21,9 @@ use crate::other_leader::{Address, OtherLeader};
 const FRESH: Duration = Duration::from_secs(1);
 /// How long an answer is used while no newer one can be had. This outlasts a failover.
 const STALE: Duration = Duration::from_secs(10);
-const PAGE_PATIENCE: Duration = Duration::from_millis(100);
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a page waits that has a recent answer, or knows that none is coming.
+pub(super) const PAGE_PATIENCE: Duration = Duration::from_millis(100);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The other leader; clones share its answers.
 #[derive(Clone)]
@@ -67,7 +68,13 @@ impl<T: Clone + DeserializeOwned + Send + Sync + 'static> Peer<T> {
         if !self.is_fresh() {
             let peer = self.clone();
             let asking = self.requests.spawn(async move { peer.refresh().await });
-            let patience = if reader == Reader::Page { PAGE_PATIENCE } else { 2 * REQUEST_TIMEOUT };
+            let is_informed =
+                self.known().asked.is_some_and(|at| at.elapsed() + PAGE_PATIENCE < STALE);
+            let patience = if reader == Reader::Page && is_informed {
+                PAGE_PATIENCE
+            } else {
+                2 * REQUEST_TIMEOUT
+            };
             let _ = timeout(patience, asking).await;
         }
         self.known().answer.clone().filter(|(at, _)| at.elapsed() < STALE).map(|(_, list)| list)

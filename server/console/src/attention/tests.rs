@@ -219,6 +219,21 @@ async fn many_readers_cause_one_request_to_the_other_leader() {
 }
 
 #[tokio::test]
+async fn a_first_page_waits_for_a_busy_leader() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let slowly = async || {
+        tokio::time::sleep(3 * peer::PAGE_PATIENCE).await;
+        Json([unplaced("/a", 0)])
+    };
+    let router = Router::new().route(OWN_PATH, get(slowly));
+    let _server = host::tasks::owned(async { axum::serve(listener, router).await });
+    let peer = Peer::new(Leader::Marathon, Arc::new(move || Some(address.clone())), Login::None);
+    let found = answer(&Caller::default(), Vec::new(), Some(&peer), Reader::Page).await;
+    assert_eq!((found.total, found.unanswered), (1, None));
+}
+
+#[tokio::test]
 async fn a_refusal_is_no_answer_unless_it_comes_from_a_foreign_master() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
