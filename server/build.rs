@@ -106,12 +106,12 @@ fn embed_bundle(bundle: Option<&Path>, out: &Path) -> io::Result<()> {
     fs::write(out.join("bundle.rs"), list)
 }
 
-/// Copies the files of a folder and returns their names.
+/// Copies the files of a folder and returns their names. Leaves out those that the server can unpack from their gzip.
 fn copy(from: &Path, to: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        if entry.file_type()?.is_file() {
+        if entry.file_type()?.is_file() && !entry.path().with_added_extension("gz").exists() {
             let name = entry.file_name().to_string_lossy().into_owned();
             fs::copy(entry.path(), to.join(&name))?;
             names.push(name);

@@ -13,6 +13,7 @@ use console_data::{AppDetail, AppPart, LogQuery};
 use kit::backend::ConsoleError;
 use kit::boot::Boot;
 use kit::components::{CopyButton, Icon, reason, zone};
+use kit::live::{First, load_first};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use leptos_router::location::Location;
@@ -30,7 +31,7 @@ type Loaded = Result<Page, ConsoleError>;
 #[derive(Clone, Copy)]
 pub(super) struct Logs {
     query: Memo<LogQuery>,
-    first: Resource<Option<(LogQuery, Loaded)>>,
+    first: First<Option<(LogQuery, Loaded)>>,
     /// Whether `first` has been shown, and so is too old for another visit of the tab.
     is_used: StoredValue<bool>,
 }
@@ -47,12 +48,12 @@ impl Logs {
                 _ => last.cloned().unwrap_or_default(),
             }
         });
-        let load = move |()| {
+        let load = move || {
             let query = query.get_untracked();
             let loading = (!query.app.is_empty()).then(|| api::logs(query.clone()));
             async move { Some((query, loading?.await)) }
         };
-        Self { query, first: Resource::new_blocking(|| (), load), is_used: StoredValue::new(false) }
+        Self { query, first: load_first(load), is_used: StoredValue::new(false) }
     }
 
     pub(super) fn tab(self, detail: Memo<AppDetail>) -> AnyView {

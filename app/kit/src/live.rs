@@ -8,6 +8,7 @@
 mod browser;
 #[cfg(any(feature = "hydrate", test))]
 mod contact;
+mod first;
 mod rows;
 mod stream;
 pub(crate) mod transient;
@@ -18,6 +19,7 @@ use std::time::Duration;
 use console_data::Topic;
 use leptos::prelude::*;
 
+pub use first::{First, Handover, load_first};
 pub use rows::Rows;
 pub use stream::{Stream, StreamState};
 pub(crate) use with_charts::PERIOD_PARAMETER;
@@ -185,7 +187,7 @@ where
     V: IntoView + 'static,
 {
     let changes = if topics.is_empty() { Now::ticks() } else { Stream::here().changes(topics) };
-    let first = Resource::new_blocking(|| (), move |()| load(query.get_untracked()));
+    let first = load_first(move || load(query.get_untracked()));
     view! {
         <Suspense fallback=Skeleton>
             {move || {

@@ -5,6 +5,7 @@ mod disk;
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
+use std::io::Read as _;
 use std::sync::OnceLock;
 
 use app::Bundle;
@@ -12,6 +13,8 @@ use axum::extract::Path;
 use axum::http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, VARY};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use flate2::bufread::GzDecoder;
 use kit::boot::ConsoleKind;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
@@ -51,7 +54,8 @@ struct Manifest {
 /// A file and its compressed variants.
 #[derive(Debug, Clone)]
 struct Asset {
-    body: &'static [u8],
+    /// Not embedded where `gzip` is, since every browser takes that. It is unpacked for the first client that does not.
+    plain: OnceLock<Bytes>,
     brotli: Option<&'static [u8]>,
     gzip: Option<&'static [u8]>,
     content_type: &'static str,
@@ -117,13 +121,16 @@ impl Assets {
             find("manifest.json").and_then(|text| serde_json::from_slice(text).ok());
         let mut files = BTreeMap::new();
         for (plain, hashed) in manifest.iter().flat_map(|manifest| &manifest.files) {
-            let Some(body) = find(hashed).or_else(|| find(plain)) else { continue };
             let compressed = |extension: &str| {
                 find(&format!("{hashed}.{extension}"))
                     .or_else(|| find(&format!("{plain}.{extension}")))
             };
+            let body = find(hashed).or_else(|| find(plain)).map(Bytes::from_static);
+            if body.is_none() && compressed("gz").is_none() {
+                continue;
+            }
             let asset = Asset {
-                body,
+                plain: body.map(OnceLock::from).unwrap_or_default(),
                 brotli: compressed("br"),
                 gzip: compressed("gz"),
                 content_type: content_type(plain),
@@ -149,7 +156,18 @@ impl Assets {
 
 impl Asset {
     fn plain(body: &'static [u8], content_type: &'static str) -> Self {
-        Self { body, brotli: None, gzip: None, content_type, is_hashed: false }
+        let plain = Bytes::from_static(body).into();
+        Self { plain, brotli: None, gzip: None, content_type, is_hashed: false }
+    }
+
+    fn uncompressed(&self) -> Bytes {
+        let unpack = || {
+            let mut plain = Vec::new();
+            let mut gzip = GzDecoder::new(self.gzip.unwrap_or_default());
+            gzip.read_to_end(&mut plain).expect("the bundler has written this gzip");
+            plain.into()
+        };
+        self.plain.get_or_init(unpack).clone()
     }
 }
 
@@ -190,9 +208,9 @@ pub(super) async fn file(Path(name): Path<String>, headers: HeaderMap) -> Respon
 
 fn answer(asset: &Asset, request: &HeaderMap) -> Response {
     let (encoding, body) = match (asset.brotli, asset.gzip) {
-        (Some(body), _) if accepts(request, "br") => (Some("br"), body),
-        (_, Some(body)) if accepts(request, "gzip") => (Some("gzip"), body),
-        _ => (None, asset.body),
+        (Some(body), _) if accepts(request, "br") => (Some("br"), Bytes::from_static(body)),
+        (_, Some(body)) if accepts(request, "gzip") => (Some("gzip"), Bytes::from_static(body)),
+        _ => (None, asset.uncompressed()),
     };
     let caching = if asset.is_hashed {
         "public, max-age=31536000, immutable"
@@ -215,6 +233,7 @@ fn answer(asset: &Asset, request: &HeaderMap) -> Response {
 #[cfg(test)]
 mod tests {
     use axum::http::header::ACCEPT_ENCODING;
+    use flate2::{Compression, bufread::GzEncoder};
 
     use super::*;
 
@@ -244,7 +263,7 @@ mod tests {
         assert_eq!(bundle.program, None);
         assert!(bundle.styles[0].starts_with("/ui/assets/main-"));
         let name = bundle.styles[0].trim_start_matches("/ui/assets/");
-        assert!(assets.files[name].body.len() > 10_000);
+        assert!(assets.files[name].uncompressed().len() > 10_000);
     }
 
     #[test]
@@ -273,5 +292,14 @@ mod tests {
         assert_eq!(encoding_of("apps_console-1.js", "gzip, br;q=0"), None);
         assert_eq!(encoding_of("apps_console_bg-2.wasm", "br, gzip").as_deref(), Some("gzip"));
         assert_eq!(encoding_of("apps_console_bg-2.wasm", ""), None);
+    }
+
+    #[tokio::test]
+    async fn a_file_that_is_embedded_only_with_gzip_is_unpacked_for_who_needs_that() {
+        let mut gzip = Vec::new();
+        GzEncoder::new(&b"a {}"[..], Compression::fast()).read_to_end(&mut gzip).unwrap();
+        let bundle = [BUNDLE, &[("main-3.css.gz", &*gzip.leak())]].concat().leak();
+        let response = answer(&Assets::of(bundle).files["main-3.css"], &HeaderMap::new());
+        assert_eq!(axum::body::to_bytes(response.into_body(), 100).await.unwrap(), "a {}");
     }
 }

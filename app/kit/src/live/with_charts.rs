@@ -3,7 +3,7 @@
 use console_data::{Charts, Topic, UseOf, UsePeriod, UseQuery};
 use leptos::prelude::*;
 
-use super::{Live, Stream, keep_updated, render};
+use super::{Live, Stream, keep_updated, load_first, render};
 use crate::api::{self, Pending};
 use crate::boot::Boot;
 use crate::components::{Modal, Skeleton};
@@ -35,8 +35,8 @@ where
     });
     let changes = Stream::here().changes(topics);
     let measured = Stream::here().changes(&[Topic::Metrics, Topic::Deployment]);
-    let first = Resource::new_blocking(|| (), move |()| load(query.get_untracked()));
-    let first_charts = Resource::new_blocking(|| (), move |()| api::charts(wanted.get_untracked()));
+    let first = load_first(move || load(query.get_untracked()));
+    let first_charts = load_first(move || api::charts(wanted.get_untracked()));
     view! {
         <Suspense fallback=Skeleton>
             {move || {

@@ -2,6 +2,8 @@
 //!
 //! The checks run in the same order as in Mesos, and fail with the same messages.
 
+mod json;
+
 use axum::body::Body;
 use axum::http::header::{self, HeaderMap};
 use axum::http::request::Parts;
@@ -186,14 +188,7 @@ impl Media {
         match self {
             Self::Protobuf => T::decode(body.clone())
                 .map_err(|_| invalid("Failed to parse body into Call protobuf".to_owned())),
-            Self::Json => {
-                let value: serde_json::Value = serde_json::from_slice(body)
-                    .map_err(|error| invalid(format!("Failed to parse body into JSON: {error}")))?;
-                serde_json::from_value(value).map_err(|error| {
-                    let error = locate::<T>(body).unwrap_or_else(|| error.to_string());
-                    invalid(format!("Failed to convert JSON into Call protobuf: {error}"))
-                })
-            }
+            Self::Json => json::read(body).map_err(invalid),
         }
     }
 
@@ -218,32 +213,6 @@ impl Media {
     /// Appends an event to `buffer` as one RecordIO record.
     pub fn write<T: Serialize + Message>(self, event: &T, buffer: &mut BytesMut) {
         recordio::encode_into(&self.encode(event), buffer);
-    }
-}
-
-/// Reads an invalid call once more, to name the member that is wrong. Tracking the path would slow down valid calls.
-fn locate<T: DeserializeOwned>(body: &[u8]) -> Option<String> {
-    let value: serde_json::Value = serde_json::from_slice(body).ok()?;
-    let error = serde_path_to_error::deserialize::<_, T>(value).err()?;
-    error.path().iter().next()?;
-    let (path, cause) = (error.path().to_string(), error.inner().to_string());
-    let member = path.rsplit('.').next()?.split('[').next()?;
-    Some(match example_of(member).filter(|_| cause.ends_with("expected an object")) {
-        Some(example) => format!("'{path}': {cause} such as {example}"),
-        None => format!("'{path}': {cause}"),
-    })
-}
-
-/// The form of the objects that people mistake for plain values.
-fn example_of(member: &str) -> Option<&'static str> {
-    match member {
-        "max_grace_period" => Some(r#"{"seconds": 600}"#),
-        "duration" | "grace_period" | "max_completion_time" | "start" | "timeout" => {
-            Some(r#"{"nanoseconds": 600000000000}"#)
-        }
-        "machines" | "machine_ids" => Some(r#"{"hostname": "node1", "ip": "10.0.0.1"}"#),
-        _ if member.ends_with("_id") || member.ends_with("_ids") => Some(r#"{"value": "ID"}"#),
-        _ => None,
     }
 }
 
