@@ -199,7 +199,10 @@ impl World {
         self.vary_network(&mut posted);
         self.vary_dependencies(&mut posted);
         self.vary_spread(&mut posted, &mut instances);
-        if self.check.has_pods && app.as_str() != "/batch" {
+        if self.check.has_pods
+            && app.as_str() != "/batch"
+            && posted["container"]["volumes"].is_null()
+        {
             return (crate::pods::like(&posted), Some((instances, mark)));
         }
         let posted = serde_json::from_value(posted).expect("the JSON is an app");

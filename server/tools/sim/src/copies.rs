@@ -121,6 +121,15 @@ impl World {
         Some((node, self.nodes[node].marathon.as_ref()?.published.clone()))
     }
 
+    /// Now and then, has the operator protect, move or restore the data.
+    pub(crate) fn ask_for_copy(&mut self, random: &mut Random) {
+        let Some((node, state)) = self.marathon_leader() else { return };
+        if let Some(command) = request(&state, random) {
+            self.trace.note(self.now, || format!("operator: {command:?}"));
+            self.enqueue_for_marathon(node, command);
+        }
+    }
+
     /// Strikes where the data is: cuts a machine off for long, or crashes its agent or a master at one of the next steps.
     fn strike(&mut self, random: &mut Random) {
         let (machine, node) = (random.index(self.machines.len()), random.index(self.nodes.len()));
@@ -138,7 +147,7 @@ impl World {
     }
 }
 
-/// Like [`run_with_residents`](crate::run_with_residents), with an operator who protects, moves and restores the data.
+/// Like [`run`](crate::run), with a resident app and an operator who protects, moves and restores the data.
 ///
 /// # Errors
 /// When an invariant is violated.
@@ -154,16 +163,13 @@ pub(crate) fn operate(seed: u64, mut world: World) -> Result<(Report, Transfers)
         if world.faults.is_over {
             world.strike(&mut random);
         }
-        let Some((node, state)) = world.marathon_leader() else { continue };
+        let Some((_, state)) = world.marathon_leader() else { continue };
         for home in state.residences.values().flat_map(|it| it.values()) {
             if let State::Kept { reason, .. } = state.state_of(home) {
                 left.insert(home.label.clone(), reason);
             }
         }
-        if let Some(command) = request(&state, &mut random) {
-            world.trace.note(world.now, || format!("operator: {command:?}"));
-            world.enqueue_for_marathon(node, command);
-        }
+        world.ask_for_copy(&mut random);
     }
     world.heal();
     let count = |reason| left.values().filter(|it| **it == reason).count();

@@ -23,6 +23,7 @@ mod faults;
 mod invariants;
 mod machine;
 mod masters;
+mod mixed;
 mod names;
 mod network;
 mod node;
@@ -42,9 +43,9 @@ pub use crate::copies::{Transfers, run_with_copies};
 pub use crate::drains::run_with_drains;
 pub use crate::every_agent::run_on_every_agent;
 pub use crate::machine::settings as agent_settings;
+pub use crate::mixed::{Tally, run_mixed};
 pub use crate::names::run_with_names;
 pub use crate::pods::run_with_pods;
-pub use crate::residents::run_with_residents;
 pub use crate::schedules::run_with_jobs;
 pub use crate::world::{Options, Violation};
 

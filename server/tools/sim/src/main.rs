@@ -2,7 +2,8 @@
 //! if it fails. To switch a bug on, put `--bug NAME` before either option. If the first argument is `consensus`, only
 //! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated. With `copies`, an app's
 //! volumes are copied, moved and restored. With `pods`, two of the three apps are pods. With `names`, they are on the
-//! cluster's network. With `every-agent`, two run on every agent.
+//! cluster's network. With `every-agent`, two run on every agent. With `apps`, there are only plain apps. Without such
+//! a word, the seed chooses among jobs, volumes, pods and the network.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -30,7 +31,8 @@ fn main() -> ExitCode {
         ["every-agent", rest @ ..] => {
             (|seed, options| Ok(sim::run_on_every_agent(seed, options)?.0), rest)
         }
-        args => (sim::run, args),
+        ["apps", rest @ ..] => (sim::run, rest),
+        args => (|seed, options| Ok(sim::run_mixed(seed, options)?.0), args),
     };
     let (bug, args) = match args {
         ["--bug", name, rest @ ..] => match Bug::ALL.iter().find(|bug| format!("{bug:?}") == *name)
@@ -58,7 +60,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | copies | borrower | pods | names | every-agent | jobs] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | apps | copies | borrower | pods | names | every-agent | jobs] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -29,12 +29,16 @@ pub fn run_with_names(seed: u64, options: Options) -> Result<(Report, usize), Bo
     let mut world = World::new(seed, options);
     (world.check.names, world.check.has_pods) = (Some(Addresses::new()), seed.is_multiple_of(3));
     world.run_until(world.faults.ends_at);
-    let containers = world.machines.iter().flat_map(|it| it.engine.containers.values());
-    let attached = containers.filter(|it| it.spec.options.ip.is_some()).count();
+    let attached = world.attached_containers();
     crate::settle(seed, world).map(|report| (report, attached))
 }
 
 impl World {
+    pub(crate) fn attached_containers(&self) -> usize {
+        let containers = self.machines.iter().flat_map(|it| it.engine.containers.values());
+        containers.filter(|it| it.spec.options.ip.is_some()).count()
+    }
+
     /// Puts most definitions on the network, so that upgrades also lead onto it and off it.
     pub(crate) fn vary_network(&mut self, app: &mut Value) {
         if self.check.names.is_some() && self.random.percent(80) {

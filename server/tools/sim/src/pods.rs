@@ -16,8 +16,14 @@ pub fn run_with_pods(seed: u64, options: Options) -> Result<(Report, usize), Box
     let mut world = World::new(seed, options);
     world.check.has_pods = true;
     world.run_until(world.faults.ends_at);
-    let started = world.check.started.tasks().filter_map(model::identity::container_of).count();
+    let started = world.started_pod_tasks();
     crate::settle(seed, world).map(|report| (report, started))
+}
+
+impl World {
+    pub(crate) fn started_pod_tasks(&self) -> usize {
+        self.check.started.tasks().filter_map(model::identity::container_of).count()
+    }
 }
 
 /// A pod of two containers that is scheduled like `app`. In a group it has the bridge, and so a holder.

@@ -14,7 +14,6 @@ use model::{InstanceId, Instant, Scalar};
 use wire::volumes::Reason;
 
 use crate::world::World;
-use crate::{Failure, Options};
 
 /// The app that has the volume.
 pub(crate) const APP: &str = "/group/api";
@@ -27,19 +26,6 @@ pub(crate) struct Residents {
     /// When a leader last counted each volume as one of its app.
     held_at: BTreeMap<String, Instant>,
     has_clock_jumped: bool,
-}
-
-/// Like [`run`](crate::run), with a resident app. Returns how many instances have come back to their data during the faults.
-///
-/// # Errors
-/// When an invariant is violated.
-pub fn run_with_residents(seed: u64, options: Options) -> Result<usize, Box<Failure>> {
-    let mut world = World::new(seed, options);
-    world.check.residents = Some(Residents::default());
-    world.run_until(world.faults.ends_at);
-    let runs = world.check.residents.iter().flat_map(|it| it.folders.values());
-    let returned = runs.filter(|(_, run)| *run > 1).count();
-    crate::settle(seed, world).map(|_| returned)
 }
 
 impl Residents {
@@ -56,6 +42,11 @@ impl Residents {
 }
 
 impl World {
+    pub(crate) fn returned_residents(&self) -> usize {
+        let runs = self.check.residents.iter().flat_map(|it| it.folders.values());
+        runs.filter(|(_, run)| *run > 1).count()
+    }
+
     /// Runs after each batch of an agent.
     pub(crate) fn check_residents(&mut self, machine: usize) {
         let Some(residents) = &mut self.check.residents else { return };

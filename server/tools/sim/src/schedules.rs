@@ -16,6 +16,8 @@ use crate::world::{Violation, World};
 use crate::{Failure, Options, Report};
 
 const PERIOD_MS: i64 = 5_000;
+/// How long after the faults a leader must have paused the jobs.
+pub(crate) const PAUSING_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// All that has ever been seen of runs.
 #[derive(Debug, Default)]
@@ -33,22 +35,29 @@ pub fn run_with_jobs(seed: u64, options: Options) -> Result<(Report, usize), Box
     let mut world = World::new(seed, options);
     (world.check.runs, world.check.names) =
         (Some(Runs::default()), seed.is_multiple_of(3).then(Default::default));
-    let end = world.faults.ends_at + Duration::from_secs(300);
-    // After the faults the jobs are paused, so that the cluster can settle.
-    while world.violation.is_none()
-        && world.now < end
-        && !(world.define_jobs() && world.faults.is_over)
-    {
-        if world.random.percent(4) {
-            world.wall_offset += i64::try_from(world.random.below(40_000)).unwrap_or(0) - 20_000;
-        }
+    let end = world.faults.ends_at + PAUSING_TIMEOUT;
+    while world.violation.is_none() && world.now < end && !world.tend_jobs() {
         world.run_until(world.now + Duration::from_secs(1));
     }
-    let started = world.check.runs.as_ref().map_or(0, |it| it.containers.len());
+    let started = world.started_runs();
     crate::settle(seed, world).map(|report| (report, started))
 }
 
 impl World {
+    /// Runs once a second. After the faults it pauses the jobs, so that the cluster can settle, and returns whether they are.
+    pub(crate) fn tend_jobs(&mut self) -> bool {
+        let is_over = self.define_jobs() && self.faults.is_over;
+        if !is_over && self.random.percent(4) {
+            self.wall_offset += i64::try_from(self.random.below(40_000)).unwrap_or(0) - 20_000;
+            self.check.residents.iter_mut().for_each(|it| it.clock_jumped());
+        }
+        is_over
+    }
+
+    pub(crate) fn started_runs(&self) -> usize {
+        self.check.runs.as_ref().map_or(0, |it| it.containers.len())
+    }
+
     /// Sends the definitions that the leader lacks. Returns whether it has them all.
     fn define_jobs(&mut self) -> bool {
         let leader = (0..self.nodes.len()).find(|it| self.truly_leads_marathon(*it));

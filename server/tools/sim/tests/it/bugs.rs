@@ -1,7 +1,7 @@
 //! Proves that the simulation finds bugs. Each test injects a bug that breaks a guarantee, and checks that at least one
-//! of the test suite's seeds detects it.
+//! seed detects it.
 //!
-//! The same seeds pass without the injected bug (`seeds.rs`), so the bug is the cause of every violation.
+//! That seed must pass without the injected bug, so that the bug is the cause of the violation.
 
 use sim::{Bug, Options, run, run_with_copies};
 
@@ -16,7 +16,12 @@ fn assert_detected(bug: Bug, invariant: &str, likely: u64) {
     let options = Options { bug: Some(bug), ..Options::default() };
     let mut seeds = (likely..SEEDS).chain(0..likely);
     let violates = |seed| run(seed, options).is_err_and(|it| it.violation.invariant == invariant);
-    assert!(seeds.any(violates), "{bug:?} does not violate `{invariant}` within {SEEDS} seeds");
+    let seed = seeds.find(|seed| violates(*seed));
+    let seed = seed
+        .unwrap_or_else(|| panic!("{bug:?} does not violate `{invariant}` within {SEEDS} seeds"));
+    if let Err(failure) = run(seed, Options::default()) {
+        panic!("{failure} (cargo xtask sim apps --seed {seed})");
+    }
 }
 
 #[test]

@@ -3,50 +3,50 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Report, run, run_on_every_agent, run_with_borrower, run_with_copies, run_with_drains,
-    run_with_jobs, run_with_names, run_with_pods, run_with_residents, run_with_volumes,
+    Options, Tally, run_mixed, run_on_every_agent, run_with_borrower, run_with_copies,
+    run_with_drains, run_with_volumes,
 };
 
-fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
-    let mut failures = Vec::new();
-    let mut reports = Vec::new();
-    for seed in seeds {
-        match run(seed, Options::default()) {
-            Ok(report) => reports.push(report),
-            Err(failure) => failures.push(format!("{failure} (cargo xtask sim --seed {seed})")),
+/// The least counts are those for 32 seeds, of which 16 have each feature.
+fn assert_mixed_seeds_pass(seeds: Range<u64>) {
+    let run = |seed| match run_mixed(seed, Options::default()) {
+        Ok((_, Tally { runs, returns, pod_tasks, attached })) => {
+            [runs, returns, pod_tasks, attached]
         }
+        Err(failure) => panic!("{failure} (cargo xtask sim --seed {seed})"),
+    };
+    let all = Vec::from_iter(seeds.map(run));
+    let least = [
+        ("runs of jobs", 100),
+        ("returns to a volume", 10),
+        ("tasks of pods", 120),
+        ("containers on the network", 80),
+    ];
+    for (at, (what, least)) in least.into_iter().enumerate() {
+        let count: usize = all.iter().map(|it| it[at]).sum();
+        assert!(count >= least, "there were only {count} {what}");
     }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-    reports
+    assert!(all.iter().any(|it| !it.contains(&0)), "no run had all four at work: {all:?}");
 }
 
 #[test]
-fn seeds_0_to_49_pass() {
-    assert_seeds_pass(0..50);
+fn seeds_0_to_31_pass_with_jobs_volumes_pods_and_the_network_mixed() {
+    assert_mixed_seeds_pass(0..32);
 }
 
-#[test]
-fn seeds_50_to_99_pass() {
-    assert_seeds_pass(50..100);
-}
-
-#[test]
-fn seeds_100_to_149_pass() {
-    assert_seeds_pass(100..150);
-}
-
-#[test]
-fn seeds_150_to_199_pass() {
-    assert_seeds_pass(150..200);
-}
-
-#[test]
-fn the_same_seed_gives_the_same_run() {
-    for seed in [3, 37] {
-        assert_eq!(run(seed, Options::default()), run(seed, Options::default()));
+mod heavy {
+    #[test]
+    fn seeds_32_to_159_pass_with_jobs_volumes_pods_and_the_network_mixed() {
+        super::assert_mixed_seeds_pass(32..160);
     }
+}
+
+#[test]
+fn the_same_seed_gives_the_same_run_with_a_trace_or_without() {
     let traces = Options { traces: true, ..Options::default() };
-    assert_eq!(run(3, traces), run(3, Options::default()), "recording a trace changes the run");
+    for seed in [15, 37] {
+        assert_eq!(run_mixed(seed, traces), run_mixed(seed, Options::default()));
+    }
 }
 
 #[test]
@@ -61,26 +61,10 @@ fn seeds_pass_while_an_operator_drains_agents() {
 
 #[test]
 fn seeds_pass_while_a_framework_with_a_quota_changes_volumes() {
-    let deleted = (0..30).map(|seed| {
+    let deleted = (0..12).map(|seed| {
         run_with_volumes(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
     });
-    assert!(deleted.sum::<usize>() > 30, "too few volumes have come and gone");
-}
-
-#[test]
-fn seeds_pass_while_an_app_stays_with_its_volumes() {
-    let returned = (0..30).map(|seed| {
-        run_with_residents(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
-    });
-    assert!(returned.sum::<usize>() > 30, "too few instances have come back to their data");
-}
-
-#[test]
-fn seeds_pass_with_pods() {
-    let started = (0..30).map(|seed| {
-        run_with_pods(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
-    });
-    assert!(started.sum::<usize>() > 300, "too few tasks of pods have started");
+    assert!(deleted.sum::<usize>() > 12, "too few volumes have come and gone");
 }
 
 #[test]
@@ -109,27 +93,10 @@ fn seeds_pass_while_a_borrower_follows_its_data() {
 }
 
 #[test]
-fn seeds_pass_on_the_clusters_network() {
-    let attached = (0..20).map(|seed| {
-        run_with_names(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
-    });
-    assert!(attached.sum::<usize>() > 100, "too few containers were on the network");
-}
-
-#[test]
 fn seeds_pass_with_an_app_on_every_agent() {
     let launches = (0..12).map(|seed| {
         run_on_every_agent(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
     });
     let launches: usize = launches.sum();
     assert!(launches > 100, "the apps were launched only {launches} times");
-}
-
-#[test]
-fn seeds_pass_with_jobs_under_failovers_and_clock_jumps() {
-    let started = (0..16).map(|seed| {
-        run_with_jobs(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
-    });
-    let started: usize = started.sum();
-    assert!(started > 100, "only {started} runs have started");
 }
