@@ -11,7 +11,8 @@ use crate::fit;
 use crate::i18n::compose::{self, ComposeWords};
 use crate::i18n::{AppWords, phrases};
 
-/// Inputs are keyed, so that they keep the focus when an answer arrives.
+/// Inputs are keyed, so that they keep the focus when an answer arrives. The group's comes first, so that no answer moves it
+/// away from under a click.
 #[component]
 pub(super) fn ImportPanel(import: Import) -> impl IntoView {
     let words = ComposeWords::here();
@@ -30,13 +31,13 @@ pub(super) fn ImportPanel(import: Import) -> impl IntoView {
     };
     view! {
         <div class="import" data-testid="compose-plan">
-            <p class="muted" hidden=move || import.plan.with(Option::is_some)>{words.empty}</p>
-            {refusal}
             <label>
                 <b>{words.group}</b>
                 <input class="in code" data-testid="compose-group" spellcheck="false" placeholder=move || plan.read().group.clone()
                     prop:value=import.group on:input=move |event| import.group.set(event_target_value(&event))/>
             </label>
+            <p class="muted" hidden=move || import.plan.with(Option::is_some)>{words.empty}</p>
+            {refusal}
             <section hidden=move || plan.with(|it| it.variables.is_empty() && it.files.is_empty())>
                 <h3>{words.asked}</h3>
                 <For each=move || plan.read().variables.clone() key=String::clone children=variable/>
