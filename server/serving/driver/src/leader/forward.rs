@@ -84,8 +84,10 @@ impl Forwarder {
     }
 
     /// A single master forwards nothing, but when it is short of processor time, it too can lack its lease for a moment.
-    async fn await_own_lease(&self) {
-        let deadline = Instant::now() + LEASE_WAIT;
+    /// A script can ask again, while a person would get a page without data, so the consoles wait longer.
+    async fn await_own_lease(&self, path: &str) {
+        let is_console = path == "/" || path.starts_with("/ui");
+        let deadline = Instant::now() + if is_console { LEADER_WAIT } else { LEASE_WAIT };
         let is_single = || self.cluster.members().borrow().len() == 1;
         while is_single() && !(self.is_ready)() && Instant::now() < deadline {
             sleep(RETRY).await;
@@ -218,7 +220,7 @@ impl Forwarder {
 }
 
 async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next: Next) -> Response {
-    forwarder.await_own_lease().await;
+    forwarder.await_own_lease(request.uri().path()).await;
     if forwarder.handles_locally() {
         return forwarder.handle_locally(request, next).await;
     }
