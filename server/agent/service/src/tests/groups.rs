@@ -136,7 +136,7 @@ async fn a_mixed_group_shares_its_network_and_a_volume_through_a_restart_and_end
     let container = json!({"volumes": [{"mode": "RW", "container_path": "www", "source": source}],
                            "linux_info": {"ipc_mode": "SHARE_PARENT"}});
     let serve = "echo shared > /dev/shm/note; trap 'exit 0' TERM; httpd -f -p 80 -h www & wait";
-    let write = "until cat /dev/shm/note > www/index.html && /bin/busybox wget -qO- http://127.0.0.1/; do sleep 0.1; done; sleep 999";
+    let write = "until [ -s /dev/shm/note ] && cat /dev/shm/note > www/index.html && /bin/busybox wget -qO- http://127.0.0.1/; do sleep 0.1; done; sleep 999";
     let mut tasks = vec![
         task("web", Some(&image), json!({"value": serve, "user": "nobody"}), container.clone()),
         task("sidecar", None, json!({"value": write}), container),
