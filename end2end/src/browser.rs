@@ -7,6 +7,7 @@ mod chromedriver;
 mod errors;
 
 use std::{
+    cell::RefCell,
     fs,
     path::{Path, PathBuf},
     time::Duration,
@@ -19,19 +20,23 @@ use thirtyfour::{ChromiumLikeCapabilities as _, prelude::*};
 use tokio::process::Child;
 use xtask::Workspace;
 
-use self::errors::is_fault;
+use self::errors::Errors;
 use crate::{hosts_file::HostsFile, waiting::until};
 
 /// How long to wait for a page to show the expected content.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// How long to wait for hydration before loading the page again. A browser does not repeat a download of the program
-/// that has broken off.
-const HYDRATION_TIMEOUT: Duration = Duration::from_secs(20);
-/// What a busy server sends in place of a page's data. Without JavaScript, only a reload brings the data. The notice of
-/// a lasting error differs by its link.
-const NO_DATA_YET: &str = "[data-testid=error-row]:not(:has([data-testid=way-back]))";
-const ALERTS: &str =
-    "return [...document.querySelectorAll('[role=alert]')].map(it => it.innerText);";
+/// Whether a page has failed to load, is empty, or has a notice in place of its data. The notice of something that does not
+/// exist differs by its link.
+const IS_SPOILED: &str = "return document.readyState === 'complete' && (
+    location.protocol === 'chrome-error:' || !document.body?.hasChildNodes()
+    || !!document.querySelector('[data-testid=error-row]:not(:has([data-testid=way-back]))'))";
+/// One request in place of WebDriver's own check, which sends and compiles a large script for every element.
+const FIRST_SHOWN: &str = "
+    const hasSize = it => (box => box.width && box.height)(it.getBoundingClientRect()) || [...it.children].some(hasSize);
+    const isShown = it => getComputedStyle(it).display === 'contents' ? [...it.children].some(isShown)
+        : it.checkVisibility({ opacityProperty: true, visibilityProperty: true }) && (it instanceof SVGElement || hasSize(it));
+    return [...document.querySelectorAll(arguments[0])].find(it => isShown(it.closest('select') ?? it)) ?? null";
+const ALERTS: &str = "return [...document.querySelectorAll('[role=alert]')].filter(it => it.checkVisibility()).map(it => it.innerText);";
 /// Chromium without its own tabs and toolbars. It needs half the processor time to start and to load a page.
 const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
 
@@ -71,12 +76,15 @@ impl BrowserProfile {
 pub struct Browser {
     driver: WebDriver,
     has_scripts: bool,
+    errors: RefCell<Errors>,
     downloads: TempDir,
     _process: Child,
 }
 
 impl Browser {
     /// Runs `work` in a new browser. If `work` fails, a screenshot is saved as `<name>.png`.
+    ///
+    /// Also fails if a page has got a 404 or a 503 that `work` has not announced with [`Self::causes`].
     pub async fn run(
         name: &str,
         profile: BrowserProfile,
@@ -96,6 +104,10 @@ impl Browser {
     ) -> Result<()> {
         let browser = Self::open(profile, hosts).await?;
         let mut outcome = work(&browser).await;
+        if outcome.is_ok() {
+            outcome =
+                browser.read_log().await.and_then(|()| browser.errors.borrow().ensure_no_refusal());
+        }
         if outcome.is_err() {
             let screenshot = match browser.keep_screenshot(name).await {
                 Ok(file) => format!("the screenshot is in {}", file.display()),
@@ -129,27 +141,30 @@ impl Browser {
                 .await?;
         let into_our_folder = json!({"behavior": "allow", "downloadPath": downloads.path()});
         driver.cdp().send_raw("Browser.setDownloadBehavior", into_our_folder).await?;
-        Ok(Self { driver, has_scripts: profile.has_scripts, downloads, _process: process })
+        Ok(Self {
+            driver,
+            has_scripts: profile.has_scripts,
+            errors: RefCell::default(),
+            downloads,
+            _process: process,
+        })
     }
 
     /// Loads a page. If it is a console page and JavaScript is enabled, also waits for hydration: before that, a click
     /// would reload the page and typed text would be lost.
     pub async fn go(&self, address: &str) -> Result<()> {
-        until(&format!("{address} is open"), TIMEOUT, async || {
-            match self.driver.goto(address).await {
-                Ok(()) if self.has_scripts => Box::pin(self.hydrated()).await.map(Ok),
-                outcome => Ok(outcome),
-            }
-        })
-        .await?
-        .with_context(|| format!("could not open {address}"))
+        let open = async {
+            self.load(address).await?;
+            if self.has_scripts { Box::pin(self.hydrated()).await } else { Ok(()) }
+        };
+        open.await.with_context(|| format!("could not open {address}"))
     }
 
     /// Waits until the page is hydrated. Returns at once for pages that load no WebAssembly, such as the sign-in page
     /// or a page that is served by a deployed app.
     async fn hydrated(&self) -> Result<()> {
         let script = "return !document.querySelector('html[data-boot]:not([data-hydrated]) link[rel=modulepreload]');";
-        until("the page is hydrated", HYDRATION_TIMEOUT, async || {
+        until("the page is hydrated", TIMEOUT, async || {
             ensure!(self.script(script).await? == true, "its WebAssembly has not started");
             Ok(())
         })
@@ -161,16 +176,22 @@ impl Browser {
         until(&format!("`{css}` is shown"), TIMEOUT, async || self.find_now(css).await).await
     }
 
-    /// Like [`Self::find`], but for a browser without JavaScript: reloads the page until the element appears.
+    /// Like [`Self::find`], but for a browser without JavaScript, which sees a change of the cluster only after a reload.
     pub async fn find_by_reloading(&self, css: &str) -> Result<WebElement> {
-        until(&format!("`{css}` is shown"), TIMEOUT, async || match self.find_now(css).await {
-            Ok(found) => Ok(found),
+        self.reload_until(&format!("`{css}` is shown"), async || self.find_now(css).await).await
+    }
+
+    /// Only a sound page is reloaded: one that has come without its data fails the step.
+    async fn reload_until<T>(&self, what: &str, attempt: impl AsyncFn() -> Result<T>) -> Result<T> {
+        let found = until(what, TIMEOUT, async || match attempt().await {
+            Ok(found) => Ok(Some(found)),
+            Err(_) if self.script(IS_SPOILED).await? == true => Ok(None),
             Err(missing) => {
                 self.driver.refresh().await?;
                 Err(missing)
             }
-        })
-        .await
+        });
+        found.await?.with_context(|| format!("{what}: the page came without its content"))
     }
 
     /// Clicks the first visible element that `css` selects.
@@ -216,19 +237,10 @@ impl Browser {
     /// Like [`Self::text`], but for a browser without JavaScript, where the text changes only when the page is
     /// reloaded.
     pub async fn text_by_reloading(&self, css: &str, wanted: impl Fn(&str) -> bool) -> Result<()> {
-        until(&format!("the text of `{css}` is as expected"), TIMEOUT, async || {
-            let text = match self.find_now(css).await {
-                Ok(element) => element.text().await?,
-                Err(missing) => {
-                    self.driver.refresh().await?;
-                    return Err(missing);
-                }
-            };
-            if wanted(&text) {
-                return Ok(());
-            }
-            self.driver.refresh().await?;
-            anyhow::bail!("the text is `{text}`")
+        self.reload_until(&format!("the text of `{css}` is as expected"), async || {
+            let text = self.find_now(css).await?.text().await?;
+            ensure!(wanted(&text), "the text is `{text}`");
+            Ok(())
         })
         .await
     }
@@ -257,11 +269,7 @@ impl Browser {
     /// Waits until `css` selects no visible element.
     pub async fn gone(&self, css: &str, timeout: Duration) -> Result<()> {
         until(&format!("`{css}` is gone"), timeout, async || {
-            // On a WebDriver error, try again rather than assume that the element is gone. For example, a "stale
-            // element" error may only mean that a new element has replaced the old one.
-            for element in self.driver.find_all(By::Css(css)).await? {
-                ensure!(!element.is_displayed().await?, "the element is still shown");
-            }
+            ensure!(self.first_shown(css).await?.is_none(), "the element is still shown");
             Ok(())
         })
         .await
@@ -283,7 +291,14 @@ impl Browser {
 
     /// Clears a field and types into it key by key. Each key goes to the focused element, as it would for a person.
     pub async fn type_into(&self, css: &str, text: &str) -> Result<()> {
-        self.click(css).await?;
+        // WebDriver aims before it clicks, and the error of the field that was left last may move this one in between.
+        until(&format!("`{css}` has the focus"), TIMEOUT, async || {
+            self.click(css).await?;
+            let script = format!("return !!document.activeElement.closest({})", json!(css));
+            ensure!(self.script(&script).await? == true, "the click has gone elsewhere");
+            Ok(())
+        })
+        .await?;
         // The typing is not retried, so the test fails if the field loses the focus or drops a keystroke.
         let select_all =
             self.driver.action_chain().key_down(Key::Control).send_keys("a").key_up(Key::Control);
@@ -431,11 +446,24 @@ impl Browser {
         sizes.sum::<Option<f64>>().with_context(|| format!("a size is missing in {usage}"))
     }
 
-    /// The errors in the browser's console that show a fault.
+    /// Takes the errors in the browser's console, except those that the journey [causes](Self::causes).
     pub async fn console_errors(&self) -> Result<Vec<String>> {
-        let entries = self.driver.browser_log().await?;
-        let errors = entries.into_iter().filter(|entry| entry.level == "SEVERE");
-        Ok(errors.map(|entry| entry.message).filter(|it| is_fault(it)).collect())
+        self.read_log().await?;
+        Ok(self.errors.borrow_mut().take())
+    }
+
+    /// Announces that from now on, requests with `part` in their address may rightly get `status`. A page refreshes its
+    /// data by itself, so a request can cross the removal of its app, or the end of a leader.
+    pub async fn causes(&self, status: u16, part: &str) -> Result<()> {
+        self.read_log().await?;
+        self.errors.borrow_mut().allow(status, part);
+        Ok(())
+    }
+
+    async fn read_log(&self) -> Result<()> {
+        let errors = self.driver.browser_log().await?.into_iter().filter(|it| it.level == "SEVERE");
+        errors.for_each(|it| self.errors.borrow_mut().note(it.message));
+        Ok(())
     }
 
     /// Saves a screenshot in the target folder, outside the checkout, and returns its path.
@@ -460,27 +488,12 @@ impl Browser {
     }
 
     async fn find_now(&self, css: &str) -> Result<WebElement> {
-        for element in self.driver.find_all(By::Css(css)).await? {
-            if element.is_displayed().await? {
-                return Ok(element);
-            }
-        }
-        // A person would reload a page that has failed to load. A lasting fault still fails the step.
-        let tree = self.driver.cdp().send_raw("Page.getFrameTree", json!({})).await?;
-        if let Some(address) = tree["frameTree"]["frame"]["unreachableUrl"].as_str() {
-            self.driver.refresh().await?;
-            anyhow::bail!("the browser could not load {address}");
-        }
-        // A page that breaks off after its headers stays empty instead, and only its age tells it from one that loads.
-        let empty = "return performance.now() > 2000 && !document.body?.hasChildNodes()";
-        let is_empty = self.script(empty).await? == true;
-        let is_late =
-            !self.has_scripts && !self.driver.find_all(By::Css(NO_DATA_YET)).await?.is_empty();
-        if is_empty || is_late {
-            self.driver.refresh().await?;
-            anyhow::bail!("the page came without its content");
-        }
-        anyhow::bail!("the page shows no such element")
+        self.first_shown(css).await?.context("the page shows no such element")
+    }
+
+    async fn first_shown(&self, css: &str) -> Result<Option<WebElement>> {
+        let found = self.driver.execute(FIRST_SHOWN, vec![json!(css)]).await?;
+        Ok(if found.json().is_null() { None } else { Some(found.element()?) })
     }
 }
 

@@ -1,40 +1,68 @@
-//! Tells the faults of a page from the errors that a browser also logs for a sound one.
+//! The errors in a browser's console. Each is a fault, unless the journey has said beforehand that it causes it.
 
-/// Whether this error in the browser's console shows a fault.
-pub(super) fn is_fault(error: &str) -> bool {
-    !is_unlucky_refresh(error)
+use anyhow::{Result, ensure};
+
+#[derive(Debug, Default)]
+pub(super) struct Errors {
+    faults: Vec<String>,
+    /// Statuses that are no fault, each for the addresses that contain a text.
+    allowed: Vec<(u16, String)>,
 }
 
-/// A page refreshes its data by itself, so a request can cross the removal of the page's app, task or volume, or a
-/// stall of the leader. The answer is then rightly 404 or 503. Data that never arrives fails the step that waits for it.
-fn is_unlucky_refresh(error: &str) -> bool {
-    const DATA: &str = "/ui/api/v1/";
-    let Some((address, reason)) = error.split_once(" - ") else { return false };
-    [DATA, wire::logs::PATH].iter().any(|path| address.contains(path))
-        && ["status of 404", "status of 503"].iter().any(|status| reason.contains(status))
+impl Errors {
+    pub(super) fn allow(&mut self, status: u16, part: &str) {
+        self.allowed.push((status, part.to_owned()));
+    }
+
+    pub(super) fn note(&mut self, error: String) {
+        let is_allowed = |(address, status): (&str, u16)| {
+            self.allowed.iter().any(|(it, part)| *it == status && address.contains(part))
+        };
+        if !failed_request(&error).is_some_and(is_allowed) {
+            self.faults.push(error);
+        }
+    }
+
+    pub(super) fn take(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.faults)
+    }
+
+    /// A page recovers from these two by itself, so no step of a journey would notice them.
+    pub(super) fn ensure_no_refusal(&self) -> Result<()> {
+        let mut requests = self.faults.iter().filter_map(|it| failed_request(it));
+        ensure!(
+            requests.all(|(_, status)| !matches!(status, 404 | 503)),
+            "a page got a 404 or a 503; if the journey causes that, it must say so with `Browser::causes`"
+        );
+        Ok(())
+    }
+}
+
+/// The address and the status in Chromium's message about a request.
+fn failed_request(error: &str) -> Option<(&str, u16)> {
+    let (address, reason) = error.split_once(" - ")?;
+    Some((address, reason.split_once("status of ")?.1.get(..3)?.parse().ok()?))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn error(app: &str, status: u16) -> String {
+        format!(
+            "http://127.0.22.1:8080/ui/api/v1/app?id={app} - Failed to load resource: the server responded with a status of {status} ()"
+        )
+    }
+
     #[test]
-    fn only_a_404_or_503_of_a_pages_own_data_is_no_fault() {
-        for (path, status, expected) in [
-            ("/ui/api/v1/use?period=hour&app=%2Fnotes", 404, false),
-            ("/ui/api/v1/app?id=%2Fnotes", 404, false),
-            ("/ui/api/v1/use?period=hour", 500, true),
-            ("/ui/api/v1/app?id=%2Fnotes", 503, false),
-            ("/ekiden/v1/logs?app=%2Fnotes", 503, false),
-            ("/ekiden/v1/logs?app=%2Fnotes", 404, false),
-            ("/v2/apps/notes", 503, true),
-            ("/ui/assets/app.wasm", 404, true),
-            ("/v2/apps/notes", 404, true),
-        ] {
-            let error = format!(
-                "http://127.0.22.1:8080{path} - Failed to load resource: the server responded with a status of {status}"
-            );
-            assert_eq!(is_fault(&error), expected, "{error}");
+    fn a_refusal_is_a_fault_unless_its_status_and_address_were_announced_before_it() {
+        let mut errors = Errors::default();
+        errors.note(error("notes", 404));
+        errors.allow(404, "notes");
+        for (app, status) in [("notes", 404), ("notes", 503), ("web", 404)] {
+            errors.note(error(app, status));
         }
+        assert!(errors.ensure_no_refusal().is_err());
+        assert_eq!(errors.take(), [error("notes", 404), error("notes", 503), error("web", 404)]);
     }
 }

@@ -1,33 +1,29 @@
 //! Tests the browser that the other tests drive.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use anyhow::{Result, ensure};
 use end2end::browser::{Browser, BrowserProfile};
 use end2end::isolated_machine::IsolatedMachine;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-const HEAD: &str = "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\n";
-
 #[tokio::test]
-async fn a_form_that_ends_on_the_browsers_error_page_is_sent_again() -> Result<()> {
-    let broken = "Content-Length: 1\r\nContent-Length: 2\r\n\r\n";
-    outlasts(Fault { request: "POST", answer: broken }, BrowserProfile::ENGLISH).await
-}
-
-#[tokio::test]
-async fn without_scripts_a_page_that_lacks_its_data_is_loaded_again() -> Result<()> {
-    let late = "\r\n<section data-testid=error-row>No data right now</section>";
-    let profile = BrowserProfile { has_scripts: false, ..BrowserProfile::ENGLISH };
-    outlasts(Fault { request: "GET / ", answer: late }, profile).await
-}
-
-#[tokio::test]
-async fn a_page_whose_download_breaks_off_is_loaded_again() -> Result<()> {
-    let half = "Content-Length: 100\r\n\r\n<html>";
-    outlasts(Fault { request: "GET / ", answer: half }, BrowserProfile::ENGLISH).await
+async fn a_page_without_its_data_and_an_unannounced_503_fail_a_journey() -> Result<()> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let origin = format!("http://{}", listener.local_addr()?);
+    let browsing = Browser::run("spoiled-page", BrowserProfile::ENGLISH, async |browser| {
+        for page in ["late", "empty"] {
+            browser.go(&format!("{origin}/{page}")).await?;
+            let outcome = format!("{:?}", browser.find_by_reloading("main").await);
+            ensure!(outcome.contains("came without its content"), "{page}: {outcome}");
+        }
+        browser.script("return fetch('/refused').then(it => it.text())").await.map(drop)
+    });
+    let outcome = tokio::select! {
+        outcome = browsing => format!("{outcome:?}"),
+        outcome = serve(listener) => return outcome,
+    };
+    ensure!(outcome.contains("a page got a 404 or a 503"), "{outcome}");
+    Ok(())
 }
 
 #[tokio::test]
@@ -51,46 +47,21 @@ async fn a_request_outlasts_changes_to_the_machines_addresses() -> Result<()> {
     .await
 }
 
-/// What the first request that begins with `request` gets after [`HEAD`].
-#[derive(Clone, Copy)]
-struct Fault {
-    request: &'static str,
-    answer: &'static str,
-}
-
-/// Opens a form and sends it.
-async fn outlasts(fault: Fault, profile: BrowserProfile) -> Result<()> {
-    let listener = TcpListener::bind("127.0.0.1:0").await?;
-    let address = format!("http://{}/", listener.local_addr()?);
-    let browsing = Browser::run("spoiled-page", profile, async |browser| {
-        browser.go(&address).await?;
-        browser.click("button").await?;
-        browser.find("#sent").await.map(drop)
-    });
-    tokio::select! {
-        outcome = browsing => outcome,
-        outcome = serve(listener, fault) => outcome,
-    }
-}
-
-async fn serve(listener: TcpListener, fault: Fault) -> Result<()> {
-    let has_struck = Arc::new(AtomicBool::new(false));
+async fn serve(listener: TcpListener) -> Result<()> {
     loop {
         // The browser opens connections in advance, and may never use them.
-        tokio::spawn(answer(listener.accept().await?.0, fault, Arc::clone(&has_struck)));
+        tokio::spawn(answer(listener.accept().await?.0));
     }
 }
 
-async fn answer(mut stream: TcpStream, fault: Fault, has_struck: Arc<AtomicBool>) -> Result<()> {
+async fn answer(mut stream: TcpStream) -> Result<()> {
     let mut request = vec![0; 4_096];
     let length = stream.read(&mut request).await?;
-    let begins_with = |text: &str| request[..length].starts_with(text.as_bytes());
-    let rest = if begins_with(fault.request) && !has_struck.swap(true, Ordering::Relaxed) {
-        fault.answer
-    } else if begins_with("POST") {
-        "\r\n<p id=sent>Sent</p>"
-    } else {
-        "\r\n<form method=post><button>Send</button></form>"
+    let (status, body) = match request[..length].split(|it| *it == b' ').nth(1) {
+        Some(b"/late") => (200, "<section data-testid=error-row>No data right now</section>"),
+        Some(b"/refused") => (503, "busy"),
+        _ => (200, "<html>"),
     };
-    Ok(stream.write_all(format!("{HEAD}{rest}").as_bytes()).await?)
+    let head = "Content-Type: text/html\r\nConnection: close";
+    Ok(stream.write_all(format!("HTTP/1.1 {status} \r\n{head}\r\n\r\n{body}").as_bytes()).await?)
 }

@@ -135,6 +135,7 @@ async fn clicking_a_time_toggles_its_format(cluster: &Cluster, browser: &Browser
 }
 
 async fn the_not_found_page_links_back(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    browser.causes(404, "/ui/nowhere").await?;
     browser.go(&cluster.marathon("/ui/nowhere")).await?;
     browser.click(&hook("way-back")).await?;
     browser.find(&hook("btn-create-app")).await.map(drop)

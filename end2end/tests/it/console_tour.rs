@@ -1,4 +1,4 @@
-//! The consoles never die unnoticed: every page can be left for every other, input outlasts a slow start, and a panic is
+//! The consoles never die unnoticed: every page can be entered and left, input outlasts a slow start, and a panic is
 //! reported.
 
 mod accessibility;
@@ -22,7 +22,7 @@ const ROUTERS: [&str; 2] = [
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Result<()> {
+async fn every_kind_of_page_is_entered_and_left_by_link_and_by_back() -> Result<()> {
     let cluster = cluster().await?;
     let task = &cluster.app("shop/web").await?["tasks"][0];
     let task = task["id"].as_str().context("the app has no task")?;
@@ -32,6 +32,7 @@ async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Res
         browser.go(&cluster.marathon(&format!("/ui/apps/shop/web/-/tasks/{task}"))).await?;
         browser.follow(&hook("executor-link")).await?;
         browser.text("h1", |text| text == task).await?;
+        expect_missing_pages(browser).await?;
         let seeds = seeds(&cluster, browser).await?;
         for (start, routes) in [cluster.master("/"), cluster.marathon("/ui")].iter().zip(&tables) {
             browser.go(start).await?;
@@ -51,6 +52,14 @@ async fn seeds(cluster: &Cluster, browser: &Browser) -> Result<Value> {
     Ok(json!([log, "/ui/nowhere", "/ui/do/scale", "/ui/group/shop", "/ui/users/nobody"]))
 }
 
+/// Some of the seeds are meant to show the page for what does not exist.
+async fn expect_missing_pages(browser: &Browser) -> Result<()> {
+    for part in ["/ui/nowhere", "/ui/do/", "/users/nobody"] {
+        browser.causes(404, part).await?;
+    }
+    Ok(())
+}
+
 /// The paths in the source of a table of routes.
 fn routes(table: &str) -> Vec<&str> {
     table.split("path!(\"").skip(1).filter_map(|rest| rest.split('"').next()).collect()
@@ -61,14 +70,12 @@ async fn tour(browser: &Browser, routes: &[&str], seeds: &Value) -> Result<()> {
     browser.script(include_str!("console_tour/tour.js")).await?;
     let pages = browser.script(&format!("return findPages({}, {seeds})", json!(routes))).await?;
     let pages = pages.as_array().context("no list of pages")?;
-    // Some of the seeds are meant to be answered with 404.
-    let mut errors = browser.console_errors().await?;
-    errors.retain(|error| !error.contains("status of 404"));
-    for from in pages {
-        let others: Vec<_> = pages.iter().filter(|to| *to != from).collect();
+    for (at, from) in pages.iter().enumerate() {
+        // All pairs would grow with the square. The next page is often of the same part of the console, the far one not.
+        let others = [1, pages.len() / 2].map(|step| &pages[(at + step) % pages.len()]);
         let outcome =
             browser.script(&format!("return goAndReturn({from}, {})", json!(others))).await;
-        errors.extend(browser.console_errors().await?);
+        let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "from {from}: {errors:#?} {outcome:?}");
         outcome?;
     }
@@ -175,7 +182,6 @@ async fn early_input_is_kept(cluster: &Cluster, browser: &Browser) -> Result<()>
     let type_early = async |path: &str, fields: &[(&str, &str)], later: &str| {
         browser.load(&cluster.marathon(&format!("{path}#slow"))).await?;
         for (field, text) in fields {
-            browser.find_by_reloading(&hook(field)).await?;
             browser.type_into(&hook(field), text).await?;
         }
         browser.find("html:not([data-hydrated])").await?;

@@ -12,10 +12,20 @@ use end2end::{
 };
 
 #[tokio::test]
-async fn both_consoles_follow_the_browsers_language_and_dark_mode() -> Result<()> {
+async fn pages_update_explain_follow_the_reader_and_work_without_scripts() -> Result<()> {
     let cluster = Cluster::start(1).await?;
+    Browser::run("live-consoles", BrowserProfile::ENGLISH, async |browser| {
+        a_task_comes_and_goes_in_the_cluster_console_without_reloading(&cluster, browser).await?;
+        the_form_shows_the_servers_validation_errors(&cluster, browser).await
+    })
+    .await?;
+    cluster.idle().await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
-    cluster.settled("nginx", 1).await?;
+    Box::pin(without_scripts_every_page_can_be_read(&cluster)).await?;
+    Box::pin(both_consoles_follow_the_browsers_language_and_dark_mode(&cluster)).await
+}
+
+async fn both_consoles_follow_the_browsers_language_and_dark_mode(cluster: &Cluster) -> Result<()> {
     Browser::run("chinese-in-the-dark", BrowserProfile::CHINESE_DARK, async |browser| {
         for address in [cluster.master("/"), cluster.marathon("/ui/apps")] {
             browser.go(&address).await?;
@@ -49,71 +59,64 @@ fn is_chinese(letter: char) -> bool {
     ('\u{4e00}'..='\u{9fff}').contains(&letter)
 }
 
-#[tokio::test]
-async fn a_task_comes_and_goes_in_the_cluster_console_without_reloading() -> Result<()> {
-    let cluster = Cluster::start(1).await?;
-    Browser::run("live-cluster-console", BrowserProfile::ENGLISH, async |browser| {
-        browser.go(&cluster.master("/")).await?;
-        browser.find(&hook("live-dot")).await?;
-        browser.mark().await?;
-        cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
-        let task = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
-        let task = row(task.as_str().unwrap_or_default());
-        browser.find(&format!("{} {task}", hook("table-active-tasks"))).await?;
-        delete(&cluster.marathon("/v2/apps/nginx")).await?.expect(200)?;
-        browser.find(&format!("{} {task}", hook("table-completed-tasks"))).await?;
-        browser
-            .gone(&format!("{} {task}", hook("table-active-tasks")), Duration::from_secs(60))
-            .await?;
-        browser.ensure_not_reloaded().await
-    })
-    .await
-}
-
-#[tokio::test]
-async fn the_form_shows_the_servers_validation_errors() -> Result<()> {
-    let cluster = Cluster::start(1).await?;
-    Browser::run("refused-in-the-form", BrowserProfile::ENGLISH, async |browser| {
-        browser.go(&cluster.marathon("/ui/apps")).await?;
-        browser.click(&hook("btn-create-app")).await?;
-        browser.click(&hook("json-toggle")).await?;
-        browser
-            .paste(
-                &hook("json-editor"),
-                r#"{"id": "/x", "constraints": [["hostname", "NEAR"]], "cmd": "sleep 1"}"#,
-            )
-            .await?;
-        browser.click(&hook("btn-submit-app")).await?;
-        browser
-            .text(&hook("form-errors"), |text| {
-                text.contains("constraints(0)") && text.contains("operator must be one of")
-            })
-            .await?;
-        Ok(())
-    })
-    .await
-}
-
-#[tokio::test]
-async fn without_scripts_every_page_can_be_read() -> Result<()> {
-    let cluster = Cluster::start(1).await?;
+async fn a_task_comes_and_goes_in_the_cluster_console_without_reloading(
+    cluster: &Cluster,
+    browser: &Browser,
+) -> Result<()> {
+    browser.go(&cluster.master("/")).await?;
+    browser.find(&hook("live-dot")).await?;
+    browser.mark().await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
+    let task = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
+    let task = row(task.as_str().unwrap_or_default());
+    browser.find(&format!("{} {task}", hook("table-active-tasks"))).await?;
+    delete(&cluster.marathon("/v2/apps/nginx")).await?.expect(200)?;
+    browser.find(&format!("{} {task}", hook("table-completed-tasks"))).await?;
+    browser
+        .gone(&format!("{} {task}", hook("table-active-tasks")), Duration::from_secs(60))
+        .await?;
+    browser.ensure_not_reloaded().await
+}
+
+async fn the_form_shows_the_servers_validation_errors(
+    cluster: &Cluster,
+    browser: &Browser,
+) -> Result<()> {
+    browser.go(&cluster.marathon("/ui/apps")).await?;
+    browser.click(&hook("btn-create-app")).await?;
+    browser.click(&hook("json-toggle")).await?;
+    browser
+        .paste(
+            &hook("json-editor"),
+            r#"{"id": "/x", "constraints": [["hostname", "NEAR"]], "cmd": "sleep 1"}"#,
+        )
+        .await?;
+    browser.click(&hook("btn-submit-app")).await?;
+    browser
+        .text(&hook("form-errors"), |text| {
+            text.contains("constraints(0)") && text.contains("operator must be one of")
+        })
+        .await?;
+    Ok(())
+}
+
+async fn without_scripts_every_page_can_be_read(cluster: &Cluster) -> Result<()> {
     let task = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
     let reader = BrowserProfile { has_scripts: false, ..BrowserProfile::ENGLISH };
     Browser::run("without-scripts", reader, async |browser| {
         let task = row(task.as_str().unwrap_or_default());
         browser.go(&cluster.master("/")).await?;
-        browser.find_by_reloading(&format!("{} {task}", hook("table-active-tasks"))).await?;
+        browser.find(&format!("{} {task}", hook("table-active-tasks"))).await?;
         // The sandbox and the log are reached by plain links.
         browser.click(&format!("{task} {}", hook("sandbox-link"))).await?;
         let file = format!("[data-key$=\"stdout\"] {} a", hook("cell-name"));
-        browser.find_by_reloading(&file).await?;
+        browser.find(&file).await?;
         browser.click(&file).await?;
-        browser.find_by_reloading(&hook("log-view")).await?;
+        browser.find(&hook("log-view")).await?;
         browser.go(&cluster.master("/ui/agents")).await?;
-        browser.find_by_reloading(&format!("{} {}", hook("table-agents"), hook("row"))).await?;
+        browser.find(&format!("{} {}", hook("table-agents"), hook("row"))).await?;
         browser.go(&cluster.marathon("/ui/apps")).await?;
-        browser.find_by_reloading(&row("/nginx")).await?;
+        browser.find(&row("/nginx")).await?;
         browser
             .attribute(
                 &format!("{} {}", row("/nginx"), hook("app-status")),
@@ -123,7 +126,7 @@ async fn without_scripts_every_page_can_be_read() -> Result<()> {
             )
             .await?;
         browser.go(&cluster.marathon("/ui/apps/nginx")).await?;
-        browser.find_by_reloading(&format!("{} {}", hook("table-instances"), hook("row"))).await?;
+        browser.find(&format!("{} {}", hook("table-instances"), hook("row"))).await?;
         ensure!(browser.has_scripts_disabled().await?, "JavaScript was not disabled");
         Ok(())
     })

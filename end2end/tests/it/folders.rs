@@ -63,6 +63,7 @@ async fn manage_groups(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.click(&in_row("/old", "destroy-group")).await?;
     shows(browser, &hook("subjects"), "12 applications, 1 subgroup").await?;
     browser.keep_screenshot("folders-destroy").await?;
+    browser.causes(404, "old").await?;
     submit_dialog(browser, "old").await?;
     browser.gone(&row("/old"), TIMEOUT).await?;
 

@@ -367,7 +367,7 @@ impl Walkthrough<'_> {
         browser.text_by_reloading("body", |text| text.contains(wanted)).await
     }
 
-    /// Reads the `stdout` and `stderr` of every instance directly from its agent, and those of the last instance through
+    /// Reads the `stdout` and `stderr` of every instance directly from its agent, and `stream` of the last instance through
     /// each of the two consoles. The log named by `stream` must contain `wanted`.
     async fn view_and_download_logs(&self, app: &str, stream: &str, wanted: &str) -> Result<()> {
         let tasks = self.cluster.app(app).await?["tasks"].clone();
@@ -377,7 +377,7 @@ impl Walkthrough<'_> {
             for name in ["stdout", "stderr"] {
                 let log = Log { task, name, wanted: if name == stream { wanted } else { "" } };
                 log.check_on_agent().await.with_context(|| format!("{name} at the agent"))?;
-                let Some(browser) = browser else { continue };
+                let Some(browser) = browser.filter(|_| name == stream) else { continue };
                 let console = log.check_in_application_console(browser, app).await;
                 console.with_context(|| format!("{name} in the application console"))?;
                 let console = log.check_in_cluster_console(browser).await;
@@ -395,6 +395,7 @@ impl Walkthrough<'_> {
                 browser.go(&apps_console(&format!("/{app}"))).await?;
                 browser.mark().await?;
                 browser.click(&hook("btn-gear")).await?;
+                browser.causes(404, app).await?;
                 browser.click(&hook("btn-destroy")).await?;
                 browser.type_into(&hook("dialog-input"), app).await?;
                 browser.click(&hook("dialog-confirm")).await?;

@@ -106,6 +106,7 @@ async fn scale_and_destroy(cluster: &Cluster, browser: &Browser) -> Result<()> {
     cluster.idle().await?;
 
     browser.click(&hook("btn-gear")).await?;
+    browser.causes(404, "pair").await?;
     browser.click(&hook("btn-destroy")).await?;
     browser.type_into(&hook("dialog-input"), "pair").await?;
     browser.click(&hook("dialog-confirm")).await?;

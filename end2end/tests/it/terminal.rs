@@ -122,6 +122,7 @@ impl Journey {
     }
 
     async fn outlast_the_leader_but_not_the_tab(&self, browser: &Browser) -> Result<()> {
+        browser.causes(503, "/v1/").await?;
         self.cluster.control("kill", &format!("master-{}", self.leader)).await?;
         let processes = async || {
             let (output, end) =
@@ -158,6 +159,7 @@ impl Journey {
         browser.keep_screenshot("terminal-phone").await?;
         axe::check(browser).await?;
 
+        browser.causes(404, "command").await?;
         delete(&format!("{}/v2/apps/shop/command", self.origin)).await?.expect(200)?;
         browser.text(&hook("terminal-ending"), |text| text == "该实例已结束。").await?;
         shows(browser, "[你好]").await

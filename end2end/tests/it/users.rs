@@ -101,6 +101,7 @@ async fn commands_run(browser: &Browser, task: &str, agent: &str) -> Result<()> 
     ensure!(browser.value("#appId").await? == "/staging/b", "the editor has the previous app");
     browser.find("dialog:modal").await?;
     browser.press(Key::Escape).await?;
+    browser.causes(404, "staging").await?;
     command(browser, "destroy staging").await?;
     confirm(browser, "staging").await?;
     command(browser, task).await?;

@@ -5,6 +5,7 @@ use std::{fs, net::TcpListener, path::PathBuf, process::Stdio, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{cluster::Cluster, curl::get, fixture, waiting::until};
+use xtask::Workspace;
 
 #[tokio::test]
 async fn an_app_and_its_container_survive_a_cluster_restart() -> Result<()> {
@@ -69,10 +70,11 @@ async fn the_cluster_restarts_without_its_history_database() -> Result<()> {
 #[tokio::test]
 async fn a_fresh_start_is_empty_and_removes_only_its_own_containers() -> Result<()> {
     let (mut ours, other) = tokio::try_join!(Cluster::start(1), Cluster::start(1))?;
-    for cluster in [&ours, &other] {
-        cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
-        cluster.settled("nginx", 1).await?;
-    }
+    let of_readme = Workspace::locate()?.root().join("server/docs/examples/web.yaml");
+    ours.manage(&["deploy", &of_readme.to_string_lossy()]).await?;
+    ensure!(ours.running("docker.io/nginx").await?.len() == 2, "the README's app does not run");
+    other.post(&fixture("guide/nginx.json")).await?.expect(201)?;
+    other.settled("nginx", 1).await?;
     ours.stop().await?;
     ours.run_fresh().await?;
     ensure!(ours.containers().await?.is_empty(), "containers of the previous cluster still exist");
@@ -85,6 +87,20 @@ async fn a_fresh_start_is_empty_and_removes_only_its_own_containers() -> Result<
         other.running("docker.io/nginx").await?.len() == 1,
         "another cluster lost its container"
     );
+    Ok(())
+}
+
+#[test]
+fn the_readme_and_the_tutorial_print_their_files_as_they_are_in_the_repository() -> Result<()> {
+    let root = Workspace::locate()?.root().to_owned();
+    let clock = ["clock/compose.yaml", "clock/nginx.conf", "clock/tick.sh", "clock/.env"];
+    for (page, files) in [("README.md", &["web.yaml"][..]), ("server/docs/tutorial.md", &clock)] {
+        let printed = fs::read_to_string(root.join(page))?;
+        for file in files {
+            let text = fs::read_to_string(root.join("server/docs/examples").join(file))?;
+            ensure!(printed.contains(&format!("\n{text}```")), "{page} differs from {file}");
+        }
+    }
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use end2end::{
 };
 use serde_json::json;
 
-use super::{ROUTERS, cluster, routes, seeds};
+use super::{ROUTERS, cluster, expect_missing_pages, routes, seeds};
 
 /// What the tour leaves out, in the order of [`ROUTERS`].
 const MORE: [&[&str]; 2] = [
@@ -22,35 +22,40 @@ const MORE: [&[&str]; 2] = [
     ],
 ];
 
+/// The other journeys check their own pages wide and light.
 #[tokio::test]
-async fn axe_finds_nothing_on_any_page_wide_and_light_or_narrow_and_dark() -> Result<()> {
+async fn axe_finds_nothing_on_any_page_narrow_dark_and_in_chinese() -> Result<()> {
+    check_every_page(BrowserProfile { window: (390, 844), ..BrowserProfile::CHINESE_DARK }).await
+}
+
+mod heavy {
+    use super::*;
+
+    #[tokio::test]
+    async fn axe_finds_nothing_on_any_page_wide_and_light() -> Result<()> {
+        check_every_page(BrowserProfile::ENGLISH).await
+    }
+}
+
+async fn check_every_page(profile: BrowserProfile) -> Result<()> {
     let cluster = cluster().await?;
     let waiting = json!({"id": "huge", "cmd": "true", "cpus": 1000});
     send("POST", &cluster.marathon("/v2/apps"), &waiting).await?.expect(201)?;
-    let (mut pages, mut findings) = (Vec::new(), Vec::new());
-    for profile in [
-        BrowserProfile::ENGLISH,
-        BrowserProfile { window: (390, 844), ..BrowserProfile::CHINESE_DARK },
-    ] {
-        Browser::run("axe", profile, async |browser| {
-            if pages.is_empty() {
-                pages = addresses(&cluster, browser).await?;
-            }
-            axe::install(browser).await?;
-            for page in &pages {
-                browser.go(page).await?;
-                browser.find("main h1").await?;
-                let found = axe::check(browser).await.err();
-                findings.extend(found.map(|it| format!("{page} in {}: {it}", profile.language)));
-            }
-            // The top bar must also fit when the stream of changes breaks, which can happen on any page.
-            browser.script("document.querySelector('.live').textContent = '正在重新连接…'").await?;
-            axe::check(browser).await
-        })
-        .await?;
-    }
-    ensure!(findings.is_empty(), "{}", findings.join("\n"));
-    Ok(())
+    Browser::run("axe", profile, async |browser| {
+        expect_missing_pages(browser).await?;
+        let (pages, mut findings) = (addresses(&cluster, browser).await?, Vec::new());
+        axe::install(browser).await?;
+        for page in &pages {
+            browser.go(page).await?;
+            browser.find("main h1").await?;
+            findings.extend(axe::check(browser).await.err().map(|it| format!("{page}: {it}")));
+        }
+        ensure!(findings.is_empty(), "{}", findings.join("\n"));
+        // The top bar must also fit when the stream of changes breaks, which can happen on any page.
+        browser.script("document.querySelector('.live').textContent = '正在重新连接…'").await?;
+        axe::check(browser).await
+    })
+    .await
 }
 
 async fn addresses(cluster: &Cluster, browser: &Browser) -> Result<Vec<String>> {

@@ -45,6 +45,7 @@ pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser)
 
     // An upgrade has taken the files away.
     browser.go(&apps).await?;
+    browser.causes(404, "/former.pack").await?;
     create_while_packs(browser, "realFetch('/ui/assets/former.pack')").await?;
     browser.find("html[data-hydrated] dialog:modal [data-testid=field-appId]").await?;
     ensure!(browser.ensure_not_reloaded().await.is_err(), "the old program has opened the editor");

@@ -29,17 +29,10 @@ function follow(page, how) {
   return arrival(page, how);
 }
 
-// A busy server sends a page without its data.
 async function read(url) {
-  for (const deadline = Date.now() + 20000; ;) {
-    try {
-      const html = new DOMParser().parseFromString(await (await fetchNow(url)).text(), "text/html");
-      if (html.title.startsWith("No data right now")) throw new Error("it has no data");
-      return html;
-    } catch (error) {
-      if (Date.now() > deadline) throw new Error(`could not read ${url}: ${error.message}`);
-    }
-  }
+  const html = new DOMParser().parseFromString(await (await fetchNow(url)).text(), "text/html");
+  if (html.title.startsWith("No data right now")) throw new Error(`${url} came without its data`);
+  return html;
 }
 
 // One page of each kind: of each route, and of each part behind `/-/` that a link leads to.

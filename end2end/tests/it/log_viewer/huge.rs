@@ -154,10 +154,15 @@ async fn is_at_byte(browser: &Browser, wanted: u64) -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_search_endpoint_scans_one_chunk_per_request() -> Result<()> {
+async fn a_huge_file_is_read_and_searched_in_parts() -> Result<()> {
     let sandbox = Sandbox::create().await?;
     huge_log(&sandbox)?;
-    let offsets = write_far_matches(&sandbox)?;
+    range_requests_return_parts_of_a_huge_file(&sandbox).await.context("ranges")?;
+    the_search_endpoint_scans_one_chunk_per_request(&sandbox).await.context("the search")
+}
+
+async fn the_search_endpoint_scans_one_chunk_per_request(sandbox: &Sandbox) -> Result<()> {
+    let offsets = write_far_matches(sandbox)?;
     let path = sandbox.path("huge.log");
     let size = fs::metadata(&path)?.len();
     for base in sandbox.bases() {
@@ -186,10 +191,7 @@ async fn the_search_endpoint_scans_one_chunk_per_request() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test]
-async fn range_requests_return_parts_of_a_huge_file() -> Result<()> {
-    let sandbox = Sandbox::create().await?;
-    huge_log(&sandbox)?;
+async fn range_requests_return_parts_of_a_huge_file(sandbox: &Sandbox) -> Result<()> {
     let path = sandbox.path("huge.log");
     let size = fs::metadata(&path)?.len();
     for base in sandbox.bases() {

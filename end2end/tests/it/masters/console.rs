@@ -34,6 +34,7 @@ async fn a_followers_console_stays_live_and_keeps_form_input_during_a_failover()
         browser.click(&hook("btn-create-app")).await?;
         browser.type_into(&hook("field-appId"), "typed").await?;
 
+        browser.causes(503, "/ui/api/").await?;
         cluster.inject(Fault::Pause, leader).await?;
         // After a slow failover, the first notification says that the page has reconnected.
         browser.text(".toasts", |text| text.contains("Another master has taken over")).await?;
@@ -62,6 +63,7 @@ async fn a_phone_shows_the_loss_of_the_mesos_leader(cluster: &mut Ensemble) -> R
             browser.go(&format!("http://{}/", address(next(leader), 5050))).await?;
             browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
             browser.mark().await?;
+            browser.causes(503, "/ui/api/").await?;
             cluster.inject(Fault::Kill, leader).await?;
             browser
                 .text(&hook("masters"), |text| text.contains("2 / 3") && text.contains("失联"))
@@ -90,6 +92,7 @@ async fn a_tab_leaves_a_silent_master_and_explains_a_lost_quorum() -> Result<()>
             if (notice) window.name = notice.textContent + getComputedStyle(document.querySelector('.shell')).filter;
         }).observe(document.body, {subtree: true, childList: true}); return null";
         browser.script(record).await?;
+        browser.causes(503, "/ui/").await?;
         // Like a machine that has died, a suspended process closes no connection.
         cluster.inject(Fault::Pause, first).await?;
         let survivor = until("the page has moved", TIMEOUT, async || {

@@ -133,6 +133,7 @@ async fn destroy_give_and_delete(
     browser
         .text(&hook("data-fate"), |text| text.contains("1 persistent volume is kept for 7 days"))
         .await?;
+    browser.causes(404, "notes").await?;
     browser.type_into(&hook("dialog-input"), "notes").await?;
     browser.click(&hook("dialog-confirm")).await?;
     browser.gone(&hook("dialog"), TIMEOUT).await?;
@@ -159,6 +160,7 @@ async fn destroy_give_and_delete(
     browser.click(&hook("dialog-confirm")).await?;
     browser.gone(&hook("dialog"), TIMEOUT).await?;
     open("delete-volume").await?;
+    browser.causes(404, id).await?;
     browser.type_into(&hook("dialog-input"), &id[..8]).await?;
     ensure!(folder.exists(), "a wipe has deleted the data");
     browser.click(&hook("dialog-confirm")).await?;

@@ -3,12 +3,11 @@
 //! Each Docker test builds its own image from Debian's static busybox, and always removes the image and its
 //! containers at the end.
 
-#[cfg(target_arch = "x86_64")]
-mod cgroup_v2;
 mod commands;
 mod engine;
 mod extra_commands;
 mod faults;
+mod heavy;
 mod hung;
 mod launch;
 mod mock_engine;

@@ -37,8 +37,9 @@ const FILE: u32 = 0o100_644;
 
 #[tokio::test]
 async fn the_command_tests_also_pass_under_cgroup_v2() {
-    let kernel = env::var("EKIDEN_TEST_KERNEL")
-        .expect("EKIDEN_TEST_KERNEL must name a Linux kernel; `cargo xtask test` provides one");
+    let kernel = env::var("EKIDEN_TEST_KERNEL").expect(
+        "EKIDEN_TEST_KERNEL must name a Linux kernel; `cargo xtask test --all` provides one",
+    );
     let folder = TempDir::new().expect("a folder");
     let [files, log] = ["files", "console"].map(|name| folder.path().join(name));
     fs::write(&files, build_initramfs().await).expect("the files must be writable");

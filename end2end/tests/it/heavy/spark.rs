@@ -30,19 +30,14 @@ async fn a_shuffle_in_coarse_mode_outlasts_an_executor_and_the_leader() -> Resul
     Ok(())
 }
 
-/// Only `cargo xtask test --clients` runs these.
-mod heavy {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_shuffle_in_fine_mode_outlasts_an_executor_and_the_leader() -> Result<()> {
-        let settings = ["spark.mesos.coarse=false", "spark.mesos.mesosExecutor.cores=0.25"];
-        let framework = shuffle_through_faults(&settings).await?;
-        let tasks = framework["completed_tasks"].as_array().context("no tasks")?;
-        let is_through_executor = |task: &Value| task["executor_id"] == task["slave_id"];
-        ensure!(tasks.len() >= 8 && tasks.iter().all(is_through_executor), "{framework}");
-        Ok(())
-    }
+#[tokio::test]
+async fn a_shuffle_in_fine_mode_outlasts_an_executor_and_the_leader() -> Result<()> {
+    let settings = ["spark.mesos.coarse=false", "spark.mesos.mesosExecutor.cores=0.25"];
+    let framework = shuffle_through_faults(&settings).await?;
+    let tasks = framework["completed_tasks"].as_array().context("no tasks")?;
+    let is_through_executor = |task: &Value| task["executor_id"] == task["slave_id"];
+    ensure!(tasks.len() >= 8 && tasks.iter().all(is_through_executor), "{framework}");
+    Ok(())
 }
 
 /// Returns the framework as the new leader lists it after the job.

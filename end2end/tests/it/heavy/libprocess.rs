@@ -28,21 +28,16 @@ async fn both_drivers_of_mesos_go_work_without_and_with_accounts_through_restart
     Box::pin(outcome).await.with_context(|| stage.cluster.logs())
 }
 
-/// Only `cargo xtask test --clients` runs this.
 #[cfg(target_arch = "x86_64")]
-mod heavy {
-    use super::*;
-
-    #[tokio::test]
-    async fn apaches_driver_logs_in_acknowledges_explicitly_and_fails_over() -> Result<()> {
-        let python = clients::python_with("apache_driver").await?;
-        let executor = format!("exec '{}' executor", clients::mesos_go().await?.display());
-        let mut stage = stage().await?;
-        let mut scheduler = Command::new(&python);
-        scheduler.arg(clients::file("apache_driver_journey.py")?);
-        scheduler.arg(stage.zk()).args(LOGIN).arg(executor);
-        let libraries = python.ancestors().nth(2).context("no environment")?.join("lib");
-        scheduler.env("LD_LIBRARY_PATH", libraries).env("LIBPROCESS_IP", "127.0.0.1");
-        Box::pin(stage.play(&mut scheduler)).await.with_context(|| stage.cluster.logs())
-    }
+#[tokio::test]
+async fn apaches_driver_logs_in_acknowledges_explicitly_and_fails_over() -> Result<()> {
+    let python = clients::python_with("apache_driver").await?;
+    let executor = format!("exec '{}' executor", clients::mesos_go().await?.display());
+    let mut stage = stage().await?;
+    let mut scheduler = Command::new(&python);
+    scheduler.arg(clients::file("apache_driver_journey.py")?);
+    scheduler.arg(stage.zk()).args(LOGIN).arg(executor);
+    let libraries = python.ancestors().nth(2).context("no environment")?.join("lib");
+    scheduler.env("LD_LIBRARY_PATH", libraries).env("LIBPROCESS_IP", "127.0.0.1");
+    Box::pin(stage.play(&mut scheduler)).await.with_context(|| stage.cluster.logs())
 }

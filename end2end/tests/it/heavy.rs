@@ -1,0 +1,8 @@
+//! Journeys with other people's programs that take too long to install or to run in CI. `cargo xtask test --all` runs them.
+
+mod java_drivers;
+mod libprocess;
+mod packages;
+mod spark;
+mod toil;
+mod tutorial;
