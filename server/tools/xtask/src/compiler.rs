@@ -1,4 +1,4 @@
-//! Stands in for rustc while `cargo xtask test` compiles our own crates, and lints them on the way.
+//! Stands in for rustc while `cargo xtask test` compiles. It times all crates, and lints our own on the way.
 //!
 //! `cargo clippy` and `cargo doc` cannot use what `cargo build` has compiled: they check every dependency again, and
 //! then our crates. Clippy's driver is a whole compiler, so here it builds each crate's tests, which contain all of the
@@ -7,16 +7,32 @@
 
 use std::{path::Path, process::Command};
 
+use crate::crate_costs::{self, Purpose};
 use crate::{Failure, Result};
 
-/// Whether cargo has started this program as a wrapper. It then names the compiler first.
+/// The tests start thousands of processes, and a large program that may be loaded anywhere first relocates for 15 ms.
+const FIXED_ADDRESS: &str = "-Crelocation-model=static";
+/// A cluster with many tasks and a long simulation need these optimised. That takes longer than it saves in one run of the tests.
+const UNOPTIMISED: [&str; 5] =
+    ["agent_core", "marathon_core", "master_core", "matching", "run_spec"];
+
+/// Whether cargo has started this program as a wrapper. It then names the compiler first, or for our own crates the
+/// workspace's wrapper, which is this program too.
 pub(crate) fn is_called_for(arguments: &[String]) -> bool {
-    arguments.first().is_some_and(|first| Path::new(first).ends_with("rustc"))
+    match arguments {
+        [wrapper, rustc, ..] if Path::new(wrapper).ends_with("xtask") => {
+            Path::new(rustc).ends_with("rustc")
+        }
+        [rustc, ..] => Path::new(rustc).ends_with("rustc"),
+        [] => false,
+    }
 }
 
-/// Compiles and lints one target. `arguments` is rustc's command line.
+/// Compiles one target, and lints it if it is ours.
 pub(crate) fn run(arguments: &[String]) -> Result<()> {
-    for mut command in commands(arguments) {
+    let Some((first, rest)) = arguments.split_first() else { return Ok(()) };
+    let is_ours = Path::new(first).ends_with("xtask");
+    for mut command in if is_ours { commands(rest) } else { vec![unchanged(first, rest)] } {
         let status = command.status().map_err(|error| {
             Failure::new(format!(
                 "could not start `{}`: {error}; run `rustup component add clippy`",
@@ -28,6 +44,11 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
             return Err(Failure::new(format!("{} failed", command.get_program().display())));
         }
     }
+    crate_costs::record(match Target::of(rest) {
+        Target::Test | Target::Example => Purpose::Tests,
+        _ if is_for_browsers(rest) => Purpose::Browser,
+        Target::Question | Target::Untested | Target::Shipped => Purpose::Server,
+    });
     Ok(())
 }
 
@@ -51,12 +72,11 @@ impl Target {
         else {
             return Self::Question;
         };
-        let is_for_browsers = value(arguments, "--target").is_some_and(|it| it.starts_with("wasm"));
         if arguments.iter().any(|argument| argument == "--test") {
             Self::Test
         } else if Path::new(folder).ends_with("examples") {
             Self::Example
-        } else if name.starts_with("build_script_") || is_for_browsers {
+        } else if name.starts_with("build_script_") || is_for_browsers(arguments) {
             Self::Untested
         } else {
             Self::Shipped
@@ -74,23 +94,39 @@ fn commands(line: &[String]) -> Vec<Command> {
     let clippy =
         |arguments: &[String], more: &[&str]| strict(&["clippy-driver", rustc], arguments, more);
     match Target::of(arguments) {
-        Target::Question => {
-            let mut rustc = Command::new(rustc);
-            rustc.args(arguments);
-            vec![rustc]
-        }
+        Target::Question => vec![unchanged(rustc, arguments)],
         // The cores are optimised for the simulation. Cargo would optimise their own tests too, which takes much longer
         // than running them, and has no setting to prevent that.
-        Target::Test if value(arguments, "--crate-name") != Some("sim") => {
-            vec![clippy(arguments, &["-Copt-level=0"])]
+        Target::Test => {
+            vec![clippy(arguments, &["-Copt-level=0", FIXED_ADDRESS])]
         }
-        Target::Test | Target::Untested => vec![clippy(arguments, &[])],
+        Target::Untested => vec![clippy(arguments, &[])],
         // No test runs an example, so it needs no machine code.
         Target::Example => {
             vec![clippy(&without(arguments, &["--emit="]), &["--emit=dep-info,metadata"])]
         }
-        Target::Shipped => vec![strict(&[rustc], arguments, &[]), rustdoc(arguments)],
+        Target::Shipped => {
+            vec![strict(&[rustc], arguments, shortcuts(arguments)), rustdoc(arguments)]
+        }
     }
+}
+
+fn shortcuts(arguments: &[String]) -> &'static [&'static str] {
+    match value(arguments, "--crate-name") {
+        Some("ekiden") => &[FIXED_ADDRESS],
+        Some(name) if UNOPTIMISED.contains(&name) => &["-Copt-level=0"],
+        Some(_) | None => &[],
+    }
+}
+
+fn unchanged(rustc: &str, arguments: &[String]) -> Command {
+    let mut rustc = Command::new(rustc);
+    rustc.args(arguments);
+    rustc
+}
+
+fn is_for_browsers(arguments: &[String]) -> bool {
+    value(arguments, "--target").is_some_and(|it| it.starts_with("wasm"))
 }
 
 /// Documents the target into a folder of its own beside cargo's output, for the sake of rustdoc's warnings.

@@ -1,4 +1,4 @@
-//! `cargo xtask test`: runs every check as CI does, and prints how long each step took.
+//! `cargo xtask test`: runs every check as CI does, and prints what each step, crate and test has cost.
 //!
 //! It changes no file in the checkout. It installs missing Debian packages and reports that it did so. Docker and
 //! browser tests are never skipped.
@@ -6,27 +6,35 @@
 //! A run on two cores takes as long as the processor time that it needs. So nothing is compiled twice, and whatever
 //! waits runs beside something that computes.
 
-use std::{env, ffi::OsString, fs::File, path::PathBuf, process::Command};
+use std::{
+    env,
+    ffi::OsString,
+    fs::{self, File},
+    path::PathBuf,
+    process::Command,
+};
 
 use crate::{
     Failure, Result, Workspace,
     command::{run as execute, succeeds},
+    crate_costs,
+    crates::Crate,
     engine::{self, Engine},
-    images, kernel, libmesos, machine, packages, python,
+    images, kernel, libmesos, machine, packages, processor_time, python,
     side_by_side::side_by_side,
     tidy, web,
     workspace::Profile,
 };
 
 mod run;
-mod slowest;
+mod test_costs;
 
 use run::Run;
+use test_costs::TestCosts;
 
 /// Debian packages for the tests with a browser or with containers.
-const HEAVY_PACKAGES: [&str; 8] = [
+const HEAVY_PACKAGES: [&str; 7] = [
     "conntrack",
-    "docker-compose",
     "nftables",
     "chromium",
     "chromium-headless-shell",
@@ -36,10 +44,8 @@ const HEAVY_PACKAGES: [&str; 8] = [
 ];
 
 /// Debian packages for the other tests.
-pub(crate) const PACKAGES: [&str; 15] = [
+pub(crate) const PACKAGES: [&str; 13] = [
     "python3-venv",
-    "golang-go",
-    "golang-github-mesos-mesos-go-dev",
     "default-jdk-headless",
     "curl",
     "iproute2",
@@ -54,12 +60,12 @@ pub(crate) const PACKAGES: [&str; 15] = [
     "openssl",
 ];
 
+/// Debian packages for the frameworks that CI leaves out. Apache's driver is linked with Subversion's library.
+const FRAMEWORK_PACKAGES: [&str; 3] = ["golang-go", "golang-github-mesos-mesos-go-dev", "libsvn1"];
+
 /// Cargo arguments that select all packages that are built for the host machine. `frontend` is excluded because it is
 /// built for wasm.
 pub(crate) const WORKSPACE: [&str; 3] = ["--workspace", "--exclude", "frontend"];
-
-/// Lets rustc's allocator use huge pages, which spares it three of four page faults.
-const HUGE_PAGES: (&str, &str) = ("MALLOC_CONF", "thp:always,metadata_thp:always");
 
 /// Tests that wait for a value make an error in every attempt, and a backtrace for each is slow.
 pub(crate) const NO_BACKTRACES: (&str, &str) = ("RUST_LIB_BACKTRACE", "0");
@@ -68,12 +74,30 @@ pub(crate) const NO_BACKTRACES: (&str, &str) = ("RUST_LIB_BACKTRACE", "0");
 const WAITING: &str = "waiting";
 const COMPUTING: &str = "computing";
 
+/// Which tests a run has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Ci,
+    /// Also those in the modules named `heavy`.
+    All,
+}
+
 /// Runs the steps, and stops at the first that fails.
-pub(crate) fn run(workspace: &Workspace) -> Result<()> {
+pub(crate) fn run(workspace: &Workspace, scope: Scope) -> Result<()> {
     let run = Run::start(workspace, environment(workspace)?);
-    let outcome = steps(&run);
-    report(&run);
+    let (file, mut tests) = (crate_costs_file(workspace), TestCosts::default());
+    fs::write(&file, "").map_err(|error| Failure::file("create", &file, &error))?;
+    let busy_before = processor_time::of_machine();
+    let outcome = steps(&run, scope, &mut tests);
+    report(&run, &tests);
+    if let Some((before, after)) = busy_before.zip(processor_time::of_machine()) {
+        println!("{:>16.1}  of processor time on this machine", (after - before) / 60.0);
+    }
     outcome
+}
+
+fn crate_costs_file(workspace: &Workspace) -> PathBuf {
+    workspace.target().join("crate-costs")
 }
 
 fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
@@ -83,7 +107,9 @@ fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
         // Everything is compiled only once, so incremental compilation would just add overhead.
         ("CARGO_INCREMENTAL", "0".into()),
         // See `crate::compiler`.
+        ("RUSTC_WRAPPER", this.clone().into()),
         ("RUSTC_WORKSPACE_WRAPPER", this.into()),
+        (crate_costs::VARIABLE, crate_costs_file(workspace).into()),
         (NO_BACKTRACES.0, NO_BACKTRACES.1.into()),
         ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Dev).into()),
         (libmesos::VARIABLE, libmesos::path(workspace, Profile::Dev).into()),
@@ -92,14 +118,13 @@ fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
     ])
 }
 
-fn steps(run: &Run<'_>) -> Result<()> {
+fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
     let workspace = run.workspace;
     let _engine = run.step("prerequisites", || prerequisites(workspace))?;
-    run.step("format, tidy and ruff", || {
-        run.execute(workspace.cargo().args(["fmt", "--all", "--check"]))?;
-        tidy::run(workspace)?;
-        python::lints(workspace).iter().try_for_each(|lint| run.execute(lint))
-    })?;
+    side_by_side(
+        || run.step("format, tidy and ruff", || lints(run)),
+        || run.step("images", images::run),
+    )?;
     let ((), wasm) = side_by_side(
         || {
             run.step("libraries and tests", || {
@@ -107,11 +132,9 @@ fn steps(run: &Run<'_>) -> Result<()> {
             })
         },
         || {
-            run.step("images, kernel and clients", || test_materials(workspace))?;
+            run.step("clients", || test_materials(workspace))?;
             run.step("browser code", || {
-                web::compile(workspace, Profile::Dev, &|cargo| {
-                    run.execute(cargo.arg("--quiet").envs([HUGE_PAGES]))
-                })
+                web::compile(workspace, Profile::Dev, &|cargo| run.execute(cargo.arg("--quiet")))
             })
         },
     )?;
@@ -130,14 +153,26 @@ fn steps(run: &Run<'_>) -> Result<()> {
             .arg(&programs);
         nextest
     };
-    side_by_side(
-        || {
-            let test = || run.execute(&tests(WAITING)).map_err(engine::explain_if_hung);
-            run.step("tests that wait", test)
-        },
-        || run.step("tests that compute", || run.execute_when_idle(&tests(COMPUTING))),
-    )
-    .map(drop)
+    costs.measure(|| {
+        side_by_side(
+            || {
+                let test = || run.execute(&tests(WAITING)).map_err(engine::explain_if_hung);
+                run.step("tests that wait", test)
+            },
+            || run.step("tests that compute", || run.execute_when_idle(&tests(COMPUTING))),
+        )
+    })?;
+    if scope == Scope::All {
+        run.step("heavy programs", || heavy_materials(workspace))?;
+        costs.measure(|| run.step("heavy tests", || run.execute(&tests("heavy"))))?;
+    }
+    Ok(())
+}
+
+fn lints(run: &Run<'_>) -> Result<()> {
+    run.execute(run.workspace.cargo().args(["fmt", "--all", "--check"]))?;
+    tidy::run(run.workspace)?;
+    python::lints(run.workspace).iter().try_for_each(|lint| run.execute(lint))
 }
 
 pub(crate) fn prerequisites(workspace: &Workspace) -> Result<Engine> {
@@ -164,31 +199,46 @@ pub(crate) fn ensure_nextest(workspace: &Workspace) -> Result<()> {
 /// Downloads and prepares what the tests run besides our own programs.
 pub(crate) fn test_materials(workspace: &Workspace) -> Result<()> {
     images::run()?;
-    images::make_debian()?;
     images::make_postgres()?;
+    install_clients(workspace)
+}
+
+/// The same for the tests in modules named `heavy`.
+pub(crate) fn heavy_materials(workspace: &Workspace) -> Result<()> {
+    packages::ensure(&["docker-compose"], "testing")?;
+    images::make_debian()?;
     if cfg!(target_arch = "x86_64") {
         kernel::ensure(workspace)?;
     }
-    install_clients(workspace)
+    install_frameworks(workspace)
+}
+
+pub(crate) fn install_frameworks(workspace: &Workspace) -> Result<()> {
+    packages::ensure(&FRAMEWORK_PACKAGES, "testing")?;
+    install_client(workspace, "spark")
 }
 
 /// Installs the clients of Mesos and Marathon that come from PyPI.
 pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
-    for client in ["pymesos", "marathon", "jobs", "mesos_cli", "spark"] {
-        let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
-        let folder = workspace.target().join("clients").join(client);
-        let install = || execute(Command::new("python3").arg(&script).arg(&folder));
-        // A temporary failure of PyPI should not fail the run.
-        install().or_else(|_| install()).or_else(|_| install())?;
+    for client in ["pymesos", "marathon", "jobs", "mesos_cli"] {
+        install_client(workspace, client)?;
     }
     python::ensure_axe(workspace)
 }
 
+fn install_client(workspace: &Workspace, client: &str) -> Result<()> {
+    let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
+    let folder = workspace.target().join("clients").join(client);
+    let install = || execute(Command::new("python3").arg(&script).arg(&folder));
+    // A temporary failure of PyPI should not fail the run.
+    install().or_else(|_| install()).or_else(|_| install())
+}
+
 /// Compiles and lints these targets of the workspace.
 fn build(run: &Run<'_>, targets: &[&str]) -> Result<()> {
-    let mut cargo = run.workspace.cargo();
-    cargo.args(["build", "--timings"]).args(WORKSPACE).args(targets);
-    run.execute(cargo.envs([HUGE_PAGES]))
+    let mut cargo = run.workspace.build(Profile::Dev);
+    cargo.arg("--timings").args(WORKSPACE).args(targets);
+    run.execute(&cargo)
 }
 
 /// Writes the list of the test programs that have been built, and returns its path. With it, nextest does not run cargo
@@ -202,15 +252,11 @@ fn list_test_programs(run: &Run<'_>) -> Result<PathBuf> {
     run.execute_into(&list, file).map(|()| path)
 }
 
-fn report(run: &Run<'_>) {
-    println!("\n== the steps\n{}", run.minutes());
-    let reports = [WAITING, COMPUTING]
-        .map(|profile| run.workspace.root().join(format!("target/nextest/{profile}/junit.xml")));
-    let slowest = slowest::read(&reports, run.elapsed());
-    if !slowest.is_empty() {
-        println!("\n== the slowest tests, in seconds");
-    }
-    for test in slowest {
-        println!("{:>7.1}  {}", test.seconds, test.name);
-    }
+fn report(run: &Run<'_>, tests: &TestCosts) {
+    let files = tidy::read(run.workspace).unwrap_or_default();
+    let ours = Vec::from_iter(Crate::all(&files).iter().map(|it| it.name));
+    let compiled = fs::read_to_string(crate_costs_file(run.workspace)).unwrap_or_default();
+    println!("\n== compiling, in processor seconds\n{}", crate_costs::table(&compiled, &ours));
+    println!("== the most costly tests, in processor seconds\n{}", tests.table());
+    println!("== the steps\n{}", run.minutes());
 }

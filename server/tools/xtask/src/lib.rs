@@ -1,7 +1,7 @@
 //! Builds, starts, checks and packages Ekiden from a clone: `up`, `test`, `check`, `package`, `sim`, `tidy` and more.
 //!
 //! This crate uses only the standard library, so that it compiles within seconds in a fresh clone. Anything that needs
-//! other crates is in `tools/xtask/bundle`. The crate is also a library, so that the end-to-end tests can start their
+//! other crates is in `xtask/bundle`. The crate is also a library, so that the end-to-end tests can start their
 //! clusters with [`up`], the same code that users run.
 //!
 //! Invariant: each user-fixable failure is printed once, here, as a single sentence that explains the fix.
@@ -14,6 +14,7 @@ use std::process::ExitCode;
 pub mod bench;
 mod command;
 mod compiler;
+mod crate_costs;
 mod crates;
 mod engine;
 mod failure;
@@ -25,6 +26,7 @@ mod libmesos;
 mod machine;
 pub mod package;
 mod packages;
+mod processor_time;
 mod python;
 mod side_by_side;
 mod simulation;
@@ -49,7 +51,8 @@ usage: cargo xtask <command>
      [--dev]                               for working on the code: builds incrementally; styles and scripts are read from disk
   test                                     every check, as CI runs it; changes no file
   test [CRATE] [NAME]                      only the tests of a crate (by name or folder), or those with NAME in their names
-  test --clients                           the tests with other people's programs that are too heavy for CI
+  test --all                               every check, and the tests with other people's programs that are too heavy for CI
+  test --clients                           only the frameworks among those
   check                                    format, tidy, and every test that needs neither Docker nor a browser
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables; all by default.
                                            server/docs/figures.md has their names, and explains
@@ -66,7 +69,7 @@ usage: cargo xtask <command>
       [--seeds A..B|--seed N]              simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
   proto                                    regenerate the Rust messages from the `.proto` files in app/proto/proto
-  tidy                                     check sizes, module headers, names, and which crate uses which
+  tidy                                     check sizes, module headers, names, licences, and which crate uses which
   fix                                      format, and apply clippy's automatic fixes
 ";
 
@@ -120,7 +123,8 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             Ok(())
         }
         "sim" => simulation::run(&workspace, rest),
-        "test" if rest.is_empty() => gate::run(&workspace),
+        "test" if rest.is_empty() => gate::run(&workspace, gate::Scope::Ci),
+        "test" if rest == ["--all"] => gate::run(&workspace, gate::Scope::All),
         "test" if rest == ["--clients"] => some_tests::heavy_clients(&workspace),
         "test" => some_tests::run(&workspace, rest),
         "check" => some_tests::check(&workspace),

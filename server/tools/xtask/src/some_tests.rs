@@ -37,7 +37,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     let has = |names: &[&str]| names.iter().any(|name| crates.contains(name));
     let _engine = if has(&["end2end", "containerizer"]) {
         let engine = gate::prerequisites(workspace)?;
-        gate::test_materials(workspace).map(|()| Some(engine))?
+        gate::test_materials(workspace)?;
+        let mut heavy = files.iter().filter(|it| it.path.contains("/heavy/"));
+        if name.is_none_or(|name| heavy.any(|it| may_hold(it, name))) {
+            gate::heavy_materials(workspace)?;
+        }
+        Some(engine)
     } else if has(&["agent-service"]) {
         let engine = Engine::ensure()?;
         images::run().map(|()| Some(engine))?
@@ -61,11 +66,10 @@ pub(crate) fn check(workspace: &Workspace) -> Result<()> {
     execute(nextest.args(["--profile", "check"]).args(WORKSPACE))
 }
 
-/// Runs the tests in modules named `heavy`, which the other commands leave out unless they are named.
+/// Runs only the frameworks among the tests that CI leaves out.
 pub(crate) fn heavy_clients(workspace: &Workspace) -> Result<()> {
-    // Apache's driver is linked with Subversion's library.
-    packages::ensure(&[&gate::PACKAGES[..], &["libsvn1"]].concat(), "testing")?;
-    gate::install_clients(workspace)?;
+    packages::ensure(&gate::PACKAGES, "testing")?;
+    gate::install_frameworks(workspace)?;
     let mut nextest = nextest(workspace)?;
     nextest.env("EKIDEN_PROGRAM", up::build(workspace, Profile::Dev)?);
     execute(nextest.args(["--profile", "clients", "--package", "end2end", "--package", "ekiden"]))
@@ -140,7 +144,11 @@ fn named<'a>(all: &[Crate<'a>], here: &Path, word: &str) -> Option<Vec<&'a str>>
     };
     let starts =
         if word == "." { &[here][..] } else { &[here, Path::new(""), Path::new("server")] };
-    matching(&|it| it.name == word).or_else(|| starts.iter().find_map(|start| in_folder(start)))
+    // Scripts may name a crate's folder without the group that it is in, as `server/lb`.
+    let by_last_part = || matching(&|it| Path::new(word).ends_with(it.name));
+    matching(&|it| it.name == word)
+        .or_else(|| starts.iter().find_map(|start| in_folder(start)))
+        .or_else(by_last_part)
 }
 
 /// Whether the file may have a test with `text` in its name. That name consists of modules and a function.
@@ -189,6 +197,7 @@ mod tests {
         for (line, expected) in [
             ("lb", "lb *"),
             ("server/network/lb/", "lb *"),
+            ("server/lb", "lb *"),
             (".", "dns *"),
             ("server/network/lb/src", "lb *"),
             ("agent/core", "agent-core *"),

@@ -21,6 +21,7 @@ use crate::{
 };
 
 mod links;
+mod preflight;
 
 pub use crate::workspace::Profile;
 
@@ -138,17 +139,13 @@ fn net(text: &str) -> Result<[u8; 3]> {
 
 /// Builds everything and replaces this process with the cluster, so that Ctrl-C reaches `ekiden local` directly.
 pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
+    preflight::check_system(std::env::consts::OS)?;
     machine::check_compilers()?;
     check_ports(options)?;
     if options.lb && !Path::new("/usr/sbin/haproxy").exists() {
         packages::ensure(&["haproxy"], "the load balancer")?;
     }
-    if !machine::docker_answers() {
-        println!(
-            "No Docker Engine is running: applications with a Docker image cannot run. \
-             Start one with `systemctl start docker`, or install it with `apt-get install docker.io`."
-        );
-    }
+    preflight::run(workspace, options.profile)?;
     let program = links::publish(workspace, &build(workspace, options.profile)?)?;
     let mut local = command(workspace, &program, options);
     if options.profile == Profile::Dev {
@@ -161,9 +158,9 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     let bundle = build_parts(workspace, profile)?;
     println!("step 3 of 3: the program");
-    let mut cargo = workspace.cargo();
+    let mut cargo = workspace.build(profile);
     cargo
-        .args(["build", "--package", "ekiden", "--profile", profile.name()])
+        .args(["--package", "ekiden", "--profile", profile.name()])
         .env("EKIDEN_BUNDLE_DIR", bundle)
         .env(libmesos::VARIABLE, libmesos::path(workspace, profile));
     // Test builds omit the commit hash, to avoid recompiling after every commit.
@@ -181,8 +178,8 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
 pub(crate) fn build_parts(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     // In a terminal, cargo's progress bar appears below each of these step messages.
     println!("step 1 of 3: the server and the consoles' scripts (nearly all of a first build)");
-    let mut libraries = workspace.cargo();
-    libraries.args(["build", "--profile", profile.name(), "--package", "program", "--lib"]);
+    let mut libraries = workspace.build(profile);
+    libraries.args(["--profile", profile.name(), "--package", "program", "--lib"]);
     libraries.args(["--package", "libmesos", "--package", "bundle", "--bin", "bundle"]);
     // Two progress bars would overwrite each other.
     let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));

@@ -87,7 +87,7 @@ pub(crate) fn compile(workspace: &Workspace, profile: Profile, run: Runner<'_>) 
         Compiler::Debian => (debian_cargo(workspace), debian_target(workspace)),
     };
     cargo.args(["build", "--target", TARGET, "--profile", profile.wasm()]);
-    cargo.args(["--package", "frontend", "--package", "terminal"]);
+    cargo.args(["--package", "frontend", "--package", "terminal"]).envs(profile.environment());
     if target != workspace.target() {
         cargo.arg("-Zbuild-std=std,panic_abort");
     }

@@ -8,6 +8,9 @@ use std::{
 
 use crate::{Failure, Result, command::capture};
 
+/// Lets rustc's allocator use huge pages, which spares it three of four page faults.
+const HUGE_PAGES: (&str, &str) = ("MALLOC_CONF", "thp:always,metadata_thp:always");
+
 /// The checkout from which this tool was built, and its target folder.
 #[derive(Debug, Clone)]
 pub struct Workspace {
@@ -56,7 +59,7 @@ impl Workspace {
 
     /// Path of a program of this workspace, built for this machine with `profile`.
     pub fn program(&self, profile: Profile, name: &str) -> PathBuf {
-        self.output(if profile == Profile::Dev { "debug" } else { profile.name() }).join(name)
+        self.output(if profile.name() == "dev" { "debug" } else { profile.name() }).join(name)
     }
 
     /// One of cargo's output folders for this machine.
@@ -65,6 +68,13 @@ impl Workspace {
     /// triple.
     pub(crate) fn output(&self, folder: &str) -> PathBuf {
         self.target.join(&self.host).join(folder)
+    }
+
+    /// Returns `cargo build`, with the environment of `profile`.
+    pub(crate) fn build(&self, profile: Profile) -> Command {
+        let mut cargo = self.cargo();
+        cargo.arg("build").envs(profile.environment());
+        cargo
     }
 
     /// Returns a `cargo` command whose working directory is the checkout.
@@ -87,7 +97,7 @@ impl Workspace {
 /// The build profiles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
-    /// For trying out a cluster: lightly optimised, to compile quickly.
+    /// For trying out a cluster: [`Self::Dev`] without the cost of incremental compilation. They share all dependencies.
     Quick,
     /// For benchmarks and `cargo install`.
     Release,
@@ -101,19 +111,22 @@ impl Profile {
     /// The name of the cargo profile for host builds, as defined in the root manifest.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Self::Quick => "quick",
             Self::Release => "release",
             Self::Package => "dist",
-            Self::Dev => "dev",
+            Self::Quick | Self::Dev => "dev",
         }
+    }
+
+    /// The variables for cargo's builds.
+    pub(crate) fn environment(self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        [HUGE_PAGES].into_iter().chain((self == Self::Quick).then_some(("CARGO_INCREMENTAL", "0")))
     }
 
     /// The profile for the browser code.
     pub(crate) fn wasm(self) -> &'static str {
         match self {
             Self::Release | Self::Package => "wasm-release",
-            Self::Quick => "wasm-quick",
-            Self::Dev => "wasm-dev",
+            Self::Quick | Self::Dev => "wasm-dev",
         }
     }
 }

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{Failure, Result, Workspace, workspace::Profile};
+use crate::{Failure, Result, Workspace};
 
 /// Links the program to `ekiden` in the target folder, and returns that path.
 ///
@@ -14,8 +14,7 @@ use crate::{Failure, Result, Workspace, workspace::Profile};
 /// next builds that profile.
 pub(super) fn publish(workspace: &Workspace, program: &Path) -> Result<PathBuf> {
     let documented = workspace.target().join("ekiden");
-    let known =
-        [Profile::Quick, Profile::Release].map(|profile| workspace.program(profile, "ekiden"));
+    let known = ["quick", "release"].map(|folder| workspace.output(folder).join("ekiden"));
     for path in known.iter().chain([&documented]) {
         link(program, path).map_err(|error| Failure::file("write", path, &error))?;
     }
@@ -37,6 +36,7 @@ fn link(program: &Path, path: &Path) -> std::io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workspace::Profile;
 
     #[test]
     fn every_known_path_holds_the_latest_build_whatever_its_profile() {
