@@ -10,6 +10,8 @@ use crate::{Failure, Result, Workspace, command::capture, crates::Crate};
 mod features;
 mod house;
 mod layout;
+mod licences;
+mod lists;
 mod purity;
 mod references;
 mod tasks;
@@ -59,7 +61,9 @@ pub(crate) enum Finding {
 pub(crate) fn run(workspace: &Workspace) -> Result<()> {
     let files = read(workspace)?;
     let mut violations = 0_usize;
-    for finding in check(&files).into_iter().chain(features::check(workspace)?) {
+    for finding in
+        [check(&files), features::check(workspace)?, licences::check(workspace)?].concat()
+    {
         match finding {
             Finding::Warning(message) => println!("warning: {message}"),
             Finding::Violation(message) => {
@@ -91,6 +95,7 @@ fn check(files: &[File]) -> Vec<Finding> {
     }
     findings.extend(Crate::all(files).into_iter().flat_map(purity::manifest));
     findings.extend(house::check(files));
+    findings.extend(lists::check(files));
     findings.extend(layout::top_level(files));
     findings.extend(references::check(files));
     findings

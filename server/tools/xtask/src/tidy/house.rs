@@ -1,5 +1,7 @@
 //! The rules between crates: which may use which, and how large one may grow.
 
+use std::collections::BTreeSet;
+
 use super::{File, Finding, layout};
 use crate::crates::Crate;
 
@@ -31,7 +33,7 @@ const MAY_USE: [(&str, &[&str]); 50] = [
     ("matching", &["run-spec", "runtime"]),
     ("task-info", &["matching"]),
     ("jobs-core", &["task-info", "wording"]),
-    ("compose", &["jobs-core"]),
+    ("compose", &["task-info", "wording"]),
     ("marathon-core", &["jobs-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
@@ -81,7 +83,7 @@ const MAX_LINES: usize = 20_000;
 
 pub(super) fn check(files: &[File]) -> Vec<Finding> {
     let crates = Crate::all(files);
-    let mut found = Vec::new();
+    let mut found = mutual_folders(&crates);
     for krate in &crates {
         let Crate { name, folder, .. } = krate;
         for used in krate.dependencies() {
@@ -110,6 +112,18 @@ pub(super) fn check(files: &[File]) -> Vec<Finding> {
         }
     }
     found.into_iter().map(Finding::Violation).collect()
+}
+
+/// The folders of `server` show the architecture only while no two of them use each other.
+fn mutual_folders<'a>(crates: &[Crate<'a>]) -> Vec<String> {
+    let folder = |it: &Crate<'a>| it.folder.strip_prefix("server/")?.split('/').next();
+    let mut uses = BTreeSet::new();
+    for user in crates {
+        let used = crates.iter().filter(|it| user.dependencies().any(|name| name == it.name));
+        uses.extend(used.filter_map(|it| folder(user).zip(folder(it))));
+    }
+    let mutual = uses.iter().filter(|(one, other)| one < other && uses.contains(&(*other, *one)));
+    mutual.map(|(one, other)| format!("server/{one} and server/{other} use each other; move what they share into a folder that both may use")).collect()
 }
 
 fn may_use(name: &str, used: &str) -> bool {
@@ -149,6 +163,20 @@ mod tests {
             "{found:?}"
         );
         assert_eq!(check(&files("console")), []);
+    }
+
+    #[test]
+    fn two_folders_may_not_use_each_other() {
+        let files = |folder| {
+            [
+                manifest("server/base/host", "host", ""),
+                manifest("server/serving/web", "web", "[dependencies]\nhost.workspace = true"),
+                manifest(folder, "lb", "[dependencies]\nweb.workspace = true"),
+            ]
+        };
+        assert_eq!(check(&files("server/network/lb")), []);
+        let found = violations(check(&files("server/base/lb")));
+        assert!(found[0].starts_with("server/base and server/serving use each other"), "{found:?}");
     }
 
     #[test]

@@ -10,11 +10,12 @@ const MAX_BYTES: usize = 1024 * 1024;
 const BANNED_NAMES: [&str; 6] = ["utils", "util", "helpers", "common", "misc", "manager"];
 
 /// Names that are allowed at the root.
-const TOP_LEVEL: [&str; 20] = [
+const TOP_LEVEL: [&str; 21] = [
     ".cargo",
     ".ci",
     ".config",
     ".gitattributes",
+    ".github",
     ".gitignore",
     "ARCHITECTURE.md",
     "Cargo.lock",
