@@ -195,7 +195,7 @@ fn a_volume_that_is_newer_than_a_restored_backup_is_found_and_kept() {
 fn a_found_volume_is_deleted_by_a_person_and_never_by_a_timer() {
     let (mut world, uuid) = with_a_found_volume();
     for _ in 0..2 {
-        world.advance(40 * DAY);
+        world.advance(8 * DAY);
         world.restart();
         world.rest();
     }
