@@ -204,6 +204,14 @@ impl Browser {
         .await
     }
 
+    /// Keeps the mouse button down on an element for half a second.
+    pub async fn click_slowly(&self, css: &str) -> Result<()> {
+        let element = self.find(css).await?;
+        element.scroll_into_view().await?;
+        let slowly = self.driver.action_chain_with_delay(None, Some(Duration::from_millis(500)));
+        Ok(slowly.click_and_hold_element(&element).move_by_offset(1, 0).release().perform().await?)
+    }
+
     /// Clicks a form's submit button in a browser without JavaScript, and waits until the form has been accepted. The
     /// page must not be reloaded before then. A reload could cancel the request or, if the form was rejected, submit
     /// the form again.
@@ -291,14 +299,7 @@ impl Browser {
 
     /// Clears a field and types into it key by key. Each key goes to the focused element, as it would for a person.
     pub async fn type_into(&self, css: &str, text: &str) -> Result<()> {
-        // WebDriver aims before it clicks, and the error of the field that was left last may move this one in between.
-        until(&format!("`{css}` has the focus"), TIMEOUT, async || {
-            self.click(css).await?;
-            let script = format!("return !!document.activeElement.closest({})", json!(css));
-            ensure!(self.script(&script).await? == true, "the click has gone elsewhere");
-            Ok(())
-        })
-        .await?;
+        self.click(css).await?;
         // The typing is not retried, so the test fails if the field loses the focus or drops a keystroke.
         let select_all =
             self.driver.action_chain().key_down(Key::Control).send_keys("a").key_up(Key::Control);

@@ -160,11 +160,8 @@ pub(super) fn Editor(
             editing.submit(lang, on_sent)
         }
     };
-    let form_state = FormState {
-        form: draft.form,
-        flagged: draft.flagged,
-        issues: Memo::new(move |_| editing.issues(lang)),
-    };
+    let form_state =
+        FormState::new(draft.form, draft.flagged, Memo::new(move |_| editing.issues(lang)));
     let is_reviewing = Memo::new(move |_| editing.reviewed.with(Option::is_some));
     let body = move || {
         if is_reviewing.get() {

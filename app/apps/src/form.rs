@@ -1,5 +1,6 @@
 //! The form for an app definition.
 
+mod blur;
 mod input;
 mod rows;
 mod secrets;
@@ -10,12 +11,9 @@ use leptos::prelude::*;
 use crate::definition::{Field, Form, List, Place};
 use crate::i18n::FormWords;
 use crate::json_editor::JsonLines;
+use blur::Click;
 use input::Input;
 use rows::Rows;
-
-/// A delay long enough for a mouse click to finish.
-#[cfg(feature = "hydrate")]
-const CLICK_DELAY: std::time::Duration = std::time::Duration::from_millis(250);
 
 /// An error in the definition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,9 +35,18 @@ pub(super) struct FormState {
     pub(super) flagged: RwSignal<Vec<Place>>,
     /// The errors to show.
     pub(super) issues: Memo<Vec<Issue>>,
+    click: StoredValue<Option<Click>>,
 }
 
 impl FormState {
+    pub(super) fn new(
+        form: RwSignal<Form>,
+        flagged: RwSignal<Vec<Place>>,
+        issues: Memo<Vec<Issue>>,
+    ) -> Self {
+        Self { form, flagged, issues, click: StoredValue::new(None) }
+    }
+
     /// Sets a field's value. If the new value fixes the field's error, the field is treated as untouched again. This
     /// keeps a new error from appearing while the user is still typing.
     fn put(self, place: Place, text: String) {
@@ -51,20 +58,9 @@ impl FormState {
         }
     }
 
-    /// Shows a field's error shortly after the field has lost the focus.
-    ///
-    /// The delay is needed because the error message pushes down everything below it. If the field lost the focus to a
-    /// mouse click, showing the message immediately could move the clicked button away before the click completes.
-    fn leave(self, place: Place) {
-        #[cfg(feature = "hydrate")]
-        set_timeout(move || self.show_problem(place), CLICK_DELAY);
-        #[cfg(not(feature = "hydrate"))]
-        self.show_problem(place);
-    }
-
     fn show_problem(self, place: Place) {
-        // Closing the dialog also blurs the field, which calls this function after a delay. By then the form's signals
-        // have been disposed, so read them with a `try_` method.
+        // Closing the dialog also blurs the field, which calls this function. By then the form's signals
+        // may have been disposed, so read them with a `try_` method.
         let is_flagged = self.flagged.try_with_untracked(|flagged| flagged.contains(&place));
         if is_flagged == Some(false) && self.has_problem(place) {
             self.flagged.update(|flagged| flagged.push(place));
@@ -162,6 +158,8 @@ pub(super) fn AppForm(
     /// Whether the app exists, in which case its id cannot be changed.
     is_running: bool,
 ) -> impl IntoView {
+    #[cfg(feature = "hydrate")]
+    form_state.follow_clicks();
     let words = FormWords::here();
     let section = move |section: Section| {
         let fields = section.fields.iter().map(|(field, width)| {
@@ -252,13 +250,12 @@ mod tests {
     fn render(definition: &str) -> String {
         Owner::new().with(|| {
             provide_context(Boot::sample(ConsoleKind::Apps));
-            let form_state = FormState {
-                form: RwSignal::new(
-                    Form::read(definition).expect("the definition must be a JSON object"),
-                ),
-                flagged: RwSignal::new(Vec::new()),
-                issues: Memo::new(|_| Vec::new()),
-            };
+            let form = Form::read(definition).expect("the definition must be a JSON object");
+            let form_state = FormState::new(
+                RwSignal::new(form),
+                RwSignal::new(Vec::new()),
+                Memo::new(|_| Vec::new()),
+            );
             let definition = definition.to_owned();
             let definition = Memo::new(move |_| definition.clone());
             view! { <AppForm form_state=form_state definition=definition is_running=false/> }

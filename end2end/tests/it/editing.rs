@@ -65,8 +65,6 @@ async fn open_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
 /// ports.
 async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
-    // The error of an empty id would move the buttons while they are clicked.
-    browser.type_into(&hook("field-appId"), "a").await?;
     // Most of the form is the same in both modes.
     let mut seen = BTreeSet::new();
     for network in ["bridge", "host"] {
@@ -100,9 +98,11 @@ async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Res
     // Type an invalid value, then click a button. The click takes the focus away from the invalid field, so an error
     // message appears below that field. The message must not move the button before the click completes.
     browser.type_into(&hook("field-healthChecks.0.timeoutSeconds"), "x").await?;
-    browser.click(&hook("add-containerVolumes")).await?;
+    browser.click_slowly(&hook("add-containerVolumes")).await?;
     browser.find(&hook("field-containerVolumes.1.containerPath")).await?;
-    Ok(())
+    browser
+        .attribute(&hook("field-healthChecks.0.timeoutSeconds"), "aria-invalid", "true", TIMEOUT)
+        .await
 }
 
 /// A variable that refers to a secret is shown, but cannot be overwritten with plain text.
