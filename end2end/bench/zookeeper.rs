@@ -4,6 +4,7 @@
 //! `EKIDEN_BENCH_WARM_UP=SECONDS` sets how long the JVM warms up before its throughput is measured.
 
 mod connection;
+mod earlier;
 mod generator;
 mod idle;
 mod memory;
@@ -14,9 +15,10 @@ pub(crate) mod usage;
 use anyhow::{Context, Result, bail};
 use end2end::zookeeper::{Kind, Servers};
 
-use crate::{machine, say};
+use crate::{earlier_program, machine, say};
 
 const ALL_PARTS: &str = "one,three,memory,idle";
+const SETTINGS: [&str; 2] = ["forceSync=yes", "maxClientCnxns=2000"];
 
 /// A part of the benchmark that can be run separately and prints one table.
 #[derive(Debug, Clone, Copy)]
@@ -45,7 +47,10 @@ pub(crate) async fn print_tables() -> Result<()> {
 
     for part in parts {
         let table = match part {
-            Part::Throughput { servers } => throughput::table(servers).await?,
+            Part::Throughput { servers } => match earlier_program() {
+                Some(program) => earlier::table(&program, servers).await?,
+                None => throughput::table(servers).await?,
+            },
             Part::Memory => memory::tables().await?,
             Part::Idle => idle::table().await?,
         };
@@ -60,8 +65,7 @@ async fn with_servers<T>(
     count: usize,
     measure: impl AsyncFnOnce(&Servers) -> Result<T>,
 ) -> Result<T> {
-    let settings = ["forceSync=yes", "maxClientCnxns=2000"];
-    let servers = Servers::start_for_benchmark(kind, count, &settings).await?;
+    let servers = Servers::start_for_benchmark(kind, count, &SETTINGS).await?;
     measure(&servers)
         .await
         .with_context(|| format!("the run against {kind:?} failed{}", servers.logs()))

@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::io::Write as _;
 use std::net::SocketAddr;
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -66,13 +66,15 @@ pub struct Options<'a> {
     pub settings: &'a [&'a str],
     /// More arguments for `ekiden master` or for the JVM.
     pub arguments: &'a [&'a str],
+    /// Another version of Ekiden.
+    pub program: Option<&'a Path>,
 }
 
 impl Servers {
     /// Starts `count` servers with `settings` appended to `zoo.cfg`, and waits until all of them serve requests.
     pub async fn start(kind: Kind, count: usize, settings: &[&str]) -> Result<Self> {
         let arguments: &[&str] = if kind == Kind::Apache { &QUICK_JVM } else { &[] };
-        Self::start_with(kind, count, Options { observers: 0, settings, arguments }).await
+        Self::start_with(kind, count, Options { settings, arguments, ..Options::default() }).await
     }
 
     /// Like [`Self::start`], but leaves the JVM at its defaults, as Debian does.
@@ -84,7 +86,7 @@ impl Servers {
     pub async fn start_with(kind: Kind, count: usize, options: Options<'_>) -> Result<Self> {
         let mut arguments: Vec<_> = options.arguments.iter().map(|it| (*it).to_owned()).collect();
         let program = match kind {
-            Kind::Ekiden => cluster::program()?,
+            Kind::Ekiden => options.program.map_or_else(cluster::program, |it| Ok(it.into()))?,
             Kind::Apache => {
                 // Apache reads `jute.*` and `znode.*` settings only from system properties.
                 let properties = options

@@ -21,7 +21,7 @@ const OPERATIONS: [(&str, Operation); 5] = [
 ];
 const IN_FLIGHT: [usize; 3] = [1, 64, 1_000];
 const TIME_PER_ROUND: Duration = Duration::from_millis(900);
-const ROUNDS: usize = 5;
+pub(super) const ROUNDS: usize = 5;
 
 struct Figures {
     per_second: f64,
@@ -69,7 +69,7 @@ pub(super) async fn table(count: usize) -> Result<String> {
     Ok(format!("{rates}{costs}"))
 }
 
-fn rows() -> impl Iterator<Item = (&'static str, Load)> {
+pub(super) fn rows() -> impl Iterator<Item = (&'static str, Load)> {
     OPERATIONS.into_iter().flat_map(|(name, operation)| {
         IN_FLIGHT.map(|in_flight| {
             // Limit the number of creates, because on a fast machine the tree would otherwise reach `--tree_max_bytes`.
@@ -104,7 +104,7 @@ async fn measure(kind: Kind, count: usize) -> Result<Vec<Figures>> {
 
 /// Warms up the servers by running every workload in turn. All workloads are needed, because the JVM discards compiled
 /// code when it sees a new kind of request.
-fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
+pub(super) fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
     let start = Instant::now();
     while start.elapsed() < time {
         for (_, mut load) in rows() {

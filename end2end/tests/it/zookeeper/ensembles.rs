@@ -16,6 +16,7 @@ const STEADY: Options<'static> = Options {
     observers: 0,
     settings: &["tickTime=500", "maxSessionTimeout=120000"],
     arguments: &["--election_timeout=1secs"],
+    program: None,
 };
 
 #[tokio::test]

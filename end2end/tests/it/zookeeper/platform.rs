@@ -154,9 +154,12 @@ impl Platform {
         // Use a long election timeout, so that load from other tests does not make the master lose its lease.
         let arguments = &[arguments, &["--election_timeout=2secs"]].concat();
         let settings = &[super::SUPERUSER, "maxClientCnxns=0", "maxSessionTimeout=120000"];
-        let servers =
-            Servers::start_with(Kind::Ekiden, 1, Options { observers: 0, settings, arguments })
-                .await?;
+        let servers = Servers::start_with(
+            Kind::Ekiden,
+            1,
+            Options { settings, arguments, ..Options::default() },
+        )
+        .await?;
         until("Mesos and Marathon answer", TIMEOUT, async || {
             curl::get(&url(&servers, 5050, "/state")).await?.expect(200)?;
             curl::get(&url(&servers, 8080, "/v2/apps")).await?.expect(200)
