@@ -13,10 +13,11 @@ use std::{
 use crate::{
     Failure, Result, Workspace,
     command::{capture, exists},
-    machine, up,
+    machine, up, web,
     workspace::Profile,
 };
 
+mod budget;
 mod control;
 mod notices;
 mod requirements;
@@ -87,6 +88,7 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     };
     let out = options.out.clone().unwrap_or_else(|| workspace.target().join("package"));
     let staged = Staged::new(workspace, &program, &version::current(workspace), &out)?;
+    let program_bytes = budget::bytes(&staged.tree.root().join("usr/bin/ekiden"))?;
     let archive = staged.archive()?;
     if exists("dpkg-deb") {
         println!("{}", staged.into_package(Compression::Best)?.display());
@@ -94,6 +96,10 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
         println!("there is no Debian package, because `dpkg-deb` is missing on this machine");
     }
     println!("{}", archive.display());
+    // The packages are written in any case, since another compiler may make larger code of the same source.
+    if options.program.is_none() {
+        budget::check(program_bytes, &web::folder(workspace, Profile::Package))?;
+    }
     Ok(())
 }
 
