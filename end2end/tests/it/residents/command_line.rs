@@ -166,10 +166,19 @@ async fn a_vanished_folder_is_not_made_anew(site: &Site) -> Result<()> {
     let written = log(&folder)?;
     fs::rename(&volumes, &unmounted)?;
     cluster.control("start", agent).await?;
-    let complaint = format!("{}` cannot be found", folder.display());
+    let complaint = format!("{}` (No such file", folder.display());
     until("the failed launch needs attention", TIMEOUT, async || {
         let concerns = get(&cluster.marathon("/ekiden/v1/attention")).await?.body;
         ensure!(concerns.contains(&complaint), "{concerns}");
+        Ok(())
+    })
+    .await?;
+    until("the shortened message keeps the safe cure", TIMEOUT, async || {
+        let status = format!("{:?}", cluster.manage(&["app", "status", "/db"]).await);
+        ensure!(
+            status.contains("cannot be found; mount its disk or put the folder back"),
+            "{status}"
+        );
         Ok(())
     })
     .await?;

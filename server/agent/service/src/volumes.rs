@@ -68,11 +68,11 @@ fn may_be_mount_point(folder: &Path) -> bool {
     })
 }
 
-/// A volume whose data is not where it belongs.
+/// A volume whose data is not where it belongs. Lists shorten a message in the middle, so the safe cure comes first.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "the volume's folder `{folder}` cannot be found ({cause}); mount its disk or put the folder back, restore a snapshot, \
-     or run `mkdir -p -m 777` on that path to go on with an empty volume"
+    "a volume's folder cannot be found; mount its disk or put the folder back. You can also restore a snapshot, \
+     or go on with an empty volume after `mkdir -p -m 777` on the path `{folder}` ({cause})"
 )]
 pub(crate) struct MissingFolder {
     folder: PathBuf,
