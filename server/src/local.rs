@@ -38,15 +38,20 @@ pub(crate) async fn run(flags: LocalFlags, library: Option<JavaLibrary>) -> anyh
         None => LocalCluster::start(flags, library).await,
         Some(LocalCommand::Kill { node, process_only, data }) => {
             let action = if *process_only { Action::KillProcess } else { Action::Kill };
-            command(data, action, node).await
+            command(data.as_deref(), action, node).await
         }
-        Some(LocalCommand::Stop { node, data }) => command(data, Action::Stop, node).await,
-        Some(LocalCommand::Start { node, data }) => command(data, Action::Start, node).await,
+        Some(LocalCommand::Stop { node, data }) => {
+            command(data.as_deref(), Action::Stop, node).await
+        }
+        Some(LocalCommand::Start { node, data }) => {
+            command(data.as_deref(), Action::Start, node).await
+        }
     }
 }
 
-async fn command(data: &Path, action: Action, node: &str) -> anyhow::Result<()> {
-    let answer = control::send(data, action, node).await?;
+async fn command(data: Option<&Path>, action: Action, node: &str) -> anyhow::Result<()> {
+    let data = data.map_or_else(|| control::nearest(Path::new(".")), |it| Ok(it.to_owned()))?;
+    let answer = control::send(&data, action, node).await?;
     print_line(&answer);
     Ok(())
 }
@@ -221,11 +226,12 @@ impl LocalCluster {
         if is_current {
             self.nodes.remove(&exit.node);
             print_line(&format!(
-                "{} exited ({}); see {}; to restart it, run `ekiden local start {}`",
+                "{} exited ({}); see {}; to restart it, run `ekiden local start {} --data {}`",
                 exit.node,
                 exit.status,
                 self.data.log(&exit.node).display(),
-                exit.node
+                exit.node,
+                shlex::try_quote(&self.data.path().to_string_lossy()).unwrap_or_default()
             ));
         }
     }

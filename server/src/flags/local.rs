@@ -72,25 +72,25 @@ pub(crate) enum LocalCommand {
         /// Kills only the process; containers keep running.
         #[arg(long)]
         process_only: bool,
-        /// Directory of the cluster's data.
-        #[arg(long, default_value = "ekiden-local")]
-        data: PathBuf,
+        /// Directory of the cluster's data; by default `ekiden-local` or `target/ekiden-local`, here or further up.
+        #[arg(long)]
+        data: Option<PathBuf>,
     },
     /// Stops a node with SIGTERM; containers keep running.
     Stop {
         /// `master-1`, `agent-1` …
         node: String,
-        /// Directory of the cluster's data.
-        #[arg(long, default_value = "ekiden-local")]
-        data: PathBuf,
+        /// Directory of the cluster's data; by default `ekiden-local` or `target/ekiden-local`, here or further up.
+        #[arg(long)]
+        data: Option<PathBuf>,
     },
     /// Starts a node that was stopped or killed.
     Start {
         /// `master-1`, `agent-1` …
         node: String,
-        /// Directory of the cluster's data.
-        #[arg(long, default_value = "ekiden-local")]
-        data: PathBuf,
+        /// Directory of the cluster's data; by default `ekiden-local` or `target/ekiden-local`, here or further up.
+        #[arg(long)]
+        data: Option<PathBuf>,
     },
 }
 

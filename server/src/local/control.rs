@@ -4,7 +4,7 @@
 //! The socket is in the data folder, so only users with write access to that folder can send commands.
 
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use host::tasks::Tasks;
@@ -110,6 +110,17 @@ async fn answer(stream: UnixStream, requests: &mpsc::Sender<Request>) -> anyhow:
     Ok(())
 }
 
+/// The data of the cluster that `ekiden local` or `cargo xtask up` has started in `folder`, or in a folder above it.
+pub(super) fn nearest(folder: &Path) -> anyhow::Result<PathBuf> {
+    // The address of a socket is short, so a relative path stays relative.
+    let levels = folder.canonicalize()?.ancestors().count();
+    (0..levels)
+        .map(|level| folder.join("../".repeat(level)))
+        .flat_map(|above| ["ekiden-local", "target/ekiden-local"].map(|data| above.join(data)))
+        .find(|data| data.join(SOCKET).exists())
+        .context("no local cluster runs in this folder or above it; name the folder of its data with `--data`")
+}
+
 /// Sends a command to the cluster running in `data`, and returns its response.
 pub(super) async fn send(data: &Path, action: Action, node: &str) -> anyhow::Result<String> {
     let path = data.join(SOCKET);
@@ -165,5 +176,20 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let error = send(folder.path(), Action::Stop, "master-1").await.unwrap_err();
         assert!(error.to_string().contains("no local cluster runs in"), "{error}");
+    }
+
+    #[test]
+    fn the_cluster_of_a_clone_is_found_from_below_unless_another_is_nearer() {
+        let clone = tempfile::tempdir().unwrap();
+        let example = clone.path().join("docs/clock");
+        std::fs::create_dir_all(&example).unwrap();
+        for data in [clone.path().join("target/ekiden-local"), example.join("ekiden-local")] {
+            std::fs::create_dir_all(&data).unwrap();
+            std::fs::write(data.join(SOCKET), "").unwrap();
+            assert_eq!(
+                nearest(&example).unwrap().canonicalize().unwrap(),
+                data.canonicalize().unwrap()
+            );
+        }
     }
 }

@@ -99,7 +99,7 @@ impl Workspace {
 pub enum Profile {
     /// For trying out a cluster: [`Self::Dev`] without the cost of incremental compilation. They share all dependencies.
     Quick,
-    /// For benchmarks and `cargo install`.
+    /// For `cargo install` and `cargo xtask up --release`.
     Release,
     /// For packages: with link-time optimisation, which takes much longer.
     Package,

@@ -1,8 +1,8 @@
 //! Puts the program that `cargo xtask up` starts where people look for it.
 
 use std::{
-    fs,
-    os::unix::fs::MetadataExt as _,
+    fs, io,
+    os::unix::fs::{MetadataExt as _, symlink},
     path::{Path, PathBuf},
 };
 
@@ -16,20 +16,34 @@ pub(super) fn publish(workspace: &Workspace, program: &Path) -> Result<PathBuf> 
     let documented = workspace.target().join("ekiden");
     let known = ["quick", "release"].map(|folder| workspace.output(folder).join("ekiden"));
     for path in known.iter().chain([&documented]) {
-        link(program, path).map_err(|error| Failure::file("write", path, &error))?;
+        link(program, path, link_or_copy).map_err(|error| Failure::file("write", path, &error))?;
+    }
+    // The README's path should work with `CARGO_TARGET_DIR` too. That folder may be on another disk for lack of room,
+    // and the checkout may be read-only.
+    let in_checkout = workspace.root().join("target/ekiden");
+    if let Err(error) = link(&documented, &in_checkout, |from, to| symlink(from, to)) {
+        println!(
+            "could not write {}: {error}; use {}",
+            in_checkout.display(),
+            documented.display()
+        );
     }
     Ok(documented)
 }
 
+fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
+    fs::hard_link(from, to).or_else(|_| fs::copy(from, to).map(drop))
+}
+
 /// Replaces `path` in one step, because another cluster may be running from it.
-fn link(program: &Path, path: &Path) -> std::io::Result<()> {
+fn link(program: &Path, path: &Path, make: fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
     let inode = |path| fs::metadata(path).map(|file| (file.dev(), file.ino()));
     if inode(path).ok() == Some(inode(program)?) {
         return Ok(());
     }
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     let new = path.with_extension(std::process::id().to_string());
-    fs::hard_link(program, &new).or_else(|_| fs::copy(program, &new).map(drop))?;
+    make(program, &new)?;
     fs::rename(new, path)
 }
 
@@ -50,7 +64,7 @@ mod tests {
             fs::write(&program, profile.name()).unwrap();
             assert_eq!(publish(&workspace, &program).unwrap(), target.join("ekiden"));
             let old = ["quick", "release"].map(|folder| workspace.output(folder).join("ekiden"));
-            for path in old.iter().chain([&target.join("ekiden")]) {
+            for path in old.iter().chain(&["ekiden", "target/ekiden"].map(|it| target.join(it))) {
                 assert_eq!(fs::read_to_string(path).unwrap(), profile.name(), "{}", path.display());
             }
         }

@@ -23,8 +23,8 @@ struct Cost {
 impl Cost {
     fn of(profile: Profile) -> Self {
         match profile {
-            Profile::Quick => Self { processor_minutes: 30, disk_gib: 8 },
-            Profile::Dev => Self { processor_minutes: 38, disk_gib: 16 },
+            Profile::Quick => Self { processor_minutes: 36, disk_gib: 5 },
+            Profile::Dev => Self { processor_minutes: 44, disk_gib: 16 },
             Profile::Release | Profile::Package => Self { processor_minutes: 74, disk_gib: 8 },
         }
     }
