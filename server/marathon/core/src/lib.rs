@@ -21,7 +21,7 @@ pub mod identity;
 pub mod instance;
 mod job_rules;
 mod marathon;
-pub mod network;
+mod network;
 mod plan;
 mod posted_group;
 pub mod queue;

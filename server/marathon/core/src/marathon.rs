@@ -74,7 +74,7 @@ pub struct Marathon {
     following: every_agent::Following,
     register: residences::Register,
     copying: copying::Copying,
-    network: network::Keeper,
+    network: network_core::Network,
     jobs: jobs_core::Jobs,
     probes: probing::Probes,
     subscription: subscription::Subscription,
@@ -128,7 +128,7 @@ impl Marathon {
         self.now = self.now.max(now);
         self.pending.begin_command(self.settings.max_instances_per_command);
         self.register.turn += 1;
-        self.jobs.advance(Now { instant: self.now, wall: self.wall() });
+        self.jobs.advance(self.clocks());
         match command {
             Command::Within { request, scope, command } => match scope.check(&self.state, &command)
             {
@@ -238,8 +238,6 @@ impl Marathon {
                 Timer::Unreachable(instance) => self.check_unreachable(&instance),
                 Timer::Probe(instance, check) => self.probe(&instance, check),
                 Timer::Relay(probe) => self.repeat_probe(probe),
-                Timer::Network => self.publish_network(),
-                Timer::NetworkReview => self.review_network(),
                 Timer::Reconcile => self.reconcile_tasks(),
                 Timer::App(app) => self.pending.touch(&app),
                 Timer::Drain(task) => self.end_drain(&task),
@@ -251,14 +249,22 @@ impl Marathon {
                 Timer::Postponed => self.pending.resume_postponed(),
             }
         }
+        if self.network.next_timer().is_some_and(|at| at <= self.now) {
+            self.with_network(|network, apps| network.tick(apps));
+        }
     }
 
     fn set_alarm(&mut self) {
-        let next = self.timers.next().into_iter().chain(self.jobs.next_timer()).min();
+        let timers = [self.timers.next(), self.jobs.next_timer(), self.network.next_timer()];
+        let next = timers.into_iter().flatten().min();
         if let Some(at) = next.filter(|_| next != self.wakes_at) {
             self.effects.push(Effect::WakeAt(at));
         }
         self.wakes_at = next;
+    }
+
+    fn clocks(&self) -> Now {
+        Now { instant: self.now, wall: self.wall() }
     }
 
     fn wall(&self) -> Timestamp {

@@ -11,7 +11,6 @@
 
 mod deployment;
 pub mod extensions;
-pub(crate) mod network;
 mod paths;
 mod stored;
 

@@ -15,7 +15,6 @@ use crate::document::{Document, DocumentKey};
 use crate::effect::Refusal;
 use crate::identity::{DeploymentId, custom_executor_of};
 use crate::instance::{Counts, Goal, Instance};
-use crate::network::Network;
 use crate::queue::QueueEntry;
 use crate::residence::Residences;
 use crate::roster::{Coverage, Roster};
@@ -71,7 +70,7 @@ pub struct Snapshot {
     /// The agents. Kept in memory only.
     pub roster: Roster,
     /// The cluster's network.
-    pub network: Network,
+    pub network: network_core::Snapshot,
     /// The jobs and their runs.
     pub jobs: jobs_core::Snapshot,
     /// Stored documents, such as webhooks and certificates.

@@ -40,10 +40,6 @@ pub(crate) enum Timer {
     Probe(InstanceId, CheckId),
     /// An agent should have reported the outcome of this probe.
     Relay(ProbeId),
-    /// The map of the network may have changed, or a kill may no longer have to wait for it.
-    Network,
-    /// An agent on the network may have been silent for too long.
-    NetworkReview,
     /// Deferred changes are due to be written.
     WriteBehind,
     /// Resume decommissioning for apps that hit `max_instances_per_command`.

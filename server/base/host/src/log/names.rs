@@ -2,12 +2,12 @@
 //!
 //! Operators name a logger in `RUST_LOG` and at `/logging`, and see the name in every line. So a name must not change
 //! when its code moves to another crate. The libraries and cores log under their module paths; the crates in this table
-//! log under `ekiden`.
+//! log under `ekiden`, or under the core that runs them.
 
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 21] = [
+const LOGGERS: [(&str, &str); 22] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
@@ -23,6 +23,7 @@ const LOGGERS: [(&str, &str); 21] = [
     ("nameserver", "ekiden::dns"),
     ("net", "ekiden"),
     ("net::detector", "ekiden::agent::link::detector"),
+    ("network_core", "marathon_core::marathon"),
     ("program", "ekiden"),
     ("web", "ekiden::web"),
     ("web::audit", "ekiden::audit"),

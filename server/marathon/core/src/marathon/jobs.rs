@@ -3,7 +3,6 @@
 use jobs_core::{JobId, Jobs, Request, Surroundings, Update};
 use model::RequestId;
 use model::v1::operations::launch;
-use runtime::Now;
 
 use super::Marathon;
 use crate::command::{Command, StatusUpdate};
@@ -12,7 +11,7 @@ use crate::effect::{Call, Effect, Reply};
 impl Marathon {
     /// Runs after the deployments have been restored.
     pub(super) fn restore_jobs(&mut self, stored: jobs_core::Snapshot, seed: u128) {
-        self.jobs = Jobs::new(stored, seed, Now { instant: self.now, wall: self.wall() });
+        self.jobs = Jobs::new(stored, seed, self.clocks());
         self.state.jobs = self.jobs.snapshot().clone();
         self.state.jobs.jobs.clone().keys().for_each(|id| self.copy_dependencies(id));
         self.state.deployments.clone().keys().for_each(|id| self.review_gate(id));

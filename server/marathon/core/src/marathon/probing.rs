@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use model::{InstanceId, Instant, TaskId, TaskState};
-use overlay::messages::Notice;
 
 use super::Marathon;
 use super::instances::Write;
@@ -148,10 +147,10 @@ impl Marathon {
             Some((host, port)) => {
                 let (action, timeout) = (local_check.action(), local_check.timeout());
                 let request = ProbeRequest { id: probe_id, action, host, port, timeout };
-                if !self.state.network.hides(run, &request.host) {
+                if !self.state.network.hides(&run.agent, &request.host) {
                     self.effects.push(Effect::Probe(Box::new(request)));
                 } else if self.state.network.conditions.contains_key(&run.agent) {
-                    self.tell(&run.agent, Notice::Probe(self.network.term(), request));
+                    self.with_network(|network, _| network.relay_probe(&run.agent, request));
                     self.timers.arm(self.now + timeout + RELAY_ALLOWANCE, Timer::Relay(probe_id));
                 } else {
                     self.timers.arm(self.now + RELAY_RETRY, Timer::Relay(probe_id));

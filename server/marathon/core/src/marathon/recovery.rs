@@ -11,6 +11,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use jobs_core::Jobs;
 use model::{AppId, Instant, Timestamp};
+use network_core::Network;
 use runtime::Now;
 
 use super::Marathon;
@@ -50,7 +51,7 @@ pub(super) struct Records {
     /// The stored deployments, oldest first.
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
     extensions: records::extensions::Extensions,
-    network: records::network::StoredNetwork,
+    network: network_core::Records,
     jobs: jobs_core::Snapshot,
     heads: BTreeMap<DeploymentId, Head>,
     parts: BTreeMap<(DeploymentId, u32), Part>,
@@ -59,14 +60,16 @@ pub(super) struct Records {
 impl Marathon {
     /// Creates a core without any records.
     pub fn new(start: Start) -> Self {
+        let mut seeds = Entropy::new(!start.seed);
         let state = Snapshot {
             tree: Tree::new(start.settings.service_ports.clone(), start.settings.role.clone()),
             // Start from a random revision, so that load balancers do not confuse this leader's revisions with the
             // previous leader's.
-            traffic_revision: Entropy::new(!start.seed).below(1 << 52),
+            traffic_revision: seeds.below(1 << 52),
             clock: WallClock::new(start.now, start.wall),
             ..Snapshot::default()
         };
+        let network = Network::new(start.settings.network_ranges, seeds.next_u64());
         Self {
             settings: start.settings,
             entropy: Entropy::new(start.seed),
@@ -88,7 +91,7 @@ impl Marathon {
             following: Default::default(),
             register: Default::default(),
             copying: Default::default(),
-            network: Default::default(),
+            network,
             jobs: Jobs::new(
                 Default::default(),
                 start.seed.swap_bytes(),
@@ -135,7 +138,7 @@ impl Marathon {
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));
         core.restore_jobs(records.jobs, seed);
-        core.restore_network(records.network);
+        core.with_network(|network, apps| network.restore(records.network, apps));
         let Snapshot { instances, versions, locks, .. } = &core.state;
         for app in instances.keys().chain(versions.keys()).chain(locks.keys()) {
             core.pending.touch(app);
@@ -153,7 +156,7 @@ impl Marathon {
             return records.jobs.load(value).map_err(|error| DamagedRecord::new(path, error));
         }
         if path.starts_with(records::extensions::PREFIX) {
-            records.network.add(path, value)?;
+            records.network.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
             return records.extensions.add(path, value);
         }
         match Path::parse(path) {

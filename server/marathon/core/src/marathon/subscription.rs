@@ -79,7 +79,7 @@ impl Marathon {
         self.await_inverse_offers();
         self.await_roster();
         self.resume_talks();
-        self.call_roll();
+        self.with_network(|network, _| network.connected());
         self.resend_kills();
         self.watch_launches();
         self.reconcile_tasks();
@@ -90,6 +90,7 @@ impl Marathon {
             return;
         }
         self.subscription.is_connected = false;
+        self.network.disconnected();
         self.subscription.launch_timeouts_from = None;
         self.state.master = None;
         let timestamp = self.wall().to_string();

@@ -81,7 +81,7 @@ fn target(
     let launched = snapshot.definition_of(&to.instance).map_or(routed, |it| &it.spec);
     let index = same_port(&routed.service_ports(), index, &launched.service_ports())?;
     let (host, port) = endpoint::of_port(launched, run, index)
-        .filter(|(host, _)| !snapshot.network.hides(run, host))?;
+        .filter(|(host, _)| !snapshot.network.hides(&run.agent, host))?;
     Some(Target { task: run.lead().to_string(), host, port, weight: to.weight })
 }
 

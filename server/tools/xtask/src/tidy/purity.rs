@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 14] = [
+const PURE: [&str; 15] = [
     "server/base/runtime",
     "server/base/model",
     "server/master/allocator",
@@ -19,11 +19,12 @@ const PURE: [&str; 14] = [
     "server/definitions/matching",
     "server/definitions/run-spec",
     "server/definitions/task-info",
+    "server/network/core",
     "server/zookeeper/core",
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 39] = [
+const ALLOWED: [&str; 40] = [
     "agent-core",
     "allocator",
     "jobs-core",
@@ -31,6 +32,7 @@ const ALLOWED: [&str; 39] = [
     "marathon-core",
     "matching",
     "model",
+    "network-core",
     "overlay",
     "proto",
     "run-spec",

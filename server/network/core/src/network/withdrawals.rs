@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use model::{Instant, TaskId, TaskState};
+use model::{Instant, TaskId};
 
-use crate::marathon::Marathon;
+use super::Network;
+use crate::Effect;
 
 /// How long a kill waits for an agent that is slow or has just died.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -18,26 +19,16 @@ pub(super) struct Withdrawals {
     published: VecDeque<(TaskId, u64, Instant)>,
 }
 
-impl Marathon {
-    /// Returns whether `task` may get connections, and so has to wait for [`Self::confirm_withdrawn`].
-    pub(in crate::marathon) fn withdraw(&mut self, task: &TaskId) -> bool {
-        let Some(instance) = self.state.instance_of_task(task).cloned() else { return false };
-        // Whatever the map says of it, an agent may still have that of an earlier leader.
-        let is_attached =
-            self.state.definition_of(&instance).is_some_and(|it| it.spec.is_attached());
-        let is_served = instance.task_state() == Some(TaskState::Running)
-            && (is_attached || self.network.publishes(&instance.app));
-        if is_served {
-            self.network.withdrawals.unpublished.push(task.clone());
-            self.review_network_of(&instance.app);
-        }
-        is_served
+impl Network {
+    /// Asks for [`Effect::Withdrawn`] once the agents know the next map. The task's app must be marked as changed too.
+    pub fn withdraw(&mut self, task: &TaskId) {
+        self.withdrawals.unpublished.push(task.clone());
     }
 
     /// Runs when the map is up to date.
     pub(super) fn end_withdrawals(&mut self) {
-        let (feed, agents) = (&self.network.feed, &self.network.agents);
-        let Withdrawals { unpublished, published } = &mut self.network.withdrawals;
+        let (feed, agents) = (&self.feed, &self.agents);
+        let Withdrawals { unpublished, published } = &mut self.withdrawals;
         published
             .extend(unpublished.drain(..).map(|it| (it, feed.revision(), self.now + PATIENCE)));
         let members = agents.iter().filter(|(id, _)| feed.map().subnet_of(id).is_some());
@@ -48,8 +39,8 @@ impl Marathon {
         let over: Vec<_> =
             published.drain(..published.iter().take_while(is_over).count()).collect();
         if !published.is_empty() {
-            self.publish_network_soon();
+            self.publish_soon();
         }
-        over.iter().for_each(|(task, ..)| self.confirm_withdrawn(task));
+        self.effects.extend(over.into_iter().map(|(task, ..)| Effect::Withdrawn(task)));
     }
 }

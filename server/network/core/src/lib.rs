@@ -1,0 +1,19 @@
+//! The pure core of the cluster's network: who has which subnet and address, and what each agent is told.
+//!
+//! The core runs inside Marathon's and writes into the same log entries. It knows nothing of Marathon, and reads what
+//! belongs in the map through [`Apps`].
+
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
+
+mod apps;
+mod effect;
+mod network;
+mod records;
+mod snapshot;
+
+pub use apps::Apps;
+pub use effect::Effect;
+pub use network::Network;
+pub use records::Records;
+pub use snapshot::Snapshot;

@@ -1,0 +1,298 @@
+//! Keeps the map of the cluster's network in step with the apps.
+//!
+//! Only the ranges, the agents' sockets and the claims on addresses are stored. A new leader derives the rest before it
+//! answers any agent.
+//!
+//! **Invariants:**
+//! * Until an app is on the network, nothing is stored or sent.
+//! * A claim is stored before an agent hears of it.
+
+mod agents;
+mod withdrawals;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use model::{AgentId, AppId, InstanceId, Instant, RecordWrite, Timestamp};
+use overlay::feed::Feed;
+use overlay::pool::Pool;
+use overlay::{Endpoint, Entry, Ranges, Service};
+use runtime::{Deadlines, Now, Seeded};
+
+use crate::records::Path;
+use crate::{Apps, Effect, Records, Snapshot};
+
+/// How long changes are gathered, since each update costs every agent a transaction in its kernel.
+const GATHERING: Duration = Duration::from_millis(25);
+const REVIEW_INTERVAL: Duration = Duration::from_secs(10);
+/// For how many milliseconds a freed address is kept for its last holder.
+const MEMORY: i64 = 30 * 86_400_000;
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Timer {
+    /// The map may have changed, or a kill may no longer have to wait for it.
+    Publish,
+    /// An agent may have been silent for too long.
+    Review,
+}
+
+/// The state machine. Its public methods are its commands.
+#[derive(Debug)]
+pub struct Network {
+    wanted_ranges: Ranges,
+    random: Seeded,
+    now: Instant,
+    wall: Timestamp,
+    timers: Deadlines<Timer>,
+    effects: Vec<Effect>,
+    snapshot: Snapshot,
+    /// Whether messages can reach the agents.
+    is_connected: bool,
+    /// Whether an app has ever been on the network. Its ranges are stored from then on.
+    is_founded: bool,
+    feed: Feed,
+    subnets: Pool<SocketAddr>,
+    addresses: Pool<Service>,
+    attached: BTreeSet<AppId>,
+    /// The apps that are in the map, with what they need addresses for.
+    published: BTreeMap<AppId, BTreeSet<Service>>,
+    /// How many apps need each address.
+    needs: BTreeMap<Service, usize>,
+    /// The apps whose part of the map may be outdated.
+    stale: BTreeSet<AppId>,
+    agents: BTreeMap<AgentId, agents::Peer>,
+    pace: agents::Pace,
+    withdrawals: withdrawals::Withdrawals,
+}
+
+impl Network {
+    /// A network without apps. `ranges` come into force as soon as no container has an address in other ones.
+    pub fn new(ranges: Ranges, seed: u64) -> Self {
+        Self {
+            wanted_ranges: ranges,
+            random: Seeded::new(seed),
+            now: Instant::ZERO,
+            wall: Timestamp::default(),
+            timers: Deadlines::default(),
+            effects: Vec::new(),
+            snapshot: Snapshot::default(),
+            is_connected: false,
+            is_founded: false,
+            feed: Feed::default(),
+            subnets: Pool::default(),
+            addresses: Pool::default(),
+            attached: BTreeSet::new(),
+            published: BTreeMap::new(),
+            needs: BTreeMap::new(),
+            stale: BTreeSet::new(),
+            agents: BTreeMap::new(),
+            pace: agents::Pace::default(),
+            withdrawals: withdrawals::Withdrawals::default(),
+        }
+    }
+
+    /// Sets the time for the commands that follow.
+    pub fn advance(&mut self, now: Now) {
+        (self.now, self.wall) = (now.instant, now.wall);
+    }
+
+    /// Goes on from the records of the last leader.
+    pub fn restore(&mut self, records: Records, apps: &dyn Apps) {
+        let Records { ranges, subnets, addresses, sockets } = records;
+        if ranges.is_none() && !apps.ids().iter().any(|it| apps.is_attached(it)) {
+            return;
+        }
+        (self.subnets, self.addresses) = (subnets, addresses);
+        sockets.into_iter().for_each(|(agent, socket)| self.restore_peer(&agent, socket));
+        self.found(ranges.unwrap_or(self.wanted_ranges), apps);
+        let unneeded: Vec<_> =
+            self.addresses.holders().filter(|it| !self.needs.contains_key(it)).cloned().collect();
+        unneeded.iter().for_each(|it| self.addresses.release(it, self.wall));
+        self.publish(apps);
+    }
+
+    /// Does what is due.
+    pub fn tick(&mut self, apps: &dyn Apps) {
+        while let Some(timer) = self.timers.take_due(self.now) {
+            match timer {
+                Timer::Publish => self.publish(apps),
+                Timer::Review => self.review(apps),
+            }
+        }
+    }
+
+    /// When [`Self::tick`] has something to do.
+    pub fn next_timer(&self) -> Option<Instant> {
+        self.timers.next()
+    }
+
+    /// The effects of the commands since the last call.
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        std::mem::take(&mut self.effects)
+    }
+
+    /// The state for readers.
+    pub const fn snapshot(&self) -> &Snapshot {
+        &self.snapshot
+    }
+
+    /// Whether `app` is in the map.
+    pub fn publishes(&self, app: &AppId) -> bool {
+        self.published.contains_key(app)
+    }
+
+    /// Whether any app is on the network, and so could connect to a VIP.
+    pub fn has_clients(&self) -> bool {
+        !self.attached.is_empty()
+    }
+
+    /// Differs from leader to leader.
+    pub fn term(&self) -> u64 {
+        self.feed.id()
+    }
+
+    /// Makes the map from scratch.
+    fn found(&mut self, ranges: Ranges, apps: &dyn Apps) {
+        self.persist(Path::Ranges.write(Some(ranges)));
+        (self.is_founded, self.feed) = (true, Feed::new(self.random.next_u64(), ranges));
+        (self.attached, self.published, self.needs) = Default::default();
+        self.subnets.resize(ranges.subnet_count());
+        self.addresses.resize(ranges.address_count());
+        self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
+        self.republish_peers();
+        self.stale.extend(apps.ids());
+        self.update_map(apps);
+        self.feed.mark_origin();
+        self.call_roll();
+    }
+
+    /// Notes that the definition, the instances or the traffic of `app` may have changed.
+    pub fn app_changed(&mut self, app: &AppId) {
+        self.stale.insert(app.clone());
+        self.effects.push(Effect::JoinRole);
+        self.publish_soon();
+    }
+
+    fn publish_soon(&mut self) {
+        self.timers.arm_by(self.now + GATHERING, Timer::Publish);
+    }
+
+    fn persist(&mut self, write: RecordWrite) {
+        self.effects.push(Effect::Persist(write));
+    }
+
+    /// Brings the map up to date, and tells the agents that wait for news.
+    fn publish(&mut self, apps: &dyn Apps) {
+        self.update_map(apps);
+        let (wanted, map) = (self.wanted_ranges, self.feed.map());
+        // A container cannot change its address, so other ranges have to wait until there is none.
+        let is_vacant = || !map.endpoints().any(|(.., it)| it.is_attached);
+        if !self.is_founded || (map.ranges() != wanted && is_vacant()) {
+            self.found(wanted, apps);
+        }
+        for (slot, claim) in self.subnets.take_writes() {
+            self.persist(Path::Subnet(slot).write(claim));
+        }
+        for (slot, claim) in self.addresses.take_writes() {
+            self.persist(Path::Address(slot).write(claim));
+        }
+        self.snapshot.map = self.feed.map().clone();
+        self.send_news();
+        self.end_withdrawals();
+    }
+
+    fn review(&mut self, apps: &dyn Apps) {
+        self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
+        self.review_peers();
+        let limit = Timestamp::from_millis(self.wall.as_millis() - MEMORY);
+        self.subnets.forget(limit);
+        self.addresses.forget(limit);
+        if self.needs.len() > self.feed.map().services().len() {
+            for service in Vec::from_iter(self.needs.keys().cloned()) {
+                self.give_address(&service);
+            }
+        }
+        self.publish(apps);
+    }
+
+    fn update_map(&mut self, apps: &dyn Apps) {
+        let Self { is_founded: true, stale, attached, .. } = self else { return };
+        let was_idle = attached.is_empty();
+        for app in &*stale {
+            attached.remove(app);
+            attached.extend(apps.is_attached(app).then(|| app.clone()));
+        }
+        // VIPs exist only while there can be clients for them.
+        if was_idle != attached.is_empty() {
+            self.stale.extend(apps.ids());
+        }
+        for app in std::mem::take(&mut self.stale) {
+            self.publish_app(&app, apps);
+        }
+    }
+
+    fn publish_app(&mut self, app: &AppId, apps: &dyn Apps) {
+        let (mut endpoints, mut services) = (BTreeMap::new(), BTreeSet::new());
+        if !self.attached.is_empty() {
+            endpoints = apps.endpoints_of(app, self.feed.map());
+            services.extend(apps.vips_of(app));
+            services
+                .extend(endpoints.values().flat_map(|it| &it.forwards).map(|it| it.vip.service()));
+            services.extend(self.attached.get(app).cloned().map(Service::App));
+        }
+        let before = self.published.remove(app).unwrap_or_default();
+        self.publish_services(&before, &services);
+        if !services.is_empty() || !endpoints.is_empty() {
+            self.published.insert(app.clone(), services);
+        }
+        self.publish_endpoints(app, endpoints);
+    }
+
+    fn publish_services(&mut self, before: &BTreeSet<Service>, after: &BTreeSet<Service>) {
+        for service in before.difference(after) {
+            if let Some(count @ 2..) = self.needs.remove(service) {
+                self.needs.insert(service.clone(), count - 1);
+            } else {
+                self.addresses.release(service, self.wall);
+                self.feed.set(Entry::Service(service.clone(), None));
+            }
+        }
+        for service in after.difference(before) {
+            *self.needs.entry(service.clone()).or_default() += 1;
+            if !self.give_address(service) {
+                tracing::warn!("`{}` gets no address; /ekiden/v1/network says why", service.name());
+            }
+        }
+    }
+
+    fn publish_endpoints(&mut self, app: &AppId, mut wanted: BTreeMap<InstanceId, Endpoint>) {
+        let map = self.feed.map().clone();
+        let ids: BTreeSet<_> =
+            map.endpoints_of(app).map(|(id, _)| id).chain(wanted.keys()).cloned().collect();
+        for id in ids {
+            let (old, new) = (map.endpoint(app, &id), wanted.remove(&id));
+            if old != new.as_ref() {
+                self.count_endpoint(old, new.as_ref());
+                self.feed.set(Entry::Endpoint(app.clone(), id, new));
+            }
+        }
+    }
+
+    fn give_address(&mut self, service: &Service) -> bool {
+        // With a wish that follows from the name, an app keeps its address even if a backup is restored.
+        let wish = service
+            .name()
+            .bytes()
+            .fold(0_u32, |sum, it| sum.wrapping_mul(31).wrapping_add(it.into()));
+        let ranges = self.feed.map().ranges();
+        let address = match service {
+            Service::Fixed(own) => Some(*own.ip()).filter(|it| !ranges.contains(*it)),
+            Service::App(_) | Service::Vip(_) => {
+                self.addresses.claim(service, wish).map(|it| ranges.address(it))
+            }
+        };
+        self.feed.set(Entry::Service(service.clone(), address));
+        address.is_some()
+    }
+}

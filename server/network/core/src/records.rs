@@ -1,0 +1,82 @@
+//! The records of the cluster's network.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use model::{AgentId, RecordWrite};
+use overlay::pool::Pool;
+use overlay::{Ranges, Service};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+const PREFIX: &str = "/marathon-extensions/network";
+
+/// A value with the version of its format, in postcard. A new version is a new variant at the end.
+#[derive(Serialize, Deserialize)]
+enum Stored<T> {
+    V1(T),
+}
+
+/// The path of a record. Claims are stored by their slots, so no crash can leave an address with two holders.
+#[derive(Debug)]
+pub(crate) enum Path {
+    Ranges,
+    Socket(AgentId),
+    Subnet(u32),
+    Address(u32),
+}
+
+impl Path {
+    fn parse(path: &str) -> Option<Self> {
+        let rest = path.strip_prefix(PREFIX)?.strip_prefix('/')?;
+        match rest.split_once('/') {
+            Some(("sockets", agent)) => AgentId::named(agent).map(Self::Socket),
+            Some(("subnets", slot)) => slot.parse().ok().map(Self::Subnet),
+            Some(("addresses", slot)) => slot.parse().ok().map(Self::Address),
+            _ => (rest == "ranges").then_some(Self::Ranges),
+        }
+    }
+
+    /// `None` deletes the record.
+    pub(crate) fn write(self, value: Option<impl Serialize>) -> RecordWrite {
+        let path = match self {
+            Self::Ranges => format!("{PREFIX}/ranges"),
+            Self::Socket(agent) => format!("{PREFIX}/sockets/{agent}"),
+            Self::Subnet(slot) => format!("{PREFIX}/subnets/{slot}"),
+            Self::Address(slot) => format!("{PREFIX}/addresses/{slot}"),
+        };
+        let encode =
+            |it| postcard::to_stdvec(&Stored::V1(it)).expect("these records have no lists");
+        RecordWrite { path, value: value.map(|it| encode(it).into()) }
+    }
+}
+
+/// The decoded records.
+#[derive(Debug, Default)]
+pub struct Records {
+    pub(crate) ranges: Option<Ranges>,
+    pub(crate) sockets: BTreeMap<AgentId, SocketAddr>,
+    pub(crate) subnets: Pool<SocketAddr>,
+    pub(crate) addresses: Pool<Service>,
+}
+
+impl Records {
+    /// Adds a record, if it is one of the network.
+    ///
+    /// # Errors
+    /// If it cannot be read.
+    pub fn add(&mut self, path: &str, value: &[u8]) -> postcard::Result<()> {
+        match Path::parse(path) {
+            Some(Path::Ranges) => self.ranges = Some(read(value)?),
+            Some(Path::Socket(agent)) => drop(self.sockets.insert(agent, read(value)?)),
+            Some(Path::Subnet(slot)) => self.subnets.restore(slot, read(value)?),
+            Some(Path::Address(slot)) => self.addresses.restore(slot, read(value)?),
+            None => {}
+        }
+        Ok(())
+    }
+}
+
+fn read<T: DeserializeOwned>(value: &[u8]) -> postcard::Result<T> {
+    postcard::from_bytes(value).map(|Stored::V1(it)| it)
+}

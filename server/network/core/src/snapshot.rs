@@ -1,0 +1,79 @@
+//! The network as readers see it.
+
+use std::collections::BTreeSet;
+
+use imbl::OrdMap;
+use model::AgentId;
+use overlay::messages::Condition;
+use overlay::names::{self, Meaning};
+use overlay::{Map, Service};
+use run_spec::RunSpec;
+
+/// The state of the network.
+#[derive(Debug, Clone, Default)]
+pub struct Snapshot {
+    /// What the agents are told. It is empty while no app is on the network.
+    pub map: Map,
+    /// How it is on the agents that follow the map. Kept in memory only.
+    pub conditions: OrdMap<AgentId, Condition>,
+}
+
+impl Snapshot {
+    /// Whether any app is on the network.
+    pub fn is_in_use(&self) -> bool {
+        !self.map.services().is_empty()
+    }
+
+    /// Whether `agent` would only fail the apps on the network.
+    pub fn is_broken_on(&self, agent: &AgentId) -> bool {
+        self.conditions.get(agent).is_some_and(|it| it.failure().is_some())
+    }
+
+    /// Whether `host` is the address of a container that only machines on the network can reach.
+    pub fn hides(&self, agent: &AgentId, host: &str) -> bool {
+        self.map.subnet_of(agent).is_some_and(|it| host.parse().is_ok_and(|host| it.contains(host)))
+    }
+
+    /// What clients can connect to for the VIPs of `spec`.
+    pub fn vips_of(&self, spec: &RunSpec) -> BTreeSet<String> {
+        let all = spec.vips().filter(|_| self.is_in_use());
+        all.map(|(.., vip)| format!("{}:{}", vip.service().name(), vip.port)).collect()
+    }
+
+    /// Why a name or a VIP of `spec` leads nowhere.
+    pub fn problems_of(&self, spec: &RunSpec) -> Vec<String> {
+        if !self.is_in_use() {
+            return Vec::new();
+        }
+        let (mut all, ranges) = (spec.vip_problems(), self.map.ranges());
+        let mut services =
+            BTreeSet::from_iter(spec.is_attached().then(|| Service::App(spec.id().clone())));
+        services.extend(spec.vips().map(|(.., vip)| vip.service()));
+        all.extend(spec.vip_collision(ranges));
+        let (name, own) = (Service::App(spec.id().clone()).name(), self.map.address_of(spec.id()));
+        if own.is_some_and(|it| names::look_up(&self.map, &name, None) != Meaning::Found(vec![it]))
+        {
+            all.push(format!("{name} is the name of another app; choose an id without a dot"));
+        }
+        if self.map.services().len() >= ranges.address_count() as usize {
+            services.retain(|it| !self.map.services().contains_key(it));
+            all.extend(
+                services
+                    .iter()
+                    .map(|it| format!("{} has no address; enlarge --network_app_range", it.name())),
+            );
+        }
+        all
+    }
+
+    /// The names of an app, its address and its VIPs.
+    pub fn addresses_of(&self, spec: &RunSpec) -> Vec<String> {
+        let mut all = Vec::new();
+        if let Some(address) = self.map.address_of(spec.id()) {
+            all.extend(names::bare(spec.id()).map(str::to_owned));
+            all.extend([Service::App(spec.id().clone()).name(), address.to_string()]);
+        }
+        all.extend(self.vips_of(spec));
+        all
+    }
+}
