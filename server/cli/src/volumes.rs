@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 use host::text::inert;
 use http::Method;
-use marathon_core::copies::check_protection;
 use model::PathId;
+use volumes_core::copies::check_protection;
 use wire::volumes::{
     Activity, Key, List, Move, PATH, PROTECTION_PATH, Protection, Restore, Snapshots, Volume,
 };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use axum::routing::get;
 use axum::{Extension, Router};
 use kit::backend::ConsoleError;
-use marathon_core::residence::LocalVolume;
 use master_service::MasterHandle;
+use volumes_core::LocalVolume;
 use web::auth::Caller;
 use web::auth::policy::Action;
 

@@ -48,9 +48,9 @@ pub(super) fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
     let same_apps = last.apps.ptr_eq(&next.apps)
         && last.versions.ptr_eq(&next.versions)
         && last.strategies.ptr_eq(&next.strategies)
-        && last.residences.ptr_eq(&next.residences)
-        && last.protections.ptr_eq(&next.protections)
-        && last.observations.ptr_eq(&next.observations)
+        && last.volumes.sets.ptr_eq(&next.volumes.sets)
+        && last.volumes.protections.ptr_eq(&next.volumes.protections)
+        && last.volumes.observations.ptr_eq(&next.volumes.observations)
         && last.root_version == next.root_version
         && last.documents.ptr_eq(&next.documents);
     let same_deployments = last.deployments.ptr_eq(&next.deployments)

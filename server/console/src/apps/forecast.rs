@@ -263,8 +263,8 @@ pub(super) fn fate(
 ) -> Fate {
     let spec = &fate.outlook.definition.spec;
     let app = &spec.lender().unwrap_or_else(|| spec.id().clone());
-    let homes = || state.residences_of(app).filter(|it| it.is_held() && agents.contains(&it.agent));
-    let (home, protection) = (homes().next(), state.protection_of(app));
+    let homes = || state.volumes.of(app).filter(|it| it.is_held() && agents.contains(&it.agent));
+    let (home, protection) = (homes().next(), state.volumes.protection_of(app));
     let follows_data = home.is_some()
         && match leaving {
             Leaving::Drained => protection.move_on_drain,

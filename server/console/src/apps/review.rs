@@ -124,7 +124,7 @@ fn merged(
         settings.default_network_name.iter().for_each(|name| name_networks(&mut update, name));
         before.merged(update)?
     };
-    if !before.keeps_volumes_in(&after, |name| snapshot.largest_volume(before.id(), name)) {
+    if !before.keeps_volumes_in(&after, |name| snapshot.volumes.largest_volume(before.id(), name)) {
         return Err(before.changed_volumes());
     }
     // Show 0 for new service ports, because a free port is picked only when the change is applied.

@@ -13,8 +13,8 @@ use console_data::{
 };
 use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
-use marathon_core::residence::Residence;
 use model::{AppId, PathId, Timestamp};
+use volumes_core::VolumeSet;
 use web::auth::Caller;
 use wire::volumes::{List, PATH, State, Volume};
 
@@ -46,7 +46,7 @@ pub(crate) fn routes(console: Arc<AppsConsole>) -> Router {
 
 impl AppsConsole {
     pub(super) async fn volume_use(&self, snapshot: &Snapshot, reader: Reader) -> VolumeUse {
-        match self.measures.as_ref().filter(|_| !snapshot.residences.is_empty()) {
+        match self.measures.as_ref().filter(|_| !snapshot.volumes.sets.is_empty()) {
             Some(master) => VolumeUse(master.ask(reader).await.unwrap_or_default()),
             None => VolumeUse::default(),
         }
@@ -75,7 +75,7 @@ impl AppsConsole {
         let (snapshot, _) = self.state()?;
         let listing = self.listing(&snapshot, Reader::Page).await;
         let all = listing.within(&query.within)?;
-        let subject = snapshot.residence_with(&query.subject).map(|it| VolumeChoice {
+        let subject = snapshot.volumes.with_uuid(&query.subject).map(|it| VolumeChoice {
             takers: listing.takers(it),
             hosts: listing.other_hosts(it),
             ..listing.choice(&query.subject, it)
@@ -90,13 +90,13 @@ impl AppsConsole {
         let asked = all.iter().find(|it| it.id == query.volume).cloned();
         let page = page_of(all, &ListQuery { dir, ..query.list });
         let chosen = chosen(asked.as_ref(), &page.rows)
-            .and_then(|it| Some(listing.choice(&it.id, snapshot.residence_with(&it.id)?)));
+            .and_then(|it| Some(listing.choice(&it.id, snapshot.volumes.with_uuid(&it.id)?)));
         Ok(VolumeList { page, held, keep_ms, subject, chosen, lost })
     }
 
     pub(super) async fn first_volumes(&self, snapshot: &Snapshot, app: &AppId) -> Vec<Volume> {
         let listing = self.listing(snapshot, Reader::Page).await;
-        let mut all: Vec<_> = snapshot.residences_of(app).collect();
+        let mut all: Vec<_> = snapshot.volumes.of(app).collect();
         all.sort_by_key(|it| (!it.is_held(), it.created_at));
         all.into_iter().flat_map(|it| listing.rows(it)).take(IN_OVERVIEW).collect()
     }
@@ -124,56 +124,56 @@ impl Listing<'_> {
             })
         };
         let ids: Vec<_> = ids.iter().map(parse).collect::<Result<_, _>>()?;
-        let apps = self.snapshot.residences.iter();
+        let apps = self.snapshot.volumes.sets.iter();
         let apps = apps.filter(|(app, _)| ids.is_empty() || ids.iter().any(|id| app.is_within(id)));
         Ok(apps.flat_map(|(_, all)| all.values()).flat_map(|it| self.rows(it)).collect())
     }
 
-    fn rows(&self, residence: &Residence) -> impl Iterator<Item = Volume> {
-        let copies = self.snapshot.copies_of(residence, self.wall);
-        residence.volumes.iter().map(move |volume| Volume {
+    fn rows(&self, set: &VolumeSet) -> impl Iterator<Item = Volume> {
+        let copies = self.snapshot.volumes.copies_of(set, self.wall);
+        set.volumes.iter().map(move |volume| Volume {
             id: volume.uuid().to_owned(),
             name: volume.name.clone(),
             persistence_id: volume.id.to_string(),
-            app: residence.app.to_string(),
-            instance: residence.instance.to_string(),
-            agent: residence.agent.to_string(),
-            host: residence.host.to_string(),
+            app: set.app.to_string(),
+            instance: set.instance.to_string(),
+            agent: set.agent.to_string(),
+            host: set.host.to_string(),
             size: volume.size.to_f64(),
             used: self.measured.of(volume),
-            state: self.snapshot.state_of(residence),
+            state: self.snapshot.volumes.state_of(set),
             copies: copies.clone(),
         })
     }
 
-    fn choice(&self, id: &str, residence: &Residence) -> VolumeChoice {
+    fn choice(&self, id: &str, set: &VolumeSet) -> VolumeChoice {
         VolumeChoice {
             id: id.to_owned(),
-            volumes: self.rows(residence).collect(),
-            snapshots: residence.snapshots(),
+            volumes: self.rows(set).collect(),
+            snapshots: set.snapshots(),
             takers: Vec::new(),
             hosts: Vec::new(),
         }
     }
 
-    fn other_hosts(&self, residence: &Residence) -> Vec<String> {
+    fn other_hosts(&self, set: &VolumeSet) -> Vec<String> {
         let instances = self.snapshot.instances.values().flat_map(|it| it.values());
         let hosts = instances.filter_map(|it| it.host()).take(10 * MAX_HOSTS).map(str::to_owned);
         let mut hosts: BTreeSet<_> = hosts.collect();
-        hosts.extend(residence.snapshots().into_iter().flat_map(|it| it.hosts));
-        hosts.into_iter().filter(|it| *it != *residence.host).take(MAX_HOSTS).collect()
+        hosts.extend(set.snapshots().into_iter().flat_map(|it| it.hosts));
+        hosts.into_iter().filter(|it| *it != *set.host).take(MAX_HOSTS).collect()
     }
 
-    fn takers(&self, kept: &Residence) -> Vec<(String, Option<Volume>)> {
-        if !matches!(self.snapshot.state_of(kept), State::Kept { .. }) {
+    fn takers(&self, kept: &VolumeSet) -> Vec<(String, Option<Volume>)> {
+        if !matches!(self.snapshot.volumes.state_of(kept), State::Kept { .. }) {
             return Vec::new();
         }
         let specs = self.snapshot.apps.values().map(|it| &it.definition.spec);
         let mut specs: Vec<_> = specs.filter(|it| kept.can_serve(it)).collect();
         specs.sort_by_key(|it| *it.id() != kept.app);
         let places = specs.into_iter().flat_map(|spec| {
-            let held = self.snapshot.residences_of(spec.id()).filter(|it| it.is_held());
-            let free = self.snapshot.has_vacancy(spec).then_some(None);
+            let held = self.snapshot.volumes.of(spec.id()).filter(|it| it.is_held());
+            let free = self.snapshot.volumes.has_vacancy(spec).then_some(None);
             let all = free.into_iter().chain(held.map(|it| self.rows(it).next()));
             all.map(|replaced| (spec.id().to_string(), replaced))
         });

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use marathon_core::Snapshot;
 use marathon_core::queue::{QueueEntry, RejectReason, UnusedOffer};
-use marathon_core::residence::Residence;
 use marathon_core::run_spec::{Disk, Operator, RunSpec};
 use marathon_core::snapshot::App;
 use model::lacks::Lack;
 use model::{Kind, Ranges, Resources, Scalar};
+use volumes_core::VolumeSet;
 use wire::attention::{Fix, Resource, Shortage};
 
 /// An agent that has something to offer does so again within two minutes, by default. One that stays silent for this
@@ -24,7 +24,7 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
     let offers = entry.offers.last_unused.values().map(|it| &**it);
     let mut offers = offers.filter(|it| it.timestamp.as_millis() >= since);
     let mut waiting = snapshot.instances_of(spec.id()).filter(|it| it.waits_for_launch());
-    if let Some((instance, home)) = waiting.find_map(|it| Some((it, snapshot.residence_of(it)?))) {
+    if let Some((instance, home)) = waiting.find_map(|it| Some((it, snapshot.volumes_of(it)?))) {
         let own =
             entry.offers.last_unused.get(&home.agent).filter(|it| it.timestamp >= instance.since);
         let own = own.map(|it| UnusedOffer {
@@ -34,7 +34,7 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
         return at_home(spec, home, own.as_ref());
     }
     if let Some(lender) = spec.lender() {
-        let Some(home) = snapshot.lent_residence(&lender) else {
+        let Some(home) = snapshot.volumes.lent_by(&lender) else {
             return (Shortage::NoLender { app: lender.to_string() }, vec![Fix::Edit]);
         };
         return at_home(spec, home, offers.find(|it| it.offer.agent == home.agent));
@@ -78,7 +78,7 @@ pub(crate) fn no_agent(snapshot: &Snapshot, spec: &RunSpec) -> Option<(Shortage,
 }
 
 /// Why an instance does not start beside its volumes, given the latest offer of their agent.
-fn at_home(spec: &RunSpec, home: &Residence, unused: Option<&UnusedOffer>) -> (Shortage, Vec<Fix>) {
+fn at_home(spec: &RunSpec, home: &VolumeSet, unused: Option<&UnusedOffer>) -> (Shortage, Vec<Fix>) {
     let host = home.host.to_string();
     match among(spec, unused.into_iter()) {
         (Shortage::NoOffer, _) => {

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use model::Timestamp;
+use model::{AppId, InstanceId, Timestamp};
 use runtime::Seeded;
 
 /// Time from the start of the Gregorian calendar to 1970, in units of 100 ns. Type-1 uuids count time from the start of
@@ -48,6 +48,11 @@ impl Entropy {
     pub fn random_uuid(&mut self) -> String {
         let (high, low) = (self.next_u64(), self.next_u64());
         uuid_text((high & !0xf000) | 0x4000, (low & (u64::MAX >> 2)) | (1 << 63))
+    }
+
+    /// The id of a new instance of `app`.
+    pub fn instance_id(&mut self, app: &AppId, wall: Timestamp) -> InstanceId {
+        InstanceId::generate(format_args!("{}.instance-{}", app.safe_path(), self.time_uuid(wall)))
     }
 
     /// A time-based uuid (version 1). Instances use these, because the timestamps show the order in which the instances

@@ -4,7 +4,7 @@ use model::{AgentId, Scalar, Source, VolumeId};
 use run_spec::RunSpec;
 use serde::{Deserialize, Serialize};
 
-/// The part of a residence that decides whether its instance fits there again.
+/// The part of a set of volumes that decides whether its instance fits there again.
 #[derive(Debug, Clone, Copy)]
 pub struct Home<'a> {
     /// Its volumes, which need disk only to grow.
@@ -13,7 +13,7 @@ pub struct Home<'a> {
     pub ports: &'a [u16],
 }
 
-/// One persistent volume of a residence.
+/// One persistent volume of an instance.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LocalVolume {
     /// Compat: `<app>#<name>#<uuid>`, with the app and the name that it had at first.

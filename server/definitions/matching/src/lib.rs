@@ -48,7 +48,7 @@ pub fn place(
     fit(definition, offer, left, spread, None, entropy)
 }
 
-/// Like [`place`], for an instance that has its volumes on this agent. `left` includes the rest of its residence.
+/// Like [`place`], for an instance that has its volumes on this agent. `left` includes all else that it has reserved.
 pub fn place_at_home(
     definition: &VersionedRunSpec,
     offer: &Offer,

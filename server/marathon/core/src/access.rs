@@ -14,6 +14,7 @@ use jobs_core::Request;
 use model::identity::{app_of, instance_of};
 use model::{AppId, PathId, TaskId};
 use overlay::VipHost;
+use volumes_core::Lifecycle;
 use wire::volumes::Reason;
 
 use crate::change::{Kind, Outcome};
@@ -24,7 +25,6 @@ use crate::document::{Collection, DocumentKey};
 use crate::edit::{Edit, Planned};
 use crate::effect::{Refusal, VolumeRefusal};
 use crate::identity::DeploymentId;
-use crate::residence::Standing;
 use crate::run_spec::RunSpec;
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
@@ -294,10 +294,10 @@ impl Scope {
         volume: &str,
         change: &VolumeChange,
     ) -> Result<(), Refusal> {
-        let home = state.residence_with(volume).filter(|it| self.contains(&it.app));
+        let home = state.volumes.with_uuid(volume).filter(|it| self.contains(&it.app));
         let home = home.ok_or_else(|| VolumeRefusal::Unknown(volume.to_owned()))?;
         // Only its first app is known, and it may have served another group since.
-        let is_found = matches!(home.standing, Standing::Kept { reason: Reason::Found, .. });
+        let is_found = matches!(home.lifecycle, Lifecycle::Kept { reason: Reason::Found, .. });
         require(!is_found, || Forbidden::OperatorsOnly)?;
         match change {
             VolumeChange::Give { app, .. }

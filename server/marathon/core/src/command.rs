@@ -11,6 +11,7 @@ use model::{
     Timestamp,
 };
 use serde::{Deserialize, Serialize};
+pub use volumes_core::{CopyChange, Restore, VolumeChange};
 use wire::volumes::Protection;
 
 use crate::access::Scope;
@@ -208,42 +209,6 @@ pub enum Control {
     /// Ends the current stage of each canary or blue/green upgrade, provided that the upgrade's new instances are
     /// ready.
     Promote,
-}
-
-/// What happens to the volumes of one instance.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum VolumeChange {
-    /// The instance ends, and they are kept.
-    Wipe,
-    /// They go from being kept to `app`, perhaps in place of its volume with the uuid `replace`.
-    Give { app: AppId, replace: Option<String> },
-    /// They are kept no longer.
-    Delete,
-    /// Something happens with their data.
-    Copy(CopyChange),
-}
-
-/// What happens with the data of one instance. The answer means that it has begun.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum CopyChange {
-    Snapshot {
-        user: Option<String>,
-    },
-    Restore(Restore),
-    Move {
-        host: Option<String>,
-    },
-    /// The move or restore that is under way is given up.
-    Cancel,
-}
-
-/// The request for a restore; [`wire::volumes::Restore`] explains the fields.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Restore {
-    pub snapshot: Option<i64>,
-    pub app: Option<AppId>,
-    pub host: Option<String>,
-    pub machine_is_off: bool,
 }
 
 /// A request to write or delete a document.

@@ -8,6 +8,7 @@ use model::{
     AgentId, AppId, Instant, OfferId, RecordWrite, RequestId, Resources, Role, TaskId, Timestamp,
 };
 use proto::mesos::v1::offer::Operation;
+pub use volumes_core::{CopyRefusal, VolumeRefusal};
 use wire::marathon::Event;
 
 use crate::access::Forbidden;
@@ -300,97 +301,14 @@ pub enum Refusal {
     },
 }
 
-/// Why a change that concerns volumes was refused.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum VolumeRefusal {
-    /// HTTP 404.
-    #[error("there is no volume with the id '{0}'; /ekiden/v1/volumes lists them")]
-    Unknown(String),
-    /// HTTP 409.
-    #[error(
-        "the volume belongs to an instance of '{0}'; wipe that instance first, or destroy the app"
-    )]
-    Held(AppId),
-    /// HTTP 409.
-    #[error("the volume's instance is still stopping; try again when it has ended")]
-    Stopping,
-    /// HTTP 409.
-    #[error("the volume is already being deleted")]
-    Deleting,
-    /// HTTP 409.
-    #[error(
-        "every instance of '{0}' has its own data; name the volume that makes way in `replace`"
-    )]
-    NoVacancy(AppId),
-    /// HTTP 422.
-    #[error("`replace` is '{1}', but must be the id of a volume that '{0}' has")]
-    NotOwn(AppId, String),
-    /// HTTP 422.
-    #[error("app '{0}' must have persistent volumes that match the kept ones: {1}")]
-    Unsuitable(AppId, String),
-    /// HTTP 422.
-    #[error("Persistent volumes can not be changed!")]
-    Changed(AppId),
-    /// HTTP 422.
-    #[error(
-        "app '{0}' may have only one instance, because its external volume `{1}` is not `shared`"
-    )]
-    OneInstance(AppId, String),
-    /// HTTP 422.
-    #[error(
-        "'{0}' borrows the persistent volume `{2}` of '{1}', which does not exist; check the spelling, or create that app first"
-    )]
-    NotLent(AppId, AppId, String),
-    /// HTTP 422.
-    #[error("app '{1}' may have only one instance, because '{0}' borrows its volumes")]
-    Lent(AppId, AppId),
-    /// HTTP 422.
-    #[error(
-        "another app uses the external volume `{1}` of '{0}'; choose another name, or set `shared` in both"
-    )]
-    NameTaken(AppId, String),
-    /// HTTP 422.
-    #[error(
-        "{1} is not possible for '{0}', since the new instance could not have the data of the old"
-    )]
-    Strategy(AppId, &'static str),
-}
-
-/// Why a snapshot, a restore, a move or a protection was refused: with HTTP 409, unless it says otherwise.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum CopyRefusal {
-    /// HTTP 422.
-    #[error("app '{0}' has no persistent volume, so there is nothing to protect")]
-    NoVolumes(AppId),
-    /// HTTP 422.
-    #[error("the volume is on {0} already; name another agent, or none")]
-    SameHost(String),
-    /// HTTP 422.
-    #[error("the volume has no snapshot {0}; `ekiden volume list VOLUME` shows those that it has")]
-    SnapshotUnknown(i64),
-    /// HTTP 422.
-    #[error("the volume belongs to no instance any more; name the `app` that gets the snapshot")]
-    NeedsApp,
-    #[error("the volume has no snapshot")]
-    NoSnapshots,
-    #[error("the volume belongs to no instance any more; give it to an app first")]
-    NotHeld,
-    #[error("the volume's instance has not started yet; try again when it has")]
-    NotMade,
-    #[error("the agent {0} does not answer; wait for it, or restore a snapshot elsewhere")]
-    Lost(String),
-    #[error(
-        "the agent {0} does not answer, and the instance may still be running there; make sure that the machine is off, then confirm that with `machine_is_off`"
-    )]
-    MayBeRunning(String),
-    #[error("a snapshot of the volume is being taken already")]
-    Taking,
-    #[error("the volume is being moved or restored; wait for that, or cancel it")]
-    Busy,
-    #[error("the volume is not being moved or restored")]
-    NoTransfer,
-    #[error("that would begin again by itself; switch off `{0}` in the app's protection first")]
-    Automatic(&'static str),
+impl From<volumes_core::Refusal> for Refusal {
+    fn from(refusal: volumes_core::Refusal) -> Self {
+        match refusal {
+            volumes_core::Refusal::Volume(it) => Self::Volume(it),
+            volumes_core::Refusal::Copy(it) => Self::Copy(it),
+            volumes_core::Refusal::AppUnknown(app) => Self::AppUnknown(app),
+        }
+    }
 }
 
 impl Refusal {

@@ -1,9 +1,9 @@
-//! Generates the ids of instances and deployments, and checks the task ids that clients send.
+//! Generates the ids of deployments, and checks the task ids that clients send.
 
 use std::fmt;
 use std::sync::Arc;
 
-use model::{AppId, InstanceId, TaskId, Timestamp};
+use model::TaskId;
 use serde::{Deserialize, Serialize};
 pub use task_info::custom_executor_of;
 
@@ -45,10 +45,6 @@ impl fmt::Display for DeploymentId {
     }
 }
 
-pub(crate) fn new_instance_id(app: &AppId, wall: Timestamp, entropy: &mut Entropy) -> InstanceId {
-    InstanceId::generate(format_args!("{}.instance-{}", app.safe_path(), entropy.time_uuid(wall)))
-}
-
 /// The result of checking whether a string has the format of a task id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TaskIdForm<'a> {
@@ -88,8 +84,8 @@ pub fn form_of(task: &str) -> TaskIdForm<'_> {
 
 #[cfg(test)]
 mod tests {
-    use model::TaskId;
     use model::identity::{app_of, instance_of, task_of};
+    use model::{AppId, Timestamp};
 
     use super::*;
 
@@ -97,8 +93,7 @@ mod tests {
     fn the_instance_and_app_can_be_parsed_from_a_task_id() {
         let app = AppId::parse("/web/prod.eu/nginx").unwrap();
         let mut entropy = Entropy::new(3);
-        let instance =
-            new_instance_id(&app, Timestamp::from_millis(1_700_000_000_000), &mut entropy);
+        let instance = entropy.instance_id(&app, Timestamp::from_millis(1_700_000_000_000));
         assert!(instance.as_str().starts_with("web_prod.eu_nginx.instance-"));
         let task = task_of(&instance, 12);
         assert!(task.as_str().ends_with("._app.12"));

@@ -1,12 +1,13 @@
 //! One running copy of an app or a pod: its goal, its condition, and its current or last run.
 
+mod resident;
 mod run;
 
 use model::{AgentId, AppId, InstanceId, TaskState, Timestamp};
+use volumes_core::LocalVolume;
 
 pub use self::run::{Run, Task};
 use crate::health::Checks;
-use crate::residence::LocalVolume;
 
 /// The state of an instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -157,7 +158,7 @@ pub struct Instance {
     pub healthy: Option<bool>,
     /// The instance's check results, kept in memory only.
     pub checks: Checks,
-    /// The volumes of its residence, in whose record they are stored.
+    /// Its volumes. They are stored in the record of their set.
     pub volumes: Vec<LocalVolume>,
 }
 
@@ -168,7 +169,7 @@ impl Instance {
             && (matches!(self.condition, Condition::Scheduled) || self.condition.is_terminal())
     }
 
-    /// Whether it has a residence, and so can run on one agent only.
+    /// Whether it has volumes, and so can run on one agent only.
     pub const fn is_resident(&self) -> bool {
         !self.volumes.is_empty()
     }

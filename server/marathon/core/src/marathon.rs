@@ -5,7 +5,6 @@
 //! the caller to perform; durable writes come before the effects that depend on them.
 
 mod changes;
-mod copying;
 mod deployments;
 mod documents;
 mod draining;
@@ -15,6 +14,7 @@ mod job_gates;
 mod jobs;
 mod kills;
 mod launches;
+mod lending;
 mod network;
 mod offers;
 mod overdue;
@@ -24,19 +24,20 @@ mod rebalancing;
 mod reconciling;
 mod recovery;
 mod redo;
-mod residences;
 mod retention;
 mod rollouts;
 mod stages;
 mod statuses;
 mod subscription;
 mod vacating;
+mod volumes;
 mod writes;
 
 use std::collections::BTreeMap;
 
 use model::{AppId, Instant, RequestId, Timestamp};
 use runtime::{Core, Now, Output};
+use volumes_core::Volumes;
 use wire::marathon::Event;
 
 use crate::backoff::Backoffs;
@@ -72,8 +73,9 @@ pub struct Marathon {
     moves: rebalancing::Moves,
     vacating: vacating::Vacating,
     following: every_agent::Following,
-    register: residences::Register,
-    copying: copying::Copying,
+    /// For each app that borrows volumes, the one that has them.
+    lenders: BTreeMap<AppId, AppId>,
+    volumes: Volumes,
     network: network_core::Network,
     jobs: jobs_core::Jobs,
     probes: probing::Probes,
@@ -127,7 +129,7 @@ impl Marathon {
     pub fn apply(&mut self, now: Instant, command: Command) -> Vec<Effect> {
         self.now = self.now.max(now);
         self.pending.begin_command(self.settings.max_instances_per_command);
-        self.register.turn += 1;
+        self.volumes.begin_turn();
         self.jobs.advance(self.clocks());
         match command {
             Command::Within { request, scope, command } => match scope.check(&self.state, &command)
@@ -138,7 +140,9 @@ impl Marathon {
             Command::ChangeApps(change) => self.change_apps(change),
             Command::KillTasks(kill) => self.kill_tasks(kill),
             Command::ChangeVolume { request, volume, change } => {
-                self.confirm(request, |core| core.change_volume(&volume, change));
+                self.confirm(request, |core| {
+                    Ok(core.with_volumes(|it| it.change(&volume, change))?)
+                });
             }
             Command::ChangeGroup(change) => self.change_group(change),
             Command::CancelDeployment { request, deployment, force, caller } => {
@@ -152,7 +156,9 @@ impl Marathon {
                 self.confirm(request, |core| core.set_strategy(&app, strategy));
             }
             Command::SetProtection { request, app, protection } => {
-                self.confirm(request, |core| core.set_protection(&app, protection));
+                self.confirm(request, |core| {
+                    Ok(core.with_volumes(|it| it.protect(&app, protection))?)
+                });
             }
             Command::PutDocument(put) => self.confirm(put.request, |core| core.put_document(put)),
             Command::Balancer { request, name, report } => {
@@ -174,7 +180,7 @@ impl Marathon {
             }
             Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
             Command::StatusUpdate(update) => self.status_update(&update),
-            Command::Reported(agent, report) => self.reported(&agent, report),
+            Command::Reported(agent, report) => self.with_volumes(|it| it.reported(&agent, report)),
             Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
@@ -182,7 +188,7 @@ impl Marathon {
         self.fire_timers();
         self.settle();
         self.ask_for_offers();
-        self.talk();
+        self.with_volumes(Volumes::talk);
         self.update_queue();
         self.update_arriving();
         self.set_alarm();
@@ -206,16 +212,9 @@ impl Marathon {
     fn settle(&mut self) {
         loop {
             if let Some(app) = self.pending.next_touched() {
-                self.note_lender(&app);
-                self.review_residences(&app);
-                self.reconcile(&app);
-                self.prefer_suspended(&app);
-                self.update_vacating(&app);
-                self.review_copies(&app);
-                self.review_role(&app);
-                self.review_network_of(&app);
-            } else if let Some(label) = self.copying.next_due() {
-                self.tend(&label);
+                self.review(&app);
+            } else if self.with_volumes(Volumes::tend_next) {
+                // Its step may have touched an app, which comes first.
             } else if let Some(deployment) = self.rollouts.next_due() {
                 self.advance(&deployment);
             } else if !self.settle_jobs() {
@@ -224,14 +223,26 @@ impl Marathon {
         }
     }
 
+    fn review(&mut self, app: &AppId) {
+        // Which volumes the app has decides which instances can come back.
+        self.note_lender(app);
+        self.review_volumes(app);
+        self.reconcile(app);
+        self.prefer_suspended(app);
+        // The rest follows from the instances as they are now.
+        self.update_vacating(app);
+        self.volumes.review_copies(app);
+        self.review_role(app);
+        self.review_network_of(app);
+    }
+
     fn fire_timers(&mut self) {
+        if self.volumes.next_timer().is_some_and(|at| at <= self.now) {
+            self.with_volumes(Volumes::tick);
+        }
         while let Some(timer) = self.timers.take_due(self.now) {
             match timer {
-                Timer::Revive(_) | Timer::Survey => {} // Handled after every command by `ask_for_offers`.
-                Timer::Reservation(label) => self.check_reservation(&label),
-                Timer::Standing(label) => self.end_standing(&label),
-                Timer::Copies(label) => self.copying.wake(label),
-                Timer::Talk(agent) => self.talk_is_due(&agent),
+                Timer::Revive(_) => {} // Handled after every command by `ask_for_offers`.
                 Timer::Backoff(app) => self.refresh_launchable(&app),
                 Timer::Kills => self.send_kills(),
                 Timer::Launch(instance) => self.check_launch(&instance),
@@ -255,7 +266,12 @@ impl Marathon {
     }
 
     fn set_alarm(&mut self) {
-        let timers = [self.timers.next(), self.jobs.next_timer(), self.network.next_timer()];
+        let timers = [
+            self.timers.next(),
+            self.jobs.next_timer(),
+            self.network.next_timer(),
+            self.volumes.next_timer(),
+        ];
         let next = timers.into_iter().flatten().min();
         if let Some(at) = next.filter(|_| next != self.wakes_at) {
             self.effects.push(Effect::WakeAt(at));

@@ -7,13 +7,12 @@ use wire::marathon::{Pod, PostedApp};
 
 use crate::deployment::Intent;
 use crate::effect::Refusal;
-use crate::residence;
 use crate::run_spec::{RunSpec, name_networks, name_pod_networks};
 use crate::tree::Tree;
 
 /// The role whose offers `spec` runs on.
 pub fn role_of(spec: &RunSpec) -> Role {
-    if spec.is_resident() { residence::role_within(spec.role()) } else { spec.role().clone() }
+    if spec.is_resident() { volumes_core::role_within(spec.role()) } else { spec.role().clone() }
 }
 
 /// The top-level group above `app`.

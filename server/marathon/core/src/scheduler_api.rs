@@ -16,7 +16,6 @@ use crate::effect::{Call, Launch};
 use crate::health::CheckResult;
 use crate::identity::custom_executor_of;
 use crate::offer::{self, InverseOffer, Offer, Unavailability};
-use crate::residence;
 use crate::roster::Agent;
 
 /// Converts a call to its wire format.
@@ -103,7 +102,7 @@ fn with_roles(
     framework_info.roles = roles.iter().map(|(role, _)| role.to_string()).collect();
     // No minimum: a kept volume must be offered even if its agent has no CPU and no memory left.
     let filters = v1::OfferFilters { min_allocatable_resources: Some(Default::default()) };
-    let resident = roles.iter().filter(|(role, _)| residence::is_role(role));
+    let resident = roles.iter().filter(|(role, _)| volumes_core::is_role(role));
     framework_info
         .offer_filters
         .extend(resident.map(|(role, _)| (role.to_string(), filters.clone())));

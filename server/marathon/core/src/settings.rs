@@ -131,3 +131,14 @@ impl Default for Settings {
         }
     }
 }
+
+impl Settings {
+    pub(crate) fn of_volumes(&self) -> volumes_core::Settings {
+        volumes_core::Settings {
+            principal: self.principal.clone(),
+            reservation_timeout: self.reservation_timeout,
+            keep_volumes_for: self.keep_volumes_for,
+            maintenance_lead: self.maintenance_lead,
+        }
+    }
+}

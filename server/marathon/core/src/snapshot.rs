@@ -6,17 +6,14 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet, Vector};
 use model::identity::instance_of;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
-use wire::volumes::Protection;
 
 use crate::change::Change;
-use crate::copies::Observation;
 use crate::deployment::{Deployment, DeploymentPlan, Intent};
 use crate::document::{Document, DocumentKey};
 use crate::effect::Refusal;
 use crate::identity::{DeploymentId, custom_executor_of};
 use crate::instance::{Counts, Goal, Instance};
 use crate::queue::QueueEntry;
-use crate::residence::Residences;
 use crate::roster::{Coverage, Roster};
 use crate::run_spec::VersionedRunSpec;
 use crate::strategy::Strategy;
@@ -47,12 +44,8 @@ pub struct Snapshot {
     pub versions: OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>,
     /// All instances, by app. Includes instances of removed apps until those instances have ended.
     pub instances: OrdMap<AppId, Instances>,
-    /// What agents have reserved for instances, by the app that has it or had it last.
-    pub residences: OrdMap<AppId, Residences>,
-    /// The protection of each app that does not have the default. It lasts as long as the app's volumes do.
-    pub protections: OrdMap<AppId, Protection>,
-    /// What the leader has seen of residences, by their labels. Kept in memory only.
-    pub observations: OrdMap<InstanceId, Observation>,
+    /// The persistent volumes.
+    pub volumes: volumes_core::Inventory,
     /// Running deployments.
     pub deployments: OrdMap<DeploymentId, Arc<Deployment>>,
     /// For each locked app, the deployment that holds the lock.

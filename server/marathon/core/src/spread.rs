@@ -22,10 +22,10 @@ pub(crate) fn spread_of<'a>(
     spread
 }
 
-/// Counts the residences of an app, since their instances come back to them whatever their state and version.
+/// Counts the sets of an app, since their instances come back to them whatever their state and version.
 pub(crate) fn spread_of_residents(definition: &VersionedRunSpec, state: &Snapshot) -> Spread {
     let mut spread = Spread::new(definition);
-    for home in state.residences_of(definition.spec.id()).filter(|it| it.is_held()) {
+    for home in state.volumes.of(definition.spec.id()).filter(|it| it.is_held()) {
         spread.add(definition, &home.host, &home.attributes);
     }
     spread

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use model::{AgentId, AppId, InstanceId, Role, TaskId};
+use model::{AppId, InstanceId, Role, TaskId};
 
 use crate::health::{CheckId, ProbeId};
 
@@ -14,16 +14,6 @@ use crate::health::{CheckId, ProbeId};
 pub(crate) enum Timer {
     /// Offers may be revived again.
     Revive(Role),
-    /// Offers may no longer be needed just to see what is reserved.
-    Survey,
-    /// No offer may have shown the residence with this label in time.
-    Reservation(InstanceId),
-    /// The residence with this label has been kept, or has waited for its deletion, long enough.
-    Standing(InstanceId),
-    /// Something about the copies of the residence with this label may be due.
-    Copies(InstanceId),
-    /// An agent is due to be asked about its jobs and leases.
-    Talk(AgentId),
     /// An app's back-off may have ended.
     Backoff(AppId),
     /// Kills may have to be repeated.

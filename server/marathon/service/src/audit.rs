@@ -43,7 +43,7 @@ fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
             tasks.iter().filter_map(|task| app_of(&instance_of(task)?.0)).collect()
         }
         Command::ChangeVolume { volume, .. } => {
-            state.residence_with(volume).iter().map(|it| it.app.clone()).collect()
+            state.volumes.with_uuid(volume).iter().map(|it| it.app.clone()).collect()
         }
         _ => BTreeSet::new(),
     }

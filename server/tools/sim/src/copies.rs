@@ -47,7 +47,7 @@ struct Part {
     is_final: bool,
 }
 
-/// How many residences have been left behind in a run, by why.
+/// How many sets have been left behind in a run, by why.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Transfers {
     /// By a move.
@@ -164,8 +164,8 @@ pub(crate) fn operate(seed: u64, mut world: World) -> Result<(Report, Transfers)
             world.strike(&mut random);
         }
         let Some((_, state)) = world.marathon_leader() else { continue };
-        for home in state.residences.values().flat_map(|it| it.values()) {
-            if let State::Kept { reason, .. } = state.state_of(home) {
+        for home in state.volumes.all() {
+            if let State::Kept { reason, .. } = state.volumes.state_of(home) {
                 left.insert(home.label.clone(), reason);
             }
         }
@@ -186,7 +186,7 @@ fn request(state: &Snapshot, random: &mut Random) -> Option<Command> {
     // No client waits for this id, so the reply is dropped.
     let (request, app) = (RequestId(u64::MAX), AppId::parse(APP).ok()?);
     let draw = random.below(100);
-    if !state.protections.contains_key(&app) || draw < 3 {
+    if !state.volumes.protections.contains_key(&app) || draw < 3 {
         let protection = Protection {
             every_seconds: Some(10),
             restore_on_loss: random.percent(80),
@@ -201,7 +201,7 @@ fn request(state: &Snapshot, random: &mut Random) -> Option<Command> {
         22..26 => CopyChange::Cancel,
         _ => return None,
     };
-    let held = state.residences_of(&app).filter(|it| it.is_held()).flat_map(|it| &it.volumes);
+    let held = state.volumes.of(&app).filter(|it| it.is_held()).flat_map(|it| &it.volumes);
     let volume = random.pick(&Vec::from_iter(held.map(|it| it.uuid().to_owned())))?;
     Some(Command::ChangeVolume { request, volume, change: VolumeChange::Copy(change) })
 }

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use agent_core::holdings::Folder;
 use marathon_core::Snapshot;
-use marathon_core::residence::Standing;
 use model::identity::instance_of;
 use model::{InstanceId, Instant, Scalar};
+use volumes_core::Lifecycle;
 use wire::volumes::Reason;
 
 use crate::world::World;
@@ -36,7 +36,7 @@ impl Residents {
 
     /// A volume is kept from the decision on, which without a quorum is published much later.
     pub(crate) fn decided(&mut self, state: &Snapshot, now: Instant) {
-        let held = state.residences.values().flat_map(|it| it.values()).filter(|it| it.is_held());
+        let held = state.volumes.all().filter(|it| it.is_held());
         self.held_at.extend(held.flat_map(|it| &it.volumes).map(|it| (it.id.to_string(), now)));
     }
 }
@@ -86,7 +86,7 @@ impl World {
         }
     }
 
-    pub(crate) fn check_residences_settled(&self, state: &Snapshot) -> Result<(), String> {
+    pub(crate) fn check_volumes_settled(&self, state: &Snapshot) -> Result<(), String> {
         let (mut reserved, mut recorded) = (BTreeSet::new(), BTreeSet::new());
         for agent in self.machines.iter().flat_map(|it| &it.agent) {
             let converted = agent.driver.pipeline.core().snapshot().holdings.converted;
@@ -95,20 +95,20 @@ impl World {
             });
             reserved.extend(labelled);
         }
-        for residence in state.residences.values().flat_map(|it| it.values()) {
+        for set in state.volumes.all() {
             // After the clock was set back, a new leader keeps one until the clock has caught up. A found one stays.
-            if matches!(residence.standing, Standing::Kept { since, reason, .. } if since > self.wall() || reason == Reason::Found)
+            if matches!(set.lifecycle, Lifecycle::Kept { since, reason, .. } if since > self.wall() || reason == Reason::Found)
             {
-                recorded.insert((residence.label.to_string(), true));
+                recorded.insert((set.label.to_string(), true));
                 continue;
             }
-            if !residence.is_held() || residence.copies.transfer.is_some() {
-                return Err(format!("{} is {:?}", residence.label, residence.standing));
+            if !set.is_held() || set.copies.transfer.is_some() {
+                return Err(format!("{} is {:?}", set.label, set.lifecycle));
             }
-            recorded.insert((residence.label.to_string(), true));
+            recorded.insert((set.label.to_string(), true));
             // One that was restored in place reserves the rest when its instance starts.
-            if residence.footprint != [Scalar::ZERO; 3] {
-                recorded.insert((residence.label.to_string(), false));
+            if set.footprint != [Scalar::ZERO; 3] {
+                recorded.insert((set.label.to_string(), false));
             }
         }
         if reserved == recorded {

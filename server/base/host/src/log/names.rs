@@ -7,7 +7,7 @@
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 22] = [
+const LOGGERS: [(&str, &str); 25] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
@@ -25,6 +25,9 @@ const LOGGERS: [(&str, &str); 22] = [
     ("net::detector", "ekiden::agent::link::detector"),
     ("network_core", "marathon_core::marathon"),
     ("program", "ekiden"),
+    ("volumes_core::volumes", "marathon_core::marathon::residences"),
+    ("volumes_core::volumes::copying", "marathon_core::marathon::copying"),
+    ("volumes_core::volumes::lifecycle", "marathon_core::marathon::residences"),
     ("web", "ekiden::web"),
     ("web::audit", "ekiden::audit"),
     ("web::auth", "ekiden::auth"),

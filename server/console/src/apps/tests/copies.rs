@@ -1,10 +1,10 @@
 //! Snapshots, moves and lost machines on the Volumes page, in Needs attention, and in the forecast of a drain.
 
 use console_data::Course;
-use marathon_core::copies::{Copies, Series, Taken, Wish};
 use marathon_core::forecast::{self, Leaving, Room};
 use model::copying::Place;
 use serde_json::{Value, json};
+use volumes_core::copies::{Copies, Series, Taken, Wish};
 use wire::volumes::{Activity, Protection};
 
 use super::volumes::start;
@@ -27,7 +27,7 @@ impl Marathon for Frozen {
 fn console_with(core: &Core, change: impl FnOnce(&mut Copies, Timestamp)) -> Router {
     let mut state = (*core.snapshot().unwrap()).clone();
     let wall = state.wall(core.now());
-    let homes = state.residences.get_mut(&AppId::parse("/db").unwrap()).unwrap();
+    let homes = state.volumes.sets.get_mut(&AppId::parse("/db").unwrap()).unwrap();
     let instance = homes.keys().next().unwrap().clone();
     let home = Arc::make_mut(homes.get_mut(&instance).unwrap());
     change(Arc::make_mut(&mut home.copies), wall);
@@ -124,7 +124,7 @@ fn an_app_that_moves_on_drain_is_not_stranded_by_one() {
         fate.course()
     };
     assert_eq!(course(&state, Leaving::Drained), Course::Stranded);
-    state.protections.insert(AppId::parse("/db").unwrap(), protection);
+    state.volumes.protections.insert(AppId::parse("/db").unwrap(), protection);
     assert_eq!(course(&state, Leaving::Drained), Course::Gap);
     assert_eq!(course(&state, Leaving::Lost), Course::Stranded);
 }

@@ -2,8 +2,8 @@
 
 use axum::Extension;
 use marathon_core::command::VolumeChange;
-use marathon_core::residence::{LocalVolume, ROLE};
 use serde_json::{Value, json};
+use volumes_core::{LocalVolume, ROLE};
 use web::auth::policy::samples;
 use wire::attention::Fix;
 
@@ -21,7 +21,7 @@ pub(super) fn start(core: &Core, id: &str) -> (TaskId, LocalVolume) {
     create(core, id, 1, mounting(&json!({"containerPath": "data", "persistent": {"size": 100}})));
     let task = core.run_with("S0", Role::from(ROLE), 150).remove(0);
     let snapshot = core.snapshot().unwrap();
-    (task, snapshot.residences_of(&AppId::parse(id).unwrap()).next().unwrap().volumes[0].clone())
+    (task, snapshot.volumes.of(&AppId::parse(id).unwrap()).next().unwrap().volumes[0].clone())
 }
 
 #[tokio::test]

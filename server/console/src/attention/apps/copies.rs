@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use marathon_core::residence::Residence;
 use marathon_core::snapshot::App;
+use volumes_core::VolumeSet;
 use wire::attention::{Cause, Concern, Fix, Severity};
 use wire::volumes::{Activity, Copies, State, Step};
 
@@ -15,16 +15,16 @@ const PLACING_MS: u64 = 10_000;
 const TRANSFER_FAILURE_MS: u64 = 15 * 60_000;
 
 impl Diagnosis<'_> {
-    fn homes(&self, app: &App) -> Vec<(&Residence, Copies)> {
+    fn homes(&self, app: &App) -> Vec<(&VolumeSet, Copies)> {
         let wall = self.snapshot.wall(self.now);
-        let held = self.snapshot.residences_of(app.definition.spec.id()).filter(|it| it.is_held());
-        held.map(|it| (&**it, self.snapshot.copies_of(it, wall))).collect()
+        let held = self.snapshot.volumes.of(app.definition.spec.id()).filter(|it| it.is_held());
+        held.map(|it| (&**it, self.snapshot.volumes.copies_of(it, wall))).collect()
     }
 
     /// An instance that should run, and whose machine does not answer. One that waits for a decision comes first.
     pub(super) fn lost_volume(&self, app: &App) -> Option<Concern> {
         let lost = self.homes(app).into_iter().filter(|(home, copies)| {
-            copies.is_lost && self.snapshot.state_of(home) == State::Waiting
+            copies.is_lost && self.snapshot.volumes.state_of(home) == State::Waiting
         });
         let (home, copies) = lost.min_by_key(|(_, copies)| copies.transfer.is_some())?;
         let (host, is_restoring) = (home.host.to_string(), copies.transfer.is_some());
@@ -38,7 +38,7 @@ impl Diagnosis<'_> {
     /// The latest failure of each kind, an overdue snapshot that none of them explains, and the moves.
     pub(crate) fn copies(&self, app: &App) -> Vec<Concern> {
         let homes = self.homes(app);
-        let warning = |home: &Residence, cause| Concern {
+        let warning = |home: &VolumeSet, cause| Concern {
             fixes: vec![Fix::SeeVolumes { host: home.host.to_string() }],
             ..Concern::new(Severity::Warning, subject(app), cause)
         };

@@ -4,21 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marathon_core::Snapshot;
 use marathon_core::queue::{QueueEntry, RejectReason};
-use marathon_core::residence::{Residence, Standing};
 use marathon_core::snapshot::App;
 use model::AgentId;
+use volumes_core::{Lifecycle, VolumeSet};
 use wire::attention::{Cause, Concern, Fix, NEARLY_FULL, Severity, Shortage};
 
 use super::{Diagnosis, subject};
 use crate::volume_use::VolumeUse;
 
-/// The kept residences of each agent.
-pub(super) type Kept<'a> = BTreeMap<&'a AgentId, Vec<&'a Residence>>;
+/// The kept sets of each agent.
+pub(super) type Kept<'a> = BTreeMap<&'a AgentId, Vec<&'a VolumeSet>>;
 
 fn kept(snapshot: &Snapshot) -> Kept<'_> {
-    let (all, mut kept) = (snapshot.residences.values().flat_map(|it| it.values()), Kept::new());
-    for residence in all.filter(|it| matches!(it.standing, Standing::Kept { .. })) {
-        kept.entry(&residence.agent).or_default().push(residence);
+    let (all, mut kept) = (snapshot.volumes.all(), Kept::new());
+    for set in all.filter(|it| matches!(it.lifecycle, Lifecycle::Kept { .. })) {
+        kept.entry(&set.agent).or_default().push(set);
     }
     kept
 }
@@ -31,7 +31,7 @@ impl Diagnosis<'_> {
         reason = "the casts saturate"
     )]
     pub(crate) fn full_volume(&self, app: &App, measured: &VolumeUse) -> Option<Concern> {
-        let homes = self.snapshot.residences_of(app.definition.spec.id()).filter(|it| it.is_held());
+        let homes = self.snapshot.volumes.of(app.definition.spec.id()).filter(|it| it.is_held());
         let all = homes.flat_map(|home| home.volumes.iter().map(move |it| (home, it)));
         let all = all.filter_map(|(home, it)| {
             Some(((100.0 * measured.of(it)? / it.size.to_f64()) as u32, home, it))
@@ -73,12 +73,12 @@ impl Diagnosis<'_> {
             let kept = self.kept.get_or_init(|| kept(self.snapshot)).get(&offer.agent)?;
             let waiting = self.snapshot.instances_of(spec.id()).filter(|it| it.waits_for_launch());
             let home = waiting
-                .filter_map(|it| self.snapshot.residence_of(it))
+                .filter_map(|it| self.snapshot.volumes_of(it))
                 .find(|it| it.agent == offer.agent);
             let (host, size) =
                 (offer.host.to_string(), kept.iter().map(|it| it.size().to_f64()).sum());
             let shortage = Shortage::KeptVolumes { host: host.clone(), size };
-            marathon_core::has_disk_without(spec, home.map(|it| &**it), offer, kept)
+            volumes_core::has_disk_without(spec, home.map(|it| &**it), offer, kept)
                 .then_some((shortage, Fix::SeeKeptVolumes { host }))
         })
     }

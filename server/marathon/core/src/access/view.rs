@@ -40,10 +40,13 @@ impl Scope {
             strategies: self.select(&state.strategies),
             versions: self.select(&state.versions),
             instances: self.select(&state.instances),
-            residences: self.select(&state.residences),
-            protections: self.select(&state.protections),
-            // These are only ever looked up for a residence.
-            observations: state.observations.clone(),
+            volumes: volumes_core::Inventory {
+                sets: self.select(&state.volumes.sets),
+                protections: self.select(&state.volumes.protections),
+                // These are only ever looked up for a set.
+                attachments: state.volumes.attachments.clone(),
+                observations: state.volumes.observations.clone(),
+            },
             deployments: deployments.collect(),
             locks: self.select(&state.locks),
             queue: self.select(&state.queue),

@@ -21,8 +21,9 @@ pub(super) fn check(
     for Intent { app, original, target } in intents {
         let Some(new) = target.as_ref().map(|it| &it.spec) else { continue };
         // After a rollback, a volume that has grown stays larger than its definition.
-        let least =
-            |name: &str| if is_rollback { Scalar::ZERO } else { state.largest_volume(app, name) };
+        let least = |name: &str| {
+            if is_rollback { Scalar::ZERO } else { state.volumes.largest_volume(app, name) }
+        };
         if original.as_ref().is_some_and(|old| !old.spec.keeps_volumes_in(new, least)) {
             return Err(VolumeRefusal::Changed(app.clone()));
         }

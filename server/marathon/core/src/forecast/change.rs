@@ -69,8 +69,7 @@ fn play(
         specs.iter().map(|it| Change::begin(state, it, old, &mut trial)).collect();
     let takers = match specs {
         [only]
-            if !only.is_on_every_agent()
-                && !state.residences_of(only.id()).any(|it| it.is_held()) =>
+            if !only.is_on_every_agent() && !state.volumes.of(only.id()).any(|it| it.is_held()) =>
         {
             Some(trial.takers(only.id()))
         }
@@ -183,9 +182,9 @@ impl Change {
     fn of_residents(state: &Snapshot, target: Arc<VersionedRunSpec>, trial: &mut Trial) -> Self {
         let (app, wanted) = (target.spec.id(), target.spec.instances() as usize);
         let running =
-            |home| state.tenant(home).filter(|it| it.is_wanted() && it.condition.is_active());
+            |home| state.owner_of(home).filter(|it| it.is_wanted() && it.condition.is_active());
         let mut homes: Vec<_> =
-            state.residences_of(app).map(|it| &**it).filter(|it| it.is_held()).collect();
+            state.volumes.of(app).map(|it| &**it).filter(|it| it.is_held()).collect();
         homes.sort_by_key(|it| (running(*it).is_none(), it.order()));
         homes.truncate(wanted);
         let new = wanted - homes.len();

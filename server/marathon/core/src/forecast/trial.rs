@@ -6,6 +6,7 @@ use std::sync::Arc;
 use matching::Spread;
 use matching::pass::{Pass, Placed, Queue, Turns};
 use model::{AgentId, AppId, Resources, Timestamp};
+use volumes_core::VolumeSet;
 
 use super::pool::Pool;
 use super::{Landing, Outlook, Room, TooLarge};
@@ -13,7 +14,6 @@ use crate::entropy::Entropy;
 use crate::instance::Instance;
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
-use crate::residence::Residence;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Snapshot;
 use crate::spread::{spread_of, spread_of_residents};
@@ -126,7 +126,7 @@ impl Trial {
         &mut self,
         state: &Snapshot,
         definition: &Arc<VersionedRunSpec>,
-        homes: &[&Residence],
+        homes: &[&VolumeSet],
     ) -> usize {
         let (app, mut placed) = (definition.spec.id(), 0);
         for home in homes {

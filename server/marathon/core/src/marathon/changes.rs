@@ -15,7 +15,6 @@ use crate::effect::{Deploying, Refusal, Reply};
 use crate::events;
 use crate::identity::DeploymentId;
 use crate::records::{self, Path, extensions};
-use crate::roles::role_of;
 use crate::roster::Coverage;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::App;
@@ -73,9 +72,7 @@ impl Marathon {
             self.store(&plan, Change { version, deployment, kind, caller, apps, groups, end });
         }
         let created = plan.intents.iter().filter(|it| it.original.is_none());
-        created
-            .filter_map(|it| edit.restored.get(&it.app))
-            .for_each(|it| self.reclaim(&it.spec, it.version));
+        created.filter_map(|it| edit.restored.get(&it.app)).for_each(|it| self.reclaim(it));
         self.publish(events::group_change_success(&group, version, self.wall()));
         if let Some(caller) = caller {
             let posted =
@@ -127,6 +124,7 @@ impl Marathon {
     fn store(&mut self, plan: &DeploymentPlan, change: Change) {
         self.persist_change(&change);
         for intent in &plan.intents {
+            self.volumes.define(&intent.app, intent.target.as_ref());
             match &intent.target {
                 Some(definition) => self.store_app(definition),
                 None => {
@@ -154,9 +152,7 @@ impl Marathon {
 
     fn store_app(&mut self, definition: &Arc<VersionedRunSpec>) {
         let id = definition.spec.id().clone();
-        if definition.spec.is_resident() {
-            self.register.roles.insert(role_of(&definition.spec));
-        }
+
         self.persist_definition(definition);
         self.persist(records::put_pointer(&id, definition.version));
         let versions = self.state.versions.entry(id.clone()).or_default();

@@ -10,7 +10,6 @@ use super::Marathon;
 use crate::deployment::ActionKind;
 use crate::events;
 use crate::health::Checks;
-use crate::identity;
 use crate::instance::{Condition, Counts, Goal, Instance};
 use crate::queue::QueueEntry;
 use crate::records::{self, Path};
@@ -202,6 +201,12 @@ impl Marathon {
         if before.counts != tally.counts {
             self.change_app(app, |app| app.counts = tally.counts);
         }
+        let attachment = new.and_then(Instance::attachment);
+        if let Some(instance) = old.or(new)
+            && old.and_then(Instance::attachment) != attachment
+        {
+            self.with_volumes(|it| it.attach(&instance.id, attachment));
+        }
         let was_waiting = old.filter(|old| old.waits_for_launch()).map(|old| &old.id);
         let is_waiting = new.filter(|new| new.waits_for_launch()).map(|new| &new.id);
         if was_waiting != is_waiting {
@@ -280,7 +285,7 @@ impl Marathon {
     /// Queues a new instance for launch.
     pub(super) fn schedule(&mut self, definition: &VersionedRunSpec) -> InstanceId {
         let (app, wall) = (definition.spec.id(), self.wall());
-        let id = identity::new_instance_id(app, wall, &mut self.entropy);
+        let id = self.entropy.instance_id(app, wall);
         let mut checks = Checks::of(&definition.spec);
         if self.vacating.concerns(app) {
             checks.gate();
@@ -312,7 +317,9 @@ impl Marathon {
             return;
         }
         instance.goal = Goal::Decommissioned;
-        self.leave_residence(&instance);
+        if instance.is_resident() {
+            self.with_volumes(|it| it.stopping(id));
+        }
         let run = instance.run.clone();
         let is_reachable =
             instance.condition.is_active() && instance.condition != Condition::Unreachable;
@@ -375,15 +382,16 @@ impl Marathon {
         self.subscription.wants_offers |= self.launches.set_launchable(app, roles);
     }
 
-    /// The roles whose offers the waiting instances of `app` can use. A residence keeps the role that it was made in.
+    /// The roles whose offers the waiting instances of `app` can use. A volume keeps the role that it was made in.
     fn awaited_roles(&self, app: &AppId) -> BTreeSet<Role> {
         let Some(instances) = self.state.instances.get(app) else { return BTreeSet::new() };
         let waiting = self.launches.waiting(app).filter_map(|id| instances.get(id));
         // While there is one such role, the first instance speaks for all.
-        let is_uniform = self.register.roles.len() <= 1 || !self.state.residences.contains_key(app);
+        let is_uniform =
+            self.volumes.roles().len() <= 1 || !self.state.volumes.sets.contains_key(app);
         let homes = waiting
             .take(if is_uniform { 1 } else { usize::MAX })
-            .filter_map(|it| self.state.residence_of(it));
+            .filter_map(|it| self.state.volumes_of(it));
         let mut roles: BTreeSet<_> = homes.map(|it| it.role.clone()).collect();
         if roles.is_empty() || !is_uniform {
             let next = self.next_unbound(app).and_then(|it| self.definition_for(&it));

@@ -46,7 +46,7 @@ impl Marathon {
                     loans: self
                         .jobs
                         .awaited_lenders()
-                        .filter_map(|it| Some((it.clone(), self.state.loan_of(&it)?)))
+                        .filter_map(|it| Some((it.clone(), self.state.volumes.loan_of(&it)?)))
                         .collect(),
                 };
                 self.jobs.offered(offers, &around);

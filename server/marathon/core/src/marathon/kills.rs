@@ -104,7 +104,8 @@ impl Marathon {
             }
             AfterKill::Wipe => {
                 for instance in &selected {
-                    self.wipe(instance);
+                    self.with_volumes(|it| it.wipe(&instance.id));
+                    self.decommission(&instance.id);
                 }
                 self.reply(kill.request, Reply::Killing { instances: selected, deployment: None });
             }
@@ -141,8 +142,8 @@ impl Marathon {
             return instance.run.is_some().then(|| Arc::clone(instance));
         }
         let (id, _) = instance_of(task)?;
-        let home = self.state.residences.get(&app_of(&id)?)?.get(&id)?;
-        home.is_held().then(|| Arc::new(home.stopped_instance()))
+        let set = self.state.volumes.of_instance(&app_of(&id)?, &id)?;
+        set.is_held().then(|| Arc::new(Instance::stopped(set)))
     }
 
     pub(super) fn require_app(&self, app: &AppId) -> Result<(), Refusal> {

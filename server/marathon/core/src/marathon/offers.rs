@@ -10,6 +10,7 @@ use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
 use matching::{Placement, Spread};
 use model::{AppId, OfferId, Resources, Role, Timestamp, identity};
 use proto::mesos::v1::offer::Operation;
+use volumes_core::Prepared;
 
 use super::Marathon;
 use super::instances::Write;
@@ -18,7 +19,6 @@ use crate::health::Checks;
 use crate::instance::{Condition, Instance, Run, Task};
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
-use crate::residence;
 use crate::roles::role_of;
 use crate::run_spec::VersionedRunSpec;
 use crate::spread::{spread_of, spread_of_residents};
@@ -49,22 +49,28 @@ impl Queue for Launching<'_> {
     fn place(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
         self.core.launches.waiting(app).next()?;
         let mut reasons = vec![RejectReason::NoCorrespondingReservationFound];
-        for resident in self.core.residents_in(Some(app), left).cloned().collect::<Vec<_>>() {
+        let own = self.core.volumes.awaited_in(left).filter(|it| it.app == *app);
+        for set in own.cloned().collect::<Vec<_>>() {
+            let resident = Arc::clone(self.core.state.owner_of(&set)?);
             let definition = self.core.definition_for(&resident)?;
-            match self.core.place_at_home(&resident, &definition, offer, left)? {
-                Ok(placement) => return self.launch(&resident, &definition, offer, placement),
-                Err(own) => reasons = own,
+            match self.core.volumes.place(&set, &definition, offer, left) {
+                Some(Ok(placement)) => {
+                    return self.launch(&resident, &definition, offer, placement);
+                }
+                Some(Err(own)) => reasons = own,
+                None => {}
             }
         }
         let core = &mut *self.core;
         let Some(instance) = core.next_unbound(app) else { return Some(Err(reasons)) };
-        if core.awaits_copy(app) {
+        if core.volumes.awaits_copy(app) {
             return Some(Err(reasons));
         }
         let definition = core.definition_for(&instance)?;
         if let Some(lender) = definition.spec.lender() {
             if !core
                 .state
+                .volumes
                 .loan_of(&lender)
                 .is_some_and(|it| it.serves(&definition.spec, &offer.agent))
             {
@@ -110,9 +116,13 @@ impl Launching<'_> {
             self.core.fill_vacancy(&instance.app, &offer.agent);
         }
         let launch = if definition.spec.is_resident() {
-            let (operations, launch) = self.core.lodge(instance, definition, offer, &placement)?;
+            let run = (&instance.id, instance.incarnation + 1);
+            let Prepared { volumes, operations, resources } = self
+                .core
+                .with_volumes(|it| it.prepare(run, &definition.spec, offer, &placement))?;
             self.operations.entry(offer.id.clone()).or_default().extend(operations);
-            launch
+            let instance = Instance { volumes, ..instance.clone() };
+            self.core.provision(&instance, definition, offer, placement.ports, resources)
         } else {
             self.core.provision(instance, definition, offer, placement.ports, placement.used)
         };
@@ -131,16 +141,8 @@ impl Marathon {
         offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
         for (role, mut offers) in by_role {
             let mut operations = Operations::new();
-            if residence::is_role(&role) {
-                operations = self.keep_up(&mut offers);
-                // The offers of other roles may be cut to a quota, and so hide free disk.
-                if role.as_str() == residence::ROLE {
-                    self.note_peers(&offers);
-                }
-                for offer in &mut offers {
-                    let more = self.place_transfers(offer);
-                    operations.entry(offer.id.clone()).or_default().extend(more);
-                }
+            if volumes_core::is_role(&role) {
+                operations = self.with_volumes(|it| it.offered(&role, &mut offers));
             }
             self.use_offers(&role, offers, operations);
         }
@@ -150,8 +152,9 @@ impl Marathon {
         let limits = &self.settings;
         let bound = |offer: &Offer| {
             Vec::from_iter(
-                self.owners_of(&offer.resources)
-                    .into_iter()
+                self.volumes
+                    .awaited_in(&offer.resources)
+                    .map(|it| it.app.clone())
                     .chain(self.missing_on(&offer.agent).cloned()),
             )
         };
@@ -203,7 +206,7 @@ impl Marathon {
     }
 
     /// Creates a task on this offer for an instance that is waiting to launch.
-    pub(super) fn provision(
+    fn provision(
         &mut self,
         instance: &Instance,
         definition: &Arc<VersionedRunSpec>,
@@ -250,7 +253,7 @@ impl Marathon {
             resources,
             env_vars_prefix: Arc::clone(&self.settings.env_vars_prefix),
             has_enforced_role: self.state.tree.enforced_role(&instance.app).is_some(),
-            loan: definition.spec.lender().and_then(|it| self.state.loan_of(&it)),
+            loan: definition.spec.lender().and_then(|it| self.state.volumes.loan_of(&it)),
         };
         self.watch_launch(&instance);
         self.backoffs.alive(&instance.app, self.now);

@@ -45,7 +45,8 @@ impl Marathon {
         }
         if instance.is_resident() {
             // Its volumes may turn up under a new agent id. The next reconciliation leads here again.
-            self.survey_for(self.settings.reconciliation_interval);
+            let time = self.settings.reconciliation_interval;
+            self.with_volumes(|it| it.survey_for(time));
         }
         self.age_unreachable(instance);
     }

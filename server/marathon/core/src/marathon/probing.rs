@@ -190,8 +190,7 @@ impl Marathon {
                 let next = (sent.at + spec.interval).max(self.now);
                 self.timers.arm(next, Timer::Probe(id, check));
                 let CheckId::Health(number) = check else { return };
-                let home = self.state.residence_of(&instance);
-                if home.is_some_and(|it| self.copying.was_paused_since(&it.label, sent.at)) {
+                if self.volumes.was_paused_since(&instance.id, sent.at) {
                     return;
                 }
                 let ignores = matches!(spec.probe, Probe::Http { ignore_1xx: true, .. });

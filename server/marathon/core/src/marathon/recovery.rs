@@ -13,6 +13,7 @@ use jobs_core::Jobs;
 use model::{AppId, Instant, Timestamp};
 use network_core::Network;
 use runtime::Now;
+use volumes_core::Volumes;
 
 use super::Marathon;
 use super::instances::Write;
@@ -52,6 +53,7 @@ pub(super) struct Records {
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
     extensions: records::extensions::Extensions,
     network: network_core::Records,
+    volumes: volumes_core::Records,
     jobs: jobs_core::Snapshot,
     heads: BTreeMap<DeploymentId, Head>,
     parts: BTreeMap<(DeploymentId, u32), Part>,
@@ -69,6 +71,8 @@ impl Marathon {
             clock: WallClock::new(start.now, start.wall),
             ..Snapshot::default()
         };
+        let volumes =
+            Volumes::new(start.settings.of_volumes(), start.seed ^ u128::from(seeds.next_u64()));
         let network = Network::new(start.settings.network_ranges, seeds.next_u64());
         Self {
             settings: start.settings,
@@ -89,8 +93,8 @@ impl Marathon {
             moves: Default::default(),
             vacating: Default::default(),
             following: Default::default(),
-            register: Default::default(),
-            copying: Default::default(),
+            lenders: BTreeMap::new(),
+            volumes,
             network,
             jobs: Jobs::new(
                 Default::default(),
@@ -121,6 +125,7 @@ impl Marathon {
         for (app, version) in &records.pointers {
             let definition = core.stored_version(app, *version)?;
             core.state.tree.insert(Arc::clone(&definition));
+            core.volumes.define(app, Some(&definition));
             let last_failure = records.failures.remove(app).map(Arc::new);
             let (counts, setbacks) = Default::default();
             let app_state = App { definition, counts, last_failure, setbacks, coverage: None };
@@ -131,6 +136,7 @@ impl Marathon {
         }
         let vacating = std::mem::take(&mut records.extensions.vacating);
         core.restore_extensions(records.extensions);
+        core.with_volumes(|it| it.restore(records.volumes));
         for instance in records.instances {
             core.restore_instance(instance);
         }
@@ -157,6 +163,7 @@ impl Marathon {
         }
         if path.starts_with(records::extensions::PREFIX) {
             records.network.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
+            records.volumes.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
             return records.extensions.add(path, value);
         }
         match Path::parse(path) {
@@ -264,7 +271,7 @@ impl Marathon {
     }
 
     fn restore_instance(&mut self, mut instance: Instance) {
-        if let Some(home) = self.state.residence_of(&instance) {
+        if let Some(home) = self.state.volumes_of(&instance) {
             instance.volumes.clone_from(&home.volumes);
         }
         let is_ahead = instance.has_timestamp_after(self.wall());

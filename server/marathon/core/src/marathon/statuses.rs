@@ -32,7 +32,13 @@ impl Marathon {
         // A resident that has been scheduled again still shows its last task, but has given that up.
         match owner.filter(|it| it.condition != Condition::Scheduled) {
             Some(owner) if owner.run.as_ref().is_some_and(|it| it.task(&update.task).is_some()) => {
-                self.confirm_residence(&owner, update);
+                let has_run = matches!(
+                    update.state,
+                    TaskState::Starting | TaskState::Running | TaskState::Finished
+                );
+                if has_run && owner.is_resident() {
+                    self.with_volumes(|it| it.task_started(&owner.id));
+                }
                 self.own_update((*owner).clone(), update);
             }
             Some(_) | None => self.foreign_update(update),
@@ -40,7 +46,7 @@ impl Marathon {
         if condition_of(update).is_terminal()
             && let Some((instance, _)) = update.instance()
         {
-            self.residence_freed(&instance);
+            self.with_volumes(|it| it.task_ended(&instance));
         }
         if let (Some(uuid), Some(agent)) = (&update.uuid, &update.agent) {
             let (uuid, agent, task) = (Arc::clone(uuid), agent.clone(), update.task.clone());

@@ -14,7 +14,6 @@ use crate::effect::{Call, Refusal, Reply};
 use crate::events;
 use crate::instance::{Condition, Run};
 use crate::records::{self, Path};
-use crate::residence;
 use crate::roles::role_of;
 use crate::timers::Timer;
 
@@ -64,7 +63,7 @@ impl Marathon {
         let (wall, id) = (self.wall(), framework.to_string());
         if is_new {
             self.persist(records::put_framework(&framework));
-            self.state.framework = Some(framework);
+            self.state.framework = Some(framework.clone());
             let connected = events::scheduler_connected(Some(id), master, wall);
             self.publish(Event::SchedulerRegistered(connected));
         } else {
@@ -78,7 +77,7 @@ impl Marathon {
         }
         self.await_inverse_offers();
         self.await_roster();
-        self.resume_talks();
+        self.with_volumes(|it| it.subscribed(framework));
         self.with_network(|network, _| network.connected());
         self.resend_kills();
         self.watch_launches();
@@ -91,6 +90,7 @@ impl Marathon {
         }
         self.subscription.is_connected = false;
         self.network.disconnected();
+        self.volumes.disconnected();
         self.subscription.launch_timeouts_from = None;
         self.state.master = None;
         let timestamp = self.wall().to_string();
@@ -132,14 +132,16 @@ impl Marathon {
             return;
         }
         let has_grown = std::mem::take(&mut self.subscription.wants_offers);
-        let is_surveying = self.register.surveys_until.is_some_and(|it| it > self.now);
+        let is_surveying = self.volumes.is_surveying();
         let mut needed: Vec<_> = self.launches.busy_roles().cloned().collect();
-        needed.extend((is_surveying || self.has_talks()).then(|| Role::from(residence::ROLE)));
-        needed.extend(self.register.roles.iter().filter(|_| is_surveying).cloned());
+        needed.extend(
+            (is_surveying || self.volumes.has_talks()).then(|| Role::from(volumes_core::ROLE)),
+        );
+        needed.extend(self.volumes.roles().iter().filter(|_| is_surveying).cloned());
         needed.iter().for_each(|role| self.join(role));
         for role in Vec::from_iter(self.subscription.roles.keys().cloned()) {
             // New machines are only discovered through offers, so do not suppress offers while rebalancing is enabled.
-            let is_resident = residence::is_role(&role);
+            let is_resident = volumes_core::is_role(&role);
             let is_watched = (is_resident && is_surveying)
                 || (self.moves.is_enabled() && (!is_resident || role == self.settings.role));
             self.demand(&role, is_watched || !self.launches.is_idle(&role), has_grown);
@@ -198,10 +200,7 @@ impl Marathon {
         let definitions = self.state.versions.values().flat_map(|all| all.values());
         let resident = definitions.filter(|it| it.spec.is_resident());
         let roles: BTreeSet<_> = resident.map(|it| role_of(&it.spec)).collect();
-        if !self.state.residences.is_empty() || !roles.is_empty() {
-            self.register.roles.extend(roles);
-            self.survey();
-        }
+        self.with_volumes(|it| it.survey_roles(roles));
         let delay = if self.subscription.is_reconciled {
             self.settings.reconciliation_interval
         } else {

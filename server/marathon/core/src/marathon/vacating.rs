@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use model::{AgentId, AppId, OfferId, Timestamp};
+use model::{AgentId, AppId, InstanceId, OfferId, TaskId, Timestamp};
 
 use super::Marathon;
 use super::instances::Write;
@@ -37,6 +37,8 @@ pub(super) struct Vacating {
     agents: BTreeMap<AgentId, BTreeSet<AppId>>,
     /// The entries of `agents` for which the master has not resent an inverse offer since we last subscribed.
     unconfirmed: BTreeSet<AgentId>,
+    /// The acknowledgements that are held back until a move has ended, by the label of its volumes.
+    pub(super) withheld: BTreeMap<InstanceId, BTreeMap<TaskId, Call>>,
 }
 
 impl Vacating {
@@ -142,7 +144,10 @@ impl Marathon {
         if agents.is_empty() {
             return;
         }
-        agents.iter().for_each(|agent| self.launches.forget_offers_of(agent));
+        for agent in agents {
+            self.launches.forget_offers_of(agent);
+            self.volumes.set_vacated(agent, true);
+        }
         let mut found: BTreeMap<AgentId, BTreeSet<AppId>> =
             agents.iter().map(|agent| (agent.clone(), BTreeSet::new())).collect();
         for instance in self.state.instances.values().flat_map(|instances| instances.values()) {
@@ -150,7 +155,7 @@ impl Marathon {
                 apps.insert(instance.app.clone());
             }
         }
-        for (app, agent) in self.moving() {
+        for (app, agent) in self.volumes.moving() {
             found.get_mut(agent).map(|apps| apps.insert(app.clone()));
         }
         for app in found.values().flatten() {
@@ -162,6 +167,7 @@ impl Marathon {
     }
 
     fn stop_vacating(&mut self, agent: &AgentId) {
+        self.volumes.set_vacated(agent, false);
         self.vacating.unconfirmed.remove(agent);
         for app in self.vacating.agents.remove(agent).unwrap_or_default() {
             self.pending.touch(&app);
@@ -177,7 +183,7 @@ impl Marathon {
         if !self.vacating.concerns(app) {
             return;
         }
-        let moving = self.state.residences_of(app).filter(|it| it.copies.is_moving());
+        let moving = self.state.volumes.of(app).filter(|it| it.copies.is_moving());
         let running = self.state.instances_of(app).filter_map(|it| occupied_agent(it));
         let occupied: BTreeSet<&AgentId> = running.chain(moving.map(|it| &it.agent)).collect();
         let mut has_left = false;

@@ -1,4 +1,4 @@
-//! The records of groups, changes, strategies, residences and documents.
+//! The records of groups, changes, strategies and documents.
 //!
 //! These records are stored in a separate folder, because older Ekiden releases refuse to become leader if they find an
 //! unknown record below `/marathon`. If an older release leads during a rolling upgrade, it ignores the separate
@@ -9,17 +9,14 @@ use std::fmt;
 
 use bytes::Bytes;
 use imbl::OrdMap;
-use model::{AgentId, AppId, InstanceId, PathId, RecordWrite, Timestamp};
-use wire::volumes::Protection;
+use model::{AgentId, AppId, PathId, RecordWrite, Timestamp};
 
 use super::paths::parse_id;
 use super::{DamagedRecord, Stored, put, put_extended, read, read_extended};
 use crate::change::{Change, End, Kind, Transition};
 use crate::command::Caller;
-use crate::copies::Discard;
 use crate::document::{Collection, Document, DocumentKey};
 use crate::identity::DeploymentId;
-use crate::residence::Residence;
 use crate::strategy::{StagedUpgrade, Strategy};
 use crate::tree::Group;
 
@@ -50,11 +47,6 @@ pub(crate) enum Path {
     ChangePart(Timestamp, usize),
     Strategy(AppId),
     Vacating(AgentId),
-    /// By its label, so that giving it to another app is one write.
-    Residence(InstanceId),
-    Protection(AppId),
-    /// A repository that an agent has yet to delete.
-    Discard(AgentId, String),
     Pause(DeploymentId),
     Stage(DeploymentId, AppId),
     Document(u64),
@@ -80,9 +72,6 @@ impl Path {
             ["changes", version, part] => Self::ChangePart(time(version)?, part.parse().ok()?),
             ["strategies", app] => Self::Strategy(parse_id(app)?),
             ["vacating", agent] => Self::Vacating(AgentId::named(agent)?),
-            ["residences", label] => Self::Residence(InstanceId::named(label)?),
-            ["protections", app] => Self::Protection(parse_id(app)?),
-            ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
             ["pauses", id] => Self::Pause(DeploymentId::new(id)),
             ["stages", id, app] => Self::Stage(DeploymentId::new(id), parse_id(app)?),
             ["documents", number] => Self::Document(number.parse().ok()?),
@@ -108,9 +97,6 @@ impl fmt::Display for Path {
             Self::ChangePart(version, part) => write!(f, "{}/{part}", Self::Change(*version)),
             Self::Strategy(app) => write!(f, "{PREFIX}/strategies/{}", app.safe_path()),
             Self::Vacating(agent) => write!(f, "{PREFIX}/vacating/{agent}"),
-            Self::Residence(label) => write!(f, "{PREFIX}/residences/{label}"),
-            Self::Protection(app) => write!(f, "{PREFIX}/protections/{}", app.safe_path()),
-            Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
             Self::Pause(id) => write!(f, "{PREFIX}/pauses/{id}"),
             Self::Stage(id, app) => write!(f, "{PREFIX}/stages/{id}/{}", app.safe_path()),
             Self::Document(number) => write!(f, "{PREFIX}/documents/{number}"),
@@ -166,21 +152,6 @@ pub(crate) fn put_vacating(agent: &AgentId, since: Timestamp) -> RecordWrite {
     Path::Vacating(agent.clone()).put(since)
 }
 
-pub(crate) fn put_residence(residence: &Residence) -> RecordWrite {
-    let json =
-        serde_json::to_string(residence).expect("a residence has only string keys and integers");
-    Path::Residence(residence.label.clone()).put(json)
-}
-
-pub(crate) fn put_protection(app: &AppId, protection: &Protection) -> RecordWrite {
-    let json = serde_json::to_string(protection).expect("a protection has only numbers and flags");
-    Path::Protection(app.clone()).put(json)
-}
-
-pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) -> RecordWrite {
-    Path::Discard(agent.clone(), repository.to_owned()).put((discard.until, &discard.known_parts))
-}
-
 pub(crate) fn put_pause(deployment: &DeploymentId) -> RecordWrite {
     Path::Pause(deployment.clone()).put(())
 }
@@ -203,14 +174,6 @@ pub(crate) fn put_document(key: &DocumentKey, document: &Document) -> RecordWrit
 fn strategy_json(strategy: &Strategy) -> String {
     serde_json::to_string(strategy.json())
         .expect("a strategy has only string keys and finite numbers")
-}
-
-fn read_json<T: serde::de::DeserializeOwned>(
-    path: &str,
-    value: &Bytes,
-) -> Result<T, DamagedRecord> {
-    serde_json::from_str(&read::<String>(path, value)?)
-        .map_err(|error| DamagedRecord::new(path, error))
 }
 
 fn read_part(path: &str, value: &Bytes) -> Result<Part, DamagedRecord> {
@@ -236,9 +199,6 @@ pub(crate) struct Extensions {
     pub(crate) parts: Vec<(Timestamp, usize, Part)>,
     pub(crate) strategies: OrdMap<AppId, Strategy>,
     pub(crate) vacating: BTreeMap<AgentId, Timestamp>,
-    pub(crate) residences: Vec<Residence>,
-    pub(crate) protections: OrdMap<AppId, Protection>,
-    pub(crate) discards: Vec<(AgentId, String, Discard)>,
     pub(crate) pauses: BTreeSet<DeploymentId>,
     pub(crate) stages: Vec<(DeploymentId, AppId, StagedUpgrade)>,
     pub(crate) documents: OrdMap<DocumentKey, Document>,
@@ -271,16 +231,6 @@ impl Extensions {
             }
             Path::Vacating(agent) => {
                 self.vacating.insert(agent, read(path, value)?);
-            }
-            Path::Residence(_) => self.residences.push(read_json(path, value)?),
-            Path::Protection(app) => {
-                self.protections.insert(app, read_json(path, value)?);
-            }
-            Path::Discard(agent, name) => {
-                // Versions before 0.23.0 write only the time, and read no further.
-                let (until, known_parts) =
-                    read(path, value).or_else(|_| read(path, value).map(|until| (until, None)))?;
-                self.discards.push((agent, name, Discard { until, known_parts }));
             }
             Path::Pause(deployment) => {
                 self.pauses.insert(deployment);

@@ -9,9 +9,9 @@ use wire::marathon::{HealthCheckResult, IpAddress, ReadinessCheckResult, Readine
 use crate::health::Health;
 use crate::instance::{self, Condition, Instance};
 use crate::offer::{REGION, ZONE};
-use crate::residence::LocalVolume;
 use crate::run_spec::RunSpec;
 use crate::snapshot::{App, Snapshot};
+use volumes_core::LocalVolume;
 
 /// The instance's current or last task; `None` before its first launch.
 ///

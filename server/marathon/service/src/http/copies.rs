@@ -9,12 +9,12 @@ use axum::extract::{Path, Request};
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::command::{AppChange, Caller, CopyChange, Restore, VolumeChange};
-use marathon_core::copies::check_protection;
 use marathon_core::effect::{CopyRefusal, Refusal, VolumeRefusal};
-use marathon_core::residence::Residence;
 use marathon_core::run_spec::InvalidDefinition;
 use marathon_core::{Command, Snapshot};
 use model::formats;
+use volumes_core::VolumeSet;
+use volumes_core::copies::check_protection;
 use web::audit::{Note, note};
 use wire::volumes::{self, Key, Move, Protection, Snapshots};
 
@@ -33,7 +33,7 @@ const MAX_HOST_BYTES: usize = 255;
 /// `GET` and `POST /ekiden/v1/volumes/{id}/snapshots`.
 pub(super) async fn snapshots(api: Api, Path(id): Path<String>, request: Request) -> Answer {
     if matches!(*request.method(), Method::GET | Method::HEAD) {
-        let snapshots = residence(&*api.snapshot().await?, &id)?.snapshots();
+        let snapshots = set(&*api.snapshot().await?, &id)?.snapshots();
         return Ok(Json(Snapshots { snapshots }).into_response());
     }
     require(request.method(), &Method::POST)?;
@@ -65,10 +65,10 @@ async fn create_app(
     let Some(app) = restore.app.as_ref().filter(|it| !state.apps.contains_key(*it)) else {
         return Ok(());
     };
-    let home = residence(&state, volume)?;
+    let home = set(&state, volume)?;
     api.check_id(app)?;
     api.check_copying()?;
-    state.plan_restore(&home, restore).map_err(Refusal::from)?;
+    state.volumes.plan_restore(&home, restore).map_err(Refusal::from)?;
     let mut earlier = state.versions.get(&home.app).into_iter().flat_map(|it| it.values().rev());
     let source = earlier.find(|it| home.suits(&it.spec)).ok_or_else(|| {
         ApiError::unprocessable(format!(
@@ -101,7 +101,7 @@ pub(super) async fn cancel(api: Api, Path(id): Path<String>, method: Method) -> 
 /// `POST /ekiden/v1/volumes/{id}/key`. It changes nothing, but as a POST it is audited.
 pub(super) async fn key(api: Api, Path(id): Path<String>, method: Method) -> Answer {
     require(&method, &Method::POST)?;
-    let home = residence(&*api.snapshot().await?, &id)?;
+    let home = set(&*api.snapshot().await?, &id)?;
     note(Note::new("EXPORT_SNAPSHOT_KEY").with_subject(&id).with_subject(&home.app));
     let repository =
         home.copies.series.as_ref().ok_or(Refusal::Copy(CopyRefusal::NoSnapshots))?.id.clone();
@@ -115,7 +115,7 @@ pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Reques
         Method::GET | Method::HEAD => {
             let state = api.snapshot().await?;
             return Ok(Json(
-                state.protection_of(find_app_or_pod(&state, &id)?.definition.spec.id()),
+                state.volumes.protection_of(find_app_or_pod(&state, &id)?.definition.spec.id()),
             )
             .into_response());
         }
@@ -139,9 +139,10 @@ async fn begin(api: &Api, volume: String, change: CopyChange) -> Answer {
     Ok(StatusCode::ACCEPTED.into_response())
 }
 
-fn residence(state: &Snapshot, volume: &str) -> Result<Arc<Residence>, Refusal> {
+fn set(state: &Snapshot, volume: &str) -> Result<Arc<VolumeSet>, Refusal> {
     Ok(state
-        .residence_with(volume)
+        .volumes
+        .with_uuid(volume)
         .cloned()
         .ok_or_else(|| VolumeRefusal::Unknown(volume.to_owned()))?)
 }

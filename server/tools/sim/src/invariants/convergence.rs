@@ -54,7 +54,7 @@ impl World {
         let pods = published.apps.values().filter(|it| it.definition.spec.is_pod());
         self.check_executors_booked(pods.map(|it| it.wanted() as usize).sum())?;
         self.check_operations_settled()?;
-        self.check_residences_settled(published)?;
+        self.check_volumes_settled(published)?;
         self.check_names_settled(published)?;
         self.check_every_agent_settled(published)?;
         self.check_agents_settled()

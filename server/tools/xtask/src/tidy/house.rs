@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 51] = [
+const MAY_USE: [(&str, &[&str]); 52] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -21,7 +21,7 @@ const MAY_USE: [(&str, &[&str]); 51] = [
     ("app", &["apps-pages", "cluster-pages"]),
     ("frontend", &["apps-pages", "cluster-pages"]),
     ("terminal", &["wire"]),
-    // The pure crates. No core knows another, but Marathon's runs those of jobs and the network.
+    // The pure crates. No core knows another, but Marathon's runs those of jobs, volumes and the network.
     ("model", &["proto"]),
     ("runtime", &["model"]),
     ("allocator", &["model"]),
@@ -35,7 +35,8 @@ const MAY_USE: [(&str, &[&str]); 51] = [
     ("jobs-core", &["task-info", "wording"]),
     ("compose", &["task-info", "wording"]),
     ("network-core", &["run-spec", "runtime"]),
-("marathon-core", &["jobs-core", "network-core"]),
+    ("volumes-core", &["matching"]),
+    ("marathon-core", &["jobs-core", "network-core", "volumes-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
     ("executor", &[]),

@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 15] = [
+const PURE: [&str; 16] = [
     "server/base/runtime",
     "server/base/model",
     "server/master/allocator",
@@ -20,11 +20,12 @@ const PURE: [&str; 15] = [
     "server/definitions/run-spec",
     "server/definitions/task-info",
     "server/network/core",
+    "server/volumes/core",
     "server/zookeeper/core",
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 40] = [
+const ALLOWED: [&str; 41] = [
     "agent-core",
     "allocator",
     "jobs-core",
@@ -38,6 +39,7 @@ const ALLOWED: [&str; 40] = [
     "run-spec",
     "runtime",
     "task-info",
+    "volumes-core",
     "wire",
     "wording",
     "zookeeper-core",

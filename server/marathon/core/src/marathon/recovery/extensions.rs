@@ -1,4 +1,4 @@
-//! Restores change records, groups, strategies, residences and documents. This runs after the apps and deployments have been
+//! Restores change records, groups, strategies and documents. This runs after the apps and deployments have been
 //! restored.
 //!
 //! These records may be newer than the app records (after a crash), or stale (if the previous leader ran an older
@@ -28,12 +28,6 @@ impl Marathon {
         }
         self.restore_changes(stored.changes);
         self.restore_groups(&stored.groups);
-        stored.residences.into_iter().for_each(|it| self.restore_residence(it));
-        stored
-            .discards
-            .into_iter()
-            .for_each(|(agent, name, discard)| self.restore_discard(&agent, name, discard));
-        self.state.protections = stored.protections;
 
         for id in stored.pauses {
             if !self.update_deployment(&id, |deployment| deployment.is_paused = true) {

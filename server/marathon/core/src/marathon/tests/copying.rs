@@ -107,7 +107,7 @@ impl World {
 
     pub(super) fn held(&self) -> String {
         let app = id("/db");
-        let mut held = self.core.state.residences_of(&app).filter(|it| it.is_held());
+        let mut held = self.core.state.volumes.of(&app).filter(|it| it.is_held());
         held.next().unwrap().volumes[0].uuid().to_owned()
     }
 
@@ -123,7 +123,9 @@ impl World {
 
     fn copies(&self) -> Copies {
         let state = &self.core.state;
-        state.copies_of(state.residence_with(&self.held()).unwrap(), state.wall(self.now))
+        state
+            .volumes
+            .copies_of(state.volumes.with_uuid(&self.held()).unwrap(), state.wall(self.now))
     }
 
     fn problem(&self, of: Activity) -> String {
@@ -518,7 +520,7 @@ fn snapshots_go_with_their_volume_and_then_nothing_is_left_to_talk_about() {
     world.wait(7 * DAY - 60);
     assert!(
         !world.orders().any(|(_, it)| *it == Order::Discard)
-            && world.core.state.protections.len() == 1
+            && world.core.state.volumes.protections.len() == 1
     );
     world.wait(120);
     assert!(world.orders().any(|(_, it)| *it == Order::Discard));

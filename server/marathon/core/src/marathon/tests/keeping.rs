@@ -45,7 +45,7 @@ impl World {
 
     pub(super) fn why_kept(&self, uuid: &str) -> Option<Reason> {
         let state = &self.core.state;
-        if let State::Kept { reason, .. } = state.state_of(state.residence_with(uuid)?) {
+        if let State::Kept { reason, .. } = state.volumes.state_of(state.volumes.with_uuid(uuid)?) {
             Some(reason)
         } else {
             None
@@ -148,7 +148,7 @@ fn a_deletion_waits_for_the_agent_and_cannot_be_undone() {
     assert_eq!(world.give(&uuid, "/db", None), refused(VolumeRefusal::Deleting));
     world.return_agent("S0");
     world.advance(Duration::from_secs(600));
-    assert_eq!((world.reserved().len(), world.core.state.residences.len()), (0, 0));
+    assert_eq!((world.reserved().len(), world.core.state.volumes.sets.len()), (0, 0));
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn a_found_volume_is_deleted_by_a_person_and_never_by_a_timer() {
         world.rest();
     }
     let state = &world.core.state;
-    let kept = state.state_of(state.residence_with(&uuid).unwrap());
+    let kept = state.volumes.state_of(state.volumes.with_uuid(&uuid).unwrap());
     assert!(
         matches!(kept, State::Kept { reason: Reason::Found, until_ms: NEVER_MS, .. }),
         "{kept:?}"
@@ -217,7 +217,7 @@ fn a_found_volume_that_its_agent_has_never_made_is_forgotten_with_its_deletion()
     world.rename_agent("S1", "S0");
     world.change_volume(&uuid, VolumeChange::Delete);
     world.advance(DAY);
-    assert_eq!(world.core.state.residences.len(), 0);
+    assert_eq!(world.core.state.volumes.sets.len(), 0);
 }
 
 #[test]

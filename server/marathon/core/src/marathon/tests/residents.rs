@@ -235,7 +235,7 @@ fn a_reservation_that_was_never_made_is_given_up() {
         world.reconcile();
         world.rest();
         assert_eq!(
-            (world.mounted().len(), world.core.state.residences_of(&id("/db")).count()),
+            (world.mounted().len(), world.core.state.volumes.of(&id("/db")).count()),
             (1, 1)
         );
     }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use axum::Router;
-use marathon_core::residence::ROLE;
 use model::{Role, TaskState};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
+use volumes_core::ROLE;
 
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, get};

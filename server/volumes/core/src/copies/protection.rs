@@ -1,8 +1,7 @@
 //! The rules for an app's protection.
 
+use run_spec::InvalidDefinition;
 use wire::volumes::Protection;
-
-use crate::run_spec::InvalidDefinition;
 
 /// Checks what a client has sent.
 ///

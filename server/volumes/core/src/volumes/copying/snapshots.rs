@@ -1,4 +1,4 @@
-//! Takes the snapshots of a residence, by its app's schedule or by hand, and thins out the old ones.
+//! Takes the snapshots of a set, by its app's schedule or by hand, and thins out the old ones.
 
 use std::time::Duration;
 
@@ -6,8 +6,7 @@ use model::copying::{Order, Outcome, Place, Stored};
 use wire::volumes::Activity;
 
 use crate::copies::{Duty, Series, Taken, Wish, thinning};
-use crate::marathon::Marathon;
-use crate::residence::Residence;
+use crate::{VolumeSet, Volumes};
 
 /// The longest wait after a scheduled snapshot has failed.
 const RETRY: Duration = Duration::from_secs(300);
@@ -15,24 +14,24 @@ const RETRY: Duration = Duration::from_secs(300);
 const PRUNED_TOGETHER: u32 = 8;
 const FREQUENT_SECONDS: u32 = 1_800;
 
-impl Marathon {
-    pub(super) fn begin_due_snapshot(&mut self, home: &Residence) {
-        let is_usable = home.is_held() && home.is_confirmed && !self.state.is_lost(home);
-        let Some(wait) = self.next_snapshot_after(home).filter(|_| is_usable) else { return };
-        let last = home.copies.series.as_ref().map(|it| it.last_id);
-        if last.is_none_or(|it| self.has_waited(&home.label, it, wait)) {
-            self.wish(home, false, None);
+impl Volumes {
+    pub(super) fn begin_due_snapshot(&mut self, set: &VolumeSet) {
+        let is_usable = set.is_held() && set.is_confirmed && !self.inventory.is_lost(set);
+        let Some(wait) = self.next_snapshot_after(set).filter(|_| is_usable) else { return };
+        let last = set.copies.series.as_ref().map(|it| it.last_id);
+        if last.is_none_or(|it| self.has_waited(&set.label, it, wait)) {
+            self.wish(set, false, None);
         }
     }
 
     /// How long after the last attempt another is due, if ever.
-    fn next_snapshot_after(&self, home: &Residence) -> Option<Duration> {
-        let every = self.state.protection_of(&home.app).every_seconds;
+    fn next_snapshot_after(&self, set: &VolumeSet) -> Option<Duration> {
+        let every = self.inventory.protection_of(&set.app).every_seconds;
         let every = every.map(|it| Duration::from_secs(it.into()));
-        let Some(series) = &home.copies.series else { return every };
-        let is_exposed = home.copies.snapshot(None).is_some_and(|it| !home.is_elsewhere(it));
-        let is_complete =
-            self.state.tenant(home).is_none() && series.complete_up_to == Some(home.incarnation);
+        let Some(series) = &set.copies.series else { return every };
+        let is_exposed = set.copies.snapshot(None).is_some_and(|it| !set.is_elsewhere(it));
+        let is_complete = self.inventory.attachment(set).is_none()
+            && series.complete_up_to == Some(set.incarnation);
         let has_failed = series.taken.last().is_none_or(|it| it.wish.id != series.last_id);
         match (is_exposed, has_failed) {
             (true, false) => Some(Duration::ZERO),
@@ -43,55 +42,55 @@ impl Marathon {
         }
     }
 
-    pub(super) fn wish(&mut self, home: &Residence, is_manual: bool, user: Option<String>) {
-        let (wall, known) = (self.wall(), home.copies.series.clone());
+    pub(super) fn wish(&mut self, set: &VolumeSet, is_manual: bool, user: Option<String>) {
+        let (wall, known) = (self.wall, set.copies.series.clone());
         let mut series = known.unwrap_or_else(|| Series {
             id: self.entropy.random_uuid(),
             since: wall,
             ..Series::default()
         });
         series.last_id = wall.as_millis().max(series.last_id + 1);
-        let after_run = self.state.tenant(home).is_none().then_some(home.incarnation);
+        let after_run = self.inventory.attachment(set).is_none().then_some(set.incarnation);
         series.wanted = Some(Wish { id: series.last_id, is_manual, user, after_run });
-        self.change_copies(home, |it| it.series = Some(series));
+        self.change_copies(set, |it| it.series = Some(series));
     }
 
-    pub(super) fn change_series(&mut self, home: &Residence, change: impl FnOnce(&mut Series)) {
-        self.change_copies(home, |it| it.series.iter_mut().next().map_or((), change));
+    pub(super) fn change_series(&mut self, set: &VolumeSet, change: impl FnOnce(&mut Series)) {
+        self.change_copies(set, |it| it.series.iter_mut().next().map_or((), change));
     }
 
     /// Goes on with the pruning or the snapshot that is under way.
-    pub(super) fn advance_series(&mut self, home: &Residence) {
-        let Some(series) = &home.copies.series else { return };
-        if self.state.is_lost(home) || !home.is_held() {
+    pub(super) fn advance_series(&mut self, set: &VolumeSet) {
+        let Some(series) = &set.copies.series else { return };
+        if self.inventory.is_lost(set) || !set.is_held() {
             let problem = series
                 .wanted
                 .as_ref()
-                .filter(|_| home.is_held())
-                .map(|_| format!("the agent {} is lost", home.host));
+                .filter(|_| set.is_held())
+                .map(|_| format!("the agent {} is lost", set.host));
             let series = Series { wanted: None, is_pruning: false, ..series.clone() };
-            return self.conclude(home, Activity::Snapshot, problem, |it| it.series = Some(series));
+            return self.conclude(set, Activity::Snapshot, problem, |it| it.series = Some(series));
         }
         match &series.wanted {
-            Some(wish) if !series.is_pruning => self.take(home, series, wish),
-            Some(_) | None => self.prune(home, series),
+            Some(wish) if !series.is_pruning => self.take(set, series, wish),
+            Some(_) | None => self.prune(set, series),
         }
     }
 
     /// Where new snapshots go.
-    fn places(&self, home: &Residence, series: &Series) -> Vec<Place> {
+    fn places(&self, set: &VolumeSet, series: &Series) -> Vec<Place> {
         let active = series.holders.iter().filter(|it| matches!(it.duty, Duty::Active { .. }));
-        let offsite = self.state.protection_of(&home.app).offsite.then_some(Place::Offsite);
+        let offsite = self.inventory.protection_of(&set.app).offsite.then_some(Place::Offsite);
         active.filter_map(|it| it.place.clone()).chain(offsite).collect()
     }
 
-    fn take(&mut self, home: &Residence, series: &Series, wish: &Wish) {
+    fn take(&mut self, set: &VolumeSet, series: &Series, wish: &Wish) {
         let id = format!("{}/take-{}", series.id, wish.id);
-        let has_begun = self.copying.talks.status(&home.agent, &id).is_some();
-        if !has_begun && !self.has_holders(home, series) {
+        let has_begun = self.copying.talks.status(&set.agent, &id).is_some();
+        if !has_begun && !self.has_holders(set, series) {
             return;
         }
-        let (protection, to) = (self.state.protection_of(&home.app), self.places(home, series));
+        let (protection, to) = (self.inventory.protection_of(&set.app), self.places(set, series));
         let (max_pause_seconds, next_in_seconds) =
             (protection.max_pause_seconds, protection.every_seconds.unwrap_or(0));
         let result = if to.is_empty() {
@@ -99,8 +98,8 @@ impl Marathon {
                 .to_owned())
         } else {
             let order = Order::Take { to, snapshot: wish.id, max_pause_seconds, next_in_seconds };
-            let job = super::job(id, &series.id, Some(home), order);
-            let Some(result) = self.pursue(&home.label, (&home.agent, &home.host), job) else {
+            let job = super::job(id, &series.id, Some(set), order);
+            let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else {
                 return;
             };
             result
@@ -110,23 +109,23 @@ impl Marathon {
             Ok(Outcome::Copied { pause_ms, copies }) => {
                 let taken =
                     Taken { wish: wish.clone(), added_bytes: 0, pause_ms, copies: Vec::new() };
-                self.record(home, &mut series, taken, copies)
+                self.record(set, &mut series, taken, copies)
             }
             other => other.err(),
         };
         self.dismiss_holders(&mut series);
-        self.conclude(home, Activity::Snapshot, problem, |it| it.series = Some(series));
+        self.conclude(set, Activity::Snapshot, problem, |it| it.series = Some(series));
     }
 
     /// Adds a snapshot if it has arrived anywhere, and returns what is wrong with its copies.
     fn record(
         &self,
-        home: &Residence,
+        set: &VolumeSet,
         series: &mut Series,
         mut taken: Taken,
         copies: Vec<(Place, Result<Stored, String>)>,
     ) -> Option<String> {
-        let (protection, mut problems) = (self.state.protection_of(&home.app), Vec::new());
+        let (protection, mut problems) = (self.inventory.protection_of(&set.app), Vec::new());
         let holders = copies.iter().filter(|(place, _)| *place != Place::Offsite).count();
         if holders < protection.copies as usize {
             problems.push(format!("{} copies are wanted, but only {holders} other agents can hold one; add agents, or lower `copies`", protection.copies));
@@ -134,7 +133,7 @@ impl Marathon {
         for (place, stored) in copies {
             for holder in series.holders.iter_mut().filter(|it| it.place.as_ref() == Some(&place)) {
                 if let Duty::Active { failing_since } = &mut holder.duty {
-                    *failing_since = stored.is_err().then(|| failing_since.unwrap_or(self.wall()));
+                    *failing_since = stored.is_err().then(|| failing_since.unwrap_or(self.wall));
                 }
             }
             match stored {
@@ -158,7 +157,7 @@ impl Marathon {
             series.taken.push(taken);
             let kept = thinning::survivors(series.taken.iter().rev().map(|it| &it.wish));
             // A transfer that waits for this snapshot to end may want an older one.
-            let awaited = home.copies.transfer.as_ref().and_then(|it| it.purpose.snapshot());
+            let awaited = set.copies.transfer.as_ref().and_then(|it| it.purpose.snapshot());
             for thinned in series
                 .taken
                 .extract_if(.., |it| !kept.contains(&it.wish.id) && awaited != Some(it.wish.id))
@@ -167,27 +166,27 @@ impl Marathon {
                 series.unwanted.add(thinned.copies);
             }
             let is_frequent = protection.every_seconds.is_some_and(|it| it < FREQUENT_SECONDS);
-            series.is_pruning = home.copies.transfer.is_none()
+            series.is_pruning = set.copies.transfer.is_none()
                 && series.unpruned >= if is_frequent { PRUNED_TOGETHER } else { 1 };
         }
         (!problems.is_empty()).then(|| problems.join("; "))
     }
 
-    fn prune(&mut self, home: &Residence, series: &Series) {
+    fn prune(&mut self, set: &VolumeSet, series: &Series) {
         let newest = series.taken.last();
         let at = Vec::from_iter(newest.iter().flat_map(|it| &it.copies).map(|(at, _)| at.clone()));
         let mut elsewhere = series.unwanted.clone();
         let job = super::job(
             format!("{}/thin-{}", series.id, newest.map_or(0, |it| it.wish.id)),
             &series.id,
-            Some(home),
+            Some(set),
             Order::Thin { forget: elsewhere.take(&at), at, up_to: 0, keep: Vec::new() },
         );
-        if let Some(result) = self.pursue(&home.label, (&home.agent, &home.host), job) {
+        if let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) {
             // What a failure leaves goes with the next pruning.
             let unwanted = if result.is_ok() { elsewhere } else { series.unwanted.clone() };
             let series = Series { is_pruning: false, unpruned: 0, unwanted, ..series.clone() };
-            self.conclude(home, Activity::Thinning, result.err(), |it| it.series = Some(series));
+            self.conclude(set, Activity::Thinning, result.err(), |it| it.series = Some(series));
         }
     }
 }

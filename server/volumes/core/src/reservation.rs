@@ -1,4 +1,4 @@
-//! The operations that make an agent's reservations agree with a residence.
+//! The operations that make an agent's reservations agree with a set.
 //!
 //! They are worked out from what an offer has, never from what was asked for earlier. So one that was lost or refused is
 //! simply made again.
@@ -6,37 +6,50 @@
 use std::sync::Arc;
 
 use model::v1::{operations, resources_to_v1};
-use model::{FrameworkId, InstanceId, Kind, Origin, Reservation, Resources, Volume};
+use model::{FrameworkId, InstanceId, Kind, Origin, Reservation, Resources, Role, Volume};
 use proto::mesos::DELAYS_REMOVAL_LABEL;
 use proto::mesos::v1::Resource;
 use proto::mesos::v1::offer::Operation;
 
-use super::{LocalVolume, Residence};
+use crate::{LocalVolume, VolumeSet};
+
+/// The role for which the sets of apps in `*` are reserved. Mesos reserves nothing for `*`.
+pub const ROLE: &str = model::copying::ROLE;
+
+/// The role for which the sets of apps in `role` are reserved. It is below that, and so under its quota.
+pub fn role_within(role: &Role) -> Role {
+    match role.as_str() {
+        "*" | ROLE => Role::from(ROLE),
+        other => Role::new(format!("{other}/{ROLE}")),
+    }
+}
+
+/// Whether sets are reserved for `role`.
+pub fn is_role(role: &Role) -> bool {
+    model::copying::is_role(role.as_str())
+}
 
 /// Compat: the labels of the original's reservations. The second holds the id of an instance.
 pub(crate) const FRAMEWORK_LABEL: &str = "marathon_framework_id";
-pub(crate) const RESIDENCE_LABEL: &str = "marathon_task_id";
+pub(crate) const SET_LABEL: &str = "marathon_task_id";
 
-/// The reservation of a new residence.
+/// The reservation of a new set.
 pub(crate) fn reservation(
     framework: &FrameworkId,
     principal: Option<String>,
-    residence: &Residence,
+    set: &VolumeSet,
 ) -> Arc<Reservation> {
     let labels = [
         (DELAYS_REMOVAL_LABEL, framework.as_str()),
         (FRAMEWORK_LABEL, framework.as_str()),
-        (RESIDENCE_LABEL, residence.label.as_str()),
+        (SET_LABEL, set.label.as_str()),
     ];
     let mut labels = Vec::from(labels.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))));
     labels.sort();
-    Arc::new(Reservation {
-        role: residence.role.clone(),
-        origin: Origin::Dynamic { principal, labels },
-    })
+    Arc::new(Reservation { role: set.role.clone(), origin: Origin::Dynamic { principal, labels } })
 }
 
-/// The part of an offer that is reserved for one residence.
+/// The part of an offer that is reserved for one set.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Reserved {
     pub(crate) volumes: Resources,
@@ -45,7 +58,7 @@ pub(crate) struct Reserved {
 
 impl Reserved {
     pub(crate) fn within(offered: &Resources, label: &InstanceId) -> Self {
-        let all = offered.filter(|it| it.label(RESIDENCE_LABEL) == Some(label.as_str()));
+        let all = offered.filter(|it| it.label(SET_LABEL) == Some(label.as_str()));
         Self {
             volumes: all.filter(|it| it.volume().is_some()),
             rest: all.filter(|it| it.volume().is_none()),
@@ -96,7 +109,7 @@ impl Reserved {
     }
 
     /// Makes ready for a task that needs `room`, and `volumes` with so much more disk each. Also returns its resources.
-    pub(crate) fn furnish<'a>(
+    pub(crate) fn reserve<'a>(
         &self,
         reservation: &Arc<Reservation>,
         room: &Resources,

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use matching::offer::Offer;
 use model::copying::{Order, Outcome};
 use model::{AgentId, Instant, Scalar};
 
 use crate::copies::{Duty, Holder, Series};
-use crate::marathon::Marathon;
-use crate::offer::Offer;
-use crate::residence::Residence;
+use crate::{VolumeSet, Volumes};
 
 /// How long offers are collected before a holder is chosen, and how long if none of them will do.
 const SEARCH: Duration = Duration::from_secs(1);
@@ -47,8 +46,8 @@ impl Peers {
     }
 }
 
-impl Marathon {
-    pub(in crate::marathon) fn note_peers(&mut self, offers: &[Offer]) {
+impl Volumes {
+    pub(in crate::volumes) fn note_peers(&mut self, offers: &[Offer]) {
         for offer in offers {
             let peer = Peer {
                 host: Arc::clone(&offer.host),
@@ -64,15 +63,15 @@ impl Marathon {
     }
 
     /// Takes a step towards the right holders. Returns whether they are as good as they get.
-    pub(super) fn has_holders(&mut self, home: &Residence, series: &Series) -> bool {
-        let wanted = self.state.protection_of(&home.app).copies as usize;
-        let (mut holders, mut serving, wall) = (series.holders.clone(), 0, self.wall().as_millis());
+    pub(super) fn has_holders(&mut self, set: &VolumeSet, series: &Series) -> bool {
+        let wanted = self.inventory.protection_of(&set.app).copies as usize;
+        let (mut holders, mut serving, wall) = (series.holders.clone(), 0, self.wall.as_millis());
         for holder in holders.iter_mut().filter(|it| it.duty != Duty::Retired) {
             let is_failing = matches!(holder.duty, Duty::Active { failing_since: Some(at) } if wall - at.as_millis() > MAX_FAILURE_MS);
             if is_failing {
                 self.copying.peers.blame(&holder.agent, self.now);
             }
-            if is_failing || holder.host == home.host || serving == wanted {
+            if is_failing || holder.host == set.host || serving == wanted {
                 holder.duty = Duty::Retired;
             } else {
                 serving += 1;
@@ -80,27 +79,27 @@ impl Marathon {
         }
         if holders == series.holders {
             if let Some(at) = holders.iter().position(|it| it.duty == Duty::Asked) {
-                self.ask_holder(home, series, &mut holders, at);
+                self.ask_holder(set, series, &mut holders, at);
             } else if serving == wanted {
                 return true;
-            } else if !self.has_searched(&home.label, SEARCH) {
+            } else if !self.has_searched(&set.label, SEARCH) {
                 return false;
-            } else if let Some((agent, host)) = self.best_peer(home, &holders) {
+            } else if let Some((agent, host)) = self.best_peer(set, &holders) {
                 self.forget_discard(&agent, &series.id);
                 let place =
                     holders.extract_if(.., |it| it.agent == agent).last().and_then(|it| it.place);
                 holders.push(Holder { agent, host, place, duty: Duty::Asked });
             } else {
-                return self.has_searched(&home.label, LONG_SEARCH);
+                return self.has_searched(&set.label, LONG_SEARCH);
             }
         }
-        self.change_series(home, |it| it.holders = holders);
+        self.change_series(set, |it| it.holders = holders);
         false
     }
 
     fn ask_holder(
         &mut self,
-        home: &Residence,
+        set: &VolumeSet,
         series: &Series,
         holders: &mut Vec<Holder>,
         at: usize,
@@ -112,7 +111,7 @@ impl Marathon {
             None,
             Order::Hold,
         );
-        match self.pursue(&home.label, (&agent, &host), job) {
+        match self.pursue(&set.label, (&agent, &host), job) {
             None => {}
             Some(Ok(Outcome::Held(place))) => {
                 (holders[at].duty, holders[at].place) =
@@ -123,7 +122,7 @@ impl Marathon {
             Some(refusal) => {
                 tracing::warn!(
                     "{host} cannot hold the snapshots of {}: {}",
-                    home.instance,
+                    set.instance,
                     refusal.err().unwrap_or_default()
                 );
                 self.copying.peers.blame(&agent, self.now);
@@ -133,11 +132,11 @@ impl Marathon {
     }
 
     /// The agent with the most free disk, of those that have not failed lately if there are any.
-    fn best_peer(&mut self, home: &Residence, holders: &[Holder]) -> Option<(AgentId, Arc<str>)> {
+    fn best_peer(&mut self, set: &VolumeSet, holders: &[Holder]) -> Option<(AgentId, Arc<str>)> {
         let (peers, now) = (&mut self.copying.peers, self.now);
         peers.offered.retain(|_, it| now.duration_since(it.at) < FRESH);
         let is_taken = |host: &Arc<str>| {
-            *host == home.host
+            *host == set.host
                 || holders.iter().any(|it| it.host == *host && it.duty != Duty::Retired)
         };
         let free = peers
@@ -149,7 +148,7 @@ impl Marathon {
         let agent = agent.clone();
         let peer = peers.offered.get_mut(&agent)?;
         // Copies are not booked, so the next offer will not show this. Those that are chosen together still spread.
-        peer.free_disk = peer.free_disk.saturating_sub(home.size());
+        peer.free_disk = peer.free_disk.saturating_sub(set.size());
         Some((agent, Arc::clone(&peer.host)))
     }
 
@@ -170,9 +169,9 @@ impl Marathon {
         }
     }
 
-    /// Has all repositories of a residence deleted, except the one off-site.
-    pub(in crate::marathon) fn discard_snapshots(&mut self, home: &mut Residence) {
-        if let Some(series) = Arc::make_mut(&mut home.copies).series.take() {
+    /// Has all repositories of a set deleted, except the one off-site.
+    pub(in crate::volumes) fn discard_snapshots(&mut self, set: &mut VolumeSet) {
+        if let Some(series) = Arc::make_mut(&mut set.copies).series.take() {
             series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id, None));
         }
     }

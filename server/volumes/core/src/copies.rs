@@ -1,9 +1,9 @@
-//! What is stored about the copies of a residence's data: its snapshots, a move or a restore, and its lease.
+//! What is stored about the copies of a set's data: its snapshots, a move or a restore, and its lease.
 //!
-//! A move or a restore never writes to a volume that has been used. It fills a new residence, which then takes the place
+//! A move or a restore never writes to a volume that has been used. It fills a new set, which then takes the place
 //! of the old one, and that is kept. So an old machine that returns has nothing that it could overwrite.
 //!
-//! All of this is part of the residence's record, so the names of the fields are a format.
+//! All of this is part of the set's record, so the names of the fields are a format.
 
 mod protection;
 pub(crate) mod thinning;
@@ -20,11 +20,11 @@ use wire::volumes::Activity;
 pub use self::protection::check_protection;
 pub use self::thinning::Unwanted;
 
-/// The part of a residence that concerns copies.
+/// The part of a set that concerns copies.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Copies {
     pub series: Option<Series>,
-    /// The transfer of which this residence is the source.
+    /// The transfer of which this set is the source.
     pub transfer: Option<Transfer>,
     pub lease: Lease,
     /// When and why each kind of work has last failed, unless it has succeeded since.
@@ -119,18 +119,18 @@ pub enum Lease {
     On,
 }
 
-/// The data of a residence on its way into a new one.
+/// The data of a set on its way into a new one.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Transfer {
     /// Also the name of a move's repository.
     pub id: String,
     pub since: Timestamp,
     pub purpose: Purpose,
-    /// The app that gets the new residence.
+    /// The app that gets the new set.
     pub app: AppId,
     /// The agent that has been asked for.
     pub host: Option<String>,
-    /// The label of the new residence, and its agent's name.
+    /// The label of the new set, and its agent's name.
     pub target: Option<(InstanceId, Arc<str>)>,
     pub phase: Phase,
     /// Where the data is taken from, with its parts as far as they exist.
@@ -181,7 +181,7 @@ impl Purpose {
         self.phases()[0]
     }
 
-    /// `None` after the last, when the new residence takes over.
+    /// `None` after the last, when the new set takes over.
     pub fn phase_after(self, phase: Phase) -> Option<Phase> {
         self.phases().iter().copied().skip_while(|it| *it != phase).nth(1)
     }
@@ -210,7 +210,8 @@ impl Copies {
         self.series.as_ref().is_some_and(|it| it.wanted.is_some() || it.is_pruning)
     }
 
-    pub(crate) fn is_moving(&self) -> bool {
+    /// Whether the data is leaving its agent.
+    pub fn is_moving(&self) -> bool {
         self.transfer.as_ref().is_some_and(|it| it.purpose == Purpose::Move)
     }
 
@@ -231,7 +232,7 @@ impl Copies {
     }
 }
 
-/// What only the present leader knows of a residence.
+/// What only the present leader knows of a set.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Observation {
     /// How far its job is.

@@ -12,47 +12,46 @@ use model::copying::LeaseStatus;
 use wire::volumes::{Activity, LEASE_SECONDS};
 
 use crate::copies::Lease;
-use crate::marathon::Marathon;
-use crate::residence::Residence;
+use crate::{VolumeSet, Volumes};
 
 pub(super) const LEASE: Duration = Duration::from_secs(LEASE_SECONDS as u64);
 /// For a clock that is 10 % slow, and for the kill itself.
 const MARGIN: Duration = Duration::from_secs(4);
 
-impl Marathon {
+impl Volumes {
     /// Whether every lease of an agent has ended.
     pub(super) fn is_fenced(&self, agent: &AgentId) -> bool {
         self.silence_of(agent) >= LEASE + MARGIN
     }
 
-    pub(super) fn wants_lease(&self, home: &Residence) -> bool {
-        home.is_held() && home.is_confirmed && self.state.protection_of(&home.app).restore_on_loss
+    pub(super) fn wants_lease(&self, set: &VolumeSet) -> bool {
+        set.is_held() && set.is_confirmed && self.inventory.protection_of(&set.app).restore_on_loss
     }
 
     /// Returns whether the record has changed.
-    pub(super) fn advance_lease(&mut self, home: &Residence) -> bool {
-        let is_wanted = self.wants_lease(home);
+    pub(super) fn advance_lease(&mut self, set: &VolumeSet) -> bool {
+        let is_wanted = self.wants_lease(set);
         let statuses =
-            home.volumes.iter().map(|it| self.copying.talks.lease(&home.agent, &it.id, is_wanted));
+            set.volumes.iter().map(|it| self.copying.talks.lease(&set.agent, &it.id, is_wanted));
         let are_all = |status: LeaseStatus| statuses.clone().all(|it| it == Some(&status));
         let is_absent = statuses.clone().any(|it| it == Some(&LeaseStatus::Absent));
         let failure = statuses
             .clone()
             .find_map(|it| if let LeaseStatus::Failed(why) = it? { Some(why) } else { None });
-        let lease = match (is_wanted, home.copies.lease) {
+        let lease = match (is_wanted, set.copies.lease) {
             (true, Lease::Off) | (false, Lease::On) => Lease::Unsure,
             (true, _) if are_all(LeaseStatus::Guarded) => Lease::On,
             (true, _) if is_absent || failure.is_some() => Lease::Unsure,
             (false, Lease::Unsure) if are_all(LeaseStatus::Absent) => Lease::Off,
             (_, unchanged) => unchanged,
         };
-        let known = home.copies.problems.get(&Activity::Lease).map(|(_, it)| it.clone());
-        let problem = failure.map(|it| format!("{}: {it}", home.host)).or_else(|| known.clone());
+        let known = set.copies.problems.get(&Activity::Lease).map(|(_, it)| it.clone());
+        let problem = failure.map(|it| format!("{}: {it}", set.host)).or_else(|| known.clone());
         let problem = problem.filter(|_| is_wanted && lease != Lease::On);
-        let has_changed = lease != home.copies.lease || problem.is_some() != known.is_some();
+        let has_changed = lease != set.copies.lease || problem.is_some() != known.is_some();
         if has_changed {
-            self.conclude(home, Activity::Lease, problem, |it| it.lease = lease);
-            self.copying.talks.hasten(&home.agent);
+            self.conclude(set, Activity::Lease, problem, |it| it.lease = lease);
+            self.copying.talks.hasten(&set.agent);
         }
         has_changed
     }

@@ -8,10 +8,9 @@ use model::{AgentId, InstanceId, Instant, Timestamp, VolumeId};
 
 use super::leases::LEASE;
 use crate::copies::{Discard, Lease};
-use crate::effect::Call;
-use crate::marathon::Marathon;
-use crate::records::extensions::{self, Path};
-use crate::timers::Timer;
+use crate::records::{self, Path};
+use crate::volumes::Timer;
+use crate::{Effect, Volumes};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 /// An agent that has been silent for [`LONG_SILENCE`] is asked only so often.
@@ -29,7 +28,7 @@ pub(super) struct Talks {
 
 #[derive(Debug, Default)]
 struct Talk {
-    /// The residences that it is about.
+    /// The sets that it is about.
     labels: BTreeSet<InstanceId>,
     /// The repositories to delete.
     discards: BTreeMap<String, Discard>,
@@ -69,14 +68,15 @@ impl Talks {
     }
 }
 
-impl Marathon {
-    pub(in crate::marathon) fn has_talks(&self) -> bool {
+impl Volumes {
+    /// Whether messages go to any agent. The master passes them on only for a framework with [`crate::ROLE`].
+    pub fn has_talks(&self) -> bool {
         !self.copying.talks.all.is_empty()
     }
 
     /// For how long an agent has not answered although it could have.
     pub(super) fn silence_of(&self, agent: &AgentId) -> Duration {
-        let talk = self.copying.talks.all.get(agent).filter(|_| self.subscription.is_connected);
+        let talk = self.copying.talks.all.get(agent).filter(|_| self.is_connected());
         talk.map_or(Duration::ZERO, |it| self.now.duration_since(it.heard_at))
     }
 
@@ -101,7 +101,7 @@ impl Marathon {
     }
 
     /// After a new subscription, nobody has been silent yet.
-    pub(in crate::marathon) fn resume_talks(&mut self) {
+    pub(in crate::volumes) fn resume_talks(&mut self) {
         let Talks { all, due } = &mut self.copying.talks;
         all.values_mut().for_each(|it| it.heard_at = self.now);
         due.extend(all.keys().cloned());
@@ -111,13 +111,14 @@ impl Marathon {
         }
     }
 
-    pub(in crate::marathon) fn talk_is_due(&mut self, agent: &AgentId) {
+    pub(in crate::volumes) fn talk_is_due(&mut self, agent: &AgentId) {
         let Some(talk) = self.copying.talks.all.get(agent) else { return };
         self.copying.due.extend(talk.labels.iter().cloned());
         self.copying.talks.hasten(agent);
     }
 
-    pub(in crate::marathon) fn reported(&mut self, agent: &AgentId, report: Report) {
+    /// An agent reports on its jobs and leases.
+    pub fn reported(&mut self, agent: &AgentId, report: Report) {
         let is_back = self.silence_of(agent) > 2 * INTERVAL;
         let Some(talk) = self.copying.talks.all.get_mut(agent) else { return };
         let is_new = talk.moment.as_ref().is_none_or(|it| it.process != report.at.process);
@@ -140,11 +141,11 @@ impl Marathon {
         known_parts: Option<Vec<String>>,
     ) {
         let discard = Discard { until: self.wall_after(DISCARD_TIMEOUT), known_parts };
-        self.persist(extensions::put_discard(agent, repository, &discard));
+        self.persist(records::put_discard(agent, repository, &discard));
         self.restore_discard(agent, repository.to_owned(), discard);
     }
 
-    pub(in crate::marathon) fn restore_discard(
+    pub(in crate::volumes) fn restore_discard(
         &mut self,
         agent: &AgentId,
         repository: String,
@@ -166,9 +167,9 @@ impl Marathon {
         }
     }
 
-    /// Runs at the end of every command.
-    pub(in crate::marathon) fn talk(&mut self) {
-        if !self.subscription.is_connected {
+    /// Sends the requests that are due. Runs at the end of each of the host's commands.
+    pub fn talk(&mut self) {
+        if !self.is_connected() {
             return;
         }
         for agent in std::mem::take(&mut self.copying.talks.due) {
@@ -186,7 +187,7 @@ impl Marathon {
                 self.timers.arm(self.now + interval, Timer::Talk(agent.clone()));
                 self.copying.talks.all.insert(agent.clone(), talk);
             }
-            self.call(Call::Volumes { agent, request });
+            self.effects.push(Effect::Tell(agent, request));
         }
     }
 
@@ -194,7 +195,7 @@ impl Marathon {
         let Some(talk) = self.copying.talks.all.get(agent) else { return };
         let is_over = |(repository, Discard { until, .. }): &(&String, &Discard)| {
             let status = talk.statuses.get(&discard_id(repository, *until));
-            *until < self.wall() || matches!(status, Some(Status::Ended(_)))
+            *until < self.wall || matches!(status, Some(Status::Ended(_)))
         };
         let over: Vec<_> = talk.discards.iter().filter(is_over).map(|(it, _)| it.clone()).collect();
         over.iter().for_each(|repository| self.forget_discard(agent, repository));
@@ -216,11 +217,11 @@ impl Marathon {
             }),
             ..Request::default()
         };
-        let homes = talk.labels.iter().filter_map(|it| self.register.get(it));
-        for home in homes.filter(|it| it.agent == *agent && it.copies.lease != Lease::Off) {
+        let sets = talk.labels.iter().filter_map(|it| self.by_label.get(it));
+        for set in sets.filter(|it| it.agent == *agent && it.copies.lease != Lease::Off) {
             let list =
-                if self.wants_lease(home) { &mut request.leased } else { &mut request.released };
-            list.extend(home.volumes.iter().map(|it| it.id.clone()));
+                if self.wants_lease(set) { &mut request.leased } else { &mut request.released };
+            list.extend(set.volumes.iter().map(|it| it.id.clone()));
         }
         request
     }

@@ -1,4 +1,4 @@
-//! Looks after the copies of residences. [`Marathon::tend`] is a reconciler: it compares a residence's record with what
+//! Looks after the copies of sets. [`Volumes::tend`] is a reconciler: it compares a set's record with what
 //! agents have reported, takes one step, and says which job is wanted now. So a new leader simply goes on.
 
 mod holders;
@@ -13,16 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use matching::RejectReason;
 use model::copying::{Job, Keys, Order, Outcome, Status};
-use model::{AgentId, AppId, InstanceId, Instant, TaskId};
+use model::{AgentId, AppId, InstanceId, Instant};
 use wire::volumes::Activity;
 
-use super::Marathon;
 use crate::copies::{Copies, Lease, Observation, Purpose};
-use crate::effect::Call;
-use crate::queue::RejectReason;
-use crate::residence::Residence;
-use crate::timers::Timer;
+use crate::volumes::Timer;
+use crate::{Attachment, Effect, VolumeSet, Volumes};
 
 /// A job fails once its agent has been silent for so long.
 const JOB_PATIENCE: Duration = Duration::from_secs(30);
@@ -31,7 +29,7 @@ const MAX_PROBLEM_CHARS: usize = 1_000;
 /// What the core knows of copies beside the records.
 #[derive(Debug, Default)]
 pub(super) struct Copying {
-    /// The residences that are to be tended.
+    /// The sets that are to be tended.
     due: BTreeSet<InstanceId>,
     cases: BTreeMap<InstanceId, Case>,
     /// The source of each transfer, and the app that it is for.
@@ -40,32 +38,31 @@ pub(super) struct Copying {
     peers: holders::Peers,
 }
 
-/// What is going on for one residence.
+/// What is going on for one set.
 #[derive(Debug, Default)]
 struct Case {
     /// The job that is wanted, and of whom.
     job: Option<(AgentId, Job)>,
     /// Those with whom there is something to talk about.
     agents: BTreeSet<AgentId>,
-    /// Since when offers are awaited, to find a holder or a new home.
+    /// Since when offers are awaited, to find a holder or a new agent.
     searches_since: Option<Instant>,
     /// Why offers have not suited its transfer.
     rejections: BTreeSet<RejectReason>,
     /// The latest time at which its instance may have been paused.
     paused_until: Option<Instant>,
-    /// The acknowledgements that are held back during a move.
-    withheld: BTreeMap<TaskId, Call>,
+    /// Whether a move has begun whose end has not been announced.
+    is_moving: bool,
 }
 
 impl Copying {
-    pub(super) fn next_due(&mut self) -> Option<InstanceId> {
-        self.due.pop_first()
-    }
-
-    /// Takes note of a residence that has changed, or of its end.
-    pub(super) fn note(&mut self, label: &InstanceId, home: Option<&Residence>) {
+    /// Takes note of a set that has changed, or of its end.
+    pub(super) fn note(&mut self, label: &InstanceId, set: Option<&VolumeSet>) {
         self.due.insert(label.clone());
-        match home.and_then(|it| it.copies.transfer.as_ref()) {
+        if set.is_some_and(|it| it.copies.is_moving()) {
+            self.case(label).is_moving = true;
+        }
+        match set.and_then(|it| it.copies.transfer.as_ref()) {
             Some(transfer) => self.transfers.insert(label.clone(), transfer.app.clone()),
             None => self.transfers.remove(label),
         };
@@ -80,77 +77,87 @@ impl Copying {
         self.transfers.values().any(|it| it == app)
     }
 
-    /// Whether the instance of a residence may have been paused after `time`.
-    pub(super) fn was_paused_since(&self, label: &InstanceId, time: Instant) -> bool {
-        self.cases.get(label).and_then(|it| it.paused_until).is_some_and(|it| it >= time)
-    }
-
     fn case(&mut self, label: &InstanceId) -> &mut Case {
         self.cases.entry(label.clone()).or_default()
     }
 }
 
-impl Marathon {
+impl Volumes {
     /// Runs after an app has been reconciled.
-    pub(super) fn review_copies(&mut self, app: &AppId) {
-        let concerns_all = self.state.protections.contains_key(app) || self.vacating.concerns(app);
-        let is_concerned = |it: &&Arc<Residence>| {
-            concerns_all || !it.copies.is_empty() || self.copying.cases.contains_key(&it.label)
+    pub fn review_copies(&mut self, app: &AppId) {
+        let is_protected = self.inventory.protections.contains_key(app);
+        let is_concerned = |it: &&Arc<VolumeSet>| {
+            is_protected
+                || self.vacated.contains(&it.agent)
+                || !it.copies.is_empty()
+                || self.copying.cases.contains_key(&it.label)
         };
-        let own = self.state.residences_of(app).filter(is_concerned).map(|it| &it.label);
+        let own = self.inventory.of(app).filter(is_concerned).map(|it| &it.label);
         let sources =
             self.copying.transfers.iter().filter(|(_, it)| *it == app).map(|(label, _)| label);
         let labels: Vec<_> = own.chain(sources).cloned().collect();
         self.copying.due.extend(labels);
     }
 
-    pub(super) fn tend(&mut self, label: &InstanceId) {
-        let home = self.residence(label);
+    /// Takes a step with one set whose copies need that. Returns whether there was one.
+    pub fn tend_next(&mut self) -> bool {
+        self.copying.due.pop_first().inspect(|label| self.tend(label)).is_some()
+    }
+
+    /// Whether an instance may have been paused for a snapshot after `time`.
+    pub fn was_paused_since(&self, instance: &InstanceId, time: Instant) -> bool {
+        let case = self.set_of(instance).and_then(|it| self.copying.cases.get(&it.label));
+        case.and_then(|it| it.paused_until).is_some_and(|it| it >= time)
+    }
+
+    fn tend(&mut self, label: &InstanceId) {
+        let set = self.set(label);
         let case = self.copying.case(label);
         let (job, agents) = (case.job.take(), std::mem::take(&mut case.agents));
-        if let Some(home) = &home {
-            self.advance_copies(home);
+        if let Some(set) = &set {
+            self.advance_copies(set);
         }
-        let home = self.residence(label);
-        let is_watched = home.as_deref().filter(|it| self.is_watched(it));
+        let set = self.set(label);
+        let is_watched = set.as_deref().filter(|it| self.is_watched(it));
         let case = self.copying.case(label);
         case.agents.extend(is_watched.map(|it| it.agent.clone()));
         let (wanted, concerned) = (case.job.clone(), case.agents.clone());
         self.update_talks(label, &agents, &concerned, job != wanted);
-        self.observe_copies(label, home.as_deref());
-        let is_moving = home.as_ref().is_some_and(|it| it.copies.is_moving());
-        let withheld = (!is_moving).then(|| std::mem::take(&mut self.copying.case(label).withheld));
-        withheld.into_iter().flatten().for_each(|(_, call)| self.call(call));
-        if home.is_none_or(|it| it.copies.is_empty())
-            && !self.state.observations.contains_key(label)
+        self.observe_copies(label, set.as_deref());
+        let is_moving = set.as_ref().is_some_and(|it| it.copies.is_moving());
+        if std::mem::replace(&mut self.copying.case(label).is_moving, is_moving) && !is_moving {
+            self.effects.push(Effect::MoveEnded(label.clone()));
+        }
+        if set.is_none_or(|it| it.copies.is_empty())
+            && !self.inventory.observations.contains_key(label)
         {
             self.copying.cases.remove(label);
         }
     }
 
-    /// Takes at most one step. A step that changes the record makes the residence due again.
-    fn advance_copies(&mut self, home: &Residence) {
-        if self.advance_lease(home) {
+    /// Takes at most one step. A step that changes the record makes the set due again.
+    fn advance_copies(&mut self, set: &VolumeSet) {
+        if self.advance_lease(set) {
             return;
         }
-        match &home.copies.transfer {
+        match &set.copies.transfer {
             // What was asked for first comes first.
-            _ if home.copies.is_busy() => self.advance_series(home),
-            Some(transfer) => self.advance_transfer(home, transfer),
-            None if self.begin_due_transfer(home) => {}
-            None => self.begin_due_snapshot(home),
+            _ if set.copies.is_busy() => self.advance_series(set),
+            Some(transfer) => self.advance_transfer(set, transfer),
+            None if self.begin_due_transfer(set) => {}
+            None => self.begin_due_snapshot(set),
         }
     }
 
     /// Whether it matters that the agent answers, even without a job.
-    fn is_watched(&self, home: &Residence) -> bool {
-        home.copies.lease != Lease::Off
-            || home.copies.transfer.is_some()
-            || (home.copies.series.is_some()
-                && self.state.tenant(home).is_some_and(|it| it.waits_for_launch()))
+    fn is_watched(&self, set: &VolumeSet) -> bool {
+        set.copies.lease != Lease::Off
+            || set.copies.transfer.is_some()
+            || (set.copies.series.is_some()
+                && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch))
     }
 
-    fn observe_copies(&mut self, label: &InstanceId, home: Option<&Residence>) {
+    fn observe_copies(&mut self, label: &InstanceId, set: Option<&VolumeSet>) {
         let (now, job) = (self.now, self.copying.case(label).job.clone());
         let status =
             job.and_then(|(agent, job)| self.copying.talks.status(&agent, &job.id).cloned());
@@ -161,14 +168,14 @@ impl Marathon {
         } else {
             case.paused_until.map(|it| it.min(now))
         };
-        let seen = home.map(|home| Observation {
+        let seen = set.map(|set| Observation {
             percent: if let Some(Status::Running(percent)) = status { percent } else { None },
-            is_silent: self.is_fenced(&home.agent),
-            is_in_the_way: self.is_in_the_way(home),
+            is_silent: self.is_fenced(&set.agent),
+            is_in_the_way: self.is_in_the_way(set),
         });
         match seen.filter(|it| *it != Observation::default()) {
-            Some(seen) => self.state.observations.insert(label.clone(), seen),
-            None => self.state.observations.remove(label),
+            Some(seen) => self.inventory.observations.insert(label.clone(), seen),
+            None => self.inventory.observations.remove(label),
         };
     }
 
@@ -196,8 +203,7 @@ impl Marathon {
 
     /// Takes offers for `time`, counted from the first call. Returns whether that is over.
     fn has_searched(&mut self, label: &InstanceId, time: Duration) -> bool {
-        let known =
-            self.copying.case(label).searches_since.filter(|_| self.subscription.is_connected);
+        let known = self.copying.case(label).searches_since.filter(|_| self.is_connected());
         let since = known.unwrap_or(self.now);
         if known.is_none() {
             self.survey();
@@ -209,10 +215,10 @@ impl Marathon {
         since + time <= self.now
     }
 
-    /// Whether the wall clock has passed `since` by `time`. If not, the residence is tended then.
+    /// Whether the wall clock has passed `since` by `time`. If not, the set is tended then.
     fn has_waited(&mut self, label: &InstanceId, since: i64, time: Duration) -> bool {
         // A time far in the future is from a clock that was wrong.
-        let elapsed = Duration::from_millis(self.wall().as_millis().abs_diff(since));
+        let elapsed = Duration::from_millis(self.wall.as_millis().abs_diff(since));
         let left = time.saturating_sub(elapsed);
         if !left.is_zero() {
             self.timers.arm_by(self.now + left, Timer::Copies(label.clone()));
@@ -220,62 +226,51 @@ impl Marathon {
         left.is_zero()
     }
 
-    fn change_copies(&mut self, home: &Residence, change: impl FnOnce(&mut Copies)) {
-        let mut changed = home.clone();
+    fn change_copies(&mut self, set: &VolumeSet, change: impl FnOnce(&mut Copies)) {
+        let mut changed = set.clone();
         change(Arc::make_mut(&mut changed.copies));
-        self.store_residence(changed);
+        self.store(changed);
     }
 
     /// Like [`Self::change_copies`], and notes how a kind of work has ended.
     fn conclude(
         &mut self,
-        home: &Residence,
+        set: &VolumeSet,
         of: Activity,
         problem: Option<String>,
         change: impl FnOnce(&mut Copies),
     ) {
         let problem = problem.map(|it| it.chars().take(MAX_PROBLEM_CHARS).collect::<String>());
         if let Some(problem) = &problem {
-            tracing::warn!("the volumes of {} have a problem ({of:?}): {problem}", home.instance);
+            tracing::warn!("the volumes of {} have a problem ({of:?}): {problem}", set.instance);
         }
-        let (wall, case) = (self.wall(), self.copying.case(&home.label));
+        let (wall, case) = (self.wall, self.copying.case(&set.label));
         (case.searches_since, case.rejections) = Default::default();
-        self.change_copies(home, |copies| {
+        self.change_copies(set, |copies| {
             copies.problems.remove(&of);
             copies.problems.extend(problem.map(|it| (of, (wall, it))));
             change(copies);
         });
     }
 
-    /// Holds back the acknowledgement of a task's end while its data moves. Until then the master does not call the agent
-    /// drained, and so nobody switches it off.
-    pub(super) fn acknowledge_end(&mut self, instance: &InstanceId, task: TaskId, call: Call) {
-        let home = model::identity::app_of(instance)
-            .and_then(|app| self.state.residences.get(&app)?.get(instance));
-        match home.filter(|it| it.copies.is_moving()).map(|it| it.label.clone()) {
-            Some(label) => drop(self.copying.case(&label).withheld.insert(task, call)),
-            None => self.call(call),
-        }
-    }
-
     /// Whether a snapshot is being restored for `app`, which then gets no empty volumes meanwhile.
-    pub(super) fn awaits_copy(&self, app: &AppId) -> bool {
+    pub fn awaits_copy(&self, app: &AppId) -> bool {
         let sources = self.copying.transfers.iter().filter(|(_, it)| *it == app);
         let mut transfers =
-            sources.filter_map(|(label, _)| self.register.get(label)?.copies.transfer.as_ref());
+            sources.filter_map(|(label, _)| self.by_label.get(label)?.copies.transfer.as_ref());
         transfers.any(|it| matches!(it.purpose, Purpose::Copy { .. }))
     }
 
     /// The apps whose data is leaving an agent, each with that agent.
-    pub(super) fn moving(&self) -> impl Iterator<Item = (&AppId, &AgentId)> {
-        let sources = self.copying.transfers.keys().filter_map(|it| self.register.get(it));
+    pub fn moving(&self) -> impl Iterator<Item = (&AppId, &AgentId)> {
+        let sources = self.copying.transfers.keys().filter_map(|it| self.by_label.get(it));
         sources.filter(|it| it.copies.is_moving()).map(|it| (&it.app, &it.agent))
     }
 }
 
-/// A job on all volumes of `home`, in the order of their names.
-fn job(id: String, repository: &str, home: Option<&Residence>, order: Order) -> Job {
-    let mut volumes: Vec<_> = home.iter().flat_map(|it| &it.volumes).collect();
+/// A job on all volumes of `set`, in the order of their names.
+fn job(id: String, repository: &str, set: Option<&VolumeSet>, order: Order) -> Job {
+    let mut volumes: Vec<_> = set.iter().flat_map(|it| &it.volumes).collect();
     volumes.sort_by_key(|it| &it.name);
     let volumes = volumes.into_iter().map(|it| it.id.clone()).collect();
     Job {

@@ -1,33 +1,32 @@
-//! The copies of a residence as clients see them.
+//! The copies of a set as clients see them.
 
 use model::copying::Place;
 use model::{AppId, Timestamp};
 use wire::volumes::{self, Activity, Problem, Protection, Step};
 
 use super::{Lease, Phase, Purpose, Taken, Transfer};
-use crate::residence::Residence;
-use crate::snapshot::Snapshot;
+use crate::{Attachment, Inventory, VolumeSet};
 
 /// How much later than its time a snapshot may be there.
 const SLACK_MS: i64 = 60_000;
 
-impl Snapshot {
+impl Inventory {
     /// The protection of `app`, which may be the default.
     pub fn protection_of(&self, app: &AppId) -> Protection {
         self.protections.get(app).copied().unwrap_or_default()
     }
 
-    /// Whether the agent of a residence does not answer.
-    pub fn is_lost(&self, home: &Residence) -> bool {
-        home.copies.is_away
-            || self.tenant(home).is_some_and(|it| it.condition.is_unreachable())
-            || self.observations.get(&home.label).is_some_and(|it| it.is_silent)
+    /// Whether the agent of a set does not answer.
+    pub fn is_lost(&self, set: &VolumeSet) -> bool {
+        set.copies.is_away
+            || self.attachment(set).is_some_and(Attachment::is_unreachable)
+            || self.observations.get(&set.label).is_some_and(|it| it.is_silent)
     }
 
-    /// What exists of a residence elsewhere, and what is under way.
-    pub fn copies_of(&self, home: &Residence, wall: Timestamp) -> volumes::Copies {
+    /// What exists of a set elsewhere, and what is under way.
+    pub fn copies_of(&self, set: &VolumeSet, wall: Timestamp) -> volumes::Copies {
         let (copies, seen) =
-            (&home.copies, self.observations.get(&home.label).copied().unwrap_or_default());
+            (&set.copies, self.observations.get(&set.label).copied().unwrap_or_default());
         let problem = |(of, (at, message)): (&Activity, &(Timestamp, String))| Problem {
             of: *of,
             at_ms: at.as_millis(),
@@ -42,12 +41,12 @@ impl Snapshot {
             since_ms: it.since.as_millis(),
         };
         volumes::Copies {
-            protection: self.protection_of(&home.app),
+            protection: self.protection_of(&set.app),
             snapshots: copies.series.as_ref().map_or(0, |it| it.taken.len()),
-            latest: self.restorable(home, None).map(|it| home.show(it)),
+            latest: self.restorable(set, None).map(|it| set.show(it)),
             is_taking: copies.series.as_ref().is_some_and(|it| it.wanted.is_some()),
-            is_overdue: self.is_overdue(home, wall.as_millis()),
-            is_lost: self.is_lost(home),
+            is_overdue: self.is_overdue(set, wall.as_millis()),
+            is_lost: self.is_lost(set),
             is_leased: copies.lease == Lease::On,
             holds_agent: seen.is_in_the_way && !copies.is_moving(),
             transfer: copies.transfer.as_ref().map(transfer),
@@ -56,24 +55,24 @@ impl Snapshot {
     }
 
     /// The snapshot with this id or else the latest, unless it has been lost with the machine.
-    pub(crate) fn restorable<'a>(&self, home: &'a Residence, id: Option<i64>) -> Option<&'a Taken> {
-        home.copies.snapshot(id).filter(|it| !self.is_lost(home) || home.is_elsewhere(it))
+    pub(crate) fn restorable<'a>(&self, set: &'a VolumeSet, id: Option<i64>) -> Option<&'a Taken> {
+        set.copies.snapshot(id).filter(|it| !self.is_lost(set) || set.is_elsewhere(it))
     }
 
-    fn is_overdue(&self, home: &Residence, now: i64) -> bool {
-        let every = self.protection_of(&home.app).every_seconds.filter(|_| home.is_held());
-        let Some((series, every)) = home.copies.series.as_ref().zip(every) else { return false };
+    fn is_overdue(&self, set: &VolumeSet, now: i64) -> bool {
+        let every = self.protection_of(&set.app).every_seconds.filter(|_| set.is_held());
+        let Some((series, every)) = set.copies.series.as_ref().zip(every) else { return false };
         let newest = series.taken.last().map_or(series.since.as_millis(), |it| it.wish.id);
         // A schedule that is new, or an instance that is back, gets the time for one attempt.
         let has_just_begun = series.wanted.as_ref().is_some_and(|it| now - it.id < SLACK_MS)
-            && !home.copies.problems.contains_key(&Activity::Snapshot);
-        self.tenant(home).is_some()
+            && !set.copies.problems.contains_key(&Activity::Snapshot);
+        self.attachment(set).is_some()
             && !has_just_begun
             && now - newest > 2_000 * i64::from(every) + SLACK_MS
     }
 }
 
-impl Residence {
+impl VolumeSet {
     /// Newest first.
     pub fn snapshots(&self) -> Vec<volumes::Snapshot> {
         self.copies
@@ -84,7 +83,7 @@ impl Residence {
             .collect()
     }
 
-    /// Whether another machine has a snapshot. After a move, its only holder may be the residence's own agent.
+    /// Whether another machine has a snapshot. After a move, its only holder may be the set's own agent.
     pub(crate) fn is_elsewhere(&self, taken: &Taken) -> bool {
         let shown = self.show(taken);
         shown.is_offsite || !shown.hosts.is_empty()

@@ -1,32 +1,29 @@
-//! Finds and reserves the new residence of a transfer.
+//! Finds and reserves the new set of a transfer.
 
 use std::time::Duration;
 
+use matching::RejectReason;
+use matching::offer::Offer;
 use matching::{Placement, Spread};
 use model::InstanceId;
 use proto::mesos::v1::offer::Operation;
+use run_spec::VersionedRunSpec;
 
 use crate::copies::{Purpose, Transfer};
-use crate::identity::new_instance_id;
-use crate::marathon::Marathon;
-use crate::offer::Offer;
-use crate::queue::RejectReason;
-use crate::residence::{Residence, Standing};
-use crate::roles::role_of;
-use crate::run_spec::VersionedRunSpec;
+use crate::{Lifecycle, VolumeSet, Volumes, role_within};
 
 /// How long a transfer looks for an agent.
 const SEARCH: Duration = Duration::from_secs(15);
 /// For how long a transfer that may go anywhere passes over an agent at which one has failed.
 const DISGRACE: Duration = Duration::from_secs(15);
 
-impl Marathon {
-    pub(super) fn await_place(&mut self, home: &Residence, transfer: &Transfer) {
-        if !self.has_searched(&home.label, SEARCH) {
+impl Volumes {
+    pub(super) fn await_place(&mut self, set: &VolumeSet, transfer: &Transfer) {
+        if !self.has_searched(&set.label, SEARCH) {
             return;
         }
         let reasons: Vec<_> =
-            self.copying.case(&home.label).rejections.iter().map(|it| it.name()).collect();
+            self.copying.case(&set.label).rejections.iter().map(|it| it.name()).collect();
         let problem = match (&transfer.host, reasons.join(", ")) {
             (Some(host), reasons) if reasons.is_empty() => {
                 format!(
@@ -43,85 +40,84 @@ impl Marathon {
                 "the instance fits on no other agent ({reasons}); make room, or loosen its constraints"
             ),
         };
-        self.abandon(home, Some(problem));
+        self.abandon(set, Some(problem));
     }
 
     /// Places the transfers that wait for an agent on `offer`, and takes from that what they reserve.
-    pub(in crate::marathon) fn place_transfers(&mut self, offer: &mut Offer) -> Vec<Operation> {
+    pub(in crate::volumes) fn place_transfers(&mut self, offer: &mut Offer) -> Vec<Operation> {
         let is_searching = |label: &&InstanceId| {
             self.copying.cases.get(*label).is_some_and(|it| it.searches_since.is_some())
         };
         let sources =
-            self.copying.transfers.keys().filter(is_searching).filter_map(|it| self.residence(it));
+            self.copying.transfers.keys().filter(is_searching).filter_map(|it| self.set(it));
         let sources: Vec<_> = sources.collect();
-        sources.iter().filter_map(|home| self.place_transfer(home, offer)).flatten().collect()
+        sources.iter().filter_map(|set| self.place_transfer(set, offer)).flatten().collect()
     }
 
-    fn place_transfer(&mut self, home: &Residence, offer: &mut Offer) -> Option<Vec<Operation>> {
-        let transfer = home
+    fn place_transfer(&mut self, set: &VolumeSet, offer: &mut Offer) -> Option<Vec<Operation>> {
+        let transfer = set
             .copies
             .transfer
             .as_ref()
-            .filter(|it| it.target.is_none() && !home.copies.is_busy())?;
+            .filter(|it| it.target.is_none() && !set.copies.is_busy())?;
         let definition = self
-            .state
-            .tree
+            .definitions
             .get(&transfer.app)
-            .filter(|it| role_of(&it.spec) == offer.role)
+            .filter(|it| role_within(it.spec.role()) == offer.role)
             .cloned()?;
-        let is_at_home =
-            offer.agent == home.agent && !matches!(transfer.purpose, Purpose::Copy { .. });
+        let is_in_place =
+            offer.agent == set.agent && !matches!(transfer.purpose, Purpose::Copy { .. });
         let is_candidate = match &transfer.host {
             Some(host) => *host == *offer.host,
             None => {
-                !is_at_home
+                !is_in_place
                     && !self.copying.peers.has_failed_within(&offer.agent, self.now, DISGRACE)
             }
         };
         let placement = match is_candidate
-            .then(|| self.fit_transfer(home, transfer, &definition, offer, is_at_home))?
+            .then(|| self.fit_transfer(set, transfer, &definition, offer, is_in_place))?
         {
             Ok(placement) => placement,
             Err(reasons) => {
-                self.copying.case(&home.label).rejections.extend(reasons);
+                self.copying.case(&set.label).rejections.extend(reasons);
                 return None;
             }
         };
-        let (app, wall) = (transfer.app.clone(), self.wall());
-        let label = new_instance_id(&app, wall, &mut self.entropy);
-        let empty = Residence {
-            standing: Standing::Incoming,
-            ..Residence::new(app, label.clone(), offer, wall)
+        let (app, wall) = (transfer.app.clone(), self.wall);
+        let label = self.entropy.instance_id(&app, wall);
+        let empty = VolumeSet {
+            lifecycle: Lifecycle::Incoming,
+            ..VolumeSet::new(app, label.clone(), offer, wall)
         };
         let (mut target, operations, _) =
-            self.furnish(empty, &definition.spec, offer, &placement)?;
-        if is_at_home {
-            // It takes over the rest when the old residence gives that back, and so keeps its address.
-            (target.footprint, target.ports) = (Default::default(), home.ports.clone());
+            self.reserve(empty, &definition.spec, offer, &placement)?;
+        if is_in_place {
+            // It takes over the rest when the old set gives that back, and so keeps its address.
+            (target.footprint, target.ports) = (Default::default(), set.ports.clone());
         }
-        // In this order, a failover in between leaves no residence that nothing refers to.
+        // In this order, a failover in between leaves no set that nothing refers to.
         let transfer = Transfer { target: Some((label, offer.host.clone())), ..transfer.clone() };
-        self.change_copies(home, |it| it.transfer = Some(transfer));
-        self.store_residence(target);
+        self.change_copies(set, |it| it.transfer = Some(transfer));
+        self.store(target);
         offer.resources = placement.left;
         Some(operations)
     }
 
     fn fit_transfer(
         &mut self,
-        home: &Residence,
+        set: &VolumeSet,
         transfer: &Transfer,
         definition: &VersionedRunSpec,
         offer: &Offer,
-        is_at_home: bool,
+        is_in_place: bool,
     ) -> Result<Placement, Vec<RejectReason>> {
-        if is_at_home {
+        if is_in_place {
             return matching::place_volumes(&definition.spec, &offer.resources);
         }
         if self.avoids(offer) {
             return Err(vec![RejectReason::AgentMaintenance]);
         }
-        let is_leaving = |it: &Residence| {
+        let is_leaving = |it: &VolumeSet| {
             let own = it
                 .copies
                 .transfer
@@ -129,16 +125,15 @@ impl Marathon {
                 .filter(|own| own.id == transfer.id || own.target.is_some());
             own.is_some_and(|it| !matches!(it.purpose, Purpose::Copy { .. }))
         };
-        let staying =
-            self.state.residences_of(&transfer.app).filter(|it| it.is_held() && !is_leaving(it));
+        let staying = self.inventory.of(&transfer.app).filter(|it| it.is_held() && !is_leaving(it));
         let others = self
             .copying
             .transfers
             .iter()
-            .filter(|(label, app)| **app == transfer.app && **label != home.label);
+            .filter(|(label, app)| **app == transfer.app && **label != set.label);
         let coming = others.filter_map(|(label, _)| {
-            self.register
-                .get(&self.register.get(label)?.copies.transfer.as_ref()?.target.as_ref()?.0)
+            self.by_label
+                .get(&self.by_label.get(label)?.copies.transfer.as_ref()?.target.as_ref()?.0)
         });
         let mut spread = Spread::new(definition);
         staying.chain(coming).for_each(|it| spread.add(definition, &it.host, &it.attributes));

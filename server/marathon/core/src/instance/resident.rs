@@ -1,0 +1,74 @@
+//! Instances that have volumes of their own.
+
+use std::sync::Arc;
+
+use model::identity::task_of;
+use model::{AppId, TaskState};
+use volumes_core::{Attachment, Presence, VolumeSet};
+
+use super::{Condition, Goal, Instance, Run, Task};
+use crate::health::Checks;
+use crate::snapshot::Snapshot;
+
+impl Instance {
+    /// The instance of `set` after it has been stopped.
+    pub(crate) fn stopped(set: &VolumeSet) -> Self {
+        let id = task_of(&set.instance, set.incarnation);
+        let run = Run {
+            agent: set.agent.clone(),
+            host: Arc::clone(&set.host),
+            attributes: Arc::clone(&set.attributes),
+            role: set.role.clone(),
+            staged_at: set.created_at,
+            started_at: None,
+            ports: Vec::new(),
+            addresses: Vec::new(),
+            tasks: vec![Task::new(id, Condition::Killed, Some(TaskState::Killed), set.created_at)],
+        };
+        Self {
+            id: set.instance.clone(),
+            app: set.app.clone(),
+            version: set.created_at,
+            goal: Goal::Decommissioned,
+            condition: Condition::Killed,
+            since: set.created_at,
+            incarnation: set.incarnation,
+            run: Some(run),
+            healthy: None,
+            checks: Checks::default(),
+            volumes: set.volumes.clone(),
+        }
+    }
+
+    /// What the core of volumes knows of this instance; `None` if it has no volumes.
+    pub(crate) fn attachment(&self) -> Option<Attachment> {
+        let task = if self.condition.is_unreachable() {
+            Presence::Unreachable
+        } else if self.condition == Condition::Running {
+            Presence::Running
+        } else if self.condition.is_active() {
+            Presence::Changing
+        } else {
+            Presence::Absent
+        };
+        self.is_resident().then(|| Attachment { is_wanted: self.goal == Goal::Running, task })
+    }
+}
+
+impl Snapshot {
+    /// The volumes of an instance.
+    pub fn volumes_of(&self, instance: &Instance) -> Option<&Arc<VolumeSet>> {
+        self.volumes.of_instance(&instance.app, &instance.id)
+    }
+
+    /// The instance of a set, unless that has been stopped and has ended.
+    pub(crate) fn owner_of(&self, set: &VolumeSet) -> Option<&Arc<Instance>> {
+        self.instances.get(&set.app)?.get(&set.instance)
+    }
+
+    /// Compat: the API lists suspended instances too, with their last tasks. Clients wipe them by those.
+    pub fn listed_instances(&self, app: &AppId) -> impl Iterator<Item = Arc<Instance>> {
+        let suspended = self.volumes.suspended(app).map(|it| Arc::new(Instance::stopped(it)));
+        self.instances_of(app).cloned().chain(suspended)
+    }
+}

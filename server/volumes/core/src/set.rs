@@ -1,0 +1,170 @@
+//! The volumes of one instance, with the CPUs, memory and ports that their agent has reserved beside them.
+//!
+//! A set outlives its instance. While the app is scaled down it waits, and the instance comes back to it with the same id.
+//! Once the app is destroyed or the instance wiped, its volumes are kept for a while, and can be given to an app again.
+//!
+//! **Invariant:** volumes are destroyed only in [`Lifecycle::Deleting`], which follows [`Lifecycle::Kept`].
+
+use std::sync::Arc;
+
+use matching::offer::Offer;
+use matching::{Home, LocalVolume, disks};
+use model::{
+    AgentId, AppId, Attributes, InstanceId, Kind, Quantity, Resources, Role, Scalar, Timestamp,
+};
+use run_spec::RunSpec;
+use serde::{Deserialize, Serialize};
+use wire::volumes::Reason;
+
+use crate::ROLE;
+use crate::copies::Copies;
+
+fn plain_role() -> Role {
+    Role::from(ROLE)
+}
+
+fn is_plain(role: &Role) -> bool {
+    role.as_str() == ROLE
+}
+
+/// One set. It is stored as JSON, so the names of its fields are a format.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct VolumeSet {
+    /// The instance for which it was reserved. The reservation carries this for good.
+    pub label: InstanceId,
+    /// The app that has it, or had it last.
+    pub app: AppId,
+    /// The instance of that app.
+    pub instance: InstanceId,
+    /// The number of the latest run in it.
+    pub incarnation: u64,
+    /// The agent. It follows the volumes if they are offered under a new id.
+    pub agent: AgentId,
+    pub host: Arc<str>,
+    pub attributes: Arc<Attributes>,
+    /// The role that it is reserved for, whichever its app has by now.
+    #[serde(default = "plain_role", skip_serializing_if = "is_plain")]
+    pub role: Role,
+    pub volumes: Vec<LocalVolume>,
+    /// The CPUs, memory and disk that are reserved beside the volumes.
+    pub footprint: [Scalar; 3],
+    /// The host ports of the instance, in the order of its definition.
+    pub ports: Vec<u16>,
+    pub created_at: Timestamp,
+    /// Grows with the time at which its instance was stopped. The last to stop is the first to come back.
+    pub turn: u64,
+    /// Whether its instance was running until then.
+    pub was_running: bool,
+    /// Whether the agent is known to have it: not before it has been seen there, nor after a DESTROY.
+    pub is_confirmed: bool,
+    #[serde(rename = "standing")]
+    pub lifecycle: Lifecycle,
+    #[serde(default, skip_serializing_if = "Copies::is_empty")]
+    pub copies: Arc<Copies>,
+}
+
+/// Whether a set belongs to its app.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Lifecycle {
+    /// A move or a restore is filling the set. The inventory does not show it.
+    Incoming,
+    /// The set belongs to its app.
+    Held,
+    /// The set has lost its instance. Only its volumes stay reserved.
+    Kept { reason: Reason, since: Timestamp, until: Timestamp },
+    /// Its volumes go with the next offer that has them. Marathon waits for that `until` then.
+    Deleting { until: Timestamp },
+}
+
+impl VolumeSet {
+    /// One on the agent of `offer` that has nothing yet.
+    pub(crate) fn new(app: AppId, instance: InstanceId, offer: &Offer, wall: Timestamp) -> Self {
+        Self {
+            label: instance.clone(),
+            app,
+            instance,
+            incarnation: 1,
+            agent: offer.agent.clone(),
+            host: Arc::clone(&offer.host),
+            attributes: Arc::clone(&offer.attributes),
+            role: offer.role.clone(),
+            volumes: Vec::new(),
+            footprint: [Scalar::ZERO; 3],
+            ports: Vec::new(),
+            created_at: wall,
+            turn: 0,
+            was_running: false,
+            is_confirmed: false,
+            lifecycle: Lifecycle::Held,
+            copies: Arc::default(),
+        }
+    }
+
+    /// Whether it belongs to its app.
+    pub fn is_held(&self) -> bool {
+        self.lifecycle == Lifecycle::Held
+    }
+
+    /// Whether tasks of other apps may start on its volumes.
+    pub(crate) fn can_lend(&self) -> bool {
+        self.is_held() && self.is_confirmed && !self.copies.is_halted()
+    }
+
+    /// What decides whether its instance fits again.
+    pub fn home(&self) -> Home<'_> {
+        Home { volumes: &self.volumes, ports: &self.ports }
+    }
+
+    pub(crate) fn volume(&self, name: &str) -> Option<&LocalVolume> {
+        self.volumes.iter().find(|it| it.name == name)
+    }
+
+    /// Whether `spec` names exactly its volumes.
+    pub fn suits(&self, spec: &RunSpec) -> bool {
+        spec.persistent_volumes().count() == self.volumes.len()
+            && spec.persistent_volumes().all(|(name, _)| self.volume(name).is_some())
+    }
+
+    /// Whether it can be given to `spec`. A single volume takes the name that the app has for it.
+    pub fn can_serve(&self, spec: &RunSpec) -> bool {
+        self.suits(spec) || (self.volumes.len(), spec.persistent_volumes().count()) == (1, 1)
+    }
+
+    /// The size of all its volumes.
+    pub fn size(&self) -> Scalar {
+        self.volumes.iter().map(|it| it.size).fold(Scalar::ZERO, Scalar::saturating_add)
+    }
+
+    /// What is reserved beside the volumes, as if it were not.
+    pub fn room(&self) -> Resources {
+        matching::resources(self.footprint, &self.ports)
+    }
+
+    /// The offer as its instance sees it: what nobody has reserved, and all that it has itself.
+    pub fn share_of(&self, offer: &Offer) -> Offer {
+        let own = self.room().reported_with(&Resources::new().with_scalar("disk", self.size()));
+        Offer { resources: offer.resources.unreserved().reported_with(&own), ..offer.clone() }
+    }
+
+    /// Sorts first those that come back first: the last to stop, and of those that stopped together the oldest that ran.
+    pub fn order(&self) -> impl Ord + use<> {
+        (std::cmp::Reverse(self.turn), !self.was_running, self.created_at)
+    }
+}
+
+/// Whether `offer` would have the disk for an instance of `spec` if the volumes of `kept` were deleted.
+pub fn has_disk_without(
+    spec: &RunSpec,
+    set: Option<&VolumeSet>,
+    offer: &Offer,
+    kept: &[&VolumeSet],
+) -> bool {
+    let volumes = kept.iter().flat_map(|it| &it.volumes);
+    let freed =
+        volumes.map(|it| Resources::of(Kind::disk(it.source.clone()), Quantity::Scalar(it.size)));
+    let more = freed.chain(set.map(VolumeSet::room));
+    let free = more.fold(offer.resources.unreserved(), |all, it| all.reported_with(&it));
+    let [_, _, sandbox] = spec.footprint();
+    disks::choose(spec, set.map(VolumeSet::home), &free)
+        .is_some_and(|(_, rest)| rest.filter(Kind::is_fungible).disk() >= sandbox)
+}

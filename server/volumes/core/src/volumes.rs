@@ -1,0 +1,215 @@
+//! The state machine: its state, and the commands that tell it about its surroundings.
+
+mod copying;
+mod launches;
+mod lifecycle;
+mod requests;
+mod upkeep;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use matching::entropy::Entropy;
+use matching::offer::Offer;
+use model::{AgentId, AppId, FrameworkId, InstanceId, Instant, RecordWrite, Role, Timestamp};
+use run_spec::VersionedRunSpec;
+use runtime::{Deadlines, Now};
+
+pub use self::launches::Prepared;
+use crate::{Attachment, Effect, Inventory, Records, VolumeSet, role_within};
+
+/// What the flags decide.
+#[derive(Debug, Clone)]
+pub struct Settings {
+    /// The principal that reservations name.
+    pub principal: Option<String>,
+    /// How long a new set waits for a reservation that its agent may not have made.
+    pub reservation_timeout: Duration,
+    /// How long the volumes of a destroyed or wiped instance are kept.
+    pub keep_volumes_for: Duration,
+    /// For how long before its maintenance an agent gets no new data.
+    pub maintenance_lead: Option<Duration>,
+}
+
+/// What to check when a timer fires. A stale timer has no effect.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Timer {
+    /// Offers may no longer be needed just to see what is reserved.
+    Survey,
+    /// No offer may have shown the set with this label in time.
+    Reservation(InstanceId),
+    /// The set with this label has been kept, or has waited for its deletion, long enough.
+    Expiry(InstanceId),
+    /// Something about the copies of the set with this label may be due.
+    Copies(InstanceId),
+    /// An agent is due to be asked about its jobs and leases.
+    Talk(AgentId),
+}
+
+/// The state machine. Its public methods are its commands.
+#[derive(Debug)]
+pub struct Volumes {
+    settings: Settings,
+    entropy: Entropy,
+    now: Instant,
+    wall: Timestamp,
+    timers: Deadlines<Timer>,
+    effects: Vec<Effect>,
+    inventory: Inventory,
+    /// The framework's id, while it is subscribed.
+    framework: Option<FrameworkId>,
+    definitions: BTreeMap<AppId, Arc<VersionedRunSpec>>,
+    /// The agents that are being drained, or are due for maintenance.
+    vacated: BTreeSet<AgentId>,
+    /// All sets, also the incoming ones.
+    by_label: BTreeMap<InstanceId, Arc<VolumeSet>>,
+    /// The labels of the unconfirmed sets, which an offer may show not to exist.
+    doubtful: BTreeSet<InstanceId>,
+    /// For each app, the version with which its sets are known to agree.
+    reviewed: BTreeMap<AppId, Option<Timestamp>>,
+    /// The [`VolumeSet::turn`] of the instances that are stopped now.
+    turn: u64,
+    /// Until when offers are wanted just to see what is reserved.
+    surveys_until: Option<Instant>,
+    roles: BTreeSet<Role>,
+    copying: copying::Copying,
+}
+
+impl Volumes {
+    /// A core without volumes.
+    pub fn new(settings: Settings, seed: u128) -> Self {
+        Self {
+            settings,
+            entropy: Entropy::new(seed),
+            now: Instant::ZERO,
+            wall: Timestamp::default(),
+            timers: Deadlines::default(),
+            effects: Vec::new(),
+            inventory: Inventory::default(),
+            framework: None,
+            definitions: BTreeMap::new(),
+            vacated: BTreeSet::new(),
+            by_label: BTreeMap::new(),
+            doubtful: BTreeSet::new(),
+            reviewed: BTreeMap::new(),
+            turn: 0,
+            surveys_until: None,
+            roles: BTreeSet::new(),
+            copying: copying::Copying::default(),
+        }
+    }
+
+    /// Sets the time for the commands that follow.
+    pub fn advance(&mut self, now: Now) {
+        (self.now, self.wall) = (now.instant, now.wall);
+    }
+
+    /// The instances that are stopped from now until the next call count as stopped together.
+    pub fn begin_turn(&mut self) {
+        self.turn += 1;
+    }
+
+    /// Goes on from the records of the last leader.
+    pub fn restore(&mut self, records: Records) {
+        records.sets.into_iter().for_each(|it| self.restore_set(it));
+        for (agent, name, discard) in records.discards {
+            self.restore_discard(&agent, name, discard);
+        }
+        self.inventory.protections = records.protections;
+    }
+
+    /// The master has accepted the subscription.
+    pub fn subscribed(&mut self, framework: FrameworkId) {
+        self.framework = Some(framework);
+        self.resume_talks();
+    }
+
+    /// The connection to the master has ended.
+    pub fn disconnected(&mut self) {
+        self.framework = None;
+    }
+
+    /// An app has this definition now, or has been destroyed.
+    pub fn define(&mut self, app: &AppId, definition: Option<&Arc<VersionedRunSpec>>) {
+        let resident = definition.filter(|it| it.spec.is_resident());
+        self.roles.extend(resident.map(|it| role_within(it.spec.role())));
+        match definition {
+            Some(definition) => self.definitions.insert(app.clone(), Arc::clone(definition)),
+            None => self.definitions.remove(app),
+        };
+    }
+
+    /// An instance with volumes has changed, or is gone.
+    pub fn attach(&mut self, instance: &InstanceId, attachment: Option<Attachment>) {
+        match attachment {
+            Some(attachment) => self.inventory.attachments.insert(instance.clone(), attachment),
+            None => self.inventory.attachments.remove(instance),
+        };
+    }
+
+    /// The instances on `agent` have to leave it, or no longer have to.
+    pub fn set_vacated(&mut self, agent: &AgentId, is_vacated: bool) {
+        if is_vacated {
+            self.vacated.insert(agent.clone());
+        } else {
+            self.vacated.remove(agent);
+        }
+    }
+
+    /// Does what is due.
+    pub fn tick(&mut self) {
+        while let Some(timer) = self.timers.take_due(self.now) {
+            match timer {
+                Timer::Survey => self.surveys_until = None,
+                Timer::Reservation(label) => self.check_reservation(&label),
+                Timer::Expiry(label) => self.expire(&label),
+                Timer::Copies(label) => self.copying.wake(label),
+                Timer::Talk(agent) => self.talk_is_due(&agent),
+            }
+        }
+    }
+
+    /// When [`Self::tick`] has something to do.
+    pub fn next_timer(&self) -> Option<Instant> {
+        self.timers.next()
+    }
+
+    /// The effects of the commands since the last call.
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        std::mem::take(&mut self.effects)
+    }
+
+    /// The state for readers.
+    pub const fn inventory(&self) -> &Inventory {
+        &self.inventory
+    }
+
+    /// The roles in which there may be volumes.
+    pub const fn roles(&self) -> &BTreeSet<Role> {
+        &self.roles
+    }
+
+    fn is_connected(&self) -> bool {
+        self.framework.is_some()
+    }
+
+    /// Whether no new data may go to the agent of `offer`.
+    fn avoids(&self, offer: &Offer) -> bool {
+        self.vacated.contains(&offer.agent)
+            || offer.is_avoided(self.settings.maintenance_lead, self.wall)
+    }
+
+    fn persist(&mut self, write: RecordWrite) {
+        self.effects.push(Effect::Persist(write));
+    }
+
+    fn evict_borrowers(&mut self, set: &VolumeSet) {
+        self.effects.push(Effect::EvictBorrowers(set.app.clone(), set.agent.clone()));
+    }
+
+    fn wall_after(&self, time: Duration) -> Timestamp {
+        let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+        Timestamp::from_millis(self.wall.as_millis().saturating_add(millis))
+    }
+}

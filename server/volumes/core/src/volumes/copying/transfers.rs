@@ -1,0 +1,268 @@
+//! Takes a move or a restore through its phases.
+//!
+//! **Invariants:**
+//! * The new set takes over only once the old instance has surely ended: its agent has said so, its lease has run
+//!   out, or a person has given their word.
+//! * A transfer that fails leaves the old set as it was. It is committed by the write that makes the new one held.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::AppId;
+use model::copying::{Order, Outcome};
+use wire::volumes::{Activity, Reason};
+
+use crate::copies::{Copies, Lease, Phase, Purpose, Series, Transfer};
+use crate::{Effect, Lifecycle, VolumeSet, Volumes};
+
+/// The wait before a transfer that nobody has asked for is tried again.
+pub(super) const RETRY: Duration = Duration::from_secs(10);
+
+impl Volumes {
+    /// Begins the move or the restore that the app's protection calls for. Returns whether it has.
+    pub(super) fn begin_due_transfer(&mut self, set: &VolumeSet) -> bool {
+        let snapshot = self
+            .inventory
+            .restorable(set, None)
+            .map(|it| it.wish.id)
+            .filter(|_| self.needs_rescue(set));
+        let purpose = match snapshot {
+            Some(snapshot) => Purpose::Rescue { snapshot },
+            // One at a time, so that a replicated database keeps its quorum.
+            None if self.needs_move(set) && !self.copying.is_awaited_by(&set.app) => Purpose::Move,
+            None => return false,
+        };
+        let failed_at = set.copies.problems.get(&purpose.activity()).map(|(at, _)| at.as_millis());
+        let is_due = failed_at.is_none_or(|at| self.has_waited(&set.label, at, RETRY));
+        if is_due {
+            self.begin_transfer(set, purpose, set.app.clone(), None);
+        }
+        is_due
+    }
+
+    pub(super) fn is_in_the_way(&self, set: &VolumeSet) -> bool {
+        let is_there =
+            self.inventory.attachment(set).is_some_and(|it| it.has_task() && !it.is_unreachable());
+        is_there && set.is_held() && self.vacated.contains(&set.agent)
+    }
+
+    pub(super) fn needs_move(&self, set: &VolumeSet) -> bool {
+        self.inventory.protection_of(&set.app).move_on_drain
+            && set.is_confirmed
+            && self.is_in_the_way(set)
+    }
+
+    fn needs_rescue(&self, set: &VolumeSet) -> bool {
+        let is_down = self.inventory.attachment(set).is_some_and(|it| {
+            it.is_wanted
+                && (it.is_unreachable() || (it.waits_for_launch() && self.is_fenced(&set.agent)))
+        });
+        is_down && set.copies.lease == Lease::On
+    }
+
+    pub(super) fn begin_transfer(
+        &mut self,
+        set: &VolumeSet,
+        purpose: Purpose,
+        app: AppId,
+        host: Option<String>,
+    ) {
+        tracing::info!(
+            "transferring the volumes of {} on {} to {app}: {purpose:?}",
+            set.instance,
+            set.host
+        );
+        let taken = purpose.snapshot().and_then(|id| set.copies.snapshot(Some(id)));
+        let from = taken.map(|it| it.copies.clone()).unwrap_or_default();
+        let (id, since, phase) = (self.entropy.random_uuid(), self.wall, purpose.first_phase());
+        let transfer = Transfer { id, since, purpose, app, host, target: None, phase, from };
+        self.change_copies(set, |it| it.transfer = Some(transfer));
+    }
+
+    pub(super) fn advance_transfer(&mut self, set: &VolumeSet, transfer: &Transfer) {
+        let target = transfer.target.as_ref().map(|(label, _)| self.set(label));
+        match target {
+            Some(Some(target))
+                if matches!(target.lifecycle, Lifecycle::Held | Lifecycle::Kept { .. }) =>
+            {
+                self.retire(set, transfer)
+            }
+            _ if self.is_pointless(set, transfer) => self.abandon(set, None),
+            None => self.await_place(set, transfer),
+            Some(Some(target)) if target.lifecycle == Lifecycle::Incoming => {
+                match self.work(set, transfer, &target) {
+                    None => {}
+                    Some(Ok(outcome)) => self.end_phase(set, transfer.clone(), &target, outcome),
+                    Some(Err(problem)) => self.abandon(set, Some(problem)),
+                }
+            }
+            Some(_) => self
+                .abandon(set, Some("the new agent has not made the volumes; try again".to_owned())),
+        }
+    }
+
+    fn is_pointless(&self, set: &VolumeSet, transfer: &Transfer) -> bool {
+        let has_app = self.definitions.get(&transfer.app).is_some_and(|it| set.can_serve(&it.spec));
+        !has_app
+            || match transfer.purpose {
+                Purpose::Move | Purpose::Restore { .. } => !set.is_held(),
+                Purpose::Rescue { .. } => !self.needs_rescue(set),
+                Purpose::Copy { .. } => set.copies.series.is_none(),
+            }
+    }
+
+    /// Does the work of the present phase, and returns its result once there is one.
+    fn work(
+        &mut self,
+        set: &VolumeSet,
+        transfer: &Transfer,
+        target: &VolumeSet,
+    ) -> Option<Result<Outcome, String>> {
+        let from = transfer.from.clone();
+        let send = |is_final: bool| {
+            from.first()
+                .cloned()
+                .map(|(to, parts)| Order::Send { to, after: is_final.then_some(parts) })
+        };
+        let (of, order) = match transfer.phase {
+            Phase::Open => (target, Order::Hold),
+            Phase::Send => (set, send(false)?),
+            Phase::SendRest => (set, send(true)?),
+            Phase::Fetch => (target, Order::Fill { from, is_final: false }),
+            Phase::Fill => (target, Order::Fill { from, is_final: true }),
+            Phase::Stop if self.has_surely_ended(set, transfer.purpose) => {
+                return Some(Ok(Outcome::Done));
+            }
+            Phase::Stop
+                if matches!(transfer.purpose, Purpose::Rescue { .. }) || self.stop_users(set) =>
+            {
+                return None;
+            }
+            Phase::Stop => (set, Order::AwaitIdle),
+        };
+        let series = set.copies.series.as_ref().filter(|_| transfer.purpose != Purpose::Move);
+        let id = format!("{}/{:?}", transfer.id, transfer.phase);
+        let job = super::job(id.clone(), series.map_or(&transfer.id, |it| &it.id), Some(of), order);
+        let result = self.pursue(&set.label, (&of.agent, &of.host), job);
+        let is_at_target = of.label == target.label;
+        if is_at_target && matches!(result, Some(Err(_))) {
+            self.copying.peers.blame(&target.agent, self.now);
+        } else if is_at_target
+            && !target.is_confirmed
+            && self.copying.talks.status(&of.agent, &id).is_some()
+        {
+            self.store(VolumeSet { is_confirmed: true, ..target.clone() });
+        }
+        result
+    }
+
+    /// Whether an instance whose agent cannot say so is known to run no longer.
+    fn has_surely_ended(&self, set: &VolumeSet, purpose: Purpose) -> bool {
+        let has_expired = set.copies.lease == Lease::On && self.is_fenced(&set.agent);
+        match purpose {
+            Purpose::Restore { machine_is_off: true, .. } if self.inventory.is_lost(set) => true,
+            Purpose::Restore { .. } | Purpose::Rescue { .. } => has_expired,
+            Purpose::Move | Purpose::Copy { .. } => false,
+        }
+    }
+
+    /// Kills the task of a set, and returns whether its end has to be awaited.
+    fn stop_users(&mut self, set: &VolumeSet) -> bool {
+        // The agent says when these have ended.
+        self.evict_borrowers(set);
+        let is_live =
+            self.inventory.attachment(set).is_some_and(|it| it.has_task() && !it.is_unreachable());
+        self.effects.extend(is_live.then(|| Effect::Stop(set.instance.clone())));
+        is_live
+    }
+
+    fn end_phase(
+        &mut self,
+        set: &VolumeSet,
+        mut transfer: Transfer,
+        target: &VolumeSet,
+        outcome: Outcome,
+    ) {
+        match outcome {
+            Outcome::Done => {}
+            Outcome::Held(place) => transfer.from = vec![(place, Vec::new())],
+            Outcome::Copied { copies, .. } => {
+                transfer.from = copies
+                    .into_iter()
+                    .filter_map(|(place, it)| Some((place, it.ok()?.parts)))
+                    .collect();
+            }
+        }
+        let Some(phase) = transfer.purpose.phase_after(transfer.phase) else {
+            self.hand_over(set, &transfer, target);
+            return self.retire(set, &transfer);
+        };
+        self.change_copies(set, |it| it.transfer = Some(Transfer { phase, ..transfer }));
+    }
+
+    /// Commits a transfer.
+    fn hand_over(&mut self, set: &VolumeSet, transfer: &Transfer, target: &VolumeSet) {
+        tracing::info!(
+            "{} on {} has the data of {} now",
+            target.instance,
+            target.host,
+            set.instance
+        );
+        let held = VolumeSet {
+            lifecycle: Lifecycle::Held,
+            is_confirmed: true,
+            turn: self.turn,
+            ..target.clone()
+        };
+        if matches!(transfer.purpose, Purpose::Copy { .. }) {
+            let has_vacancy = self
+                .definitions
+                .get(&transfer.app)
+                .is_some_and(|it| self.inventory.has_vacancy(&it.spec));
+            return if has_vacancy { self.store(held) } else { self.keep(&held, Reason::Restored) };
+        }
+        let series = set.copies.series.clone().map(|it| Series {
+            base: transfer.purpose.snapshot().or(it.base),
+            complete_up_to: None,
+            ..it
+        });
+        let copies = Arc::new(Copies { series, ..Copies::default() });
+        let suspended = self.inventory.attachment(set).is_none().then_some(set);
+        let VolumeSet { turn, was_running, created_at, .. } = *suspended.unwrap_or(&held);
+        self.store(VolumeSet { copies, turn, was_running, created_at, ..held });
+    }
+
+    /// Completes a transfer that has been committed.
+    fn retire(&mut self, set: &VolumeSet, transfer: &Transfer) {
+        let reason = match transfer.purpose {
+            Purpose::Copy { .. } => {
+                return self.conclude(set, Activity::Restore, None, |it| it.transfer = None);
+            }
+            Purpose::Move => Reason::Moved,
+            Purpose::Restore { .. }
+                if !self.inventory.is_lost(set) && !self.is_fenced(&set.agent) =>
+            {
+                Reason::Replaced
+            }
+            Purpose::Restore { .. } | Purpose::Rescue { .. } => Reason::Lost,
+        };
+        let copies = Copies {
+            lease: set.copies.lease,
+            is_away: reason == Reason::Lost,
+            ..Copies::default()
+        };
+        self.keep(&VolumeSet { copies: Arc::new(copies), ..set.clone() }, reason);
+    }
+
+    /// Ends a transfer that has not been committed. Its volumes have never been used, so they go at once.
+    pub(super) fn abandon(&mut self, set: &VolumeSet, problem: Option<String>) {
+        let Some(transfer) = &set.copies.transfer else { return };
+        if let Some(target) = transfer.target.as_ref().and_then(|(label, _)| self.set(label)) {
+            self.delete(&target);
+        }
+        self.conclude(set, transfer.purpose.activity(), problem, |it| it.transfer = None);
+        // Offers have been declined while the instance was halted, or while its app awaited the data.
+        self.survey();
+        self.effects.push(Effect::Changed(set.app.clone()));
+    }
+}

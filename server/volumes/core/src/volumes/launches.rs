@@ -1,0 +1,112 @@
+//! Places the instances of resident apps: in their sets if they have any, and else in new ones.
+//!
+//! One ACCEPT reserves, creates and launches. The set is stored before it is sent.
+
+use std::sync::Arc;
+
+use matching::Placement;
+use matching::RejectReason;
+use matching::offer::Offer;
+use model::{InstanceId, Resources, Scalar, VolumeId};
+use proto::mesos::v1::offer::Operation;
+use run_spec::{RunSpec, VersionedRunSpec};
+
+use super::Volumes;
+use crate::reservation::{Reserved, SET_LABEL, reservation};
+use crate::{Attachment, LocalVolume, VolumeSet};
+
+/// What the launch of an instance with volumes needs.
+#[derive(Debug)]
+pub struct Prepared {
+    pub volumes: Vec<LocalVolume>,
+    /// These must precede the launch in its ACCEPT.
+    pub operations: Vec<Operation>,
+    /// The resources of the task.
+    pub resources: Resources,
+}
+
+impl Volumes {
+    /// The sets whose first volume is in `offered`, and whose instances wait for them.
+    pub fn awaited_in(&self, offered: &Resources) -> impl Iterator<Item = &Arc<VolumeSet>> {
+        offered.volumes().filter_map(move |(kind, volume)| {
+            let set = self.by_label.get(&InstanceId::named(kind.label(SET_LABEL)?)?)?;
+            let is_awaited = set.volumes.first()?.id == volume.id
+                && !set.copies.is_halted()
+                && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch);
+            is_awaited.then_some(set)
+        })
+    }
+
+    /// Fits an instance into its set, and into as much more of `left` as a changed definition needs. `None` if a volume of
+    /// the set is not in `left`.
+    pub fn place(
+        &mut self,
+        set: &VolumeSet,
+        definition: &VersionedRunSpec,
+        offer: &Offer,
+        left: &Resources,
+    ) -> Option<Result<Placement, Vec<RejectReason>>> {
+        let reserved = Some(Reserved::within(left, &set.label));
+        let Reserved { volumes, rest } = reserved.filter(|it| it.has_all(&set.volumes))?;
+        let others = left.checked_sub(&volumes)?.checked_sub(&rest)?;
+        let room = others.checked_add(&rest.with_reservation(None)?)?;
+        Some(matching::place_at_home(definition, offer, &room, set.home(), &mut self.entropy))
+    }
+
+    /// Stores the set of an instance as `placement` makes it, for the run with the number `incarnation`.
+    pub fn prepare(
+        &mut self,
+        (instance, incarnation): (&InstanceId, u64),
+        spec: &RunSpec,
+        offer: &Offer,
+        placement: &Placement,
+    ) -> Option<Prepared> {
+        let before = match self.inventory.of_instance(spec.id(), instance) {
+            Some(set) => VolumeSet::clone(set),
+            None => VolumeSet {
+                turn: self.turn,
+                ..VolumeSet::new(spec.id().clone(), instance.clone(), offer, self.wall)
+            },
+        };
+        let (set, operations, resources) = self.reserve(before, spec, offer, placement)?;
+        let volumes = set.volumes.clone();
+        self.store(VolumeSet { incarnation, ..set });
+        Some(Prepared { volumes, operations, resources })
+    }
+
+    /// Returns a set as `placement` makes it, the operations that do that, and the resources of its task.
+    pub(super) fn reserve(
+        &mut self,
+        before: VolumeSet,
+        spec: &RunSpec,
+        offer: &Offer,
+        placement: &Placement,
+    ) -> Option<(VolumeSet, Vec<Operation>, Resources)> {
+        let volumes = spec.persistent_volumes().zip(&placement.disks).map(|((name, _), more)| {
+            let volume = before.volume(name).cloned().unwrap_or_else(|| LocalVolume {
+                id: VolumeId::generate(format_args!(
+                    "{}#{name}#{}",
+                    spec.id().safe_path(),
+                    self.entropy.random_uuid()
+                )),
+                name: name.to_owned(),
+                size: Scalar::ZERO,
+                source: more.kinds().find_map(|it| it.source().cloned()),
+            });
+            LocalVolume { size: volume.size.saturating_add(more.disk()), ..volume }
+        });
+        let volumes: Vec<_> = volumes.collect();
+        let reserved = Reserved::within(&offer.resources, &before.label);
+        let reservation = match reserved.reservation() {
+            Some(made) => Arc::clone(made),
+            None => reservation(self.framework.as_ref()?, self.settings.principal.clone(), &before),
+        };
+        let (operations, resources) = reserved.reserve(
+            &reservation,
+            &placement.used,
+            volumes.iter().zip(&placement.disks),
+        )?;
+        let (footprint, ports) = (spec.footprint(), placement.ports.clone());
+        Some((VolumeSet { volumes, footprint, ports, ..before }, operations, resources))
+    }
+}

@@ -1,0 +1,202 @@
+//! The life of sets: instances leave them and come back, and those without an instance are kept, then deleted.
+//!
+//! **Invariant:** no timer deletes a found volume. Nobody has given it up, and it may be newer than all records.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::{AppId, InstanceId, Timestamp};
+use wire::volumes::Reason;
+
+use super::{Timer, Volumes};
+use crate::records::{self, Path};
+use crate::{Effect, Lifecycle, Presence, VolumeSet};
+
+/// How long a deletion waits for its agent. Volumes that turn up later count as found.
+const DELETION_TIMEOUT: Duration = Duration::from_secs(30 * 86_400);
+/// How long a new leader keeps volumes at least. Its clock may be ahead, or its records from an old backup.
+const RESPITE: Duration = Duration::from_secs(86_400);
+
+impl Volumes {
+    pub(super) fn set(&self, label: &InstanceId) -> Option<Arc<VolumeSet>> {
+        self.by_label.get(label).cloned()
+    }
+
+    pub(super) fn set_of(&self, instance: &InstanceId) -> Option<Arc<VolumeSet>> {
+        self.inventory.of_instance(&model::identity::app_of(instance)?, instance).cloned()
+    }
+
+    /// Adds a set that was read from its record.
+    pub(super) fn restore_set(&mut self, mut set: VolumeSet) {
+        if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
+            *until = self.wall_after(RESPITE.min(self.settings.keep_volumes_for)).max(*until);
+        }
+        self.list(set);
+    }
+
+    pub(super) fn list(&mut self, set: VolumeSet) {
+        let (label, set) = (set.label.clone(), Arc::new(set));
+        self.roles.insert(set.role.clone());
+        let old = self.unlist(&label);
+        if set.can_lend() && !old.as_ref().is_some_and(|it| it.can_lend() && it.agent == set.agent)
+        {
+            self.effects.push(Effect::Lendable(set.app.clone()));
+        }
+        if old.is_none_or(|old| old.lifecycle != set.lifecycle) {
+            // From here on, a jump of the wall clock deletes nothing early.
+            let timer = Timer::Expiry(label.clone());
+            match set.lifecycle {
+                Lifecycle::Incoming
+                | Lifecycle::Held
+                | Lifecycle::Kept { reason: Reason::Found, .. } => self.timers.disarm(&timer),
+                Lifecycle::Kept { until, .. } | Lifecycle::Deleting { until } => {
+                    let left =
+                        u64::try_from(until.as_millis() - self.wall.as_millis()).unwrap_or(0);
+                    self.timers.arm(self.now + Duration::from_millis(left), timer);
+                }
+            }
+            if !set.is_held() {
+                self.reviewed.remove(&set.app);
+            }
+            self.effects.push(Effect::Changed(set.app.clone()));
+        }
+        if !set.is_confirmed {
+            self.await_reservation(&label);
+        }
+        self.copying.note(&label, Some(&set));
+        if set.lifecycle == Lifecycle::Incoming {
+            self.by_label.insert(label, set);
+            return;
+        }
+        if !set.is_confirmed {
+            self.doubtful.insert(label.clone());
+        }
+        self.turn = self.turn.max(set.turn);
+        let of_app = self.inventory.sets.entry(set.app.clone()).or_default();
+        of_app.insert(set.instance.clone(), Arc::clone(&set));
+        self.by_label.insert(label, set);
+    }
+
+    pub(super) fn store(&mut self, set: VolumeSet) {
+        if self.by_label.get(&set.label).is_none_or(|old| **old != set) {
+            self.persist(records::put_set(&set));
+            self.list(set);
+        }
+    }
+
+    /// Drops the record of a set that does not exist. Its instance goes too, so that no label is used twice.
+    pub(super) fn forget(&mut self, label: &InstanceId) {
+        let Some(set) = self.unlist(label) else { return };
+        self.timers.disarm(&Timer::Expiry(label.clone()));
+        self.decommission(&set.instance);
+        self.copying.note(label, None);
+        self.effects.push(Effect::Changed(set.app.clone()));
+        self.persist(Path::Set(label.clone()).delete());
+    }
+
+    fn unlist(&mut self, label: &InstanceId) -> Option<Arc<VolumeSet>> {
+        let set = self.by_label.remove(label)?;
+        self.doubtful.remove(label);
+        let Some(of_app) = self.inventory.sets.get_mut(&set.app) else {
+            return Some(set);
+        };
+        of_app.remove(&set.instance);
+        if of_app.is_empty() {
+            self.inventory.sets.remove(&set.app);
+            self.reviewed.remove(&set.app);
+        }
+        Some(set)
+    }
+
+    /// Notes that an instance is about to be stopped.
+    pub fn stopping(&mut self, instance: &InstanceId) {
+        if let Some(set) = self.set_of(instance) {
+            let was_running =
+                self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
+            self.store(VolumeSet { turn: self.turn, was_running, ..VolumeSet::clone(&set) });
+        }
+    }
+
+    pub(super) fn decommission(&mut self, instance: &InstanceId) {
+        if self.inventory.attachments.get(instance).is_some_and(|it| it.is_wanted) {
+            // The host then finds this noted, and so cannot write the set out of turn.
+            self.stopping(instance);
+            self.effects.push(Effect::Decommission(instance.clone()));
+        }
+    }
+
+    /// Runs before an app is reconciled. It also completes a destruction or a wipe that a failover has interrupted.
+    ///
+    /// A rollback tells destructions apart by the time from `destroyed_at`, so that must not depend on which leader gets here.
+    pub fn review(&mut self, app: &AppId, destroyed_at: &dyn Fn() -> Option<Timestamp>) {
+        let Some(all) = self.inventory.sets.get(app).cloned() else { return };
+        let definition = self.definitions.get(app).cloned();
+        let version = definition.as_ref().map(|it| it.version);
+        if self.reviewed.insert(app.clone(), version) == Some(version) {
+            return;
+        }
+        for set in all.values() {
+            if set.is_held() && !definition.as_ref().is_some_and(|it| set.suits(&it.spec)) {
+                self.keep_since(set, Reason::Destroyed, destroyed_at().unwrap_or(self.wall));
+            } else if !set.is_held() && definition.is_some() {
+                self.decommission(&set.instance);
+            }
+        }
+    }
+
+    /// Takes a set away from its app.
+    pub(super) fn keep(&mut self, set: &VolumeSet, reason: Reason) {
+        self.keep_since(set, reason, self.wall);
+    }
+
+    fn keep_since(&mut self, set: &VolumeSet, reason: Reason, since: Timestamp) {
+        if set.is_held() {
+            self.evict_borrowers(set);
+        }
+        let until = self.wall_after(self.settings.keep_volumes_for);
+        let end = if reason == Reason::Found {
+            "an operator deletes them".to_owned()
+        } else {
+            until.to_string()
+        };
+        tracing::info!("keeping the volumes of {} on {} until {end}", set.instance, set.host);
+        self.store(VolumeSet {
+            lifecycle: Lifecycle::Kept { reason, since, until },
+            ..set.clone()
+        });
+        self.survey();
+    }
+
+    pub(super) fn delete(&mut self, set: &VolumeSet) {
+        tracing::info!("deleting the volumes of {} on {}", set.instance, set.host);
+        let lifecycle = Lifecycle::Deleting { until: self.wall_after(DELETION_TIMEOUT) };
+        // A found one was only seen in an offer, which may have shown a volume that its agent never made.
+        let is_found = matches!(set.lifecycle, Lifecycle::Kept { reason: Reason::Found, .. });
+        let is_confirmed = set.is_confirmed && !is_found;
+        let mut set = VolumeSet { lifecycle, is_confirmed, ..set.clone() };
+        self.discard_snapshots(&mut set);
+        self.store(set);
+        self.survey();
+    }
+
+    pub(super) fn expire(&mut self, label: &InstanceId) {
+        let Some(set) = self.by_label.get(label).cloned() else { return };
+        match set.lifecycle {
+            Lifecycle::Incoming
+            | Lifecycle::Held
+            | Lifecycle::Kept { reason: Reason::Found, .. } => {}
+            Lifecycle::Kept { .. } if set.copies.is_away => self.store(self.kept_anew(&set)),
+            Lifecycle::Kept { .. } => self.delete(&set),
+            Lifecycle::Deleting { .. } => self.forget(label),
+        }
+    }
+
+    /// A kept set whose time begins again.
+    pub(super) fn kept_anew(&self, set: &VolumeSet) -> VolumeSet {
+        let mut set = set.clone();
+        if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
+            *until = self.wall_after(self.settings.keep_volumes_for.max(Duration::from_secs(1)));
+        }
+        set
+    }
+}

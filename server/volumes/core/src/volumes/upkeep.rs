@@ -1,0 +1,202 @@
+//! Compares the sets with what offers show of them.
+//!
+//! An offer without a volume proves little, since a task may still be using it. So a confirmed set is waited for
+//! for ever, and volumes without a record are kept until an operator decides.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use matching::offer::Offer;
+use model::identity::app_of;
+use model::{Conversion, InstanceId, OfferId, Role, Scalar};
+use proto::mesos::v1::offer::Operation;
+use wire::volumes::Reason;
+
+use crate::reservation::{FRAMEWORK_LABEL, Reserved, SET_LABEL};
+use crate::volumes::Timer;
+use crate::{Attachment, Effect, Lifecycle, ROLE, VolumeSet, Volumes};
+
+/// How long offers are taken to see what is reserved. The periodic reconciliation catches what that misses.
+const SURVEY: Duration = Duration::from_secs(20);
+
+impl Volumes {
+    /// Asks for offers although no resident may be waiting.
+    pub(super) fn survey(&mut self) {
+        self.survey_for(Duration::ZERO);
+    }
+
+    /// Asks for offers for so much longer than it takes to see them all.
+    pub fn survey_for(&mut self, time: Duration) {
+        let until = (self.now + SURVEY + time).max(self.surveys_until.unwrap_or(self.now));
+        self.surveys_until = Some(until);
+        self.timers.arm(until, Timer::Survey);
+        self.effects.push(Effect::WantOffers);
+    }
+
+    /// Whether offers are wanted just to see what is reserved.
+    pub const fn is_surveying(&self) -> bool {
+        self.surveys_until.is_some()
+    }
+
+    /// Looks at the offers of `roles` too, in which there may be reservations without a record.
+    pub fn survey_roles(&mut self, roles: BTreeSet<Role>) {
+        if !self.inventory.sets.is_empty() || !roles.is_empty() {
+            self.roles.extend(roles);
+            self.survey();
+        }
+    }
+
+    /// An agent handles the master's orders in turn, so it has made the set if it has started the task.
+    pub fn task_started(&mut self, instance: &InstanceId) {
+        if let Some(set) = self.set_of(instance).filter(|it| !it.is_confirmed) {
+            self.store(VolumeSet { is_confirmed: true, ..VolumeSet::clone(&set) });
+        }
+    }
+
+    /// Notes that the task of an instance has ended, so that its set is offered again.
+    pub fn task_ended(&mut self, instance: &InstanceId) {
+        if let Some(set) = self.set_of(instance).filter(|it| !it.is_confirmed || !it.is_held()) {
+            self.await_reservation(&set.label);
+            self.survey();
+        }
+    }
+
+    pub(super) fn await_reservation(&mut self, label: &InstanceId) {
+        self.timers
+            .arm(self.now + self.settings.reservation_timeout, Timer::Reservation(label.clone()));
+    }
+
+    /// Gives up a set in which nothing has ever started, and which no offer has shown.
+    pub(super) fn check_reservation(&mut self, label: &InstanceId) {
+        let is_new = |it: &&Arc<VolumeSet>| {
+            !it.is_confirmed && !matches!(it.lifecycle, Lifecycle::Deleting { .. })
+        };
+        let Some(set) = self.by_label.get(label).filter(is_new) else {
+            return;
+        };
+        if self.is_connected() && !self.has_task(set) {
+            tracing::warn!(
+                "{} has not offered the new volumes of {}; giving them up",
+                set.host,
+                set.instance
+            );
+            self.forget(label);
+        } else {
+            self.await_reservation(label);
+        }
+    }
+
+    fn has_task(&self, set: &VolumeSet) -> bool {
+        self.inventory.attachment(set).is_some_and(Attachment::has_task)
+    }
+
+    /// Takes the offers of a role of volumes before any launch does. Returns the operations for each, and leaves in
+    /// `offers` what those leave.
+    pub fn offered(
+        &mut self,
+        role: &Role,
+        offers: &mut [Offer],
+    ) -> BTreeMap<OfferId, Vec<Operation>> {
+        let mut operations = self.keep_up(offers);
+        // The offers of other roles may be cut to a quota, and so hide free disk.
+        if role.as_str() == ROLE {
+            self.note_peers(offers);
+        }
+        for offer in offers {
+            let more = self.place_transfers(offer);
+            operations.entry(offer.id.clone()).or_default().extend(more);
+        }
+        operations
+    }
+
+    /// Returns the operations that give back what no instance needs, and applies them to `offers`.
+    fn keep_up(&mut self, offers: &mut [Offer]) -> BTreeMap<OfferId, Vec<Operation>> {
+        let (mut all, mut seen) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+        for offer in offers.iter_mut() {
+            let labels =
+                offer.resources.kinds().filter_map(|it| InstanceId::named(it.label(SET_LABEL)?));
+            for label in labels.collect::<BTreeSet<_>>() {
+                for operation in self.compare(&label, offer) {
+                    let converted = Conversion::of(&operation)
+                        .ok()
+                        .and_then(|it| it.apply(&offer.resources).ok());
+                    let Some(converted) = converted else { break };
+                    offer.resources = converted;
+                    all.entry(offer.id.clone()).or_default().push(operation);
+                }
+                seen.insert(label);
+            }
+        }
+        let agents: BTreeSet<_> = offers.iter().map(|it| (&it.agent, &it.role)).collect();
+        for label in &self.doubtful - &seen {
+            if self
+                .by_label
+                .get(&label)
+                .is_some_and(|it| agents.contains(&(&it.agent, &it.role)) && !self.has_task(it))
+            {
+                self.forget(&label);
+            }
+        }
+        all
+    }
+
+    fn compare(&mut self, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
+        let reserved = Reserved::within(&offer.resources, label);
+        let Some(mut set) = self.by_label.get(label).map(|it| VolumeSet::clone(it)) else {
+            return self.adopt(label, offer, &reserved);
+        };
+        let is_lost = self.inventory.attachment(&set).is_some_and(Attachment::is_unreachable);
+        if is_lost && set.agent != offer.agent && reserved.has_all(&set.volumes) {
+            // The machine is back under a new id, so nobody will ever report the end of the old task.
+            self.decommission(&set.instance);
+            return Vec::new();
+        }
+        if self.has_task(&set) {
+            return Vec::new();
+        }
+        if reserved.has_all(&set.volumes) {
+            set.volumes.iter_mut().for_each(|it| it.size = reserved.volume(it).disk());
+            (set.agent, set.host) = (offer.agent.clone(), Arc::clone(&offer.host));
+            set.attributes = Arc::clone(&offer.attributes);
+            // The master offers new volumes before their agent has them, which it may never do.
+            set.is_confirmed |= set.lifecycle != Lifecycle::Incoming;
+            if set.copies.is_away {
+                set = self.kept_anew(&set);
+                Arc::make_mut(&mut set.copies).is_away = false;
+            }
+        }
+        let operations = match (set.lifecycle, self.inventory.attachment(&set)) {
+            (Lifecycle::Incoming | Lifecycle::Held, _) | (_, Some(_)) => Vec::new(),
+            (Lifecycle::Kept { .. }, None) => {
+                (set.footprint, set.ports) = ([Scalar::ZERO; 3], Vec::new());
+                reserved.trim()
+            }
+            (Lifecycle::Deleting { .. }, None) => {
+                set.is_confirmed = false;
+                reserved.destroy()
+            }
+        };
+        self.store(set);
+        operations
+    }
+
+    /// Takes over a reservation without a record, unless it is that of another Marathon.
+    fn adopt(&mut self, label: &InstanceId, offer: &Offer, reserved: &Reserved) -> Vec<Operation> {
+        let own = self.framework.as_ref().map(|it| it.as_str());
+        let is_own = reserved
+            .volumes
+            .kinds()
+            .chain(reserved.rest.kinds())
+            .all(|it| it.label(FRAMEWORK_LABEL) == own);
+        let Some(app) = app_of(label).filter(|_| is_own) else { return Vec::new() };
+        if !reserved.volumes.is_empty() {
+            let empty = VolumeSet::new(app, label.clone(), offer, self.wall);
+            self.keep(
+                &VolumeSet { volumes: reserved.described(), is_confirmed: true, ..empty },
+                Reason::Found,
+            );
+        }
+        reserved.trim()
+    }
+}
