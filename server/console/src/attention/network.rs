@@ -1,9 +1,9 @@
 //! The agents on which the cluster's network does not work.
 
-use marathon_core::network::Network;
+use network_core::Snapshot;
 use wire::attention::{Cause, Concern, Severity, Subject};
 
-pub(crate) fn concerns(network: &Network) -> impl Iterator<Item = Concern> {
+pub(crate) fn concerns(network: &Snapshot) -> impl Iterator<Item = Concern> {
     network.conditions.iter().filter_map(|(id, condition)| {
         let cause = Cause::NetworkFailing { reason: condition.problem()?.to_owned() };
         let severity = condition.failure().map_or(Severity::Notice, |_| Severity::Warning);
