@@ -299,6 +299,12 @@ impl Browser {
 
     /// Clears a field and types into it key by key. Each key goes to the focused element, as it would for a person.
     pub async fn type_into(&self, css: &str, text: &str) -> Result<()> {
+        // WebDriver would leave the field at the very edge of its dialog, where no person types.
+        self.script(&format!(
+            "document.querySelector({})?.scrollIntoView({{block: 'center'}})",
+            json!(css)
+        ))
+        .await?;
         self.click(css).await?;
         // The typing is not retried, so the test fails if the field loses the focus or drops a keystroke.
         let select_all =

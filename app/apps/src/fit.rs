@@ -59,7 +59,8 @@ pub(crate) fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
     let (tone, icon) = match result {
         Ok(fit) if fit.beyond.is_some() || fit.placed < fit.needed => ("is-warn", "warn"),
         Ok(fit) if fit.needed > 0 => ("is-ok", "ok"),
-        Ok(_) | Err(_) => ("muted", "info"),
+        Ok(_) => ("muted", "info"),
+        Err(_) => ("muted refusal", "info"),
     };
     let (verdict, rest) = match result {
         Ok(fit) => sentences(lang, fit),
