@@ -1,9 +1,8 @@
 //! Stands in for rustc while `cargo xtask test` compiles. It times all crates, and lints our own on the way.
 //!
-//! `cargo clippy` and `cargo doc` cannot use what `cargo build` has compiled: they check every dependency again, and
-//! then our crates. Clippy's driver is a whole compiler, so here it builds each crate's tests, which contain all of the
-//! crate, and lints in the same pass. Rustdoc gets rustc's arguments, and with them the dependencies that are there
-//! already. Any warning is an error.
+//! `cargo clippy` cannot use what `cargo build` has compiled: it checks every dependency again, and then our crates.
+//! Clippy's driver is a whole compiler, so here it builds each crate's tests, which contain all of the crate, and lints
+//! in the same pass. Any warning is an error.
 
 use std::{path::Path, process::Command};
 
@@ -32,17 +31,19 @@ pub(crate) fn is_called_for(arguments: &[String]) -> bool {
 pub(crate) fn run(arguments: &[String]) -> Result<()> {
     let Some((first, rest)) = arguments.split_first() else { return Ok(()) };
     let is_ours = Path::new(first).ends_with("xtask");
-    for mut command in if is_ours { commands(rest) } else { vec![unchanged(first, rest)] } {
-        let status = command.status().map_err(|error| {
-            Failure::new(format!(
-                "could not start `{}`: {error}; run `rustup component add clippy`",
-                command.get_program().display()
-            ))
-        })?;
-        if !status.success() {
-            // The compiler has said why, and cargo names the target.
-            return Err(Failure::new(format!("{} failed", command.get_program().display())));
-        }
+    let mut command = match rest.split_first().filter(|_| is_ours) {
+        Some((rustc, arguments)) => linting(rustc, arguments),
+        None => unchanged(first, rest),
+    };
+    let status = command.status().map_err(|error| {
+        Failure::new(format!(
+            "could not start `{}`: {error}; run `rustup component add clippy`",
+            command.get_program().display()
+        ))
+    })?;
+    if !status.success() {
+        // The compiler has said why, and cargo names the target.
+        return Err(Failure::new(format!("{} failed", command.get_program().display())));
     }
     crate_costs::record(match Target::of(rest) {
         Target::Test | Target::Example => Purpose::Tests,
@@ -84,8 +85,7 @@ impl Target {
     }
 }
 
-fn commands(line: &[String]) -> Vec<Command> {
-    let Some((rustc, arguments)) = line.split_first() else { return Vec::new() };
+fn linting(rustc: &str, arguments: &[String]) -> Command {
     let strict = |program: &[&str], arguments: &[String], more: &[&str]| {
         let mut compiler = Command::new(program[0]);
         compiler.args(&program[1..]).args(arguments).arg("--deny=warnings").args(more);
@@ -94,20 +94,14 @@ fn commands(line: &[String]) -> Vec<Command> {
     let clippy =
         |arguments: &[String], more: &[&str]| strict(&["clippy-driver", rustc], arguments, more);
     match Target::of(arguments) {
-        Target::Question => vec![unchanged(rustc, arguments)],
+        Target::Question => unchanged(rustc, arguments),
         // The cores are optimised for the simulation. Cargo would optimise their own tests too, which takes much longer
         // than running them, and has no setting to prevent that.
-        Target::Test => {
-            vec![clippy(arguments, &["-Copt-level=0", FIXED_ADDRESS])]
-        }
-        Target::Untested => vec![clippy(arguments, &[])],
+        Target::Test => clippy(arguments, &["-Copt-level=0", FIXED_ADDRESS]),
+        Target::Untested => clippy(arguments, &[]),
         // No test runs an example, so it needs no machine code.
-        Target::Example => {
-            vec![clippy(&without(arguments, &["--emit="]), &["--emit=dep-info,metadata"])]
-        }
-        Target::Shipped => {
-            vec![strict(&[rustc], arguments, shortcuts(arguments)), rustdoc(arguments)]
-        }
+        Target::Example => clippy(&without(arguments, &["--emit="]), &["--emit=dep-info,metadata"]),
+        Target::Shipped => strict(&[rustc], arguments, shortcuts(arguments)),
     }
 }
 
@@ -127,19 +121,6 @@ fn unchanged(rustc: &str, arguments: &[String]) -> Command {
 
 fn is_for_browsers(arguments: &[String]) -> bool {
     value(arguments, "--target").is_some_and(|it| it.starts_with("wasm"))
-}
-
-/// Documents the target into a folder of its own beside cargo's output, for the sake of rustdoc's warnings.
-fn rustdoc(arguments: &[String]) -> Command {
-    let mut arguments = without(arguments, &["--emit=", "--json="]);
-    let name = value(&arguments, "--crate-name").unwrap_or_default().to_owned();
-    if let Some(at) = arguments.iter().position(|argument| argument == "--out-dir") {
-        arguments[at + 1] += &format!("/../doc/{name}");
-    }
-    let mut rustdoc = Command::new("rustdoc");
-    rustdoc.args(arguments).args(["--deny=warnings", "--document-private-items"]);
-    rustdoc.arg("--allow=rustdoc::private-intra-doc-links");
-    rustdoc
 }
 
 /// The argument that follows `flag`.
@@ -168,8 +149,7 @@ mod tests {
         let line = format!("rustc --crate-name a a.rs {kind} --emit=dep-info,link --out-dir {out}");
         let line: Vec<String> = line.split(' ').map(str::to_owned).collect();
         assert!(is_called_for(&line));
-        let mut steps = commands(&line).into_iter();
-        let outcome = steps.try_for_each(|mut step| capture(step.current_dir(&root)).map(drop));
+        let outcome = capture(linting(&line[0], &line[1..]).current_dir(&root)).map(drop);
         let files = fs::read_dir(root.join(out)).unwrap();
         let mut files: Vec<_> =
             files.map(|file| file.unwrap().file_name().into_string().unwrap()).collect();
@@ -200,9 +180,9 @@ mod tests {
         for target in
             ["--crate-name app --target wasm32-unknown-unknown", "--crate-name build_script_build"]
         {
-            let line = format!("rustc {target} --out-dir deps");
-            let commands = commands(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
-            assert_eq!(commands[0].get_program(), "clippy-driver", "{target}");
+            let line = format!("{target} --out-dir deps");
+            let command = linting("rustc", &line.split(' ').map(str::to_owned).collect::<Vec<_>>());
+            assert_eq!(command.get_program(), "clippy-driver", "{target}");
         }
     }
 
@@ -213,17 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_link_in_a_comment_fails_libraries_and_programs() {
-        for kind in ["--crate-type lib", "--crate-type bin"] {
-            let said = compile("/// See [`gone`].\npub fn main() {}", kind, "deps").unwrap_err();
-            assert!(said.contains("unresolved link to `gone`"), "{kind}: {said}");
-        }
-    }
-
-    #[test]
     fn questions_about_the_compiler_go_to_the_compiler() {
-        let lines: Vec<_> =
-            commands(&["/bin/rustc".into(), "-vV".into()]).iter().map(line).collect();
-        assert_eq!(lines, ["/bin/rustc -vV"]);
+        assert_eq!(line(&linting("/bin/rustc", &["-vV".into()])), "/bin/rustc -vV");
     }
 }

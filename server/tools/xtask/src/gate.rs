@@ -163,10 +163,21 @@ fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
         )
     })?;
     if scope == Scope::All {
+        run.step("links in comments", || run.execute(&documentation(workspace)))?;
         run.step("heavy programs", || heavy_materials(workspace))?;
         costs.measure(|| run.step("heavy tests", || run.execute(&tests("heavy"))))?;
     }
     Ok(())
+}
+
+/// Rustdoc reads every trait implementation of every dependency for each crate, which is too slow for CI.
+fn documentation(workspace: &Workspace) -> Command {
+    let mut cargo = workspace.cargo();
+    cargo
+        .args(["doc", "--quiet", "--no-deps", "--lib", "--document-private-items"])
+        .args(WORKSPACE);
+    cargo.env("RUSTDOCFLAGS", "--deny=warnings --allow=rustdoc::private-intra-doc-links");
+    cargo
 }
 
 fn lints(run: &Run<'_>) -> Result<()> {
