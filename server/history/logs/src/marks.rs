@@ -39,7 +39,7 @@ impl<'a> Marks<'a> {
     /// Opens a file of `size` bytes. It ignores what a full disk or a power loss leaves at the end: half a mark, or zeros.
     pub fn open(read: ReadAt<'a>, size: u64) -> io::Result<Self> {
         let mut marks = Self { read, count: size / Mark::BYTES };
-        while marks.count > 0 && marks.last()?.micros == 0 {
+        while marks.count > 0 && marks.last()?.micros <= marks.last_of(marks.count - 1)?.micros {
             marks.count -= 1;
         }
         Ok(marks)

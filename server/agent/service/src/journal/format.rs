@@ -34,10 +34,6 @@ const LEGACY_HEADER: usize = 8;
 /// Maximum length of a valid record; a greater length means that the file is damaged.
 const MAX_RECORD: usize = 32 << 20;
 
-/// Disk sector size. After a power loss, data that never reached the disk reads as zeros, and those zeros start at a
-/// sector boundary.
-const SECTOR: usize = 512;
-
 /// The contents of a file.
 #[derive(Debug, PartialEq)]
 pub(super) struct Content {
@@ -173,12 +169,11 @@ fn read(body: &[u8], offset: usize) -> Result<Record, Unreadable> {
         .map_err(|error| Unreadable::Unknown { offset, reason: error.to_string() })
 }
 
-/// Whether the `invalid` bytes never reached the disk: the file ends in zeros from their start, or from a sector boundary
-/// among them. Zeros that begin later do not explain what is wrong with these bytes.
+/// Whether the `invalid` bytes never reached the disk: the file ends in zeros from somewhere among them.
+/// Zeros that begin later do not explain what is wrong with these bytes.
 fn is_unwritten(bytes: &[u8], invalid: Range<usize>) -> bool {
     let zeros_from = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
-    zeros_from <= invalid.start
-        || zeros_from.next_multiple_of(SECTOR) < invalid.end.min(bytes.len())
+    zeros_from <= invalid.start || zeros_from < invalid.end.min(bytes.len())
 }
 
 fn read_u32(bytes: &[u8], at: usize) -> u32 {

@@ -133,4 +133,18 @@ mod tests {
         assert_eq!(stored.count_while(|mark| mark == Mark::default()).unwrap(), 999);
         assert_eq!(stored.last().unwrap(), Mark { length: 2_023, micros: 5_000 });
     }
+
+    #[test]
+    fn a_last_mark_that_is_cut_or_zeroed_at_any_length_is_dropped() {
+        let runs = tempfile::tempdir().unwrap();
+        let sandbox = runs.path().join("run");
+        let [first, last] = [1, 2].map(|it| Mark { length: it, micros: (1 << 50) + it });
+        // The last byte of a time is zero anyway.
+        for (length, size) in (0..15).flat_map(|it| [(it, it), (it, 16)]) {
+            let torn =
+                [&first.to_bytes(), &last.to_bytes()[..length], &vec![0; size - length]].concat();
+            fs::write(path(&sandbox, Stream::Stdout), torn).unwrap();
+            assert_eq!(open(&sandbox, Stream::Stdout).unwrap().last().unwrap(), first, "{length}");
+        }
+    }
 }

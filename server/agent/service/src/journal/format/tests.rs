@@ -10,6 +10,8 @@ use super::*;
 /// A journal in the legacy format, with an agent, a framework, a running task and a killed task.
 const LEGACY_JOURNAL: &[u8] = include_bytes!("first-form.journal");
 
+const SECTOR: usize = 512;
+
 fn acknowledged(task: &str, uuid: u8) -> Record {
     Record::V1(Entry::Acknowledged {
         framework: "F".into(),
@@ -124,18 +126,16 @@ fn an_unfinished_last_write_of_any_length_is_dropped() {
 }
 
 #[test]
-fn a_last_record_is_dropped_wherever_an_unwritten_sector_begins_in_it() {
-    let mut torn = 0;
-    for padding in 1..SECTOR {
-        let records = [acknowledged(&"a".repeat(padding), 1), acknowledged("last", 7)];
-        let (start, mut bytes) = (file(&records[..1], 1).len(), file(&records, 1));
-        if (start..bytes.len()).contains(&SECTOR) {
-            bytes[SECTOR..].fill(0);
-            assert_eq!(decode(&bytes).map(|it| it.valid_length), Ok(start), "{padding}");
-            torn += 1;
+fn a_last_write_that_is_cut_or_zeroed_at_any_length_is_dropped() {
+    let records = some_records();
+    let (before, whole) = (&records[..records.len() - 1], file(&records, 1));
+    let expected = || Ok(Content { records: before.to_vec(), valid_length: file(before, 1).len() });
+    for length in file(before, 1).len()..whole.len() {
+        for size in length..=whole.len() {
+            let bytes = [&whole[..length], &vec![0; size - length]].concat();
+            assert_eq!(decode(&bytes), expected(), "{length} of {size} bytes are written");
         }
     }
-    assert_eq!(torn, encode(&[acknowledged("last", 7)]).len());
 }
 
 #[test]
