@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::volumes::Activity;
+use crate::volumes::{Activity, Doubt};
 
 /// `GET` returns [`Attention`], on both ports. `app=ID` and `agent=ID` narrow it; the id of a group selects its apps.
 pub const PATH: &str = "/ekiden/v1/attention";
@@ -288,8 +288,27 @@ pub enum Cause {
         /// The host name of the volume's agent.
         host: String,
     },
-    /// The schedule has been missed twice in a row.
+    /// No instance may start on a volume.
+    VolumeDoubted {
+        /// The host name of its agent.
+        host: String,
+        /// Why.
+        doubt: Doubt,
+    },
+    /// A volume that no instance uses may have writes that exist nowhere else, until somebody gives or deletes it.
+    VolumeLeftOver {
+        /// The host name of its agent.
+        host: String,
+        /// Its id; `None` for a second copy of a disk, which has none of its own.
+        volume: Option<String>,
+        /// When the snapshot was taken that has replaced it. The writes are from then until the concern began.
+        snapshot_ms: Option<u64>,
+    },
+    /// The schedule has been missed twice in a row, or a volume has neither a schedule nor a snapshot.
     SnapshotOverdue {
+        /// Compat: the second case is common, and an older `ekiden status` would fail at a cause of its own.
+        #[serde(default)]
+        is_unscheduled: bool,
         /// When the latest snapshot was taken, if there is one.
         snapshot_ms: Option<u64>,
     },
@@ -470,6 +489,9 @@ pub enum Fix {
     },
     /// Look at the app's volumes on an agent.
     SeeVolumes {
+        /// The id of a volume for which to set a schedule there.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        schedule: Option<String>,
         /// Its host name.
         host: String,
     },

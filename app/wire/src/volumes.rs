@@ -111,6 +111,13 @@ pub enum Reason {
     Restored,
 }
 
+impl Reason {
+    /// Whether such a volume is deleted when its time is up: a person has given it up, or all of it is elsewhere too.
+    pub const fn expires(self) -> bool {
+        matches!(self, Self::Destroyed | Self::Wiped | Self::Moved | Self::Restored)
+    }
+}
+
 /// The body of `POST /ekiden/v1/volumes/ID/give`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -164,6 +164,15 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
             )
         }
         Cause::CopyFailed { of, host } => volumes::failed(lang, *of, host),
+        Cause::VolumeDoubted { host, .. } => {
+            say!(lang, "cannot use its data on {host}", "无法使用 {host} 上的数据")
+        }
+        Cause::VolumeLeftOver { host, .. } => {
+            say!(lang, "has unused data on {host}", "在 {host} 上有未使用的数据")
+        }
+        Cause::SnapshotOverdue { is_unscheduled: true, .. } => {
+            say!(lang, "has its data on one machine only", "的数据只在一台机器上")
+        }
         Cause::SnapshotOverdue { .. } => say!(lang, "is overdue for a snapshot", "的快照已逾期"),
         Cause::Moving { host, .. } => say!(lang, "is moving away from {host}", "正在迁出 {host}"),
         Cause::MayLeaveData { .. } => {
@@ -269,7 +278,11 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             say!(lang, "A snapshot is being restored.", "正在恢复快照。")
         }
         Cause::VolumeLost { snapshot_ms, .. } => volumes::after_loss(lang, *snapshot_ms, now_ms),
-        Cause::SnapshotOverdue { snapshot_ms } => volumes::latest(lang, *snapshot_ms, now_ms),
+        Cause::VolumeDoubted { doubt, .. } => volumes::doubted(lang, *doubt),
+        Cause::VolumeLeftOver { volume, snapshot_ms, .. } => {
+            volumes::left_over(lang, volume.as_deref(), snapshot_ms.zip(concern.since_ms))
+        }
+        Cause::SnapshotOverdue { snapshot_ms, .. } => volumes::latest(lang, *snapshot_ms, now_ms),
         Cause::Moving { to: Some(to), .. } => say!(lang, "It goes to {to}.", "目标节点为 {to}。"),
         Cause::Moving { .. } => {
             say!(lang, "It waits for an agent with room.", "正在等待有空间的节点。")

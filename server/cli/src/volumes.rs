@@ -1,25 +1,23 @@
 //! `ekiden volume`: lists, copies and deletes persistent volumes through Marathon's API.
 
 mod tables;
+pub(crate) mod warnings;
+mod work;
 
-use std::time::Duration;
-
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, ensure};
 use host::text::inert;
 use http::Method;
 use model::PathId;
 use volumes_core::copies::check_protection;
 use wire::volumes::{
-    Activity, Key, List, Move, PATH, PROTECTION_PATH, Protection, Restore, Snapshots, Volume,
+    DEFAULT_PROTECTION_PATH, Give, Key, List, Move, PATH, PROTECTION_PATH, Protection, Restore,
+    Snapshots, Volume,
 };
 
+use self::work::{Work, begin};
 use crate::Client;
 use crate::cluster::Prefer;
-use crate::flags::{Lasting, Protect, VolumeCommand, VolumeFlags};
-
-const POLL: Duration = Duration::from_millis(500);
-/// How many polls in a row may fail, as they do during a failover.
-const MAX_FAILED_POLLS: u32 = 60;
+use crate::flags::{Protect, VolumeCommand, VolumeFlags};
 
 /// Runs the command and returns what to print.
 pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<String> {
@@ -39,18 +37,28 @@ pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<
         VolumeCommand::List { which, format } => {
             format.show(list(client, which.as_deref()).await?.as_slice(), tables::volumes)
         }
-        VolumeCommand::Snapshot(of) => {
-            begin(client, &of, Activity::Snapshot, &Restore::default()).await
+        VolumeCommand::Snapshot { of, new_repository } => {
+            begin(client, &of, Work::Snapshot { new_repository }).await
+        }
+        VolumeCommand::Verify(of) => begin(client, &of, Work::Verify).await,
+        VolumeCommand::Give { volume, app, replace } => give(client, &volume, &app, replace).await,
+        VolumeCommand::Accept(it) => {
+            call(Method::POST, &it.volume, "/accept").await?;
+            Ok("The instance goes on with this data.\n".to_owned())
+        }
+        VolumeCommand::Wipe(it) => {
+            call(Method::POST, &it.volume, "/wipe").await?;
+            Ok("The instance is replaced. `ekiden volume list` shows for how long its volumes are kept.\n".to_owned())
         }
         VolumeCommand::Restore { of, snapshot, app, host, machine_is_off } => {
             check_host(&cluster.masters(), host.as_deref()).await?;
             let restore =
                 Restore { snapshot, app: app.map(|it| it.to_string()), host, machine_is_off };
-            begin(client, &of, Activity::Restore, &restore).await
+            begin(client, &of, Work::Restore(restore)).await
         }
         VolumeCommand::Move { of, host } => {
             check_host(&cluster.masters(), host.as_deref()).await?;
-            begin(client, &of, Activity::Move, &Restore { host, ..Restore::default() }).await
+            begin(client, &of, Work::Move(Move { host })).await
         }
         VolumeCommand::Cancel(it) => {
             call(Method::POST, &it.volume, "/cancel").await.map(|_| "Cancelled.\n".to_owned())
@@ -116,76 +124,23 @@ fn choose(mut all: Vec<Volume>, which: &str) -> Result<Volume> {
     Ok(all.swap_remove(0))
 }
 
-/// Begins a snapshot, a move or a restore, and waits for its end.
-async fn begin(
+async fn give(
     client: &Client,
-    of: &Lasting,
-    activity: Activity,
-    wish: &Restore,
+    volume: &str,
+    app: &PathId,
+    replace: Option<String>,
 ) -> Result<String> {
     let all = list(client, None).await?;
-    let before = choose(all.clone(), &of.chosen.volume)?;
-    let path = |action| format!("{PATH}/{}/{action}", before.id);
-    match activity {
-        Activity::Restore => client.send(Method::POST, &path("restore"), wish).await?,
-        Activity::Move => {
-            client.send(Method::POST, &path("move"), &Move { host: wish.host.clone() }).await?
-        }
-        _ => client.call(Method::POST, &path("snapshots"), Vec::new()).await?,
-    };
-    if of.no_wait {
-        return Ok("It has begun; `ekiden volume list` shows how it goes on.\n".to_owned());
-    }
-    let (after, now) = ended(client, &before.id, activity).await?;
-    let is_new =
-        |it: &&wire::volumes::Problem| it.of == activity && !before.copies.problems.contains(it);
-    if let Some(problem) = after.copies.problems.iter().find(is_new) {
-        bail!("{}", inert(&problem.message));
-    }
-    if activity == Activity::Snapshot {
-        let taken = after.copies.latest.filter(|it| Some(it) != before.copies.latest.as_ref());
-        return Ok(tables::snapshots(&[taken.context("the snapshot has been given up")?]));
-    }
-    let is_result = |it: &Volume| {
-        it.app == *wish.app.as_ref().unwrap_or(&before.app)
-            && all.iter().all(|old| old.id != it.id)
-            && it.state != wire::volumes::State::Deleting
-    };
-    let new: Vec<_> = now.into_iter().filter(is_result).collect();
-    ensure!(!new.is_empty(), "it has been cancelled");
-    Ok(tables::volumes(&new))
-}
-
-/// Waits until `activity` is over for a volume. Returns that, and all volumes.
-async fn ended(client: &Client, id: &str, activity: Activity) -> Result<(Volume, Vec<Volume>)> {
-    let mut failures = 0;
-    loop {
-        tokio::time::sleep(POLL).await;
-        let all = match list(client, None).await {
-            Ok(all) => all,
-            Err(_) if failures < MAX_FAILED_POLLS => {
-                failures += 1;
-                continue;
-            }
-            Err(error) => {
-                return Err(error.context("it has begun, but its end could not be awaited"));
-            }
-        };
-        failures = 0;
-        let volume = all.iter().find(|it| it.id == id).context("the volume has been deleted")?;
-        let is_busy = if activity == Activity::Snapshot {
-            volume.copies.is_taking
-        } else {
-            volume.copies.transfer.is_some()
-        };
-        if !is_busy {
-            return Ok((volume.clone(), all));
-        }
-    }
+    let replace = replace.map(|it| choose(all.clone(), &it)).transpose()?.map(|it| it.id);
+    let path = format!("{PATH}/{}/give", choose(all, volume)?.id);
+    client.send(Method::POST, &path, &Give { app: app.to_string(), replace }).await?;
+    Ok(tables::volumes(&list(client, Some(app.as_str())).await?))
 }
 
 async fn protect(client: &Client, change: Protect) -> Result<String> {
-    let path = format!("{PROTECTION_PATH}{}", change.app);
+    let path = change
+        .app
+        .map_or_else(|| DEFAULT_PROTECTION_PATH.to_owned(), |it| format!("{PROTECTION_PATH}{it}"));
     let old: Protection = client.get(&path).await?;
     let new = Protection {
         every_seconds: change.every.map_or(old.every_seconds, |it| it.0),
@@ -194,6 +149,8 @@ async fn protect(client: &Client, change: Protect) -> Result<String> {
         max_pause_seconds: change.max_pause.unwrap_or(old.max_pause_seconds),
         move_on_drain: change.move_on_drain.unwrap_or(old.move_on_drain),
         restore_on_loss: change.restore_on_loss.unwrap_or(old.restore_on_loss),
+        restore_after_seconds: change.restore_after.map_or(old.restore_after_seconds, |it| it.0),
+        max_loss_seconds: change.max_loss.map_or(old.max_loss_seconds, |it| it.0),
     };
     if new != old {
         check_protection(&new)?;

@@ -140,7 +140,10 @@ impl<'a> Parts<'a> {
 
     fn manage_machines(&self, master: &master_service::MasterHandle) -> Router {
         let routes = |it: &Machines| {
-            it.routes().merge(master_service::node_routes(it.clone(), master.clone()))
+            let session = self.node.session();
+            let volumes =
+                Arc::new(move |agent: &_| marathon_service::recorded_volumes(&session, agent));
+            it.routes().merge(master_service::node_routes(it.clone(), master.clone(), volumes))
         };
         self.machines.as_ref().map(routes).unwrap_or_default()
     }

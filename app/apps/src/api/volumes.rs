@@ -26,8 +26,13 @@ pub const PROTECT: &str = "protect-volume";
 pub const SNAPSHOT: &str = "snapshot-volume";
 /// Of the one that cancels a move or a restore.
 pub const CANCEL: &str = "cancel-transfer";
+/// Of the one that checks the repositories.
+pub const VERIFY: &str = "verify-volume";
+/// Of the dialog and form that let an instance go on with older data.
+pub const ACCEPT: &str = "accept-volume";
 /// All forms that [`change`] reads.
-pub const FORMS: [&str; 8] = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, SNAPSHOT, CANCEL];
+pub const FORMS: [&str; 10] =
+    [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, SNAPSHOT, CANCEL, VERIFY, ACCEPT];
 
 /// What happens to a volume. It is complete, so that the start page needs no code to put it together.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -83,6 +88,8 @@ pub fn change(lang: Lang, action: &str, field: Field<'_>) -> Result<Change, &'st
             (("PUT", path, json(&protection(copy, field)?)), copy.protected.to_owned())
         }
         SNAPSHOT => (post("snapshots", None), copy.taking.to_owned()),
+        VERIFY => (post("verify", None), copy.verifying.to_owned()),
+        ACCEPT => (post("accept", None), copy.accepted.to_owned()),
         CANCEL => (post("cancel", None), copy.cancelled.to_owned()),
         _ => return Err(words.gone),
     };
@@ -122,6 +129,8 @@ fn protection(words: &CopyWords, field: Field<'_>) -> Result<Protection, &'stati
         max_pause_seconds: pause.ok_or(words.bad_pause)?,
         move_on_drain: is_on("move_on_drain"),
         restore_on_loss: is_on("restore_on_loss"),
+        restore_after_seconds: number("restore_after"),
+        max_loss_seconds: number("max_loss"),
     };
     match protection {
         Protection { copies: 0, offsite: false, .. } => Err(words.needs_place),

@@ -4,7 +4,7 @@ use kit::boot::Lang;
 use kit::i18n::attention::roughly;
 use kit::i18n::phrases::duration;
 use kit::{say, words};
-use wire::volumes::{Activity, LEASE_SECONDS, Snapshot, Step, Transfer, Volume};
+use wire::volumes::{Activity, Doubt, LEASE_SECONDS, Snapshot, Step, Transfer, Volume};
 
 words! {
     /// Strings for the snapshots, moves and restores of volumes.
@@ -25,6 +25,18 @@ words! {
         thinning: "Kept are the newest 5, the newest 10 taken by hand, and the newest of each of the last 24 hours, 7 days and 4 weeks that have one.", "保留规则：最新的 5 个、最新的 10 个手动快照，以及最近有快照的 24 个小时、7 天和 4 周中各自最新的一个。";
         take: "Take snapshot", "创建快照";
         taking: "Taking a snapshot…", "正在创建快照…";
+        verify: "Verify", "校验";
+        verifying: "Reading all snapshots…", "正在读取所有快照…";
+        checked: "Last checked", "上次校验";
+        accept: "Accept…", "接受…";
+        accept_title: "Accept Older Data", "接受较旧的数据";
+        accept_help: "The instance starts on this volume, and so without the newer writes. If those turn up later, they are kept aside.", "实例将使用此卷启动，不包含较新的写入。若这些数据日后出现，会另行保留。";
+        accepted: "The instance goes on with this data.", "实例将使用这些数据继续运行。";
+        restore_after: "Before that, wait for the machine", "自动恢复前等待机器的时间";
+        at_once: "Only until its lease has ended", "仅等到租约结束";
+        max_loss: "Most writes that this may lose", "自动恢复最多可丢失的写入时长";
+        max_loss_help: "If the latest snapshot is older, a person decides.", "若最近的快照更旧，则由人工决定。";
+        no_limit: "No limit", "不限";
         cancel_move: "Cancel move", "取消迁移";
         cancel_restore: "Cancel restore", "取消恢复";
         cancelled: "Cancelled. The instance keeps its present data.", "已取消，实例继续使用现有数据。";
@@ -39,7 +51,7 @@ words! {
         restore_loses: "What was written after this snapshot is not in the restored data.", "该快照之后写入的内容不在恢复的数据中。";
         restore_where: "Restore it", "恢复到";
         in_place: "In place", "原实例";
-        in_place_help: "The instance runs during the copy, and then restarts with the restored data. Its present data is kept for a while.", "复制期间实例继续运行，随后使用恢复的数据重启。现有数据会保留一段时间。";
+        in_place_help: "The instance runs during the copy, and then restarts with the restored data. Its present data is kept until you delete it.", "复制期间实例继续运行，随后使用恢复的数据重启。现有数据会保留至手动删除。";
         in_place_lost: "The instance starts on another agent. If the lost machine returns, its data is kept aside.", "实例将在另一个节点上启动。若失联的机器恢复，其上的数据会另行保留。";
         other_app: "Into another application", "另一个应用";
         other_app_help: "One that does not exist is created as a copy with 0 instances; scale it up to run it. If all instances have data already, the result is a kept volume that you can give.", "若应用不存在，会复制出一个实例数为 0 的应用，扩容后即可运行。若其所有实例都已有数据，结果将是一个保留的卷，可再交给应用。";
@@ -111,6 +123,17 @@ pub fn failed(lang: Lang, activity: Activity) -> String {
         Activity::Move => say!(lang, "Move failed", "迁移失败"),
         Activity::Restore => say!(lang, "Restore failed", "恢复失败"),
         Activity::Lease => say!(lang, "Lease failed", "租约失败"),
+        Activity::Check => say!(lang, "Check failed", "校验失败"),
+        Activity::Listing => say!(lang, "Off-site snapshots unknown", "异地快照未知"),
+    }
+}
+
+pub fn doubt(lang: Lang, doubt: Doubt) -> String {
+    match doubt {
+        Doubt::Unheard => say!(lang, "Not heard since the restore", "恢复备份后尚无响应"),
+        Doubt::Missing => say!(lang, "Folder missing", "目录丢失"),
+        Doubt::Outdated => say!(lang, "Disk outdated", "磁盘数据已过时"),
+        Doubt::Superseded => say!(lang, "Superseded", "已被取代"),
     }
 }
 

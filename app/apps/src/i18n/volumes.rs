@@ -63,8 +63,8 @@ pub fn outlook(lang: Lang, state: State, is_lost: bool, now_ms: u64) -> String {
         State::Kept { reason: Reason::Lost, .. } if is_lost => {
             say!(
                 lang,
-                "Restored elsewhere; kept until its machine is back",
-                "已在别处恢复；保留至机器恢复"
+                "Restored elsewhere; kept until you delete it",
+                "已在别处恢复；保留至手动删除"
             )
         }
         State::Kept { reason, until_ms, .. } => {

@@ -4,15 +4,15 @@ use console_data::{VolumeChoice, escape};
 use kit::boot::{Boot, ConsoleKind, Now};
 use kit::components::{FormFields, Icon, Modal, Status, TimeAgo, Toasts, Tone, exact_and_ago};
 use kit::format;
-use kit::i18n::attention::volumes::after_loss;
+use kit::i18n::attention::volumes::{after_loss, doubted};
 use kit::link::Link;
 use kit::live::Rows;
 use kit::viewer;
 use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
-use wire::volumes::{Copies, Problem, Snapshot, State, Volume};
+use wire::volumes::{Copies, Doubt, Problem, Snapshot, State, Volume};
 
-use crate::api::volumes::{self, CANCEL, MOVE, PROTECT, RESTORE, SNAPSHOT, tag};
+use crate::api::volumes::{self, ACCEPT, CANCEL, MOVE, PROTECT, RESTORE, SNAPSHOT, VERIFY, tag};
 use crate::api::{Change, send};
 use crate::i18n::AppWords;
 use crate::i18n::copies::{self as say, CopyWords};
@@ -27,11 +27,13 @@ pub(super) fn actions(Volume { state, copies, .. }: &Volume) -> Vec<Action> {
         Some(transfer) if transfer.snapshot.is_some() => vec![(CANCEL, words.cancel_restore)],
         Some(_) => vec![(CANCEL, words.cancel_move)],
         None => {
-            let can_move = state.is_held() && !copies.is_lost;
+            let can_move = state.is_held() && !copies.is_lost && copies.doubt.is_none();
+            let is_behind = matches!(copies.doubt, Some(Doubt::Outdated | Doubt::Superseded));
             let can_restore = copies.latest.is_some() && *state != State::Deleting;
             let all = [
                 can_move.then_some((MOVE, words.move_)),
                 can_restore.then_some((RESTORE, words.restore)),
+                (state.is_held() && is_behind).then_some((ACCEPT, words.accept)),
             ];
             all.into_iter().flatten().collect()
         }
@@ -114,7 +116,11 @@ pub(super) fn last_snapshot(Volume { id, app, state, copies, .. }: &Volume) -> A
 /// The latest problem in a few words. The volume's panel has the messages.
 pub(super) fn trouble(copies: &Copies) -> AnyView {
     let latest = copies.problems.iter().max_by_key(|it| it.at_ms);
-    let text = latest.map(|it| say::failed(Boot::here().lang, it.of));
+    let lang = Boot::here().lang;
+    let text = copies
+        .doubt
+        .map(|it| say::doubt(lang, it))
+        .or_else(|| latest.map(|it| say::failed(lang, it.of)));
     let text = text.or_else(|| copies.is_overdue.then(|| CopyWords::here().overdue.to_owned()));
     let title = latest.map(|it| it.message.clone());
     text.map(|text| view! { <span class="sub is-danger" title=title data-testid="trouble"><Icon name="warn"/>" "{text}</span> }).into_any()
@@ -195,11 +201,19 @@ pub(super) fn panel(chosen: Memo<Option<VolumeChoice>>) -> AnyView {
     let title = move || {
         volume.get().map(|it| view! { <h2>{it.name.clone()}" "<span class="n mono">{tag(&it.id).to_owned()}</span></h2><span class="muted">{say::whose(lang, &it)}</span> })
     };
-    let readable =
-        id_if(|it| it.state.is_held() && viewer::may_deploy(&it.app) && !it.copies.is_lost);
+    let readable = id_if(|it| {
+        it.state.is_held()
+            && viewer::may_deploy(&it.app)
+            && !it.copies.is_lost
+            && it.copies.doubt.is_none()
+    });
     let take = move || readable.get().map(|id| at_once((SNAPSHOT, words.take), id));
     let edit = move || own.get().map(|id| opener((PROTECT, words.edit_schedule), "btn sm", id));
-    let taking = move || volume.get().filter(|it| it.copies.is_taking).map(|_| words.taking);
+    let saved = id_if(|it| it.copies.snapshots > 0);
+    let verify =
+        move || saved.get().and(readable.get()).map(|id| at_once((VERIFY, words.verify), id));
+    let taking = move || volume.get().map(|it| activity(&it.copies));
+    let doubt = move || volume.get().filter(|it| it.state.is_held())?.copies.doubt.map(doubt);
     let problems =
         Memo::new(move |_| volume.get().map(|it| it.copies.problems).unwrap_or_default());
     let none = move || {
@@ -209,7 +223,8 @@ pub(super) fn panel(chosen: Memo<Option<VolumeChoice>>) -> AnyView {
     };
     view! {
         <section class="panel snapshots" id="volume" data-testid="volume-panel" hidden=move || any.get().is_none()>
-            <div class="panel-head">{title}<span class="grow"></span><span class="muted" role="status">{taking}</span><div class="row">{take}{edit}</div></div>
+            <div class="panel-head">{title}<span class="grow"></span><span class="muted" role="status">{taking}</span><div class="row">{take}{verify}{edit}</div></div>
+            {doubt}
             {move || problems.get().into_iter().map(problem).collect_view()}
             <div class="scroll">
                 <table class="tbl to-cards" data-testid="table-snapshots">
@@ -227,6 +242,27 @@ pub(super) fn panel(chosen: Memo<Option<VolumeChoice>>) -> AnyView {
             {none}
             <p class="panel-foot">{words.thinning}</p>
         </section>
+    }
+    .into_any()
+}
+
+fn activity(copies: &Copies) -> AnyView {
+    let words = CopyWords::here();
+    match copies.checked_ms {
+        _ if copies.is_taking => words.taking.into_any(),
+        _ if copies.is_checking => words.verifying.into_any(),
+        Some(at) => view! { {words.checked}" "<TimeAgo at=Some(at.unsigned_abs())/> }.into_any(),
+        None => ().into_any(),
+    }
+}
+
+fn doubt(doubt: Doubt) -> AnyView {
+    let lang = Boot::here().lang;
+    view! {
+        <div class="banner danger" data-testid="doubt">
+            <Icon name="warn"/>
+            <div class="grow"><b>{say::doubt(lang, doubt)}</b><p>{doubted(lang, doubt)}</p></div>
+        </div>
     }
     .into_any()
 }

@@ -4,6 +4,7 @@ use console_data::VolumeChoice;
 use kit::boot::{Boot, Now};
 use kit::components::{Modal, zone};
 use kit::format;
+use kit::i18n::phrases::duration;
 use leptos::prelude::*;
 use wire::volumes::{Protection, Snapshot, Volume};
 
@@ -59,28 +60,44 @@ pub(super) fn move_(choice: &VolumeChoice) -> AnyView {
 
 pub(super) fn protection(volume: &Volume) -> AnyView {
     let (lang, words, now) = (Boot::here().lang, CopyWords::here(), volume.copies.protection);
-    let mut schedules: Vec<_> = SCHEDULES.into_iter().chain(now.every_seconds).collect();
-    schedules.sort_unstable();
-    schedules.dedup();
-    let schedules = schedules.into_iter().map(|it| view! { <option value=it.to_string() selected=now.every_seconds == Some(it)>{say::every(lang, it)}</option> });
-    let every = view! {
-        <select class="in" id="field-every" name="every" autofocus=true>
-            <option value="">{words.by_hand_only}</option>
-            {schedules.collect_view()}
-        </select>
-    };
+    let every = times("every", now.every_seconds, words.by_hand_only, &|it| say::every(lang, it));
+    let length = |it| duration(lang, u64::from(it) * 1_000);
+    let after = times("restore_after", now.restore_after_seconds, words.at_once, &length);
+    let loss = times("max_loss", now.max_loss_seconds, words.no_limit, &length);
     let counts = (0..=Protection::MAX_COPIES).map(|it| view! { <option value=it.to_string() selected=now.copies == it>{it.to_string()}</option> });
     let copies = view! { <select class="in" id="field-copies" name="copies">{counts.collect_view()}</select> };
     let pause = view! { <input class="in" id="field-pause" name="pause" inputmode="numeric" aria-describedby="help-pause" value=now.max_pause_seconds.to_string()/> };
     let check = |name, is_on, text, help: &str| tick("checkbox", (name, "true"), is_on, text, help);
     view! {
         <input type="hidden" name="subject" value=volume.app.clone()/>
-        {field("every", words.snapshots, every.into_any(), "")}
+        {field("every", words.snapshots, every, "")}
         {field("copies", words.copies, copies.into_any(), "")}
         {check("offsite", now.offsite, words.keep_offsite, words.offsite_help)}
         {field("pause", words.pause, pause.into_any(), words.pause_help)}
         {check("move_on_drain", now.move_on_drain, words.move_on_drain, words.move_on_drain_help)}
         {check("restore_on_loss", now.restore_on_loss, words.restore_on_loss, &say::lease_warning(lang))}
+        {field("restore_after", words.restore_after, after, "")}
+        {field("max_loss", words.max_loss, loss, words.max_loss_help)}
+    }
+    .into_any()
+}
+
+/// A choice among the usual times, the present one, and none.
+fn times(
+    name: &'static str,
+    present: Option<u32>,
+    none: &'static str,
+    text: &dyn Fn(u32) -> String,
+) -> AnyView {
+    let mut all: Vec<_> = SCHEDULES.into_iter().chain(present).collect();
+    all.sort_unstable();
+    all.dedup();
+    let options = all.into_iter().map(|it| view! { <option value=it.to_string() selected=present == Some(it)>{text(it)}</option> });
+    view! {
+        <select class="in" id=format!("field-{name}") name=name autofocus=name == "every">
+            <option value="">{none}</option>
+            {options.collect_view()}
+        </select>
     }
     .into_any()
 }

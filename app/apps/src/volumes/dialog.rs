@@ -6,7 +6,7 @@ use kit::components::{Modal, dialog_field};
 use leptos::prelude::*;
 
 use super::copy_fields;
-use crate::api::volumes::{self, DELETE, GIVE, MOVE, PROTECT, RESTORE, WIPE, tag};
+use crate::api::volumes::{self, ACCEPT, DELETE, GIVE, MOVE, PROTECT, RESTORE, WIPE, tag};
 use crate::change_form::ChangeForm;
 use crate::i18n::copies::CopyWords;
 use crate::i18n::phrases;
@@ -22,7 +22,7 @@ pub(super) fn VolumeDialogs(
     let (kind, id) = (modal.value("modal"), modal.value("subject"));
     // Live updates must neither rebuild an open dialog nor close it.
     let open = Memo::new(move |last: Option<&Option<(&str, VolumeChoice)>>| {
-        let action = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT]
+        let action = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, ACCEPT]
             .into_iter()
             .find(|it| *it == kind.get())?;
         let shown = last.and_then(|it| Some(it.as_ref()?.1.clone()));
@@ -48,6 +48,7 @@ fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<A
         }
         RESTORE if choice.snapshots.is_empty() => (copy.restore_title, help(copy.no_snapshot)),
         RESTORE => (copy.restore_title, copy_fields::restore(choice, volume)),
+        ACCEPT => (copy.accept_title, help(copy.accept_help)),
         MOVE => (copy.move_title, copy_fields::move_(choice)),
         PROTECT => (copy.protect_title, copy_fields::protection(volume)),
         _ => (words.wipe_title, help(&say::wipe_help(lang, keep_ms))),
@@ -71,7 +72,7 @@ fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<A
         volumes::change(lang, action, &dialog_field).map(|change| vec![change])
     });
     let form = view! {
-        <ChangeForm action=action title=title read=read is_dangerous=matches!(action, WIPE | DELETE | RESTORE)>
+        <ChangeForm action=action title=title read=read is_dangerous=matches!(action, WIPE | DELETE | RESTORE | ACCEPT)>
             <input type="hidden" name="volume" value=id/>
             <p class="named-volumes"><b>{app}</b>{lines.collect_view()}</p>
             {fields}

@@ -100,9 +100,14 @@ fn key(concern: &Concern) -> String {
     let aspect = match &concern.cause {
         Cause::CopyFailed { of, .. } => return format!("{name} copy-{}", *of as u8),
         Cause::Moving { host, .. } => return format!("{name} leaves {host}"),
+        Cause::VolumeLeftOver { host, volume, .. } => {
+            return name + volume.as_ref().unwrap_or(host);
+        }
         Cause::SnapshotOverdue { .. } => " overdue",
         Cause::NoPlace { .. } => " place",
-        Cause::Unreachable { .. } | Cause::VolumeLost { .. } => " unreachable",
+        Cause::Unreachable { .. } | Cause::VolumeLost { .. } | Cause::VolumeDoubted { .. } => {
+            " unreachable"
+        }
         Cause::RolledBack { .. } => " rollback",
         Cause::VolumeNearlyFull { .. } | Cause::MayLeaveData { .. } => " data",
         Cause::DrainStuck { .. } => " drain",
@@ -204,7 +209,12 @@ fn further(boot: &Boot, concern: &Concern) -> Vec<AnyView> {
 pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<AnyView> {
     let boot = Boot::here();
     let is_allowed = match (fix, subject) {
-        (Fix::SeeChange { .. } | Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. }, _) => true,
+        (
+            Fix::SeeChange { .. }
+            | Fix::SeeVolumes { schedule: None, .. }
+            | Fix::SeeKeptVolumes { .. },
+            _,
+        ) => true,
         (Fix::AddAgent | Fix::SeeQuota { .. }, _) => viewer::may_operate(),
         (_, Subject::App { id, .. } | Subject::Job { id }) => viewer::may_deploy(id),
         (Fix::Move { .. }, _) => viewer::may_deploy_any(),

@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 /// `GET`, `PUT` and `DELETE` on this path, followed by an app's id, read and set its [`Protection`].
 pub const PROTECTION_PATH: &str = "/ekiden/v1/protection";
 
+/// The same for the protection that an app gets with its first volume.
+pub const DEFAULT_PROTECTION_PATH: &str = "/ekiden/v1/default-protection";
+
 /// How an app's data is protected against the loss of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -22,6 +25,12 @@ pub struct Protection {
     /// Whether the latest snapshot is restored elsewhere as soon as a machine is lost. Instances then hold a lease, and
     /// are killed [`LEASE_SECONDS`] after their agent has last heard from the masters.
     pub restore_on_loss: bool,
+    /// How long a lost machine is waited for before that, since it may only be rebooting. At least until the lease has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restore_after_seconds: Option<u32>,
+    /// If the latest snapshot was older than this when the machine was lost, a person decides instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_loss_seconds: Option<u32>,
 }
 
 /// How long a lease lasts.
@@ -36,12 +45,14 @@ impl Default for Protection {
             max_pause_seconds: 10,
             move_on_drain: false,
             restore_on_loss: false,
+            restore_after_seconds: None,
+            max_loss_seconds: None,
         }
     }
 }
 
 impl Protection {
-    /// The range of `every_seconds`: 10 seconds to 31 days.
+    /// The range of `every_seconds`, `restore_after_seconds` and `max_loss_seconds`: 10 seconds to 31 days.
     pub const EVERY_SECONDS: std::ops::RangeInclusive<u32> = 10..=31 * 86_400;
     /// The most `copies`.
     pub const MAX_COPIES: u32 = 3;
@@ -73,6 +84,26 @@ pub struct Copies {
     pub transfer: Option<Transfer>,
     /// The latest failure of each kind, until that kind succeeds.
     pub problems: Vec<Problem>,
+    /// Why no instance may start on the volume.
+    pub doubt: Option<Doubt>,
+    /// Whether its repositories are being checked.
+    pub is_checking: bool,
+    /// When the last check of its repositories began.
+    pub checked_ms: Option<i64>,
+}
+
+/// Why a volume may not have its instance's newest data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Doubt {
+    /// The masters have been restored, and its agent or its repositories have not been heard since.
+    Unheard,
+    /// Its agent cannot find its folder.
+    Missing,
+    /// Its disk has gone back to an earlier state.
+    Outdated,
+    /// Another volume has taken its place, and has not been found.
+    Superseded,
 }
 
 /// `GET /ekiden/v1/volumes/ID/snapshots`.
@@ -157,6 +188,10 @@ pub enum Activity {
     Restore,
     /// Setting up the lease.
     Lease,
+    /// Checking the repositories.
+    Check,
+    /// Listing the off-site repository after a restore of the masters.
+    Listing,
 }
 
 /// The body of `POST /ekiden/v1/volumes/ID/restore`.

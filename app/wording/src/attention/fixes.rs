@@ -22,6 +22,7 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
             say!(lang, "Grow to {to}…", "扩大到 {to}…")
         }
         Fix::Pin { host } => say!(lang, "Pin to {host}…", "固定到 {host}…"),
+        Fix::SeeVolumes { schedule: Some(_), .. } => say!(lang, "Set a schedule…", "设置计划…"),
         Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } => say!(lang, "See volumes", "查看卷"),
         Fix::SeeQuota { .. } => say!(lang, "See the quota", "查看配额"),
         Fix::Restore { .. } => say!(lang, "Restore…", "恢复…"),
@@ -69,7 +70,7 @@ pub fn effect(lang: Lang, fix: &Fix) -> String {
         Fix::RollBack { .. } => {
             say!(lang, "Go back to the version that runs.", "回到正在运行的版本。")
         }
-        Fix::SeeVolumes { host } | Fix::SeeKeptVolumes { host } => say!(
+        Fix::SeeVolumes { host, .. } | Fix::SeeKeptVolumes { host } => say!(
             lang,
             "Decide what becomes of the volumes on {host}.",
             "决定如何处理 {host} 上的卷。"

@@ -1,11 +1,11 @@
 //! What needs attention about an app's data.
 
 use wire::attention::Shortage;
-use wire::volumes::Activity;
+use wire::volumes::{Activity, Doubt};
 
 use super::{amount, lacking, roughly, shortage};
 use crate::Lang;
-use crate::format::mebibytes;
+use crate::format::{iso, mebibytes};
 
 pub(super) fn nearly_full(lang: Lang, host: &str, size: f64) -> String {
     let size = mebibytes(size);
@@ -40,6 +40,7 @@ pub(super) fn failed(lang: Lang, of: Activity, host: &str) -> String {
         Activity::Move => say!(lang, "move", "迁移"),
         Activity::Restore => say!(lang, "restore a snapshot", "恢复快照"),
         Activity::Lease => say!(lang, "get its lease", "获得租约"),
+        Activity::Check | Activity::Listing => say!(lang, "read its snapshots", "读取快照"),
     };
     say!(lang, "could not {what} (volume on {host})", "未能{what}（卷位于 {host}）")
 }
@@ -66,6 +67,48 @@ pub fn after_loss(lang: Lang, snapshot_ms: Option<u64>, now_ms: u64) -> String {
             "{latest}请恢复该节点，或弃用此卷，放弃这些数据继续运行。"
         ),
     }
+}
+
+/// Why no instance may start on a volume, with the cures.
+pub fn doubted(lang: Lang, doubt: Doubt) -> String {
+    match doubt {
+        Doubt::Unheard => say!(
+            lang,
+            "The masters were restored, and wait to hear from that agent and the repositories.",
+            "主节点已从备份恢复，正在等待该节点和仓库的响应。"
+        ),
+        Doubt::Missing => say!(
+            lang,
+            "The volume's folder cannot be found. Mount its disk, restore a snapshot, or wipe the volume to go on without this data.",
+            "找不到卷的目录。请挂载其磁盘、恢复快照，或弃用此卷，放弃这些数据继续运行。"
+        ),
+        Doubt::Outdated | Doubt::Superseded => say!(
+            lang,
+            "Newer data has existed. Bring back its disk or agent, restore a snapshot, or accept the older data.",
+            "曾有更新的数据。请找回其磁盘或节点、恢复快照，或接受较旧的数据。"
+        ),
+    }
+}
+
+pub(super) fn left_over(lang: Lang, volume: Option<&str>, period: Option<(u64, u64)>) -> String {
+    let Some(volume) = volume.and_then(|it| it.split('-').next()) else {
+        return say!(
+            lang,
+            "That agent has a copy of the volume's disk. Save what you need, and remove the volume's folder there.",
+            "该节点上有此卷磁盘的副本。请保存所需数据，再删除那里的卷目录。"
+        );
+    };
+    let writes = match period.map(|(from, to)| (iso(from), iso(to))) {
+        Some((from, to)) => {
+            say!(lang, "Writes from {from} to {to} are", "{from} 至 {to} 写入的数据")
+        }
+        None => say!(lang, "Some writes may be", "部分数据可能"),
+    };
+    say!(
+        lang,
+        "{writes} only on the volume {volume}. Give it to an application, or delete it.",
+        "{writes}只在卷 {volume} 上。请将其交给应用或删除。"
+    )
 }
 
 pub(super) fn kept(lang: Lang, host: &str, size: f64) -> String {

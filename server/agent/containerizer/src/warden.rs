@@ -9,7 +9,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use executor::Lease;
-use executor::users::{resume, users_of};
+use executor::users::{resume, signal_all, users_of};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::OnceCell;
@@ -106,6 +106,13 @@ impl Warden {
     pub async fn release(&self, volume: &str) -> io::Result<()> {
         let removed = tokio::fs::remove_file(self.folder.join("leases").join(volume)).await;
         removed.or_else(|it| if it.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(it) })
+    }
+
+    /// Kills the processes that use one of `volumes`, and returns whether there were any.
+    pub fn kill_users(volumes: &[String]) -> bool {
+        let users = users_of(volumes);
+        signal_all(&users, rustix::process::Signal::KILL);
+        !users.is_empty()
     }
 
     /// Whether any process is seen to use `volume`.

@@ -191,6 +191,7 @@ impl Agent {
                 self.report_use().into_iter().collect()
             }
             Command::FolderDeleted(folder) => self.folder_deleted(folder),
+            Command::Inspected(framework, findings) => self.inspected(now, &framework, findings),
             Command::ErrandNews(id, news) => self.errand_news(now, id, news),
             Command::Guarded(folder, answer) => self.guarded(now, &folder, answer),
             Command::NamesakeFound(name) => {

@@ -66,6 +66,8 @@ pub enum Command {
     ExitTimeFound(ContainerName, Option<Timestamp>),
     /// The folder of a destroyed volume is gone.
     FolderDeleted(Folder),
+    /// A framework's inspection has ended.
+    Inspected(model::FrameworkId, model::copying::Findings),
     /// An errand has got on.
     ErrandNews(ErrandId, News),
     /// The guard knows of the lease on a volume, or else why it cannot enforce it.
@@ -119,6 +121,7 @@ impl Command {
             Self::DiskMeasured { .. } => "DiskMeasured",
             Self::UseMeasured(_) => "UseMeasured",
             Self::FolderDeleted(_) => "FolderDeleted",
+            Self::Inspected(..) => "Inspected",
             Self::ErrandNews(..) => "ErrandNews",
             Self::Guarded(..) => "Guarded",
             Self::NamesakeFound(_) => "NamesakeFound",

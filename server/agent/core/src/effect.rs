@@ -12,7 +12,7 @@ use proto::mesos::v1::executor::Event;
 use crate::check::Probe;
 use crate::command::{ConnectionId, Timer};
 use crate::container::{ContainerName, Kind, Limits};
-use crate::errand::{Errand, ErrandId};
+use crate::errand::{Errand, ErrandId, Inspect};
 use crate::executor_api::CallRefusal;
 use crate::holdings::Folder;
 use crate::launch::{Launch, Step};
@@ -83,6 +83,8 @@ pub enum Effect {
     DeleteFolder(Folder),
     /// Carry out an errand, and report its news.
     RunErrand(Arc<Errand>),
+    /// Write notes beside volumes, and look at them. The answer is `Inspected`.
+    Inspect(Box<Inspect>),
     /// Cut an errand short. Its end is still reported.
     CancelErrand(ErrandId),
     /// Have the users of a volume killed at `until`, even if the agent is gone by then. The answer is `Guarded`.

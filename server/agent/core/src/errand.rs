@@ -1,6 +1,7 @@
 //! Errands: the jobs on volumes and repositories that frameworks have ordered, as the driver gets them.
 
-use model::copying::{Job, Outcome};
+use model::FrameworkId;
+use model::copying::{Inspection, Job, OnDisk, Outcome};
 
 use crate::holdings::Folder;
 
@@ -33,4 +34,15 @@ pub enum News {
     },
     /// It is over. This also follows a cancellation, once nothing works on the folders any more.
     Ended(Result<Outcome, String>),
+}
+
+/// An inspection, with the folders of the volumes that it looks at.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Inspect {
+    /// Who has asked for it.
+    pub framework: FrameworkId,
+    /// What to write first.
+    pub inspection: Inspection,
+    /// Each volume as the journal knows it. The driver adds what only the disk knows.
+    pub volumes: Vec<(Folder, OnDisk)>,
 }

@@ -17,6 +17,8 @@ use crate::record::{Entry, Proto, UnreadableRecord};
 
 /// The folder for volumes, in the work directory and on every further disk.
 pub const VOLUMES: &str = "volumes";
+/// The folder in that with the descriptions.
+pub const DESCRIPTIONS: &str = "descriptions";
 
 /// Where the data of a volume is.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,19 +33,20 @@ pub struct Folder {
 impl Folder {
     /// A folder for a new volume; `None` for any other resource.
     pub(crate) fn new(kind: &Kind, uuid: &str) -> Option<Self> {
-        let (role, id) = key(kind)?;
-        let hint: String = id
+        let hint: String = kind
+            .volume()?
+            .id
             .as_str()
             .chars()
             .take(64)
             .map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' })
             .collect();
-        Some(Self {
-            role,
-            id,
-            root: kind.source().map(|it| it.root.clone()),
-            name: format!("{hint}.{uuid}"),
-        })
+        Self::named(kind, format!("{hint}.{uuid}"))
+    }
+
+    pub(crate) fn named(kind: &Kind, name: String) -> Option<Self> {
+        let (role, id) = key(kind)?;
+        Some(Self { role, id, root: kind.source().map(|it| it.root.clone()), name })
     }
 
     /// Its absolute path.
@@ -62,6 +65,16 @@ impl Folder {
     #[must_use]
     pub fn workshop(&self, work_dir: &str) -> String {
         format!("{}/{VOLUMES}/workshops/{}", self.root.as_deref().unwrap_or(work_dir), self.name)
+    }
+
+    /// The folder with what describes the volume. It is on the same disk, and out of every task's reach.
+    #[must_use]
+    pub fn descriptions(&self, work_dir: &str) -> String {
+        format!(
+            "{}/{VOLUMES}/{DESCRIPTIONS}/{}",
+            self.root.as_deref().unwrap_or(work_dir),
+            self.name
+        )
     }
 
     /// Compat: the path that the volume has in Mesos. A link there leads to the folder.

@@ -6,6 +6,7 @@ mod filling;
 mod gateway;
 mod guarding;
 mod mirror;
+mod reading;
 mod repositories;
 mod restic;
 mod taking;
@@ -16,12 +17,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use agent_core::errand::{Errand, ErrandId, News};
+use agent_core::errand::{Errand, ErrandId, Inspect, News};
 use agent_core::holdings::Folder;
 use agent_core::{Agent, Command, Snapshot};
 use anyhow::Context as _;
 use containerizer::Warden;
-use model::copying::{Order, Outcome, Place};
+use model::copying::{Findings, Order, Outcome, Place};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -35,7 +36,7 @@ use self::workshop::Workshop;
 pub(crate) use self::workshop::Workshops;
 use crate::{AgentConfig, until_stopped};
 
-/// How many snapshots are taken or thinned at a time. Moves and restores do not wait, since somebody waits for them.
+/// How many snapshots are taken, thinned, listed or checked at a time. Moves and restores do not wait, since somebody waits for them.
 const MAX_BACKGROUND: usize = 2;
 
 /// The errands of one agent.
@@ -115,6 +116,21 @@ impl Copier {
         });
     }
 
+    /// Carries out an inspection, and reports its findings.
+    pub(crate) fn inspect(self: &Arc<Self>, order: Inspect) {
+        let copier = Arc::clone(self);
+        self.tracker.spawn_blocking(move || {
+            let findings = Findings {
+                id: order.inspection.id,
+                volumes: crate::volumes::descriptions::inspect(&order, &copier.workshops.work_dir),
+                repositories: copier.repositories.names(),
+                place: Place::Agent(copier.address.clone()),
+            };
+            let _stopping =
+                copier.inbox.blocking_send(Command::Inspected(order.framework, findings));
+        });
+    }
+
     pub(crate) fn cancel(&self, id: ErrandId) {
         self.running().get(&id).into_iter().for_each(CancellationToken::cancel);
     }
@@ -128,12 +144,14 @@ impl<'a> Work<'a> {
     async fn carry_out(&mut self) -> anyhow::Result<Outcome> {
         let (copier, job) = (self.copier, &self.errand.job);
         let _turn = match job.order {
-            Order::Take { .. } | Order::Thin { .. } => Some(
-                self.cancel
-                    .run_until_cancelled(copier.background.acquire())
-                    .await
-                    .context("cancelled")??,
-            ),
+            Order::Take { .. } | Order::Thin { .. } | Order::Check { .. } | Order::List { .. } => {
+                Some(
+                    self.cancel
+                        .run_until_cancelled(copier.background.acquire())
+                        .await
+                        .context("cancelled")??,
+                )
+            }
             _ => None,
         };
         let repositories = Arc::clone(&copier.repositories);
@@ -148,10 +166,13 @@ impl<'a> Work<'a> {
                 let known = job.known_parts.clone();
                 blocking(move || repositories.discard(&name, &token, known.as_deref())).await?;
             }
-            Order::Take { to, snapshot, max_pause_seconds, next_in_seconds } => {
-                return self.take(to, *snapshot, *max_pause_seconds, *next_in_seconds).await;
+            Order::Take { to, snapshot, max_pause_seconds, next_in_seconds, tags } => {
+                let tags = reading::options(*snapshot, tags);
+                return self.take(to, &tags, *max_pause_seconds, *next_in_seconds).await;
             }
             Order::Thin { at, forget, .. } => self.thin(at, forget).await?,
+            Order::List { at, parts } => return Ok(self.list(at, *parts).await),
+            Order::Check { at, slice } => self.check(at, *slice).await?,
             Order::Send { to, after } => return self.send(to, after.as_deref()).await,
             Order::Fill { from, is_final } => self.fill(from, *is_final).await?,
             Order::AwaitIdle => anyhow::bail!("only the core knows whether a volume is idle"),
@@ -161,7 +182,7 @@ impl<'a> Work<'a> {
 
     /// Opens the job's repository in one place.
     async fn restic(&self, place: &Place) -> anyhow::Result<Restic<'a>> {
-        let cache = self.workshops.first().context("the job names no volume")?.cache();
+        let cache = self.workshops.first().map(Workshop::cache);
         let Copier { config, warden, .. } = self.copier;
         Restic::open(
             Run { config, warden, job: &self.errand.job, cache, cancel: self.cancel.clone() },
@@ -202,9 +223,15 @@ fn check_room(folder: &Path) -> anyhow::Result<()> {
     anyhow::ensure!(
         space.f_bavail > least,
         "the disk of `{}` is nearly full; free some space",
-        folder.display()
+        mount_point(folder).display()
     );
     Ok(())
+}
+
+/// The highest folder above `path` that is on the same file system.
+fn mount_point(path: &Path) -> &Path {
+    let device = |it: &Path| rustix::fs::stat(it).ok().map(|it| it.st_dev);
+    path.ancestors().take_while(|it| device(it) == device(path)).last().unwrap_or(path)
 }
 
 fn remove_all(folder: PathBuf) -> anyhow::Result<()> {

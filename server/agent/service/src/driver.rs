@@ -16,6 +16,7 @@ use tracing::{debug, info, warn};
 use super::effects::EffectRunner;
 use super::journal::{self, Journal};
 use super::volumes::NewFolders;
+use super::volumes::descriptions::Described;
 use super::work_dir::{self, WorkDir};
 
 /// Pause between attempts to write to a full disk.
@@ -46,6 +47,7 @@ pub(super) struct Driver {
     pub(super) journal: Journal,
     pub(super) work_dir: WorkDir,
     pub(super) new_folders: NewFolders,
+    pub(super) described: Described,
     pub(super) runner: EffectRunner,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) publisher: watch::Sender<Arc<Snapshot>>,
@@ -62,6 +64,7 @@ impl Driver {
         let records = std::mem::take(&mut self.first_records).into_iter().map(Effect::Journal);
         let mut records =
             self.pipeline.begin_with(records.chain(self.pipeline.core().start()).collect());
+        self.describe_volumes().await;
         let clock = self.clock;
         // `write_records` returns false if the agent is stopped before the batch is journalled. The loop then ends,
         // because none of that batch's effects may begin.
@@ -131,7 +134,24 @@ impl Driver {
             }
         }
         self.new_folders.create_for(records, self.work_dir.path()).await;
-        Ok(self.journal.append(records).await?)
+        self.journal.append(records).await?;
+        if records
+            .iter()
+            .any(|Record::V1(it)| matches!(it, Entry::Converted(_) | Entry::Mounts { .. }))
+        {
+            self.describe_volumes().await;
+        }
+        Ok(())
+    }
+
+    async fn describe_volumes(&mut self) {
+        let (state, mut described) =
+            (self.pipeline.core().snapshot(), std::mem::take(&mut self.described));
+        let update = move || {
+            described.update(&state.holdings, &state.settings.work_dir);
+            described
+        };
+        self.described = tokio::task::spawn_blocking(update).await.unwrap_or_default();
     }
 
     /// Compacts the journal if it has grown too large. If the disk is full, the journal is left unchanged.

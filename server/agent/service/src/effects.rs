@@ -61,6 +61,7 @@ impl EffectRunner {
             Effect::FindExitTime(name) => self.containers.find_exit_time(name),
             Effect::DeleteFolder(folder) => self.deleter.delete(folder),
             Effect::RunErrand(errand) => self.copier.run(errand),
+            Effect::Inspect(order) => self.copier.inspect(*order),
             Effect::CancelErrand(id) => self.copier.cancel(id),
             Effect::Guard { folder, until, is_in_use } => {
                 self.copier.guards.guard(folder, until, is_in_use)

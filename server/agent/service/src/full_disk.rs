@@ -21,7 +21,7 @@ use super::work_dir::WorkDir;
 /// full. The caller must write them later.
 pub(super) async fn begin_journal(
     work_dir: &WorkDir,
-    core: &Agent,
+    (core, adoptions): (&Agent, Vec<Record>),
     retention: Retention,
     clock: Clock,
     activity: &Activity,
@@ -48,7 +48,7 @@ pub(super) async fn begin_journal(
     match Journal::resume(&path).await? {
         Some(journal) => {
             warn!("appending to the existing journal because the disk is full: {disk_full}");
-            Ok((journal, core.boot_record().into_iter().collect()))
+            Ok((journal, core.boot_record().into_iter().chain(adoptions).collect()))
         }
         None => Err(disk_full),
     }

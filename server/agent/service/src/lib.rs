@@ -147,7 +147,7 @@ async fn recover_and_start(
     let resources = machine::resources(&config.resources, &gpus, work_dir.path())?;
     work_dir.offer(Offered::new(&resources, &config.attributes));
     let settings = settings(&config, &work_dir, &resources, gpus);
-    let core = Agent::recover(settings, rand::random(), records).map_err(|source| {
+    let mut core = Agent::recover(settings, rand::random(), records).map_err(|source| {
         StartError::Unreadable { path: work_dir.journal().display().to_string(), source }
     })?;
     let agent_core::Snapshot { holdings, settings, .. } = core.snapshot();
@@ -156,8 +156,10 @@ async fn recover_and_start(
     if let Some(id) = core.id() {
         work_dir.reconcile(id.as_str(), config.reconfiguration)?;
     }
+    let adoptions = volumes::descriptions::adopt(&mut core, &resources).await;
     let (journal, first_records) =
-        full_disk::begin_journal(&work_dir, &core, config.retention, clock, &activity).await?;
+        full_disk::begin_journal(&work_dir, (&core, adoptions), config.retention, clock, &activity)
+            .await?;
     match core.id() {
         Some(id) => {
             info!(agent.id = %id, "agent `{id}` recovered its state from {}", work_dir.path().display())
@@ -286,6 +288,7 @@ async fn recover_and_start(
         journal,
         work_dir,
         new_folders: volumes::NewFolders::default(),
+        described: Default::default(),
         runner,
         commands,
         publisher,

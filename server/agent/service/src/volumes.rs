@@ -5,6 +5,8 @@
 //! **Invariant:** only [`NewFolders`] creates a volume's folder, before the journal names it. A folder that is missing
 //! later has taken its data along, and an empty one in its place would start a database from nothing.
 
+pub(crate) mod descriptions;
+
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
 use std::io;
@@ -72,7 +74,7 @@ fn may_be_mount_point(folder: &Path) -> bool {
 #[derive(Debug, thiserror::Error)]
 #[error(
     "a volume's folder cannot be found; mount its disk or put the folder back. You can also restore a snapshot, \
-     or go on with an empty volume after `mkdir -p -m 777` on the path `{folder}` ({cause})"
+     or wipe the volume to go on without its data. The path is `{folder}` ({cause})"
 )]
 pub(crate) struct MissingFolder {
     folder: PathBuf,

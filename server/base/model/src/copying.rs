@@ -3,11 +3,14 @@
 //! The messages travel as those between a framework and an executor do, so any of them may be lost. Each therefore says
 //! all there is to say: a [`Request`] lists every job that is wanted, and a [`Report`] has the status of each.
 
+mod inspection;
+
 use std::fmt;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+pub use self::inspection::{Findings, Inspection, Note, NoteWrite, OnDisk, Stamp};
 use crate::VolumeId;
 
 /// The executor id under which an agent itself is addressed.
@@ -33,6 +36,9 @@ pub struct Request {
     pub released: Vec<VolumeId>,
     /// Counted from the time in a report, so that no delay makes a lease last longer than Marathon thinks.
     pub until: Option<Moment>,
+    /// Repeated until a report has its findings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inspection: Option<Inspection>,
 }
 
 /// From an agent to Marathon: in answer to a request, and whenever a job has news.
@@ -46,6 +52,12 @@ pub struct Report {
     pub jobs: Vec<(String, Status)>,
     /// The same for its volumes.
     pub leases: Vec<(VolumeId, LeaseStatus)>,
+    /// Compat: agents before 0.24.0 ignore inspections, and cannot read a request with [`Order::List`] or [`Order::Check`].
+    #[serde(default)]
+    pub inspects: bool,
+    /// Those of an inspection that has just ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub findings: Option<Findings>,
 }
 
 /// A time on an agent's clock.
@@ -120,6 +132,23 @@ pub enum Order {
         max_pause_seconds: u32,
         /// How long the clone is worth keeping for the next snapshot.
         next_in_seconds: u32,
+        /// What the repository says of the snapshot.
+        #[serde(default)]
+        tags: Tags,
+    },
+    /// List the snapshots that are whole.
+    List {
+        /// Where.
+        at: Vec<Place>,
+        /// How many parts a whole snapshot has.
+        parts: usize,
+    },
+    /// Check the structure of the repository, and read some of its data.
+    Check {
+        /// Where.
+        at: Vec<Place>,
+        /// Which slice of the data is read, from 1, and of how many.
+        slice: (u32, u32),
     },
     /// Delete the named snapshots and no others. Masters that were restored from a backup do not know the newest.
     Thin {
@@ -152,7 +181,7 @@ pub enum Order {
 }
 
 /// Where a repository is.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Place {
     /// At the agent with this `host:port`.
     Agent(String),
@@ -194,6 +223,30 @@ pub enum Outcome {
         /// How that went for each place.
         copies: Vec<(Place, Result<Stored, String>)>,
     },
+    /// What each place has.
+    Listed(Vec<(Place, Result<Vec<Listed>, String>)>),
+}
+
+/// What a snapshot says of itself.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tags {
+    /// The app whose data it has.
+    pub app: String,
+    /// The generation of its volumes.
+    pub generation: Stamp,
+    /// Whether a person has asked for it.
+    pub is_manual: bool,
+}
+
+/// A snapshot that has been found in a repository.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Listed {
+    /// Its id.
+    pub snapshot: i64,
+    /// The default for one that an agent before 0.24.0 has taken.
+    pub tags: Tags,
+    /// As in [`Stored`].
+    pub parts: Vec<String>,
 }
 
 /// A snapshot in one place.

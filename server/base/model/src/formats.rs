@@ -107,8 +107,17 @@ pub const SHARING: Format = Format {
     data_folder: "0.21.0",
 };
 
+/// Volumes that describe themselves on their disks. Masters of earlier versions would leave those descriptions outdated, and
+/// delete by a timer what a rescue has left behind.
+pub const DISKS: Format = Format {
+    level: 15,
+    since: "0.24.0",
+    feature: "checking a repository, a default protection, or a limit on rescues",
+    data_folder: "0.24.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 14] = [
+pub const ALL: [Format; 15] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -123,6 +132,7 @@ pub const ALL: [Format; 14] = [
     ADDITIONS,
     JOBS,
     SHARING,
+    DISKS,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

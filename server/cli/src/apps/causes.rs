@@ -48,6 +48,9 @@ fn cure(concern: &Concern) -> String {
             Fix::Scale { to } => format!("ekiden app scale {id} {to} --force"),
             Fix::RollBack { .. } => format!("ekiden app rollback {id}"),
             Fix::SeeChange { .. } => format!("ekiden app history {id}"),
+            Fix::SeeVolumes { schedule: Some(_), .. } => {
+                format!("ekiden volume protect {id} --every 1hrs")
+            }
             Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } | Fix::Move { .. } => {
                 "ekiden volume list".to_owned()
             }

@@ -22,6 +22,7 @@ pub(super) async fn scale(
     instances: u32,
 ) -> Result<()> {
     let kind = api.find_app(&of.id).await?;
+    crate::volumes::warnings::before_scaling(&api.client, &of.id, instances).await;
     let count = json!({"instances": instances});
     let body = if kind == Kind::Pod { json!({"scaling": count}) } else { count };
     let order =

@@ -17,6 +17,7 @@ use super::wait::Wait;
 use super::{Api, Kind, diff};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, print, warn};
+use crate::volumes::warnings::before_deploy;
 
 const REVIEW: &str = "/ui/api/v1/app/review";
 
@@ -76,6 +77,8 @@ pub(super) async fn deploy(api: &Api, definition: &Definition, flags: &DeployFla
     } else if !flags.dry_run {
         note(&text);
     }
+    let apps = Vec::from_iter(definition.apps().map(|it| (&it.id, definition.json_of(it))));
+    Box::pin(before_deploy(&api.client, (*kind == Kind::Group).then_some(id), &apps)).await;
     if flags.dry_run {
         return print(&text);
     }

@@ -32,7 +32,31 @@ pub enum VolumeCommand {
         format: Format,
     },
     /// Takes a snapshot of all volumes of an instance.
-    Snapshot(Lasting),
+    #[command(rename_all = "snake_case")]
+    Snapshot {
+        #[command(flatten)]
+        of: Lasting,
+        /// Begin new repositories, in place of damaged ones. Afterwards all earlier snapshots on agents are deleted.
+        #[arg(long)]
+        new_repository: bool,
+    },
+    /// Reads all data in the repositories of a volume, and fails if one is damaged.
+    Verify(Lasting),
+    /// Gives a kept volume to an app, with the others of its instance.
+    Give {
+        /// The id of the kept volume, or its beginning.
+        volume: String,
+        /// The app that gets it.
+        #[arg(value_parser = AppId::parse)]
+        app: AppId,
+        /// The volume that makes way and is kept, or the app if it has one instance.
+        #[arg(long, value_name = "VOLUME|/APP")]
+        replace: Option<String>,
+    },
+    /// Lets an instance go on with a volume that is outdated or superseded, and so without the newer writes.
+    Accept(Chosen),
+    /// Replaces an instance by one with empty volumes. Its own are kept for a while.
+    Wipe(Chosen),
     /// Restores a snapshot. The data that it replaces is kept.
     #[command(rename_all = "snake_case")]
     Restore {
@@ -95,8 +119,11 @@ pub struct Lasting {
 #[command(rename_all = "snake_case")]
 pub struct Protect {
     /// The app.
-    #[arg(value_parser = AppId::parse)]
-    pub app: AppId,
+    #[arg(value_parser = AppId::parse, required_unless_present = "default")]
+    pub app: Option<AppId>,
+    /// Instead of an app's protection, the one that every app gets with its first volume from now on.
+    #[arg(long, conflicts_with = "app")]
+    pub default: bool,
     /// The time between two snapshots, such as `15mins`, or `never`.
     #[arg(long, value_name = "DURATION", value_parser = interval)]
     pub every: Option<Interval>,
@@ -116,6 +143,12 @@ pub struct Protect {
     /// agent has lost the masters, so a lost quorum stops it too.
     #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub restore_on_loss: Option<bool>,
+    /// How long a lost machine is waited for before that, such as `5mins` for a reboot, or `off`.
+    #[arg(long, value_name = "DURATION", value_parser = limit)]
+    pub restore_after: Option<Interval>,
+    /// If that would lose the writes of more than this time, a person decides instead. `off` removes the limit.
+    #[arg(long, value_name = "DURATION", value_parser = limit)]
+    pub max_loss: Option<Interval>,
     #[command(flatten)]
     pub format: Format,
 }
@@ -126,6 +159,10 @@ pub struct Interval(pub Option<u32>);
 
 fn interval(text: &str) -> Result<Interval, String> {
     (text != "never").then(|| seconds(text, Protection::EVERY_SECONDS)).transpose().map(Interval)
+}
+
+fn limit(text: &str) -> Result<Interval, String> {
+    (text != "off").then(|| seconds(text, Protection::EVERY_SECONDS)).transpose().map(Interval)
 }
 
 fn seconds(text: &str, range: RangeInclusive<u32>) -> Result<u32, String> {

@@ -35,6 +35,7 @@ pub(super) async fn restore(file: &Path, work_dir: &Path, myid: u8) -> Result<St
         work_dir.display(),
         state.time()
     );
+    text += "keep all agents running when it starts: it asks them for their volumes, and goes on with the newest data that they have\n";
     text += &accounts_warning(&state);
     let secret = work_dir.join("cluster_secret");
     if !secret.exists() {

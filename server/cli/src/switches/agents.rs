@@ -164,7 +164,8 @@ fn row(agent: &ListedAgent) -> [String; 6] {
     let connected = if agent.connected { "yes" } else { "no" };
     let tasks = agent.tasks.map(|tasks| tasks.to_string()).unwrap_or_default();
     let (host, ip) = (agent.machine.hostname(), agent.machine.ip());
-    [agent.id.as_str(), host, ip, agent.state.name(), connected, tasks.as_str()].map(str::to_owned)
+    let state = if agent.lost { "lost" } else { agent.state.name() };
+    [agent.id.as_str(), host, ip, state, connected, tasks.as_str()].map(str::to_owned)
 }
 
 #[cfg(test)]
@@ -182,6 +183,7 @@ pub(super) mod tests {
                 },
                 state: AgentState::Active,
                 connected: true,
+                lost: false,
                 tasks: Some(0),
             }
         })
@@ -206,5 +208,14 @@ pub(super) mod tests {
         {
             assert!(find(&agents, name).unwrap_err().to_string().contains(problem), "{name}");
         }
+    }
+
+    #[test]
+    fn a_lost_agent_is_not_shown_as_active() {
+        let [agent, ..] = agents();
+        assert_eq!(
+            row(&ListedAgent { lost: true, connected: false, ..agent })[3..5],
+            ["lost", "no"]
+        );
     }
 }

@@ -6,11 +6,12 @@ use host::duration::FlagDuration;
 use host::text::inert;
 use model::Timestamp;
 use wire::volumes::{NEVER_MS, Protection, Snapshot, State, Volume};
+use wording::attention::volumes::doubted;
 
 use crate::table;
 
 /// Enough of an id to tell volumes apart.
-const ID_CHARS: usize = 8;
+pub(super) const ID_CHARS: usize = 8;
 
 pub(super) fn volumes(all: &[Volume]) -> String {
     let row = |it: &Volume| {
@@ -42,6 +43,13 @@ pub(super) fn problems(volume: &Volume) -> String {
         .map(|it| format!("{:?} at {}: {}", it.of, time(it.at_ms), inert(&it.message)));
     overdue
         .into_iter()
+        .chain(
+            volume
+                .copies
+                .doubt
+                .filter(|_| volume.state.is_held())
+                .map(|it| doubted(wording::Lang::En, it)),
+        )
         .chain(failures)
         .map(|it| format!("! {:.ID_CHARS$}: {it}\n", volume.id))
         .collect()
@@ -65,15 +73,26 @@ pub(super) fn protection(it: &Protection) -> String {
         duration(it.max_pause_seconds),
         it.move_on_drain.to_string(),
         it.restore_on_loss.to_string(),
+        it.restore_after_seconds.map_or_else(|| "off".to_owned(), duration),
+        it.max_loss_seconds.map_or_else(|| "off".to_owned(), duration),
     ];
     table(
-        ["EVERY", "COPIES", "OFFSITE", "MAX_PAUSE", "MOVE_ON_DRAIN", "RESTORE_ON_LOSS"],
+        [
+            "EVERY",
+            "COPIES",
+            "OFFSITE",
+            "MAX_PAUSE",
+            "MOVE_ON_DRAIN",
+            "RESTORE_ON_LOSS",
+            "RESTORE_AFTER",
+            "MAX_LOSS",
+        ],
         [row].into_iter(),
     )
 }
 
 /// The last column, so it may have spaces.
-fn state(volume: &Volume) -> String {
+pub(super) fn state(volume: &Volume) -> String {
     let mut parts = vec![match volume.state {
         State::Kept { reason, until_ms, .. } => {
             let end =
@@ -83,6 +102,8 @@ fn state(volume: &Volume) -> String {
         other => other.name().to_owned(),
     }];
     parts.extend(volume.copies.is_lost.then(|| "its agent is lost".to_owned()));
+    parts.extend(volume.copies.doubt.map(|it| format!("{it:?}").to_lowercase()));
+    parts.extend(volume.copies.is_checking.then(|| "checking its repositories".to_owned()));
     parts.extend(volume.copies.is_taking.then(|| "taking a snapshot".to_owned()));
     parts.extend(volume.copies.transfer.as_ref().map(|it| {
         let verb = if it.snapshot.is_some() { "restoring" } else { "moving" };

@@ -140,7 +140,10 @@ impl Listing<'_> {
             agent: set.agent.to_string(),
             host: set.host.to_string(),
             size: volume.size.to_f64(),
-            used: self.measured.of(volume),
+            used: self
+                .measured
+                .of(volume)
+                .filter(|_| copies.doubt != Some(wire::volumes::Doubt::Missing)),
             state: self.snapshot.volumes.state_of(set),
             copies: copies.clone(),
         })

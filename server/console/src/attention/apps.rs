@@ -3,6 +3,7 @@
 mod checks;
 mod copies;
 mod data;
+mod disks;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -62,7 +63,7 @@ impl<'a> Diagnosis<'a> {
     /// The app's concerns, the most urgent first.
     pub(crate) fn of_app(&self, app: &App) -> Vec<Concern> {
         if app.definition.spec.instances() == 0 {
-            return Vec::new();
+            return Vec::from_iter(self.doubted_volume(app));
         }
         let is_calm = app.counts.unhealthy == 0
             && app.counts.running == app.wanted()
@@ -303,7 +304,12 @@ fn unreachable<'a>(app: &App, instances: impl Iterator<Item = &'a Instance>) -> 
     let home = first.host().filter(|_| first.is_resident());
     Some(Concern {
         since_ms: Some(millis(first.since)),
-        fixes: vec![home.map_or(Fix::Edit, |host| Fix::SeeVolumes { host: host.to_owned() })],
+        fixes: vec![
+            home.map_or(Fix::Edit, |host| Fix::SeeVolumes {
+                schedule: None,
+                host: host.to_owned(),
+            }),
+        ],
         task: first.run.as_ref().and_then(|run| witness(first, run.lead())),
         ..Concern::new(Severity::Critical, subject(app), cause)
     })

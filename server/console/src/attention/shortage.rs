@@ -25,8 +25,11 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
     let mut offers = offers.filter(|it| it.timestamp.as_millis() >= since);
     let mut waiting = snapshot.instances_of(spec.id()).filter(|it| it.waits_for_launch());
     if let Some((instance, home)) = waiting.find_map(|it| Some((it, snapshot.volumes_of(it)?))) {
-        let own =
-            entry.offers.last_unused.get(&home.agent).filter(|it| it.timestamp >= instance.since);
+        let own = entry
+            .offers
+            .last_unused
+            .get(&home.agent)
+            .filter(|it| it.timestamp >= instance.since && home.doubt().is_none());
         let own = own.map(|it| UnusedOffer {
             offer: Arc::new(home.share_of(&it.offer)),
             ..UnusedOffer::clone(it)
@@ -81,9 +84,10 @@ pub(crate) fn no_agent(snapshot: &Snapshot, spec: &RunSpec) -> Option<(Shortage,
 fn at_home(spec: &RunSpec, home: &VolumeSet, unused: Option<&UnusedOffer>) -> (Shortage, Vec<Fix>) {
     let host = home.host.to_string();
     match among(spec, unused.into_iter()) {
-        (Shortage::NoOffer, _) => {
-            (Shortage::WithData { host: host.clone(), why: None }, vec![Fix::SeeVolumes { host }])
-        }
+        (Shortage::NoOffer, _) => (
+            Shortage::WithData { host: host.clone(), why: None },
+            vec![Fix::SeeVolumes { schedule: None, host }],
+        ),
         (why, fix) => (Shortage::WithData { host, why: Some(Box::new(why)) }, Vec::from_iter(fix)),
     }
 }

@@ -304,7 +304,7 @@ impl Scope {
             | VolumeChange::Copy(CopyChange::Restore(Restore { app: Some(app), .. })) => {
                 self.check_data_of(state, app)
             }
-            VolumeChange::Wipe | VolumeChange::Copy(_) => Ok(()),
+            VolumeChange::Wipe | VolumeChange::Accept | VolumeChange::Copy(_) => Ok(()),
             VolumeChange::Delete => Err(Forbidden::OperatorsOnly.into()),
         }
     }

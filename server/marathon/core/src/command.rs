@@ -34,7 +34,7 @@ pub enum Command {
     ControlDeployment { request: RequestId, deployment: DeploymentId, control: Control },
     /// A client sets an app's strategy. Answered by `Reply::Done` or `Reply::Refused`.
     SetStrategy { request: RequestId, app: AppId, strategy: Strategy },
-    /// A client sets an app's protection. Answered by `Reply::Done` or `Reply::Refused`.
+    /// A client sets an app's protection, or for the root group the default. Answered by `Reply::Done` or `Reply::Refused`.
     SetProtection { request: RequestId, app: AppId, protection: Protection },
     /// Writes or deletes a document (an opaque value stored for another component). Answered by `Reply::Done` or
     /// `Reply::Refused`.
@@ -112,6 +112,8 @@ pub enum Command {
         /// Its result.
         outcome: Outcome,
     },
+    /// Every master knows [`model::formats::DISKS`]. The cluster's `generation` tells whether they have been restored.
+    DisksEnabled { generation: u64 },
     /// A new reading of the wall clock.
     WallClockRead(Timestamp),
 }

@@ -160,6 +160,8 @@ pub struct Instance {
     pub checks: Checks,
     /// Its volumes. They are stored in the record of their set.
     pub volumes: Vec<LocalVolume>,
+    /// When its data began, which a move or a restore does not change. Stored there too.
+    pub data_since: Option<Timestamp>,
 }
 
 impl Instance {

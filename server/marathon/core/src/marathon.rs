@@ -183,6 +183,9 @@ impl Marathon {
             Command::Reported(agent, report) => self.with_volumes(|it| it.reported(&agent, report)),
             Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
+            Command::DisksEnabled { generation } => {
+                self.with_volumes(|it| it.enter_era(generation))
+            }
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
         }
         self.fire_timers();

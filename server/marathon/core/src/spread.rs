@@ -75,6 +75,7 @@ mod tests {
                 healthy: None,
                 checks: Default::default(),
                 volumes: Vec::new(),
+                data_since: None,
             };
             change(&mut instance);
             is_counted(&instance, version)

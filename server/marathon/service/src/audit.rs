@@ -131,6 +131,9 @@ fn volume_note(change: &VolumeChange) -> Note {
     match change {
         VolumeChange::Wipe => Note::new("WIPE_VOLUME"),
         VolumeChange::Give { app, .. } => Note::new("GIVE_VOLUME").with_subject(app),
+        VolumeChange::Accept => Note::new("ACCEPT_VOLUME"),
+        VolumeChange::Copy(CopyChange::Verify) => Note::new("VERIFY_VOLUME"),
+        VolumeChange::Copy(CopyChange::Renew { .. }) => Note::new("RENEW_REPOSITORY"),
         VolumeChange::Delete => Note::new("DELETE_VOLUME"),
         VolumeChange::Copy(CopyChange::Snapshot { .. }) => Note::new("SNAPSHOT_VOLUME"),
         VolumeChange::Copy(CopyChange::Restore(it)) => {

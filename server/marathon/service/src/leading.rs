@@ -25,6 +25,7 @@ use super::{prober, webhooks};
 
 /// Capacity of the core's command queue. Senders wait while it is full.
 const INBOX: usize = 4_096;
+const LEVEL_POLL: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// What a candidate for leadership needs.
 #[derive(Clone)]
@@ -93,6 +94,12 @@ impl Candidate {
         }
     }
 
+    /// Tells the core if the cluster's feature level allows descriptions on disks, and returns whether it does.
+    async fn enable_disks(&self, core: &driver::Handle<Marathon>) -> bool {
+        let command = Command::DisksEnabled { generation: self.session.generation() };
+        self.session.require(model::formats::DISKS).is_ok() && core.send(command).await.is_ok()
+    }
+
     async fn run_core(&self, core: Marathon, leadership: &Leadership) {
         let (handle, inbox) = driver::channel(&core, INBOX, leadership.lease());
         let (calls, outgoing) = scheduler::calls();
@@ -133,7 +140,16 @@ impl Candidate {
             &self.stop,
         );
         let abdicated = self.abdication.notified();
-        // Send the wall-clock time as the first command. This command makes the core resume any unfinished work that it
+        // Records from a backup must be doubted before anything acts on them.
+        let mut is_enabled = self.enable_disks(&handle).await;
+        let enabling = async {
+            while !is_enabled {
+                tokio::time::sleep(LEVEL_POLL).await;
+                is_enabled = self.enable_disks(&handle).await;
+            }
+            std::future::pending().await
+        };
+        // Send the wall-clock time before any request. This command makes the core resume any unfinished work that it
         // found in the stored records. The core also uses the time to correct timestamps that were written by a master
         // whose clock is ahead.
         if handle.send(Command::WallClockRead(clock.wall())).await.is_err() {
@@ -144,6 +160,7 @@ impl Candidate {
             ended = driver.ended() => info!(?ended, "Marathon's main loop has stopped"),
             () = leadership.lost() => {}
             () = abdicated => {}
+            () = enabling => {}
             () = Box::pin(scheduler(Framework::Apps, outgoing).run()) => {}
             () = Box::pin(scheduler(Framework::Jobs, outgoing_of_jobs).run()) => {}
             () = webhooks::run(&self.config, tap, handle.subscribe(), leadership.lease()) => {}

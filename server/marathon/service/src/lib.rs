@@ -88,5 +88,14 @@ pub fn start(
     Service { router: http::router(api, http::history::routes(history)), handle }
 }
 
+/// The volumes that the records place on `agent`. Every master can read these, whichever leads Marathon.
+pub fn recorded_volumes(session: &Session, agent: &model::AgentId) -> Vec<model::VolumeId> {
+    let mut records = volumes_core::Records::default();
+    for (path, value) in session.load(volumes_core::Records::SETS).iter() {
+        let _reported_by_the_leader = records.add(path, value);
+    }
+    records.volumes_on(agent)
+}
+
 #[cfg(test)]
 mod tests;

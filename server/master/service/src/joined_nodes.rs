@@ -14,7 +14,7 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::delete;
 use axum::{Extension, Json, Router};
 use master_core::{Snapshot, Switch};
-use model::AgentId;
+use model::{AgentId, VolumeId};
 use proto::agent_list::{AgentState, ListedAgent};
 use proto::mesos::v1::DrainConfig;
 use tokio::time::{Instant, sleep};
@@ -32,19 +32,24 @@ use super::switches::agent_list;
 /// How long a request waits for the end before it answers 202.
 const PATIENCE: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(250);
+const MAX_NAMED: usize = 10;
+
+/// The volumes that Marathon has on an agent. The master itself stores none, and so knows nothing of an absent agent's.
+type RecordedVolumes = Arc<dyn Fn(&AgentId) -> Vec<VolumeId> + Send + Sync>;
 
 #[derive(Clone)]
 struct Nodes {
     machines: Machines,
     master: MasterHandle,
+    volumes: RecordedVolumes,
 }
 
 /// Requests to these routes must be forwarded to the leader.
-pub fn node_routes(machines: Machines, master: MasterHandle) -> Router {
+pub fn node_routes(machines: Machines, master: MasterHandle, volumes: RecordedVolumes) -> Router {
     Router::new()
         .route(&format!("{PATH}/{{address}}"), delete(remove_machine))
         .route(NODE_PATH, delete(remove_sender).get(standing))
-        .with_state(Nodes { machines, master })
+        .with_state(Nodes { machines, master, volumes })
 }
 
 async fn standing(nodes: State<Nodes>, headers: HeaderMap) -> Result<Response, ApiError> {
@@ -80,18 +85,31 @@ fn agents_at(address: IpAddr, snapshot: &Snapshot) -> Vec<ListedAgent> {
 }
 
 /// A drain would kill a database at its deadline, and its data would leave with the machine.
-fn check_no_volumes(address: IpAddr, snapshot: &Snapshot) -> Result<(), ApiError> {
-    let agents = agents_at(address, snapshot);
-    let registered = agents.iter().filter_map(|it| snapshot.agents.get(&AgentId::named(&it.id)?));
-    match registered.flat_map(|agent| agent.ledger.total().volumes()).count() {
-        0 => Ok(()),
-        count => Err(ApiError::new(
-            StatusCode::CONFLICT,
-            format!(
-                "{address} has persistent volumes ({count}), which --force would give up; first move or remove them with `ekiden volume`"
-            ),
-        )),
+fn check_no_volumes(
+    address: IpAddr,
+    snapshot: &Snapshot,
+    recorded: &RecordedVolumes,
+) -> Result<(), ApiError> {
+    let mut volumes = Vec::new();
+    for id in agents_at(address, snapshot).iter().filter_map(|it| AgentId::named(&it.id)) {
+        match snapshot.agents.get(&id) {
+            Some(agent) => {
+                volumes.extend(agent.ledger.total().volumes().map(|(_, it)| it.id.clone()))
+            }
+            None => volumes.extend(recorded(&id)),
+        }
     }
+    if volumes.is_empty() {
+        return Ok(());
+    }
+    let (count, named) = (
+        volumes.len(),
+        Vec::from_iter(volumes.iter().take(MAX_NAMED).map(VolumeId::as_str)).join(", "),
+    );
+    let message = format!(
+        "{address} has persistent volumes ({count}), which --force would give up; first move, restore or remove them with `ekiden volume`: {named}"
+    );
+    Err(ApiError::new(StatusCode::CONFLICT, message))
 }
 
 async fn remove_machine(
@@ -141,7 +159,7 @@ impl Nodes {
             ApiError::new(StatusCode::BAD_REQUEST, "`force` must be `true` or `false`")
         })?;
         if !is_forced {
-            check_no_volumes(address, &*self.snapshot()?)?;
+            check_no_volumes(address, &*self.snapshot()?, &self.volumes)?;
         }
         let deadline = Instant::now() + PATIENCE;
         for service in services {

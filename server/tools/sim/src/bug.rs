@@ -39,6 +39,10 @@ pub enum Bug {
     HeldTasksNotListed,
     /// An agent confirms the lease on a volume, but nothing kills its users when that ends.
     LeaseNotGuarded,
+    /// An agent keeps no notes beside its volumes.
+    NotesNotWritten,
+    /// A new leader takes a volume that a restore has replaced for one that was never used.
+    ReasonMisread,
     /// A voter extends the raft leader's lease, restarts, and then votes for another candidate before that lease has
     /// expired.
     VoterForgetsLease,
@@ -60,7 +64,7 @@ pub enum Bug {
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 25] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -76,6 +80,8 @@ impl Bug {
         Self::LinkReorders,
         Self::HeldTasksNotListed,
         Self::LeaseNotGuarded,
+        Self::NotesNotWritten,
+        Self::ReasonMisread,
         Self::VoterForgetsLease,
         Self::WriteRepeated,
         Self::SyncSkipped,

@@ -112,7 +112,7 @@ impl World {
         }
     }
 
-    fn marathon_leader(&self) -> Option<(usize, Snapshot)> {
+    pub(crate) fn marathon_leader(&self) -> Option<(usize, Snapshot)> {
         let leads = |node: &usize| {
             self.leadership_of(*node, Election::Marathon).is_some()
                 && self.is_responsive(ProcessId::Node(*node))

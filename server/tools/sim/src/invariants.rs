@@ -3,6 +3,7 @@
 mod accounting;
 mod capacity;
 mod convergence;
+pub(crate) mod data;
 mod definitions;
 pub(crate) mod ephemerals;
 mod epochs;
@@ -36,6 +37,7 @@ use crate::world::World;
 #[derive(Debug, Default)]
 pub(crate) struct Checks {
     pub(crate) copies: Copies,
+    pub(crate) data: Option<data::Data>,
     pub(crate) epochs: Epochs,
     pub(crate) residents: Option<Residents>,
     pub(crate) has_pods: bool,

@@ -3,8 +3,9 @@
 //! The process may crash at any step, while the engine and its containers keep running. When the machine
 //! loses power, everything on it stops, and the disk loses unsynced data.
 
+mod disk;
 pub(crate) mod engine;
-mod errands;
+pub(crate) mod errands;
 mod executors;
 mod hanging;
 mod health;
@@ -51,6 +52,9 @@ pub(crate) struct Machine {
     pub(crate) is_reachable: bool,
     pub(crate) crash_countdown: Option<u64>,
     pub(crate) journal: Journal,
+    pub(crate) disk: disk::Disk,
+    /// How often its work directory has been emptied.
+    pub(crate) installs: u64,
     pub(crate) engine: Engine,
     pub(crate) leases: errands::Leases,
     /// What it has of the cluster's network.
@@ -126,16 +130,19 @@ impl World {
         state.incarnation += 1;
         state.paused_until = None;
         state.crash_countdown = None;
-        let settings = settings(machine, state.boot, state.incarnation);
+        let mut settings = settings(machine, state.boot, state.incarnation);
+        settings.nonce = format!("nonce-{machine}-{}", state.installs).into();
         let records = state.journal.open();
         self.trace
             .note(self.now, || format!("agent {machine}: starts with {} records", records.len()));
-        let core = match Agent::recover(settings, seed, records) {
+        let mut core = match Agent::recover(settings, seed, records) {
             Ok(core) => core,
             Err(error) => {
                 return self.fail("records", format!("the agent cannot recover: {error}"));
             }
         };
+        state.disk.offer_to(&mut core);
+        state.disk.describe(&core);
         state.journal.rewrite(&core.checkpoint());
         let leased: Vec<_> =
             core.leased_folders().iter().map(|it| errands::path_of(machine, it)).collect();
@@ -257,6 +264,12 @@ impl World {
         let state = &mut self.machines[machine];
         if survives {
             state.journal.append(records);
+            let converts = records
+                .iter()
+                .any(|agent_core::Record::V1(it)| matches!(it, agent_core::Entry::Converted(_)));
+            if let Some(agent) = state.agent.as_ref().filter(|_| converts) {
+                state.disk.describe(agent.driver.pipeline.core());
+            }
         } else {
             state.journal.append_torn(records, &mut self.random);
         }
@@ -266,7 +279,23 @@ impl World {
     fn delete_folder(&mut self, machine: usize, folder: agent_core::holdings::Folder) {
         self.check_deletion(&folder);
         self.check_kept(&folder);
+        self.check_data_deleted(&errands::path_of(machine, &folder));
+        self.machines[machine].disk.delete(folder.name());
         self.enqueue_for_agent(machine, Command::FolderDeleted(folder));
+    }
+
+    /// There are no sandboxes, and nothing to fetch.
+    fn prepare(&mut self, machine: usize, launch: &agent_core::Launch) {
+        let name = launch.name.clone();
+        let command = if launch.volumes.iter().any(|it| self.machines[machine].disk.hides(it)) {
+            Command::LaunchFailed(
+                name,
+                agent_core::LaunchFailure::Failed("no such folder".to_owned()),
+            )
+        } else {
+            Command::StepTaken(name, Step::Prepare)
+        };
+        self.enqueue_for_agent(machine, command);
     }
 
     fn perform_one(&mut self, machine: usize, effect: Effect) {
@@ -282,13 +311,7 @@ impl World {
                 self.trace.note(self.now, || format!("agent {machine}: closes its link: {reason}"));
                 self.close_link(machine, connection, retry_after);
             }
-            // There are no sandboxes, and nothing to fetch.
-            Effect::Launch(Step::Prepare, launch) => {
-                self.enqueue_for_agent(
-                    machine,
-                    Command::StepTaken(launch.name.clone(), Step::Prepare),
-                );
-            }
+            Effect::Launch(Step::Prepare, launch) => self.prepare(machine, &launch),
             Effect::Launch(step, launch) => self.begin_job(machine, Job::Launch(step, launch)),
             Effect::CancelLaunch(name) => self.cancel_launch(machine, name),
             Effect::Describe(name) => self.begin_job(machine, Job::Describe(name)),
@@ -298,6 +321,7 @@ impl World {
             // An executor repeats what is not acknowledged, and the agent ends a stream only with its executor.
             Effect::Answer(..) | Effect::CloseStream(_) => {}
             Effect::RunErrand(errand) => self.begin_errand(machine, errand),
+            Effect::Inspect(order) => self.inspect(machine, *order),
             Effect::CancelErrand(_) => {}
             Effect::Guard { folder, until, .. } => self.guard(machine, folder, until),
             Effect::Unguard(folder) => {

@@ -25,6 +25,9 @@ fn main() -> ExitCode {
             (|seed, options| Ok(sim::run_with_borrower(seed, options)?.0), rest)
         }
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
+        ["operator", rest @ ..] => {
+            (|seed, options| Ok(sim::run_with_operator(seed, options)?.0), rest)
+        }
         ["jobs", rest @ ..] => (|seed, options| Ok(sim::run_with_jobs(seed, options)?.0), rest),
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
         ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
@@ -60,7 +63,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | apps | copies | borrower | pods | names | every-agent | jobs] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | every-agent | jobs] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

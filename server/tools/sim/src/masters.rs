@@ -53,6 +53,11 @@ pub(crate) struct Host {
     process: Option<Process>,
 }
 
+fn block_on<T>(work: impl Future<Output = T>) -> T {
+    let runtime = tokio::runtime::Builder::new_current_thread().build();
+    runtime.expect("a runtime without drivers needs nothing").block_on(work)
+}
+
 /// The node id of the master on `host`.
 pub(crate) fn number(host: usize) -> NodeId {
     NodeId(host as u64 + 1)
@@ -128,13 +133,32 @@ impl Masters {
     }
 
     /// Crashes the process, and makes its data a cluster of one. The invariants of consensus begin anew.
-    #[cfg(test)]
     pub(crate) fn recover(&mut self, host: usize) {
-        self.crash(host);
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        let stopped = coordination::StoppedMaster::read(self.hosts[host].config.clone());
-        runtime.block_on(async { stopped.await?.recover().await }).unwrap();
+        block_on(self.read_stopped(host).recover()).expect("the folder is writable");
         (self.terms, self.log_matching, self.leases) = Default::default();
+    }
+
+    /// Crashes the process, and returns a backup of its data.
+    pub(crate) fn back_up(&mut self, host: usize) -> Vec<u8> {
+        self.read_stopped(host).backup().expect("the backup is made in memory")
+    }
+
+    /// Crashes the process, and replaces its data. There is no wall clock here from which the generation could come, so
+    /// it is raised by so many `steps`.
+    pub(crate) fn restore(&mut self, host: usize, backup: &[u8], steps: u64) {
+        self.wipe(host);
+        let file = self.folder(host).with_extension("backup");
+        std::fs::write(&file, backup).expect("the folder is writable");
+        block_on(coordination::restore(&file, &self.hosts[host].config))
+            .expect("the backup is whole");
+        (1..steps).for_each(|_| self.recover(host));
+        (self.terms, self.log_matching, self.leases) = Default::default();
+    }
+
+    fn read_stopped(&mut self, host: usize) -> coordination::StoppedMaster {
+        self.crash(host);
+        block_on(coordination::StoppedMaster::read(self.hosts[host].config.clone()))
+            .expect("the master has run")
     }
 
     pub(crate) fn folder(&self, host: usize) -> PathBuf {

@@ -11,7 +11,6 @@ use marathon_core::Snapshot;
 use model::identity::instance_of;
 use model::{InstanceId, Instant, Scalar};
 use volumes_core::Lifecycle;
-use wire::volumes::Reason;
 
 use crate::world::World;
 
@@ -96,8 +95,8 @@ impl World {
             reserved.extend(labelled);
         }
         for set in state.volumes.all() {
-            // After the clock was set back, a new leader keeps one until the clock has caught up. A found one stays.
-            if matches!(set.lifecycle, Lifecycle::Kept { since, reason, .. } if since > self.wall() || reason == Reason::Found)
+            // After the clock was set back, a new leader keeps one until the clock has caught up. Some stay for good.
+            if matches!(set.lifecycle, Lifecycle::Kept { since, reason, .. } if since > self.wall() || !reason.expires())
             {
                 recorded.insert((set.label.to_string(), true));
                 continue;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use coordination::Timing;
+use model::copying::{Listed, Place};
 use model::{AgentId, Instant, Timestamp};
 use runtime::Now;
 
@@ -75,6 +76,8 @@ pub(crate) struct World {
     pub(crate) nodes: Vec<Node>,
     pub(crate) machines: Vec<Machine>,
     pub(crate) connections: BTreeMap<u64, Connection>,
+    /// The snapshots in each place, by the name of their repository.
+    pub(crate) repositories: BTreeMap<(Place, String), Vec<Listed>>,
     pub(crate) client: Client,
     pub(crate) batch: Batch,
     /// Agents that the operator has drained at some point.
@@ -88,10 +91,18 @@ pub(crate) struct World {
 impl World {
     /// Creates a world in which nothing runs yet; its first events start the processes.
     pub(crate) fn new(seed: u64, options: Options) -> Self {
-        let (mut random, now) = (Random::new(seed), Instant::from_secs(1_000));
+        let mut random = Random::new(seed);
         let count = random.pick(&[1, 1, 1, 1, 3, 3, 3, 3, 3, 5]).unwrap_or(1);
+        let mut world = Self::unplanned(random, count, options);
+        world.plan();
+        world
+    }
+
+    /// A world with `count` machines for masters, and without any event.
+    pub(crate) fn unplanned(mut random: Random, count: usize, options: Options) -> Self {
+        let now = Instant::from_secs(1_000);
         let masters = Masters::new(random.next(), count, TIMING, now);
-        let mut world = Self {
+        Self {
             options,
             now,
             queue: BTreeMap::new(),
@@ -104,6 +115,7 @@ impl World {
             nodes: Vec::new(),
             machines: Vec::new(),
             connections: BTreeMap::new(),
+            repositories: BTreeMap::new(),
             client: Client::default(),
             batch: Batch::default(),
             drained: BTreeSet::new(),
@@ -111,9 +123,7 @@ impl World {
             check: Checks::default(),
             trace: Trace::new(options.traces),
             violation: None,
-        };
-        world.plan();
-        world
+        }
     }
 
     pub(crate) fn wall(&self) -> Timestamp {

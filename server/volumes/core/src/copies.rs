@@ -9,10 +9,10 @@ mod protection;
 pub(crate) mod thinning;
 mod view;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::copying::Place;
+use model::copying::{Place, Stamp};
 use model::{AgentId, AppId, InstanceId, Timestamp};
 use serde::{Deserialize, Serialize};
 use wire::volumes::Activity;
@@ -31,10 +31,17 @@ pub struct Copies {
     pub problems: BTreeMap<Activity, (Timestamp, String)>,
     /// Whether it was given up with its machine, and has not been seen since. It is not deleted meanwhile.
     pub is_away: bool,
+    /// The snapshot that was restored in its place. What was written after that is only here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forked_at: Option<i64>,
+    /// The series that `series` replaces as soon as it has a snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former: Option<Series>,
 }
 
 /// The snapshots of one instance's data. They go along when that is moved or restored.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Series {
     /// The name of its repositories.
     pub id: String,
@@ -55,6 +62,50 @@ pub struct Series {
     pub is_pruning: bool,
     /// The run of the instance that had ended before the newest snapshot began.
     pub complete_up_to: Option<u64>,
+    /// The snapshot that a person has asked for while another was under way.
+    pub queued: Option<Wish>,
+    /// The places that may have snapshots which `taken` lacks.
+    pub unlisted: Vec<Place>,
+    /// Whether those places have not even been tried.
+    pub awaits_listing: bool,
+    /// The highest generation that a listing has shown.
+    pub generation: Stamp,
+    /// The listing or the check that is under way.
+    pub reading: Option<Reading>,
+    /// When the last listing began, in milliseconds.
+    pub listed_at: i64,
+    /// The same for the last check.
+    pub checked_at: Option<i64>,
+    /// How many checks have passed, which decides the slice that the next one reads.
+    pub checks: u32,
+}
+
+/// Work that only reads the repositories.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Reading {
+    List,
+    /// Reads one slice of the data.
+    Check,
+    /// Reads all data.
+    Verify,
+}
+
+impl Series {
+    /// The places that have a snapshot.
+    pub(crate) fn places(&self) -> Vec<Place> {
+        let all = self.taken.iter().flat_map(|it| &it.copies).map(|(at, _)| at.clone());
+        Vec::from_iter(BTreeSet::from_iter(all))
+    }
+
+    /// Whether the off-site repository has snapshots, or may have.
+    pub(crate) fn is_offsite(&self) -> bool {
+        self.unlisted.contains(&Place::Offsite) || self.places().contains(&Place::Offsite)
+    }
+
+    /// Whether the newest snapshot may be one that is not known yet. A holder may be lost for good, so it is tried only once.
+    pub(crate) fn may_have_newer(&self) -> bool {
+        self.awaits_listing || self.unlisted.contains(&Place::Offsite)
+    }
 }
 
 /// An agent that keeps a repository of a series.
@@ -205,9 +256,11 @@ impl Copies {
         *self == Self::default()
     }
 
-    /// Whether a snapshot or a pruning is under way.
+    /// Whether a snapshot, a pruning or a reading is under way.
     pub(crate) fn is_busy(&self) -> bool {
-        self.series.as_ref().is_some_and(|it| it.wanted.is_some() || it.is_pruning)
+        self.series
+            .as_ref()
+            .is_some_and(|it| it.wanted.is_some() || it.is_pruning || it.reading.is_some())
     }
 
     /// Whether the data is leaving its agent.

@@ -6,7 +6,7 @@ use imbl::OrdMap;
 use matching::Loan;
 use model::{AppId, InstanceId, Scalar};
 use run_spec::RunSpec;
-use wire::volumes::{NEVER_MS, Protection, Reason, State};
+use wire::volumes::{NEVER_MS, Protection, State};
 
 use crate::copies::Observation;
 use crate::{Attachment, Lifecycle, VolumeSet};
@@ -18,6 +18,8 @@ pub struct Inventory {
     pub sets: OrdMap<AppId, OrdMap<InstanceId, Arc<VolumeSet>>>,
     /// The protection of each app that does not have the default. It lasts as long as the app's volumes do.
     pub protections: OrdMap<AppId, Protection>,
+    /// What an app gets with its first volume.
+    pub default_protection: Protection,
     /// By instance. Kept in memory only.
     pub attachments: OrdMap<InstanceId, Attachment>,
     /// What the leader has seen of sets, by their labels. Kept in memory only.
@@ -88,7 +90,7 @@ impl Inventory {
             }
             (Lifecycle::Held, Some(_)) => State::InUse,
             (Lifecycle::Kept { reason, since, until }, _) => {
-                let until_ms = if reason == Reason::Found { NEVER_MS } else { until.as_millis() };
+                let until_ms = if reason.expires() { until.as_millis() } else { NEVER_MS };
                 State::Kept { reason, since_ms: since.as_millis(), until_ms }
             }
             (Lifecycle::Deleting { .. }, _) => State::Deleting,

@@ -7,6 +7,7 @@
 //! | attachment | the instance that uses a set, or waits to |
 //! | snapshot | the content of a set at one moment, in a restic repository |
 //! | transfer | a move or a restore; it fills a new set |
+//! | line | the sets that have taken each other's place; each has a higher *generation* than the one before |
 //!
 //! The core runs inside Marathon's and writes into the same log entries. It knows nothing of Marathon: it is told of
 //! definitions and attachments, and asks for what has to happen to instances with an [`Effect`].
@@ -16,6 +17,7 @@
 
 mod attachment;
 pub mod copies;
+mod disk;
 mod effect;
 mod inventory;
 mod records;
@@ -25,6 +27,7 @@ mod set;
 mod volumes;
 
 pub use attachment::{Attachment, Presence};
+pub use disk::{Descent, Disk, Dissent, Fault};
 pub use effect::Effect;
 pub use inventory::Inventory;
 pub use matching::LocalVolume;

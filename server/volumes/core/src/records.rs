@@ -3,7 +3,7 @@
 use std::fmt;
 
 use imbl::OrdMap;
-use model::{AgentId, AppId, InstanceId, RecordWrite};
+use model::{AgentId, AppId, InstanceId, RecordWrite, VolumeId};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
@@ -27,6 +27,9 @@ pub(crate) enum Path {
     /// By its label, so that giving it to another app is one write.
     Set(InstanceId),
     Protection(AppId),
+    DefaultProtection,
+    /// The era in which the agents have last been heard.
+    Era,
     Discard(AgentId, String),
 }
 
@@ -38,6 +41,8 @@ impl Path {
             ["protections", app] => {
                 Self::Protection(AppId::parse(&format!("/{}", app.replace('_', "/"))).ok()?)
             }
+            ["volumes", "default-protection"] => Self::DefaultProtection,
+            ["volumes", "era"] => Self::Era,
             ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
             _ => return None,
         })
@@ -63,8 +68,10 @@ impl Path {
 impl fmt::Display for Path {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Set(label) => write!(f, "{PREFIX}/residences/{label}"),
+            Self::Set(label) => write!(f, "{}/{label}", Records::SETS),
             Self::Protection(app) => write!(f, "{PREFIX}/protections/{}", app.safe_path()),
+            Self::DefaultProtection => write!(f, "{PREFIX}/volumes/default-protection"),
+            Self::Era => write!(f, "{PREFIX}/volumes/era"),
             Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
         }
     }
@@ -78,6 +85,14 @@ pub(crate) fn put_protection(app: &AppId, protection: &Protection) -> RecordWrit
     Path::Protection(app.clone()).put_json(protection)
 }
 
+pub(crate) fn put_default_protection(protection: &Protection) -> RecordWrite {
+    Path::DefaultProtection.put_json(protection)
+}
+
+pub(crate) fn put_era(era: u64) -> RecordWrite {
+    Path::Era.put(era)
+}
+
 pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) -> RecordWrite {
     Path::Discard(agent.clone(), repository.to_owned()).put((discard.until, &discard.known_parts))
 }
@@ -87,10 +102,21 @@ pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) 
 pub struct Records {
     pub(crate) sets: Vec<VolumeSet>,
     pub(crate) protections: OrdMap<AppId, Protection>,
+    pub(crate) default_protection: Protection,
+    pub(crate) era: u64,
     pub(crate) discards: Vec<(AgentId, String, Discard)>,
 }
 
 impl Records {
+    /// The folder of the records of sets.
+    pub const SETS: &str = "/marathon-extensions/residences";
+
+    /// The volumes on `agent` that nobody has deleted.
+    pub fn volumes_on(&self, agent: &AgentId) -> Vec<VolumeId> {
+        let sets = self.sets.iter().filter(|it| it.agent == *agent && it.is_described());
+        sets.flat_map(|it| &it.volumes).map(|it| it.id.clone()).collect()
+    }
+
     /// Adds a record, if it is one of volumes.
     ///
     /// # Errors
@@ -105,6 +131,8 @@ impl Records {
                     read(value).or_else(|_| read(value).map(|until| (until, None)))?;
                 self.discards.push((agent, name, Discard { until, known_parts }));
             }
+            Some(Path::DefaultProtection) => self.default_protection = read_json(value)?,
+            Some(Path::Era) => self.era = read(value)?,
             None => {}
         }
         Ok(())

@@ -9,6 +9,8 @@ pub enum VolumeChange {
     Wipe,
     /// They go from being kept to `app`, perhaps in place of its volume with the uuid `replace`.
     Give { app: AppId, replace: Option<String> },
+    /// Their instance goes on with what their disk has, although newer data may have existed.
+    Accept,
     /// They are kept no longer.
     Delete,
     /// Something happens with their data.
@@ -21,6 +23,12 @@ pub enum CopyChange {
     Snapshot {
         user: Option<String>,
     },
+    /// A snapshot that begins new repositories.
+    Renew {
+        user: Option<String>,
+    },
+    /// All data in the repositories is read.
+    Verify,
     Restore(Restore),
     Move {
         host: Option<String>,
@@ -64,6 +72,11 @@ pub enum VolumeRefusal {
     /// HTTP 409.
     #[error("the volume's instance is still stopping; try again when it has ended")]
     Stopping,
+    /// HTTP 409.
+    #[error(
+        "only a volume that is outdated or superseded can be accepted; `ekiden volume list` shows the state of this one"
+    )]
+    NothingToAccept,
     /// HTTP 409.
     #[error("the volume is already being deleted")]
     Deleting,
@@ -133,8 +146,18 @@ pub enum CopyRefusal {
         "the agent {0} does not answer, and the instance may still be running there; make sure that the machine is off, then confirm that with `machine_is_off`"
     )]
     MayBeRunning(String),
-    #[error("a snapshot of the volume is being taken already")]
+    #[error("the volume's repositories are in use for a snapshot or a check; try again afterwards")]
     Taking,
+    #[error(
+        "the volume may not have its instance's newest data; `ekiden status` says why, and what to do"
+    )]
+    Doubted,
+    #[error(
+        "the masters were restored, and have not read the volume's repositories yet, which may have newer snapshots; try again shortly, or name a `snapshot`"
+    )]
+    Unlisted,
+    #[error("the agent {0} cannot check repositories; start it with version 0.24.0 or later")]
+    OldAgent(String),
     #[error("the volume is being moved or restored; wait for that, or cancel it")]
     Busy,
     #[error("the volume is not being moved or restored")]

@@ -16,8 +16,8 @@ use run_spec::RunSpec;
 use serde::{Deserialize, Serialize};
 use wire::volumes::Reason;
 
-use crate::ROLE;
 use crate::copies::Copies;
+use crate::{Descent, Disk, ROLE};
 
 fn plain_role() -> Role {
     Role::from(ROLE)
@@ -53,7 +53,7 @@ pub struct VolumeSet {
     pub created_at: Timestamp,
     /// Grows with the time at which its instance was stopped. The last to stop is the first to come back.
     pub turn: u64,
-    /// Whether its instance was running until then.
+    /// Whether its instance was running until then, or only between two runs.
     pub was_running: bool,
     /// Whether the agent is known to have it: not before it has been seen there, nor after a DESTROY.
     pub is_confirmed: bool,
@@ -61,6 +61,10 @@ pub struct VolumeSet {
     pub lifecycle: Lifecycle,
     #[serde(default, skip_serializing_if = "Copies::is_empty")]
     pub copies: Arc<Copies>,
+    #[serde(default)]
+    pub descent: Descent,
+    #[serde(default)]
+    pub disk: Disk,
 }
 
 /// Whether a set belongs to its app.
@@ -97,6 +101,8 @@ impl VolumeSet {
             is_confirmed: false,
             lifecycle: Lifecycle::Held,
             copies: Arc::default(),
+            descent: Descent::default(),
+            disk: Disk::default(),
         }
     }
 
@@ -107,7 +113,7 @@ impl VolumeSet {
 
     /// Whether tasks of other apps may start on its volumes.
     pub(crate) fn can_lend(&self) -> bool {
-        self.is_held() && self.is_confirmed && !self.copies.is_halted()
+        self.is_held() && self.is_confirmed && !self.copies.is_halted() && self.doubt().is_none()
     }
 
     /// What decides whether its instance fits again.

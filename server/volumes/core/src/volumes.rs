@@ -1,9 +1,13 @@
 //! The state machine: its state, and the commands that tell it about its surroundings.
 
 mod copying;
+mod findings;
+mod hearing;
+mod inspections;
 mod launches;
 mod lifecycle;
 mod requests;
+mod succession;
 mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,6 +49,10 @@ enum Timer {
     Copies(InstanceId),
     /// An agent is due to be asked about its jobs and leases.
     Talk(AgentId),
+    /// The disks of an agent are due to be looked at.
+    Inspection(AgentId),
+    /// The hearing may be over.
+    Hearing,
 }
 
 /// The state machine. Its public methods are its commands.
@@ -59,6 +67,14 @@ pub struct Volumes {
     inventory: Inventory,
     /// The framework's id, while it is subscribed.
     framework: Option<FrameworkId>,
+    connected_at: Instant,
+    /// `None` while some master does not know of descriptions on disks. None are written or read then.
+    era: Option<u64>,
+    /// The era in which the agents have last been heard.
+    heard_era: u64,
+    inspections: inspections::Inspections,
+    /// The apps that may not hold the newest of their sets.
+    unsettled: BTreeSet<AppId>,
     definitions: BTreeMap<AppId, Arc<VersionedRunSpec>>,
     /// The agents that are being drained, or are due for maintenance.
     vacated: BTreeSet<AgentId>,
@@ -88,6 +104,11 @@ impl Volumes {
             effects: Vec::new(),
             inventory: Inventory::default(),
             framework: None,
+            connected_at: Instant::ZERO,
+            era: None,
+            heard_era: 0,
+            inspections: inspections::Inspections::default(),
+            unsettled: BTreeSet::new(),
             definitions: BTreeMap::new(),
             vacated: BTreeSet::new(),
             by_label: BTreeMap::new(),
@@ -117,12 +138,16 @@ impl Volumes {
             self.restore_discard(&agent, name, discard);
         }
         self.inventory.protections = records.protections;
+        self.inventory.default_protection = records.default_protection;
+        self.heard_era = records.era;
     }
 
     /// The master has accepted the subscription.
     pub fn subscribed(&mut self, framework: FrameworkId) {
-        self.framework = Some(framework);
+        (self.framework, self.connected_at) = (Some(framework), self.now);
+        (self.inspections.agents, self.inspections.is_complete) = Default::default();
         self.resume_talks();
+        self.review_hearing();
     }
 
     /// The connection to the master has ended.
@@ -146,6 +171,11 @@ impl Volumes {
             Some(attachment) => self.inventory.attachments.insert(instance.clone(), attachment),
             None => self.inventory.attachments.remove(instance),
         };
+        if attachment.is_some_and(Attachment::waits_for_launch)
+            && let Some(set) = self.set_of(instance)
+        {
+            self.inspect(&set.agent, Some(&set.label));
+        }
     }
 
     /// The instances on `agent` have to leave it, or no longer have to.
@@ -166,6 +196,8 @@ impl Volumes {
                 Timer::Expiry(label) => self.expire(&label),
                 Timer::Copies(label) => self.copying.wake(label),
                 Timer::Talk(agent) => self.talk_is_due(&agent),
+                Timer::Inspection(agent) => self.inspect(&agent, None),
+                Timer::Hearing => self.review_hearing(),
             }
         }
     }

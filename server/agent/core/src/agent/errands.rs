@@ -6,10 +6,12 @@
 //! * A volume is never filled and mounted at the same time.
 //! * A snapshot succeeds only if every container that had its volumes was paused for all of the final pass.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::copying::{self, Job, Moment, Order, Outcome, Report, Request, Status};
+use model::copying::{
+    self, Findings, Job, Moment, OnDisk, Order, Outcome, Report, Request, Status,
+};
 use model::{FrameworkId, Instant, VolumeId};
 use proto::link::{ExecutorMessage, agent_frame};
 use proto::mesos::v1;
@@ -17,11 +19,13 @@ use proto::mesos::v1;
 use crate::Agent;
 use crate::container::ContainerName;
 use crate::effect::Effect;
-use crate::errand::{Errand, ErrandId, News};
+use crate::errand::{Errand, ErrandId, Inspect, News};
 use crate::executor::Phase;
 use crate::holdings::Folder;
 
-const DISTURBED: &str = "the instance started or stopped while it was copied; try again";
+const MAX_DISTURBANCES: u8 = 3;
+const DISTURBED: &str =
+    "the instance started or stopped each time it was copied; try again when it keeps running";
 const UNSEEN: &str = "the agent found none of the instance's processes; unless they had just ended, run the agent as \
                       root, in the same process namespace as the Docker Engine";
 
@@ -31,6 +35,8 @@ pub(super) struct Errands {
     requests: BTreeMap<FrameworkId, Request>,
     all: BTreeMap<ErrandId, Tracked>,
     last_id: u64,
+    /// The frameworks for which an inspection runs. One at a time, so that notes are written in order.
+    inspecting: BTreeSet<FrameworkId>,
 }
 
 #[derive(Debug)]
@@ -43,6 +49,10 @@ struct Tracked {
     is_running: bool,
     /// Whether a container had its volumes when the pause began.
     expects_users: bool,
+    /// How often a container has spoilt its snapshot.
+    disturbances: u8,
+    /// Whether that has happened to the present attempt.
+    is_disturbed: bool,
 }
 
 impl Tracked {
@@ -61,6 +71,16 @@ impl Tracked {
             && is_about_repository(own)
             && is_about_repository(job);
         self.is_running && (shares_repository || self.has_any(&other.folders))
+    }
+
+    /// Cuts the attempt short. The next begins once the containers run.
+    fn disturb(&mut self) -> Effect {
+        self.disturbances += 1;
+        if self.disturbances > MAX_DISTURBANCES {
+            return self.fail(DISTURBED);
+        }
+        (self.status, self.is_disturbed) = (Status::Running(None), true);
+        Effect::CancelErrand(self.errand.id)
     }
 
     /// Ends it for its framework. The driver's own result no longer counts.
@@ -95,8 +115,41 @@ impl Agent {
         new.into_values().for_each(|job| self.track(&framework, job));
         self.errands.requests.insert(framework.clone(), request);
         effects.extend(self.start_errands(now));
+        effects.extend(self.inspect(&framework));
         effects.extend(self.report_to(now, &framework));
         effects
+    }
+
+    fn inspect(&mut self, framework: &FrameworkId) -> Option<Effect> {
+        let inspection = self.errands.requests.get(framework)?.inspection.clone()?;
+        self.errands.inspecting.insert(framework.clone()).then_some(())?;
+        let all = &self.holdings.converted;
+        let volumes = all.volumes().filter_map(|(kind, volume)| {
+            let folder =
+                self.folder_of(&volume.id).filter(|it| self.holdings.folder(kind) == Some(it))?;
+            let (size, source) = (all.filter(|it| it == kind).disk(), kind.source().cloned());
+            Some((
+                folder.clone(),
+                OnDisk { id: volume.id.clone(), size, source, is_missing: false, note: None },
+            ))
+        });
+        let (framework, volumes) = (framework.clone(), volumes.collect());
+        Some(Effect::Inspect(Box::new(Inspect { framework, inspection, volumes })))
+    }
+
+    pub(super) fn inspected(
+        &mut self,
+        now: Instant,
+        framework: &FrameworkId,
+        findings: Findings,
+    ) -> Vec<Effect> {
+        self.errands.inspecting.remove(framework);
+        let wanted = self.errands.requests.get(framework).and_then(|it| it.inspection.as_ref());
+        Vec::from_iter(if wanted.is_some_and(|it| it.id == findings.id) {
+            self.report_with(now, framework, Some(findings))
+        } else {
+            self.inspect(framework)
+        })
     }
 
     pub(super) fn folder_of(&self, volume: &VolumeId) -> Option<&Folder> {
@@ -122,8 +175,15 @@ impl Agent {
         self.errands.last_id += 1;
         let (id, framework) = (ErrandId(self.errands.last_id), Some(framework.clone()));
         let errand = Arc::new(Errand { id, job: job.clone(), folders });
-        let tracked =
-            Tracked { errand, framework, status, is_running: false, expects_users: false };
+        let tracked = Tracked {
+            errand,
+            framework,
+            status,
+            is_running: false,
+            expects_users: false,
+            disturbances: 0,
+            is_disturbed: false,
+        };
         self.errands.all.insert(id, tracked);
     }
 
@@ -138,7 +198,12 @@ impl Agent {
                     is_idle
                 }
                 Order::Take { .. } => self.are_all_running(&errand.folders),
-                Order::Hold | Order::Discard | Order::Thin { .. } | Order::Send { .. } => true,
+                Order::Hold
+                | Order::Discard
+                | Order::Thin { .. }
+                | Order::Send { .. }
+                | Order::List { .. }
+                | Order::Check { .. } => true,
             };
             if !is_ready || self.errands.all.values().any(|it| it.is_in_the_way_of(&errand)) {
                 continue;
@@ -159,13 +224,14 @@ impl Agent {
         it.is_running = !matches!(news, News::Ended(_));
         match news {
             _ if matches!(it.status, Status::Ended(_)) => {}
+            _ if it.is_disturbed => it.is_disturbed = it.is_running,
             News::Progress(percent) => it.status = Status::Running(Some(percent)),
             News::Pausing if self.are_all_running(&it.errand.folders) => {
                 let users: Vec<_> = self.users_of(&it.errand.folders).cloned().collect();
                 self.checks.excuse(&users);
                 (it.status, it.expects_users) = (Status::Pausing, !users.is_empty());
             }
-            News::Pausing => effects.push(it.fail(DISTURBED)),
+            News::Pausing => effects.push(it.disturb()),
             News::Resumed { had_users: false } if it.expects_users => effects.push(it.fail(UNSEEN)),
             News::Resumed { .. } => it.status = Status::Running(None),
             News::Ended(result) => it.status = Status::Ended(result),
@@ -189,10 +255,10 @@ impl Agent {
             .any(|it| it.is_running && is_exclusive(&it.errand.job.order) && it.has_any(folders))
     }
 
-    /// Gives up the snapshots that a new container could spoil, since it would not be paused.
+    /// Interrupts the snapshots that a new container could spoil, since it would not be paused.
     pub(super) fn disturb(&mut self, folders: &[Folder]) -> Vec<Effect> {
         let pausing = self.errands.all.values_mut().filter(|it| it.status == Status::Pausing);
-        pausing.filter(|it| it.has_any(folders)).map(|it| it.fail(DISTURBED)).collect()
+        pausing.filter(|it| it.has_any(folders)).map(Tracked::disturb).collect()
     }
 
     pub(super) fn is_paused(&self, name: &ContainerName) -> bool {
@@ -228,11 +294,22 @@ impl Agent {
     }
 
     fn report_to(&self, now: Instant, framework: &FrameworkId) -> Option<Effect> {
+        self.report_with(now, framework, None)
+    }
+
+    fn report_with(
+        &self,
+        now: Instant,
+        framework: &FrameworkId,
+        findings: Option<Findings>,
+    ) -> Option<Effect> {
         let request = self.errands.requests.get(framework)?;
         let own = self.errands.all.values().filter(|it| it.framework.as_ref() == Some(framework));
         let volumes = request.leased.iter().chain(&request.released);
         let report = Report {
             serial: request.serial,
+            inspects: true,
+            findings,
             at: Moment { process: self.process().to_owned(), millis: now.as_millis() },
             jobs: own.map(|it| (it.errand.job.id.clone(), it.status.clone())).collect(),
             leases: volumes.map(|id| (id.clone(), self.lease_status(id))).collect(),

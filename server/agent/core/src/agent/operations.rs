@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::v1::{ReservedBy, resources_in_form};
-use model::{Conversion, Instant, Timestamp};
+use model::{Conversion, Instant, Source, Timestamp};
 use proto::link::{UpdateOperation, agent_frame};
 use proto::mesos::DELAYS_REMOVAL_LABEL;
 use proto::mesos::v1::{Operation, OperationState};
@@ -13,9 +13,10 @@ use tracing::{error, info};
 
 use crate::Agent;
 use crate::command::Timer;
+use crate::description::Description;
 use crate::effect::Effect;
 use crate::holdings::{Change, Folder, stored};
-use crate::record::{Entry, Proto};
+use crate::record::{Entry, Proto, Record};
 
 /// The time between two attempts to delete a folder.
 const RETRY: Duration = Duration::from_secs(3_600);
@@ -84,6 +85,28 @@ impl Agent {
         };
         self.holdings.apply(&change)?;
         Ok(change)
+    }
+
+    /// Takes over a volume that the journal does not know, from the folder `name` on a disk. Runs before [`Agent::start`].
+    /// Returns the record for the journal.
+    ///
+    /// # Errors
+    /// If the description is not that of a volume, or the agent's resources do not cover it.
+    pub fn adopt(
+        &mut self,
+        disk: Option<&Source>,
+        name: &str,
+        description: &Description,
+    ) -> Result<Record, Box<dyn Error + Send + Sync>> {
+        let invalid = "its description is not that of a volume";
+        let volume = description.on(disk).ok_or(invalid)?;
+        let folder =
+            volume.kinds().find_map(|it| Folder::named(it, name.to_owned())).ok_or(invalid)?;
+        let change = Change { added: stored(&volume), created: vec![folder], ..Change::default() };
+        Conversion::restoring(volume)?
+            .apply(&self.holdings.total(&self.settings.description.info.resources)?)?;
+        self.holdings.apply(&change)?;
+        Ok(Record::V1(Entry::Converted(Box::new(change))))
     }
 
     pub(super) fn acknowledge_operation(&mut self, uuid: &Bytes) -> Vec<Effect> {

@@ -36,6 +36,8 @@ pub(super) type GoOn<'a> = &'a dyn Fn() -> Result<()>;
 pub(super) struct Mirror {
     /// When the last live pass began. A file that has not been touched since is in the clone.
     flushed_at: Option<FileTime>,
+    /// Whether the last pass was a live one, and has succeeded.
+    is_fresh: bool,
     /// The inode of each folder that has been cloned. Renaming a folder does not touch the files in it.
     folders: BTreeMap<PathBuf, u64>,
 }
@@ -43,6 +45,8 @@ pub(super) struct Mirror {
 struct Pass<'a> {
     mirror: &'a mut Mirror,
     is_live: bool,
+    /// Whether a live pass has just compared every file with its clone, so that this pass need not.
+    is_whole: bool,
     go_on: GoOn<'a>,
     /// The first clone of each file that has several names.
     linked: BTreeMap<u64, PathBuf>,
@@ -60,6 +64,7 @@ impl Mirror {
     ) -> Result<()> {
         let began = time_in(clone.parent().context("the clone has no folder")?)?;
         let mut pass = Pass {
+            is_whole: std::mem::take(&mut self.is_fresh) && !is_live,
             mirror: self,
             is_live,
             go_on,
@@ -70,7 +75,12 @@ impl Mirror {
         let seen = pass.folders;
         self.folders.retain(|path, _| seen.contains(path));
         self.flushed_at = if is_live { Some(began) } else { self.flushed_at };
+        self.is_fresh = is_live;
         Ok(())
+    }
+
+    fn is_untouched(&self, facts: &Metadata) -> bool {
+        self.flushed_at.is_some_and(|at| changed_at(facts) < at)
     }
 }
 
@@ -92,13 +102,13 @@ impl Pass<'_> {
             }
             return Ok(());
         }
-        let is_untouched =
-            !is_new && self.mirror.flushed_at.is_some_and(|at| changed_at(&facts) < at);
+        let is_untouched = !is_new && self.mirror.is_untouched(&facts);
         let outline = |it: &Metadata| (it.mode(), it.size(), it.mtime(), it.mtime_nsec());
         if !is_untouched || present.as_ref().map(outline) != Some(outline(&facts)) {
             remove(clone)?;
-            self.leaf(source, &facts, clone)
-                .with_context(|| format!("could not copy `{}`", clone.display()))?;
+            self.leaf(source, &facts, clone).with_context(|| {
+                format!("could not copy `{}`", within_volume(clone, depth).display())
+            })?;
         }
         self.linked.extend((facts.nlink() > 1).then(|| (facts.ino(), clone.to_owned())));
         Ok(())
@@ -119,22 +129,24 @@ impl Pass<'_> {
         let is_new = is_new || self.mirror.folders.get(clone) != Some(&facts.ino());
         if is_new {
             self.mirror.folders.remove(clone);
+        } else if self.is_whole && self.mirror.is_untouched(facts) {
+            return self.same_names(source, facts, clone, depth);
         }
-        let mut cloned = BTreeSet::new();
-        for name in names_in(source)? {
+        let mut present = BTreeSet::from_iter(names_in(&File::open(clone)?)?);
+        for entry in entries_of(source)? {
+            let entry = entry?;
+            let name = entry.file_name();
+            if !is_new && self.is_cloned(&entry)? && present.remove(&name) {
+                continue;
+            }
             let Some(child) = open(source, &name)? else { continue };
             // A socket means nothing without its process.
             if !child.metadata()?.file_type().is_socket() {
                 self.entry(&child, &clone.join(&name), is_new, depth + 1)?;
-                cloned.insert(name);
+                present.remove(&name);
             }
         }
-        for entry in fs::read_dir(clone)? {
-            let entry = entry?;
-            if !cloned.contains(&entry.file_name()) {
-                remove(&entry.path())?;
-            }
-        }
+        present.iter().try_for_each(|it| remove(&clone.join(it)))?;
         if is_new || self.mirror.flushed_at.is_none_or(|at| changed_at(facts) >= at) {
             describe(source, facts, clone)?;
         } else {
@@ -143,6 +155,35 @@ impl Pass<'_> {
         self.mirror.folders.insert(clone.to_owned(), facts.ino());
         self.folders.insert(clone.to_owned());
         Ok(())
+    }
+
+    /// Goes through a folder that has got and lost no entry.
+    fn same_names(
+        &mut self,
+        source: &File,
+        facts: &Metadata,
+        clone: &Path,
+        depth: usize,
+    ) -> Result<()> {
+        for entry in entries_of(source)? {
+            let entry = entry?;
+            if !self.is_cloned(&entry)?
+                && let Some(child) = open(source, &entry.file_name())?
+                && !child.metadata()?.file_type().is_socket()
+            {
+                self.entry(&child, &clone.join(entry.file_name()), false, depth + 1)?;
+            }
+        }
+        self.folders.insert(clone.to_owned());
+        set_times(facts, clone)
+    }
+
+    /// Whether an entry needs nothing. Most do not, and the pause lasts as long as this takes for all: one system call each.
+    fn is_cloned(&self, entry: &fs::DirEntry) -> Result<bool> {
+        (self.go_on)()?;
+        let is_calm =
+            |it: Metadata| it.is_file() && it.nlink() == 1 && self.mirror.is_untouched(&it);
+        Ok(self.is_whole && entry.metadata().is_ok_and(is_calm))
     }
 
     fn leaf(&self, source: &File, facts: &Metadata, clone: &Path) -> Result<()> {
@@ -246,8 +287,18 @@ fn path_of(entry: &File) -> PathBuf {
     format!("/proc/self/fd/{}", entry.as_raw_fd()).into()
 }
 
+/// The `metadata` of these goes through the open folder too, and follows no link.
+fn entries_of(folder: &File) -> io::Result<fs::ReadDir> {
+    fs::read_dir(path_of(folder))
+}
+
+/// The last `depth` parts of the path of a clone.
+fn within_volume(clone: &Path, depth: usize) -> &Path {
+    clone.ancestors().nth(depth).and_then(|it| clone.strip_prefix(it).ok()).unwrap_or(clone)
+}
+
 fn names_in(folder: &File) -> io::Result<Vec<OsString>> {
-    fs::read_dir(path_of(folder))?.map(|it| Ok(it?.file_name())).collect()
+    entries_of(folder)?.map(|it| Ok(it?.file_name())).collect()
 }
 
 pub(super) fn remove(path: &Path) -> io::Result<()> {

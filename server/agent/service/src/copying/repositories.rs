@@ -116,6 +116,12 @@ impl Repositories {
         })
     }
 
+    /// The names of those that are served.
+    pub(super) fn names(&self) -> Vec<String> {
+        let served = self.entries().filter(|it| it.join(TOKEN_FILE).exists());
+        served.filter_map(|it| Some(it.file_name()?.to_str()?.to_owned())).collect()
+    }
+
     fn admits(&self, name: &str, token: &[u8]) -> bool {
         let is_name =
             !name.is_empty() && name.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-');

@@ -1,4 +1,6 @@
-//! Runs restic on one repository. Written for version 0.14, which Debian 12 has.
+//! Runs restic on one repository. The oldest version that will do is 0.14, which Debian 12 has.
+
+mod output;
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -10,10 +12,9 @@ use containerizer::Warden;
 use host::settings_file;
 use model::copying::{Job, Place, Stored, is_among};
 use serde::Deserialize;
-use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};
-use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use self::output::{Reader, complaint, follow};
 use super::gateway::Gateway;
 use super::unchanged::Changes;
 
@@ -23,6 +24,8 @@ const STALL: Duration = Duration::from_secs(1_800);
 const LONGEST: Duration = Duration::from_secs(86_400);
 /// restic's exit status if a snapshot lacks files that could not be read.
 const INCOMPLETE: i32 = 3;
+/// Its exit status if the repository does not exist.
+const NO_REPOSITORY: i32 = 10;
 const MAX_COMPLAINT_CHARS: usize = 400;
 const MAX_FORGOTTEN: usize = 5_000;
 const KINDS: [&str; 8] = ["sftp", "rest", "s3", "swift", "b2", "azure", "gs", "rclone"];
@@ -115,7 +118,7 @@ pub(super) struct Run<'a> {
     pub(super) config: &'a SnapshotConfig,
     pub(super) warden: &'a Warden,
     pub(super) job: &'a Job,
-    pub(super) cache: PathBuf,
+    pub(super) cache: Option<PathBuf>,
     pub(super) cancel: CancellationToken,
 }
 
@@ -149,9 +152,13 @@ struct Line {
     modifier: String,
 }
 
+/// One of restic's snapshots, which has one volume.
 #[derive(Deserialize)]
-struct Listed {
-    id: String,
+pub(super) struct Part {
+    pub(super) id: String,
+    #[serde(default)]
+    pub(super) tags: Vec<String>,
+    pub(super) paths: Vec<String>,
 }
 
 /// restic has run, and has failed.
@@ -161,9 +168,6 @@ struct Failed {
     status: Option<i32>,
     complaint: String,
 }
-
-/// Takes a line of output, and returns whether that shows progress.
-type Reader<'a> = &'a mut (dyn FnMut(&str) -> bool + Send);
 
 impl<'a> Restic<'a> {
     pub(super) async fn open(run: Run<'a>, place: &Place) -> Result<Self> {
@@ -198,12 +202,12 @@ impl<'a> Restic<'a> {
         progress: &(dyn Fn(f64) + Sync),
     ) -> Result<()> {
         let mut summary = self.try_backup(backup, progress).await;
-        let complaint = summary
-            .as_ref()
-            .err()
-            .and_then(|it| it.downcast_ref::<Failed>())
-            .map_or("", |it| &it.complaint);
-        if complaint.contains("unable to open config file") {
+        let failed = summary.as_ref().err().and_then(|it| it.downcast_ref::<Failed>());
+        let (status, complaint) = failed.map_or((None, ""), |it| (it.status, &it.complaint));
+        // Versions before 0.17 say the same of a repository that they cannot reach.
+        if status == Some(NO_REPOSITORY)
+            || (complaint.contains("unable to open config file") && self.version().await? < (0, 17))
+        {
             self.quietly(&["init"]).await?;
             stored.is_first = true;
             summary = self.try_backup(backup, progress).await;
@@ -256,9 +260,13 @@ impl<'a> Restic<'a> {
 
     /// Reading takes no lock, since a dead machine may have left one.
     pub(super) async fn restore(&self, part: &str, into: &Path, except: &[String]) -> Result<()> {
+        let sparse = (self.version().await? >= (0, 15)).then_some("--sparse");
         let excluded = except.iter().flat_map(|it| ["--exclude", it]);
-        let arguments =
-            ["restore", "--no-lock", "--target=."].into_iter().chain(excluded).chain(["--", part]);
+        let arguments = ["restore", "--no-lock", "--target=."]
+            .into_iter()
+            .chain(sparse)
+            .chain(excluded)
+            .chain(["--", part]);
         self.execute(&Vec::from_iter(arguments.map(OsStr::new)), into, LONGEST, &mut |_| false)
             .await
     }
@@ -283,19 +291,7 @@ impl<'a> Restic<'a> {
     /// Deletes the snapshots that `forget` names, as far as they are here.
     pub(super) async fn thin(&self, forget: &[String]) -> Result<()> {
         self.quietly(&["unlock"]).await?;
-        let mut listed = None;
-        let mut read = |text: &str| {
-            listed = listed.take().or_else(|| serde_json::from_str::<Vec<Listed>>(text).ok());
-            true
-        };
-        self.execute(
-            &["snapshots", "--no-lock", "--json"].map(OsStr::new),
-            Path::new("/"),
-            STALL,
-            &mut read,
-        )
-        .await?;
-        let listed = listed.context("restic has not listed the snapshots")?;
+        let listed = self.parts().await?;
         let unwanted = listed.iter().filter(|it| is_among(&it.id, forget));
         let ids: Vec<_> = unwanted.map(|it| it.id.as_str()).take(MAX_FORGOTTEN).collect();
         if ids.is_empty() {
@@ -303,6 +299,41 @@ impl<'a> Restic<'a> {
         } else {
             self.quietly(&[&["forget", "--prune"], &ids[..]].concat()).await
         }
+    }
+
+    /// All of restic's snapshots, oldest first.
+    pub(super) async fn parts(&self) -> Result<Vec<Part>> {
+        let mut listed = None;
+        let mut read = |text: &str| {
+            listed = listed.take().or_else(|| serde_json::from_str(text).ok());
+            true
+        };
+        let arguments = ["snapshots", "--no-lock", "--json"].map(OsStr::new);
+        self.execute(&arguments, Path::new("/"), STALL, &mut read).await?;
+        listed.context("restic has not listed the snapshots")
+    }
+
+    /// Checks the structure of the repository, and reads one of so many slices of its data.
+    pub(super) async fn check(&self, (slice, slices): (u32, u32)) -> Result<()> {
+        let subset = format!("--read-data-subset={slice}/{slices}");
+        self.quietly(&["check", "--no-lock", &subset]).await.map_err(|error| {
+            anyhow!("{error:#}; if the repository is damaged, run `ekiden volume snapshot --new_repository`")
+        })
+    }
+
+    /// Major and minor. It is asked for each time, since restic may be upgraded under a running agent.
+    async fn version(&self) -> Result<(u32, u32)> {
+        let parse = |text: &str| {
+            let mut numbers = text.strip_prefix("restic ")?.split('.').map(|it| it.parse().ok());
+            numbers.next()?.zip(numbers.next()?)
+        };
+        let mut version = None;
+        let mut read = |text: &str| {
+            version = version.or_else(|| parse(text));
+            true
+        };
+        self.execute(&[OsStr::new("version")], Path::new("/"), STALL, &mut read).await?;
+        version.context("restic has not told its version")
     }
 
     async fn quietly(&self, arguments: &[&str]) -> Result<()> {
@@ -325,10 +356,13 @@ impl<'a> Restic<'a> {
     ) -> Result<()> {
         let Run { config, warden, job, cache, cancel } = &self.run;
         let mut command = warden.dependent(&config.restic).await?;
+        command.args(cache.is_none().then_some("--no-cache"));
         command.args(arguments).current_dir(folder).stderr(Stdio::piped());
         command.env("PATH", PATH).envs(self.variables.iter().cloned());
         command.env("RESTIC_REPOSITORY", &self.location).env("RESTIC_PASSWORD", &job.keys.password);
-        command.env("RESTIC_CACHE_DIR", cache).env("RESTIC_PROGRESS_FPS", "1");
+        command
+            .envs(cache.iter().map(|it| ("RESTIC_CACHE_DIR", it)))
+            .env("RESTIC_PROGRESS_FPS", "1");
         let mut process = command.spawn().context("could not start restic")?;
         let (output, errors) =
             process.stdout.take().zip(process.stderr.take()).context("no pipes")?;
@@ -346,6 +380,7 @@ impl<'a> Restic<'a> {
         if ended.is_err() {
             process.kill().await?;
         }
+        let ended = ended.map_err(|error| anyhow!(self.redact(&format!("{error:#}"))));
         let (status, ((), complaint)) = (process.wait().await?, ended?);
         // Some versions go on after a file that they could not restore, and succeed.
         if !status.success() || complaint.contains("ignoring error") {
@@ -366,38 +401,6 @@ impl<'a> Restic<'a> {
         let text = password.map_or_else(|| text.to_owned(), |it| text.replace(it, "***"));
         text.chars().take(MAX_COMPLAINT_CHARS).collect()
     }
-}
-
-async fn follow(
-    output: impl AsyncRead + Unpin,
-    patience: Duration,
-    read: Reader<'_>,
-) -> Result<()> {
-    let (mut lines, mut deadline) =
-        (BufReader::new(output).split(b'\n'), Instant::now() + patience);
-    let stalled = || format!("restic has made no progress for {} minutes", patience.as_secs() / 60);
-    while let Some(line) =
-        timeout_at(deadline, lines.next_segment()).await.with_context(stalled)??
-    {
-        if read(&String::from_utf8_lossy(&line)) {
-            deadline = Instant::now() + patience;
-        }
-    }
-    Ok(())
-}
-
-/// The line that says best what went wrong: the first about a file, or else the fatal one, or else the last.
-async fn complaint(errors: impl AsyncRead + Unpin) -> Result<String> {
-    let (mut lines, mut best, mut is_settled) =
-        (BufReader::new(errors).split(b'\n'), String::new(), false);
-    while let Some(line) = lines.next_segment().await? {
-        let line = String::from_utf8_lossy(&line);
-        if !is_settled && !line.trim().is_empty() {
-            is_settled = ["Fatal:", "ignoring error", "locked"].iter().any(|it| line.contains(it));
-            line.trim().trim_start_matches("Fatal: ").clone_into(&mut best);
-        }
-    }
-    Ok(best)
 }
 
 #[cfg(test)]
@@ -437,7 +440,7 @@ mod tests {
             keys: Keys { password: "sesame".to_owned(), ..Keys::default() },
         };
         let (warden, cancel) = (Warden::open(path("warden"), &[]), CancellationToken::new());
-        let run = Run { config: &config, warden: &warden, job: &job, cache: path("cache"), cancel };
+        let run = Run { config: &config, warden: &warden, job: &job, cache: None, cancel };
         let (restic, mut stored) =
             (Restic::open(run, &Place::Offsite).await.unwrap(), Stored::default());
         std::fs::create_dir_all(path("volume/data")).unwrap();

@@ -21,7 +21,7 @@ impl Work<'_> {
     pub(super) async fn take(
         &mut self,
         to: &[Place],
-        id: i64,
+        tags: &[String],
         max_pause: u32,
         next_in: u32,
     ) -> Result<Outcome> {
@@ -41,7 +41,7 @@ impl Work<'_> {
         let paused = self.clone_paused(Duration::from_secs(max_pause.into())).await;
         let mut copies = Vec::new();
         for (at, place) in to.iter().enumerate().filter(|_| paused.is_ok()) {
-            let stored = self.upload(place, id, (at, to.len())).await;
+            let stored = self.upload(place, tags, (at, to.len())).await;
             copies.push((place.clone(), stored.map_err(|error| format!("{error:#}"))));
         }
         for workshop in &mut self.workshops {
@@ -94,7 +94,7 @@ impl Work<'_> {
     async fn upload(
         &self,
         place: &Place,
-        id: i64,
+        tags: &[String],
         (turn, turns): (usize, usize),
     ) -> Result<Stored> {
         let (restic, mut stored) = (self.restic(place).await?, Stored::default());
@@ -102,7 +102,7 @@ impl Work<'_> {
         for (at, workshop) in self.workshops.iter().enumerate() {
             let backup = Backup {
                 folder: &workshop.clones().join(&workshop.name),
-                options: &["--tag", &id.to_string()],
+                options: &Vec::from_iter(tags.iter().map(String::as_str)),
                 is_live: false,
             };
             restic

@@ -21,7 +21,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 /// The workshops of all volumes.
 #[derive(Debug)]
 pub(crate) struct Workshops {
-    work_dir: String,
+    pub(super) work_dir: String,
     memories: Mutex<BTreeMap<Folder, Arc<tokio::sync::Mutex<Memory>>>>,
 }
 
@@ -92,7 +92,11 @@ impl Workshops {
     /// Deletes a volume and its workshop, once the errands there have ended. Returns where the volume was.
     pub(crate) async fn demolish(&self, folder: &Folder) -> anyhow::Result<PathBuf> {
         let workshop = self.workshop(folder, self.memory_of(folder).lock_owned().await);
-        let folders = [workshop.path.clone(), workshop.volume.clone()];
+        let folders = [
+            folder.descriptions(&self.work_dir).into(),
+            workshop.path.clone(),
+            workshop.volume.clone(),
+        ];
         blocking(|| folders.into_iter().try_for_each(remove_all)).await.map(|()| workshop.volume)
     }
 

@@ -5,7 +5,8 @@ use marathon_core::forecast::{self, Leaving, Room};
 use model::copying::Place;
 use serde_json::{Value, json};
 use volumes_core::copies::{Copies, Series, Taken, Wish};
-use wire::volumes::{Activity, Protection};
+use volumes_core::{Fault, Lifecycle, VolumeSet};
+use wire::volumes::{Activity, Protection, Reason};
 
 use super::volumes::start;
 use super::*;
@@ -25,12 +26,16 @@ impl Marathon for Frozen {
 
 /// The console of `core`, after `change` to the copies of `/db`. It is given the time.
 fn console_with(core: &Core, change: impl FnOnce(&mut Copies, Timestamp)) -> Router {
+    console_with_set(core, |set, wall| change(Arc::make_mut(&mut set.copies), wall))
+}
+
+fn console_with_set(core: &Core, change: impl FnOnce(&mut VolumeSet, Timestamp)) -> Router {
     let mut state = (*core.snapshot().unwrap()).clone();
     let wall = state.wall(core.now());
     let homes = state.volumes.sets.get_mut(&AppId::parse("/db").unwrap()).unwrap();
     let instance = homes.keys().next().unwrap().clone();
     let home = Arc::make_mut(homes.get_mut(&instance).unwrap());
-    change(Arc::make_mut(&mut home.copies), wall);
+    change(home, wall);
     let frozen = Arc::new(Frozen(Arc::new(state), core.now()));
     let console = AppsConsole::new(frozen, MasterFiles::new(Arc::new(|| None)));
     apps_router(Arc::new(console), ChangeFeed::new().1, config())
@@ -60,6 +65,8 @@ async fn a_volume_without_a_snapshot_warns_and_offers_a_schedule() {
     assert!(!page.body.contains("Restore…"));
     let address = format!("modal=protect-volume&amp;subject={id}");
     assert_has(&get(core.router(), "/ui/apps/db", &[]).await, &[&address]);
+    assert_has(&get(core.router(), "/ui/apps", &[]).await, &["on one machine only", &address]);
+    assert_eq!(only_concern(core.router()).await["severity"], "notice");
     let address = format!("/ui/volumes?{}", address.replace("&amp;", "&"));
     assert_has(
         &get(core.router(), &address, &[]).await,
@@ -127,4 +134,30 @@ fn an_app_that_moves_on_drain_is_not_stranded_by_one() {
     state.volumes.protections.insert(AppId::parse("/db").unwrap(), protection);
     assert_eq!(course(&state, Leaving::Drained), Course::Gap);
     assert_eq!(course(&state, Leaving::Lost), Course::Stranded);
+}
+
+#[tokio::test]
+async fn an_outdated_disk_needs_attention_and_can_be_accepted() {
+    let core = Core::new();
+    start(&core, "/db");
+    let console = console_with_set(&core, |set, _| set.disk.fault = Some(Fault::Outdated));
+    assert_has(
+        &get(console.clone(), "/ui/volumes", &[]).await,
+        &["Disk outdated", "modal=accept-volume"],
+    );
+    assert_eq!(only_concern(console).await["cause"]["doubt"], "outdated");
+}
+
+#[tokio::test]
+async fn the_writes_that_a_rescue_has_left_behind_need_attention() {
+    let core = Core::new();
+    let id = start(&core, "/db").1.uuid()[..8].to_owned();
+    let console = console_with_set(&core, |set, until| {
+        set.lifecycle =
+            Lifecycle::Kept { reason: Reason::Lost, since: Timestamp::from_millis(120_000), until };
+        Arc::make_mut(&mut set.copies).forked_at = Some(60_000);
+    });
+    let sentence =
+        ["Writes from 1970-01-01", "00:01:00", "00:02:00", &format!("only on the volume {id}")];
+    assert_has(&get(console, "/ui/apps", &[]).await, &sentence);
 }

@@ -15,7 +15,7 @@ const PLACING_MS: u64 = 10_000;
 const TRANSFER_FAILURE_MS: u64 = 15 * 60_000;
 
 impl Diagnosis<'_> {
-    fn homes(&self, app: &App) -> Vec<(&VolumeSet, Copies)> {
+    pub(super) fn homes(&self, app: &App) -> Vec<(&VolumeSet, Copies)> {
         let wall = self.snapshot.wall(self.now);
         let held = self.snapshot.volumes.of(app.definition.spec.id()).filter(|it| it.is_held());
         held.map(|it| (&**it, self.snapshot.volumes.copies_of(it, wall))).collect()
@@ -24,13 +24,21 @@ impl Diagnosis<'_> {
     /// An instance that should run, and whose machine does not answer. One that waits for a decision comes first.
     pub(super) fn lost_volume(&self, app: &App) -> Option<Concern> {
         let lost = self.homes(app).into_iter().filter(|(home, copies)| {
-            copies.is_lost && self.snapshot.volumes.state_of(home) == State::Waiting
+            // An instance whose lease has run out is dead, although the master may still call it running.
+            let state = self.snapshot.volumes.state_of(home);
+            copies.is_lost
+                && (state == State::Waiting || (state == State::InUse && copies.is_leased))
         });
-        let (home, copies) = lost.min_by_key(|(_, copies)| copies.transfer.is_some())?;
+        let Some((home, copies)) = lost.min_by_key(|(_, copies)| copies.transfer.is_some()) else {
+            return self.doubted_volume(app);
+        };
         let (host, is_restoring) = (home.host.to_string(), copies.transfer.is_some());
         let restorable = home.volumes.first().filter(|_| copies.latest.is_some() && !is_restoring);
         let restore = restorable.map(|it| Fix::Restore { volume: it.uuid().to_owned() });
-        let fixes = restore.into_iter().chain([Fix::SeeVolumes { host: host.clone() }]).collect();
+        let fixes = restore
+            .into_iter()
+            .chain([Fix::SeeVolumes { schedule: None, host: host.clone() }])
+            .collect();
         let cause = Cause::VolumeLost { host, snapshot_ms: taken(&copies), is_restoring };
         Some(Concern { fixes, ..Concern::new(Severity::Critical, subject(app), cause) })
     }
@@ -39,7 +47,7 @@ impl Diagnosis<'_> {
     pub(crate) fn copies(&self, app: &App) -> Vec<Concern> {
         let homes = self.homes(app);
         let warning = |home: &VolumeSet, cause| Concern {
-            fixes: vec![Fix::SeeVolumes { host: home.host.to_string() }],
+            fixes: vec![Fix::SeeVolumes { schedule: None, host: home.host.to_string() }],
             ..Concern::new(Severity::Warning, subject(app), cause)
         };
         let problems =
@@ -59,8 +67,9 @@ impl Diagnosis<'_> {
         });
         let overdue = homes.iter().find(|(_, it)| it.is_overdue && !it.is_lost);
         let overdue = overdue.filter(|_| !kinds.contains(&Activity::Snapshot));
-        let overdue = overdue
-            .map(|(home, it)| warning(home, Cause::SnapshotOverdue { snapshot_ms: taken(it) }));
+        let overdue = overdue.map(|(home, it)| {
+            warning(home, Cause::SnapshotOverdue { is_unscheduled: false, snapshot_ms: taken(it) })
+        });
         // A row for a host says that the app is leaving it, which is not so while another instance stays.
         let mut hosts: BTreeSet<_> =
             homes.iter().filter(|it| it.1.holds_agent).map(|it| &it.0.host).collect();
@@ -77,7 +86,7 @@ impl Diagnosis<'_> {
                 )
             })
         });
-        failed.chain(overdue).chain(moves).collect()
+        failed.chain(overdue).chain(moves).chain(self.uncopied(app)).collect()
     }
 }
 

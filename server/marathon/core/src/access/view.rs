@@ -43,6 +43,7 @@ impl Scope {
             volumes: volumes_core::Inventory {
                 sets: self.select(&state.volumes.sets),
                 protections: self.select(&state.volumes.protections),
+                default_protection: state.volumes.default_protection,
                 // These are only ever looked up for a set.
                 attachments: state.volumes.attachments.clone(),
                 observations: state.volumes.observations.clone(),

@@ -267,5 +267,6 @@ fn imagined(target: &VersionedRunSpec, id: InstanceId, condition: Condition) -> 
         healthy: None,
         checks: Checks::default(),
         volumes: Vec::new(),
+        data_since: None,
     }
 }

@@ -37,6 +37,7 @@ impl Instance {
             healthy: None,
             checks: Checks::default(),
             volumes: set.volumes.clone(),
+            data_since: Some(set.created_at),
         }
     }
 

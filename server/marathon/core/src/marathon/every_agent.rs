@@ -54,6 +54,9 @@ impl Marathon {
         agents: Vec<(AgentId, Option<Agent>)>,
         is_complete: bool,
     ) {
+        let hosts =
+            agents.iter().map(|(id, it)| (id.clone(), it.as_ref().map(|it| it.host.clone())));
+        self.with_volumes(|it| it.agents_listed(hosts.collect(), is_complete));
         for (id, agent) in agents {
             match agent {
                 Some(agent) => self.state.roster.agents.insert(id, agent),

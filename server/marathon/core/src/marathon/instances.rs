@@ -302,6 +302,7 @@ impl Marathon {
             healthy: None,
             checks,
             volumes: Vec::new(),
+            data_since: None,
         };
         self.put(instance, Write::Never);
         id

@@ -49,7 +49,7 @@ impl Queue for Launching<'_> {
     fn place(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
         self.core.launches.waiting(app).next()?;
         let mut reasons = vec![RejectReason::NoCorrespondingReservationFound];
-        let own = self.core.volumes.awaited_in(left).filter(|it| it.app == *app);
+        let own = self.core.volumes.awaited_in(&offer.agent, left).filter(|it| it.app == *app);
         for set in own.cloned().collect::<Vec<_>>() {
             let resident = Arc::clone(self.core.state.owner_of(&set)?);
             let definition = self.core.definition_for(&resident)?;
@@ -63,10 +63,10 @@ impl Queue for Launching<'_> {
         }
         let core = &mut *self.core;
         let Some(instance) = core.next_unbound(app) else { return Some(Err(reasons)) };
-        if core.volumes.awaits_copy(app) {
+        let definition = core.definition_for(&instance)?;
+        if definition.spec.is_resident() && core.volumes.awaits_data(app) {
             return Some(Err(reasons));
         }
-        let definition = core.definition_for(&instance)?;
         if let Some(lender) = definition.spec.lender() {
             if !core
                 .state
@@ -116,12 +116,21 @@ impl Launching<'_> {
             self.core.fill_vacancy(&instance.app, &offer.agent);
         }
         let launch = if definition.spec.is_resident() {
-            let run = (&instance.id, instance.incarnation + 1);
+            // After a restore of the masters, the disk knows of later runs than the instance does.
+            let used = self
+                .core
+                .state
+                .volumes_of(instance)
+                .filter(|it| it.is_confirmed)
+                .map_or(0, |it| it.incarnation);
+            let incarnation = instance.incarnation.max(used);
+            let run = (&instance.id, incarnation + 1);
             let Prepared { volumes, operations, resources } = self
                 .core
                 .with_volumes(|it| it.prepare(run, &definition.spec, offer, &placement))?;
             self.operations.entry(offer.id.clone()).or_default().extend(operations);
-            let instance = Instance { volumes, ..instance.clone() };
+            let data_since = self.core.state.volumes_of(instance).map(|it| it.created_at);
+            let instance = Instance { volumes, data_since, incarnation, ..instance.clone() };
             self.core.provision(&instance, definition, offer, placement.ports, resources)
         } else {
             self.core.provision(instance, definition, offer, placement.ports, placement.used)
@@ -153,7 +162,7 @@ impl Marathon {
         let bound = |offer: &Offer| {
             Vec::from_iter(
                 self.volumes
-                    .awaited_in(&offer.resources)
+                    .awaited_in(&offer.agent, &offer.resources)
                     .map(|it| it.app.clone())
                     .chain(self.missing_on(&offer.agent).cloned()),
             )

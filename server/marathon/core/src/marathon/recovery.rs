@@ -273,6 +273,7 @@ impl Marathon {
     fn restore_instance(&mut self, mut instance: Instance) {
         if let Some(home) = self.state.volumes_of(&instance) {
             instance.volumes.clone_from(&home.volumes);
+            instance.data_since = Some(home.created_at);
         }
         let is_ahead = instance.has_timestamp_after(self.wall());
         instance.clamp_timestamps_to(self.wall());

@@ -64,7 +64,7 @@ impl Marathon {
     }
 
     /// Handles an update for a task that no instance owns, because its instance was removed, replaced or relaunched.
-    /// Such a task is killed if it is still alive.
+    /// Such a task is killed if it is still alive. After a restore of the masters, it serves on until the disks have been heard.
     fn foreign_update(&mut self, update: &StatusUpdate) {
         self.note_stray(&update.task, update.agent.as_ref());
         let condition = condition_of(update);
@@ -77,7 +77,7 @@ impl Marathon {
                 let wall = self.wall();
                 self.publish(events::unknown_instance_terminated(&instance, &app, condition, wall));
             }
-        } else if condition != Condition::Unreachable {
+        } else if condition != Condition::Unreachable && !self.volumes.is_hearing() {
             return self.kill_task(update.task.clone(), update.agent.clone());
         }
         self.forget_kill(&update.task);

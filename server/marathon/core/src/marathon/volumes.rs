@@ -39,6 +39,7 @@ impl Marathon {
             Effect::EvictBorrowers(app, agent) => self.evict_borrowers(&app, &agent),
             Effect::Stop(instance) => self.stop_for_transfer(&instance),
             Effect::Decommission(instance) => self.decommission(&instance),
+            Effect::Heard => self.reconcile_tasks(),
             Effect::MoveEnded(label) => {
                 let withheld = self.vacating.withheld.remove(&label).unwrap_or_default();
                 withheld.into_values().for_each(|call| self.call(call));

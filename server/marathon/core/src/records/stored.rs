@@ -152,6 +152,7 @@ impl StoredInstance {
             healthy: self.healthy,
             checks: Default::default(),
             volumes: Vec::new(),
+            data_since: None,
         })
     }
 }

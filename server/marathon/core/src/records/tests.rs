@@ -68,6 +68,7 @@ fn an_instance_round_trips() {
         healthy: Some(true),
         checks: Default::default(),
         volumes: Vec::new(),
+        data_since: None,
         id: id.clone(),
     };
     let write = put_instance(&instance);

@@ -66,6 +66,7 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
         healthy: None,
         checks: Default::default(),
         volumes: Vec::new(),
+        data_since: None,
     })
 }
 

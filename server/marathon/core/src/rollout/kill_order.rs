@@ -17,9 +17,14 @@ pub(crate) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     let youngest_first = definition.spec.kill_selection() == KillSelection::YoungestFirst;
     instances.sort_by_key(|instance| {
         let since = instance.run.as_ref().and_then(|run| run.started_at).unwrap_or(instance.since);
+        let since = instance.data_since.unwrap_or(since);
         let age =
             if youngest_first { Reverse(since.as_millis()) } else { Reverse(-since.as_millis()) };
-        (rank(instance), instance.version >= current, age)
+        if goes_by_data(instance) {
+            (u8::MAX, true, age)
+        } else {
+            (rank(instance), instance.version >= current, age)
+        }
     });
 }
 
@@ -48,10 +53,9 @@ pub(super) fn choose<'a>(
         let sizes: Vec<u32> =
             instances.iter().map(|instance| group_size(instance, &instances, &fields)).collect();
         let largest = sizes.iter().copied().max().unwrap_or(0);
-        let first = instances
-            .iter()
-            .zip(sizes)
-            .position(|(instance, size)| instance.waits_for_launch() || size == largest);
+        let first = instances.iter().zip(sizes).position(|(instance, size)| {
+            (instance.waits_for_launch() && !goes_by_data(instance)) || size == largest
+        });
         let Some(first) = first else { break };
         chosen.push(instances.remove(first));
     }
@@ -71,6 +75,11 @@ fn group_size(instance: &Instance, all: &[&Instance], fields: &[&str]) -> u32 {
         u32::try_from(same.count()).unwrap_or(u32::MAX)
     });
     sharing.sum()
+}
+
+/// Only the age of its volumes counts. Otherwise a restart would make the instance with the data give way to an empty one.
+fn goes_by_data(instance: &Instance) -> bool {
+    instance.is_resident() && !instance.condition.is_unreachable()
 }
 
 fn rank(instance: &Instance) -> u8 {

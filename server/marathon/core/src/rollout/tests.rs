@@ -57,6 +57,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
         healthy: None,
         checks: Default::default(),
         volumes: Vec::new(),
+        data_since: None,
     }
 }
 

@@ -12,10 +12,11 @@ use marathon_core::command::{AppChange, Caller, CopyChange, Restore, VolumeChang
 use marathon_core::effect::{CopyRefusal, Refusal, VolumeRefusal};
 use marathon_core::run_spec::InvalidDefinition;
 use marathon_core::{Command, Snapshot};
-use model::formats;
+use model::{AppId, formats};
 use volumes_core::VolumeSet;
 use volumes_core::copies::check_protection;
 use web::audit::{Note, note};
+use web::query::Query;
 use wire::volumes::{self, Key, Move, Protection, Snapshots};
 
 use super::change::caller;
@@ -33,13 +34,28 @@ const MAX_HOST_BYTES: usize = 255;
 /// `GET` and `POST /ekiden/v1/volumes/{id}/snapshots`.
 pub(super) async fn snapshots(api: Api, Path(id): Path<String>, request: Request) -> Answer {
     if matches!(*request.method(), Method::GET | Method::HEAD) {
-        let snapshots = set(&*api.snapshot().await?, &id)?.snapshots();
+        let snapshots = find_set(&*api.snapshot().await?, &id)?.snapshots();
         return Ok(Json(Snapshots { snapshots }).into_response());
     }
     require(request.method(), &Method::POST)?;
     let user = caller(request.extensions(), request.uri()).user;
+    let is_renewal = Query::of(request.uri()).bool("new_repository", false);
+    let is_renewal = is_renewal.map_err(|_| {
+        ApiError::new(StatusCode::BAD_REQUEST, "`new_repository` must be `true` or `false`")
+    })?;
     body::none(request).await?;
+    if is_renewal {
+        api.check_disks()?;
+        return begin(&api, id, CopyChange::Renew { user }).await;
+    }
     begin(&api, id, CopyChange::Snapshot { user }).await
+}
+
+/// `POST /ekiden/v1/volumes/{id}/verify`.
+pub(super) async fn verify(api: Api, Path(id): Path<String>, method: Method) -> Answer {
+    require(&method, &Method::POST)?;
+    api.check_disks()?;
+    begin(&api, id, CopyChange::Verify).await
 }
 
 /// `POST /ekiden/v1/volumes/{id}/restore`.
@@ -65,7 +81,7 @@ async fn create_app(
     let Some(app) = restore.app.as_ref().filter(|it| !state.apps.contains_key(*it)) else {
         return Ok(());
     };
-    let home = set(&state, volume)?;
+    let home = find_set(&state, volume)?;
     api.check_id(app)?;
     api.check_copying()?;
     state.volumes.plan_restore(&home, restore).map_err(Refusal::from)?;
@@ -101,7 +117,7 @@ pub(super) async fn cancel(api: Api, Path(id): Path<String>, method: Method) -> 
 /// `POST /ekiden/v1/volumes/{id}/key`. It changes nothing, but as a POST it is audited.
 pub(super) async fn key(api: Api, Path(id): Path<String>, method: Method) -> Answer {
     require(&method, &Method::POST)?;
-    let home = set(&*api.snapshot().await?, &id)?;
+    let home = find_set(&*api.snapshot().await?, &id)?;
     note(Note::new("EXPORT_SNAPSHOT_KEY").with_subject(&id).with_subject(&home.app));
     let repository =
         home.copies.series.as_ref().ok_or(Refusal::Copy(CopyRefusal::NoSnapshots))?.id.clone();
@@ -111,14 +127,28 @@ pub(super) async fn key(api: Api, Path(id): Path<String>, method: Method) -> Ans
 
 /// `/ekiden/v1/protection/{app…}`. Every method answers with the protection that holds afterwards.
 pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Request) -> Answer {
+    if matches!(*request.method(), Method::GET | Method::HEAD) {
+        let state = api.snapshot().await?;
+        let app = find_app_or_pod(&state, &id)?.definition.spec.id();
+        return Ok(Json(state.volumes.protection_of(app)).into_response());
+    }
+    let app = change_id(&id)?;
+    if app.is_root() {
+        return Err(Refusal::AppUnknown(app).into());
+    }
+    protect(&api, app, request).await
+}
+
+/// `/ekiden/v1/default-protection`, likewise.
+pub(super) async fn default_protection(api: Api, request: Request) -> Answer {
+    if matches!(*request.method(), Method::GET | Method::HEAD) {
+        return Ok(Json(api.snapshot().await?.volumes.default_protection).into_response());
+    }
+    protect(&api, AppId::root(), request).await
+}
+
+async fn protect(api: &Api, app: AppId, request: Request) -> Answer {
     let protection = match *request.method() {
-        Method::GET | Method::HEAD => {
-            let state = api.snapshot().await?;
-            return Ok(Json(
-                state.volumes.protection_of(find_app_or_pod(&state, &id)?.definition.spec.id()),
-            )
-            .into_response());
-        }
         Method::PUT => body::object(request).await?,
         Method::DELETE => Protection::default(),
         _ => return Err(ApiError::method_not_allowed()),
@@ -127,7 +157,9 @@ pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Reques
     if protection != Protection::default() {
         api.check_copying()?;
     }
-    let app = change_id(&id)?;
+    if app.is_root() || protection.restore_after_seconds.or(protection.max_loss_seconds).is_some() {
+        api.check_disks()?;
+    }
     api.perform(Box::new(move |request| Command::SetProtection { request, app, protection }))
         .await?;
     Ok(Json(protection).into_response())
@@ -139,7 +171,7 @@ async fn begin(api: &Api, volume: String, change: CopyChange) -> Answer {
     Ok(StatusCode::ACCEPTED.into_response())
 }
 
-fn set(state: &Snapshot, volume: &str) -> Result<Arc<VolumeSet>, Refusal> {
+fn find_set(state: &Snapshot, volume: &str) -> Result<Arc<VolumeSet>, Refusal> {
     Ok(state
         .volumes
         .with_uuid(volume)
@@ -162,6 +194,10 @@ fn checked(host: Option<String>) -> Result<Option<String>, InvalidDefinition> {
 }
 
 impl Api {
+    fn check_disks(&self) -> Result<(), ApiError> {
+        (self.require)(formats::DISKS).map_err(|error| ApiError::unprocessable(error.to_string()))
+    }
+
     fn check_copying(&self) -> Result<(), ApiError> {
         (self.require)(formats::COPIES)
             .map_err(|error| ApiError::unprocessable(error.to_string()))?;

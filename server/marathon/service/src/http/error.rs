@@ -147,7 +147,9 @@ impl From<effect::Refusal> for ApiError {
             | R::GroupCreated(_)
             | R::NothingToPromote(_)
             | R::SecretInUse(..)
-            | R::Volume(V::Held(_) | V::Stopping | V::Deleting | V::NoVacancy(_))
+            | R::Volume(
+                V::Held(_) | V::Stopping | V::NothingToAccept | V::Deleting | V::NoVacancy(_),
+            )
             | R::DocumentChanged(_) => Self::new(StatusCode::CONFLICT, message),
             R::AppUnknown(_)
             | R::NotQueued(_)

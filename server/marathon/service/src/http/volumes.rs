@@ -24,6 +24,12 @@ pub(super) async fn wipe(api: Api, Path(id): Path<String>, method: Method) -> An
     perform(&api, id, VolumeChange::Wipe).await
 }
 
+/// `POST /ekiden/v1/volumes/{id}/accept`.
+pub(super) async fn accept(api: Api, Path(id): Path<String>, method: Method) -> Answer {
+    require(&method, &Method::POST)?;
+    perform(&api, id, VolumeChange::Accept).await
+}
+
 /// `POST /ekiden/v1/volumes/{id}/give`.
 pub(super) async fn give(api: Api, Path(id): Path<String>, request: Request) -> Answer {
     require(request.method(), &Method::POST)?;

@@ -11,6 +11,7 @@ pub(crate) fn agent_list(snapshot: &Snapshot) -> AgentList {
         machine: description.map(|it| Machine::of(it).id()).unwrap_or_default(),
         state: state(snapshot, id),
         connected: snapshot.agents.get(id).is_some_and(|agent| agent.link.is_some()),
+        lost: snapshot.unreachable_agents.contains_key(id),
         tasks: snapshot.agents.get(id).map(|agent| agent.tasks.len()),
     };
     let known = |id: &AgentId, description: &AgentDescription| listed(id, Some(description));

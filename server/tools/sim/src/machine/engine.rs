@@ -245,7 +245,11 @@ impl World {
         }
         self.check_resources(machine);
         self.guard_looks(machine);
-        self.check_copies(machine, name);
+        if self.check.data.is_some() {
+            self.check_data_used(machine, name);
+        } else {
+            self.check_copies(machine, name);
+        }
         if let Some((lifetime, status)) = self.run_started(&task) {
             self.exit_later(machine, name, run, lifetime, (status, false));
         } else if !self.faults.is_over && self.random.percent(self.faults.short_lived_percent) {

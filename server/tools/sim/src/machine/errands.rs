@@ -8,7 +8,7 @@ use agent_core::Command;
 use agent_core::errand::{Errand, News};
 use agent_core::holdings::Folder;
 use model::Instant;
-use model::copying::{Order, Outcome, Place, Stored};
+use model::copying::{Listed, Order, Outcome, Place, Stored};
 
 use crate::bug::Bug;
 use crate::event::{AgentEvent, Event};
@@ -39,9 +39,12 @@ impl World {
             _ if !self.faults.is_over && self.random.percent(3) => {
                 Err("the disk is full".to_owned())
             }
+            _ if self.machines[machine].disk.hides(&folder) => Err("no such folder".to_owned()),
+            Order::List { at, .. } => Ok(self.list(&errand.job.repository, at)),
             Order::Hold => Ok(Outcome::Held(Place::Agent(machine.to_string()))),
             Order::Discard
             | Order::Thin { .. }
+            | Order::Check { .. }
             | Order::AwaitIdle
             | Order::Fill { is_final: false, .. } => Ok(Outcome::Done),
             Order::Take { to, .. } => {
@@ -69,22 +72,68 @@ impl World {
                     return self.fail("copies", format!("{folder} is filled while it is in use"));
                 }
                 Some((_, parts)) => {
+                    self.check.data.iter_mut().for_each(|it| it.filled(&folder, &parts[0]));
                     self.check.copies.filled(folder, &parts[0]);
                     Ok(Outcome::Done)
                 }
                 None => Err("no answer".to_owned()),
             },
         };
+        result.iter().for_each(|it| self.update_repositories(machine, errand, it));
         self.trace
             .note(self.now, || format!("agent {machine}: {} ends: {result:?}", errand.job.id));
         self.enqueue_for_agent(machine, Command::ErrandNews(errand.id, News::Ended(result)));
+    }
+
+    fn list(&self, repository: &str, places: &[Place]) -> Outcome {
+        let list = |place: &Place| {
+            let found = self.repositories.get(&(place.clone(), repository.to_owned()));
+            (
+                place.clone(),
+                found.filter(|_| self.answers(place)).cloned().ok_or("no answer".to_owned()),
+            )
+        };
+        Outcome::Listed(places.iter().map(list).collect())
+    }
+
+    fn update_repositories(&mut self, machine: usize, errand: &Errand, outcome: &Outcome) {
+        let key = |place: &Place| (place.clone(), errand.job.repository.clone());
+        match (&errand.job.order, outcome) {
+            (Order::Take { snapshot, tags, .. }, Outcome::Copied { copies, .. }) => {
+                for (place, stored) in
+                    copies.iter().filter_map(|(at, it)| Some((at, it.as_ref().ok()?)))
+                {
+                    let all = self.repositories.entry(key(place)).or_default();
+                    all.retain(|it| it.snapshot != *snapshot);
+                    all.push(Listed {
+                        snapshot: *snapshot,
+                        tags: tags.clone(),
+                        parts: stored.parts.clone(),
+                    });
+                }
+            }
+            (Order::Thin { at, forget, .. }, _) => {
+                for place in at {
+                    self.repositories
+                        .entry(key(place))
+                        .or_default()
+                        .retain(|it| !forget.contains(&it.parts[0]));
+                }
+            }
+            (Order::Discard, _) => {
+                drop(self.repositories.remove(&key(&Place::Agent(machine.to_string()))))
+            }
+            _ => {}
+        }
     }
 
     fn store(&mut self, folder: &str, place: &Place, is_final: bool) -> Result<Stored, String> {
         if !self.answers(place) {
             return Err("no answer".to_owned());
         }
-        Ok(Stored { parts: vec![self.check.copies.stored(folder, is_final)], ..Stored::default() })
+        let part = self.check.copies.stored(folder, is_final);
+        self.check.data.iter_mut().for_each(|it| it.stored(folder, &part, is_final));
+        Ok(Stored { parts: vec![part], ..Stored::default() })
     }
 
     fn answers(&self, place: &Place) -> bool {

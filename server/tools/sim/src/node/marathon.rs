@@ -41,21 +41,23 @@ impl World {
         let settings =
             Settings { keep_volumes_for: crate::residents::KEPT_FOR, ..Settings::default() };
         let start = Start { settings, seed, now: self.now, wall: self.wall() };
-        let recovered = Marathon::recover(
-            start,
-            state.iter().filter(|(path, _)| records::FOLDERS.iter().any(|it| path.starts_with(it))),
-        );
+        let own =
+            state.iter().filter(|(path, _)| records::FOLDERS.iter().any(|it| path.starts_with(it)));
+        let mut stored = Vec::from_iter(own.map(|(path, value)| (path, value.clone())));
+        if self.options.bug == Some(Bug::ReasonMisread) {
+            stored.iter_mut().for_each(|(_, value)| misread(value));
+        }
+        let recovered = Marathon::recover(start, stored.iter().map(|(path, value)| (*path, value)));
         let core = match recovered {
             Ok(core) => core,
             Err(error) => return self.fail("records", format!("Marathon cannot recover: {error}")),
         };
         let published = core.snapshot();
-        self.nodes[node].marathon = Some(LeadingMarathon {
-            leadership,
-            driver: Driver::new(core, Vec::new()),
-            schedulers: Vec::new(),
-            published,
-        });
+        let mut driver = Driver::new(core, Vec::new());
+        let generation = self.masters.session(node).map_or(0, |it| it.generation());
+        driver.pipeline.push([Command::DisksEnabled { generation }]);
+        self.nodes[node].marathon =
+            Some(LeadingMarathon { leadership, driver, schedulers: Vec::new(), published });
         if self.nodes[node].candidacy(Election::Marathon).holds_lease() {
             self.check_apps(node);
         }
@@ -154,5 +156,11 @@ impl World {
             format!("node {node}: answer to request {}: {text}", to.0)
         });
         self.client_answered(to, reply);
+    }
+}
+
+fn misread(record: &mut bytes::Bytes) {
+    if let Some(at) = record.windows(8).position(|it| it == b"replaced") {
+        *record = [&record[..at], b"restored", &record[at + 8..]].concat().into();
     }
 }

@@ -58,6 +58,11 @@ struct Subscription {
 }
 
 impl World {
+    /// Only a run that needs the roster asks for it, since its events would give every seed another course.
+    fn needs_roster(&self) -> bool {
+        self.check.every_agent.is_some() || self.check.data.is_some()
+    }
+
     pub(super) fn start_scheduler(&mut self, node: usize, id: u64, kind: Framework) {
         let Some(marathon) = &mut self.nodes[node].marathon else { return };
         marathon.schedulers.push(Scheduler {
@@ -114,8 +119,7 @@ impl World {
                 call_in_flight: None,
             });
         }
-        let subscribe =
-            Box::new(subscribe_call(framework.as_ref(), self.check.every_agent.is_some()));
+        let subscribe = Box::new(subscribe_call(framework.as_ref(), self.needs_roster()));
         self.enqueue_for_master(master, master_core::Command::Subscribe { stream, subscribe });
     }
 
@@ -214,8 +218,7 @@ impl World {
         subscription.call_in_flight = Some(number);
         let (master, stream) = (subscription.node, subscription.stream.clone());
         let caller = Caller { node, incarnation, client, number };
-        let info =
-            subscribe_call(Some(&framework), self.check.every_agent.is_some()).framework_info;
+        let info = subscribe_call(Some(&framework), self.needs_roster()).framework_info;
         let call = Box::new(call_to_v1(&call, &info));
         let delay = self.random.micros(30, 3_000);
         if !self.faults.loses_calls || !self.random.percent(10) {
@@ -285,7 +288,6 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
     })
 }
 
-/// Only a run that needs the roster asks for it, since its events would give every seed another course.
 fn subscribe_call(framework: Option<&FrameworkId>, follows_agents: bool) -> Subscribe {
     let labels =
         [MOVES_TASKS_LABEL].into_iter().chain(follows_agents.then_some(FOLLOWS_AGENTS_LABEL));

@@ -3,7 +3,7 @@
 //!
 //! That seed must pass without the injected bug, so that the bug is the cause of the violation.
 
-use sim::{Bug, Options, run, run_with_copies};
+use sim::{Bug, Options, run, run_with_copies, run_with_operator};
 
 /// Number of seeds within which a bug must be found.
 const SEEDS: u64 = 200;
@@ -101,4 +101,16 @@ fn a_lease_that_nothing_enforces_is_detected() {
         run_with_copies(seed, options).is_err_and(|it| it.violation.found.contains("two writers"))
     };
     assert!((0..SEEDS).any(violates));
+}
+
+#[test]
+fn a_breach_of_each_rule_for_data_is_detected() {
+    for (bug, rule, likely) in
+        [(Bug::NotesNotWritten, "own data", 0), (Bug::ReasonMisread, "only copy", 0)]
+    {
+        let options = Options { bug: Some(bug), ..Options::default() };
+        let violates =
+            |seed| run_with_operator(seed, options).is_err_and(|it| it.violation.invariant == rule);
+        assert!((likely..SEEDS).any(violates), "{bug:?}");
+    }
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use sim::{
     Options, Tally, run_mixed, run_on_every_agent, run_with_borrower, run_with_copies,
-    run_with_drains, run_with_volumes,
+    run_with_drains, run_with_operator, run_with_volumes,
 };
 
 /// The least counts are those for 32 seeds, of which 16 have each feature.
@@ -34,7 +34,37 @@ fn seeds_0_to_31_pass_with_jobs_volumes_pods_and_the_network_mixed() {
     assert_mixed_seeds_pass(0..32);
 }
 
+fn assert_data_survives(seeds: Range<u64>) {
+    let run = |seed| match run_with_operator(seed, Options::default()) {
+        Ok((_, deeds)) => deeds.into_keys(),
+        Err(failure) => panic!("{failure} (cargo xtask sim operator --seed {seed})"),
+    };
+    let done = Vec::from_iter(seeds.flat_map(run));
+    for deed in [
+        "restore a backup",
+        "empty a work directory",
+        "hide a disk",
+        "remove a machine",
+        "destroy",
+        "rename",
+        "scale",
+        "move",
+    ] {
+        assert!(done.contains(&deed), "no run has `{deed}`");
+    }
+}
+
+#[test]
+fn both_rules_for_data_hold_whatever_an_operator_does() {
+    assert_data_survives(0..8);
+}
+
 mod heavy {
+    #[test]
+    fn both_rules_for_data_hold_for_seeds_8_to_99() {
+        super::assert_data_survives(8..100);
+    }
+
     #[test]
     fn seeds_32_to_159_pass_with_jobs_volumes_pods_and_the_network_mixed() {
         super::assert_mixed_seeds_pass(32..160);

@@ -12,8 +12,13 @@ pub fn check_protection(it: &Protection) -> Result<(), InvalidDefinition> {
         let problem = format!("must be from {} to {}, but is {value}", range.start(), range.end());
         if range.contains(&value) { Ok(()) } else { Err(InvalidDefinition::rule(path, problem)) }
     };
-    it.every_seconds
-        .map_or(Ok(()), |every| within("/every_seconds", every, Protection::EVERY_SECONDS))?;
+    for (path, seconds) in [
+        ("/every_seconds", it.every_seconds),
+        ("/restore_after_seconds", it.restore_after_seconds),
+        ("/max_loss_seconds", it.max_loss_seconds),
+    ] {
+        seconds.map_or(Ok(()), |it| within(path, it, Protection::EVERY_SECONDS))?;
+    }
     within("/copies", it.copies, 0..=Protection::MAX_COPIES)?;
     within("/max_pause_seconds", it.max_pause_seconds, Protection::PAUSE_SECONDS)?;
     if it.copies == 0 && !it.offsite {

@@ -4,7 +4,7 @@ use model::copying::Place;
 use model::{AppId, Timestamp};
 use wire::volumes::{self, Activity, Problem, Protection, Step};
 
-use super::{Lease, Phase, Purpose, Taken, Transfer};
+use super::{Lease, Phase, Purpose, Reading, Taken, Transfer};
 use crate::{Attachment, Inventory, VolumeSet};
 
 /// How much later than its time a snapshot may be there.
@@ -44,7 +44,16 @@ impl Inventory {
             protection: self.protection_of(&set.app),
             snapshots: copies.series.as_ref().map_or(0, |it| it.taken.len()),
             latest: self.restorable(set, None).map(|it| set.show(it)),
-            is_taking: copies.series.as_ref().is_some_and(|it| it.wanted.is_some()),
+            is_taking: copies
+                .series
+                .as_ref()
+                .is_some_and(|it| it.wanted.is_some() || it.queued.is_some()),
+            doubt: set.doubt(),
+            is_checking: copies
+                .series
+                .as_ref()
+                .is_some_and(|it| it.reading.is_some_and(|it| it != Reading::List)),
+            checked_ms: copies.series.as_ref().and_then(|it| it.checked_at),
             is_overdue: self.is_overdue(set, wall.as_millis()),
             is_lost: self.is_lost(set),
             is_leased: copies.lease == Lease::On,

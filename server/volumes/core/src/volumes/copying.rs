@@ -1,8 +1,10 @@
 //! Looks after the copies of sets. [`Volumes::tend`] is a reconciler: it compares a set's record with what
 //! agents have reported, takes one step, and says which job is wanted now. So a new leader simply goes on.
 
+mod checks;
 mod holders;
 mod leases;
+mod listing;
 mod placing;
 mod requests;
 mod snapshots;
@@ -14,9 +16,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use matching::RejectReason;
-use model::copying::{Job, Keys, Order, Outcome, Status};
+use model::copying::{Job, Keys, Order, Outcome, Place, Status};
 use model::{AgentId, AppId, InstanceId, Instant};
-use wire::volumes::Activity;
+use wire::volumes::{Activity, Reason};
 
 use crate::copies::{Copies, Lease, Observation, Purpose};
 use crate::volumes::Timer;
@@ -36,6 +38,8 @@ pub(super) struct Copying {
     transfers: BTreeMap<InstanceId, AppId>,
     talks: talks::Talks,
     peers: holders::Peers,
+    /// For each repository, where inspections have found it since a restore of the masters.
+    found_holders: BTreeMap<String, BTreeMap<Place, AgentId>>,
 }
 
 /// What is going on for one set.
@@ -124,6 +128,7 @@ impl Volumes {
         let (wanted, concerned) = (case.job.clone(), case.agents.clone());
         self.update_talks(label, &agents, &concerned, job != wanted);
         self.observe_copies(label, set.as_deref());
+        self.review_gate(label);
         let is_moving = set.as_ref().is_some_and(|it| it.copies.is_moving());
         if std::mem::replace(&mut self.copying.case(label).is_moving, is_moving) && !is_moving {
             self.effects.push(Effect::MoveEnded(label.clone()));
@@ -144,7 +149,8 @@ impl Volumes {
             // What was asked for first comes first.
             _ if set.copies.is_busy() => self.advance_series(set),
             Some(transfer) => self.advance_transfer(set, transfer),
-            None if self.begin_due_transfer(set) => {}
+            None if self.begin_due_listing(set) || set.doubt().is_some() => {}
+            None if self.begin_due_transfer(set) || self.begin_due_check(set) => {}
             None => self.begin_due_snapshot(set),
         }
     }
@@ -253,12 +259,20 @@ impl Volumes {
         });
     }
 
-    /// Whether a snapshot is being restored for `app`, which then gets no empty volumes meanwhile.
-    pub fn awaits_copy(&self, app: &AppId) -> bool {
+    /// Whether data is being restored for `app` or may yet be found. The app gets no empty volumes meanwhile.
+    pub fn awaits_data(&self, app: &AppId) -> bool {
         let sources = self.copying.transfers.iter().filter(|(_, it)| *it == app);
         let mut transfers =
             sources.filter_map(|(label, _)| self.by_label.get(label)?.copies.transfer.as_ref());
-        transfers.any(|it| matches!(it.purpose, Purpose::Copy { .. }))
+        let mut found = self
+            .inventory
+            .of(app)
+            .filter(|it| it.disk.is_unheard && it.reason() == Some(Reason::Found));
+        self.is_hearing()
+            || found.any(|it| {
+                it.disk.fault.is_none() && self.inspections.agents.contains_key(&it.agent)
+            })
+            || transfers.any(|it| matches!(it.purpose, Purpose::Copy { .. }))
     }
 
     /// The apps whose data is leaving an agent, each with that agent.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use matching::Placement;
 use matching::RejectReason;
 use matching::offer::Offer;
-use model::{InstanceId, Resources, Scalar, VolumeId};
+use model::{AgentId, InstanceId, Resources, Scalar, VolumeId};
 use proto::mesos::v1::offer::Operation;
 use run_spec::{RunSpec, VersionedRunSpec};
 
@@ -26,11 +26,17 @@ pub struct Prepared {
 }
 
 impl Volumes {
-    /// The sets whose first volume is in `offered`, and whose instances wait for them.
-    pub fn awaited_in(&self, offered: &Resources) -> impl Iterator<Item = &Arc<VolumeSet>> {
+    /// The sets whose first volume `agent` has `offered`, and on which a waiting instance may start.
+    pub fn awaited_in(
+        &self,
+        agent: &AgentId,
+        offered: &Resources,
+    ) -> impl Iterator<Item = &Arc<VolumeSet>> {
         offered.volumes().filter_map(move |(kind, volume)| {
             let set = self.by_label.get(&InstanceId::named(kind.label(SET_LABEL)?)?)?;
             let is_awaited = set.volumes.first()?.id == volume.id
+                && set.agent == *agent
+                && self.is_ready(set)
                 && !set.copies.is_halted()
                 && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch);
             is_awaited.then_some(set)
@@ -61,6 +67,7 @@ impl Volumes {
         offer: &Offer,
         placement: &Placement,
     ) -> Option<Prepared> {
+        self.protect_by_default(spec.id());
         let before = match self.inventory.of_instance(spec.id(), instance) {
             Some(set) => VolumeSet::clone(set),
             None => VolumeSet {

@@ -1,6 +1,6 @@
 //! The life of sets: instances leave them and come back, and those without an instance are kept, then deleted.
 //!
-//! **Invariant:** no timer deletes a found volume. Nobody has given it up, and it may be newer than all records.
+//! **Invariant:** no timer deletes a set that nobody has given up, unless all its data is elsewhere too.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,6 +38,13 @@ impl Volumes {
         let (label, set) = (set.label.clone(), Arc::new(set));
         self.roles.insert(set.role.clone());
         let old = self.unlist(&label);
+        self.inspections.index(&set, true);
+        let outline = |it: &VolumeSet| {
+            (it.agent.clone(), it.disk.revision, it.is_confirmed, it.disk.is_unheard)
+        };
+        if set.is_described() && old.as_deref().map(outline) != Some(outline(&set)) {
+            self.inspect(&set.agent, Some(&label));
+        }
         if set.can_lend() && !old.as_ref().is_some_and(|it| it.can_lend() && it.agent == set.agent)
         {
             self.effects.push(Effect::Lendable(set.app.clone()));
@@ -46,9 +53,8 @@ impl Volumes {
             // From here on, a jump of the wall clock deletes nothing early.
             let timer = Timer::Expiry(label.clone());
             match set.lifecycle {
-                Lifecycle::Incoming
-                | Lifecycle::Held
-                | Lifecycle::Kept { reason: Reason::Found, .. } => self.timers.disarm(&timer),
+                Lifecycle::Incoming | Lifecycle::Held => self.timers.disarm(&timer),
+                Lifecycle::Kept { reason, .. } if !reason.expires() => self.timers.disarm(&timer),
                 Lifecycle::Kept { until, .. } | Lifecycle::Deleting { until } => {
                     let left =
                         u64::try_from(until.as_millis() - self.wall.as_millis()).unwrap_or(0);
@@ -77,11 +83,41 @@ impl Volumes {
         self.by_label.insert(label, set);
     }
 
-    pub(super) fn store(&mut self, set: VolumeSet) {
+    pub(super) fn store(&mut self, mut set: VolumeSet) {
+        self.revise(&mut set);
+        self.store_unrevised(set);
+    }
+
+    /// For a change that is no decision of ours, and so must not outrank the disk.
+    pub(super) fn store_unrevised(&mut self, set: VolumeSet) {
         if self.by_label.get(&set.label).is_none_or(|old| **old != set) {
             self.persist(records::put_set(&set));
             self.list(set);
         }
+    }
+
+    /// The lifecycle of a set that is kept from now on.
+    pub(super) fn kept(&self, reason: Reason) -> Lifecycle {
+        Lifecycle::Kept {
+            reason,
+            since: self.wall,
+            until: self.wall_after(self.settings.keep_volumes_for),
+        }
+    }
+
+    /// Whether a kept set may be the only place of some writes after all, because it or its successor is out of sight.
+    fn may_be_needed(&self, set: &VolumeSet) -> bool {
+        let mut line =
+            self.inventory.of(&set.app).filter(|it| it.is_held() && it.line() == set.line());
+        set.copies.is_away
+            || set.disk.is_unheard
+            || self.is_hearing()
+            || line.any(|it| it.doubt().is_some() || self.is_out_of_reach(it))
+    }
+
+    fn is_out_of_reach(&self, set: &VolumeSet) -> bool {
+        self.inventory.is_lost(set)
+            || (self.inspections.is_complete && !self.inspections.agents.contains_key(&set.agent))
     }
 
     /// Drops the record of a set that does not exist. Its instance goes too, so that no label is used twice.
@@ -96,6 +132,7 @@ impl Volumes {
 
     fn unlist(&mut self, label: &InstanceId) -> Option<Arc<VolumeSet>> {
         let set = self.by_label.remove(label)?;
+        self.inspections.index(&set, false);
         self.doubtful.remove(label);
         let Some(of_app) = self.inventory.sets.get_mut(&set.app) else {
             return Some(set);
@@ -111,8 +148,10 @@ impl Volumes {
     /// Notes that an instance is about to be stopped.
     pub fn stopping(&mut self, instance: &InstanceId) {
         if let Some(set) = self.set_of(instance) {
-            let was_running =
-                self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
+            let is_restarting =
+                set.is_confirmed && set.is_described() && !self.is_out_of_reach(&set);
+            let was_running = is_restarting
+                || self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
             self.store(VolumeSet { turn: self.turn, was_running, ..VolumeSet::clone(&set) });
         }
     }
@@ -142,6 +181,10 @@ impl Volumes {
                 self.decommission(&set.instance);
             }
         }
+        if all.values().any(|it| it.disk.dissent.is_some()) {
+            self.unsettled.insert(app.clone());
+            self.settle_successions();
+        }
     }
 
     /// Takes a set away from its app.
@@ -154,10 +197,10 @@ impl Volumes {
             self.evict_borrowers(set);
         }
         let until = self.wall_after(self.settings.keep_volumes_for);
-        let end = if reason == Reason::Found {
-            "an operator deletes them".to_owned()
-        } else {
+        let end = if reason.expires() {
             until.to_string()
+        } else {
+            "an operator deletes them".to_owned()
         };
         tracing::info!("keeping the volumes of {} on {} until {end}", set.instance, set.host);
         self.store(VolumeSet {
@@ -174,6 +217,7 @@ impl Volumes {
         let is_found = matches!(set.lifecycle, Lifecycle::Kept { reason: Reason::Found, .. });
         let is_confirmed = set.is_confirmed && !is_found;
         let mut set = VolumeSet { lifecycle, is_confirmed, ..set.clone() };
+        set.disk.is_unheard = false;
         self.discard_snapshots(&mut set);
         self.store(set);
         self.survey();
@@ -182,10 +226,9 @@ impl Volumes {
     pub(super) fn expire(&mut self, label: &InstanceId) {
         let Some(set) = self.by_label.get(label).cloned() else { return };
         match set.lifecycle {
-            Lifecycle::Incoming
-            | Lifecycle::Held
-            | Lifecycle::Kept { reason: Reason::Found, .. } => {}
-            Lifecycle::Kept { .. } if set.copies.is_away => self.store(self.kept_anew(&set)),
+            Lifecycle::Incoming | Lifecycle::Held => {}
+            Lifecycle::Kept { reason, .. } if !reason.expires() => {}
+            Lifecycle::Kept { .. } if self.may_be_needed(&set) => self.store(self.kept_anew(&set)),
             Lifecycle::Kept { .. } => self.delete(&set),
             Lifecycle::Deleting { .. } => self.forget(label),
         }

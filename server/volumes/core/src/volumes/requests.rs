@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use model::copying::Stamp;
 use model::{AppId, InstanceId, Scalar, Timestamp};
 use run_spec::RunSpec;
-use wire::volumes::Reason;
+use wire::volumes::{Doubt, Reason};
 
 use crate::{
-    Effect, Lifecycle, LocalVolume, Refusal, VolumeChange, VolumeRefusal, VolumeSet, Volumes,
-    records,
+    Descent, Disk, Effect, Lifecycle, LocalVolume, Refusal, VolumeChange, VolumeRefusal, VolumeSet,
+    Volumes, records,
 };
 
 impl Volumes {
@@ -22,6 +23,7 @@ impl Volumes {
         match (change, set.lifecycle) {
             (_, Lifecycle::Incoming) => Err(VolumeRefusal::Unknown(uuid.to_owned()))?,
             (VolumeChange::Copy(change), _) => self.change_copy(&set, change)?,
+            (VolumeChange::Accept, _) => self.accept(&set)?,
             (VolumeChange::Wipe, _) => self.wipe(&set.instance),
             // A repeated request completes what a failover has interrupted.
             (VolumeChange::Give { app, replace: Some(other) }, Lifecycle::Held)
@@ -56,6 +58,40 @@ impl Volumes {
         self.decommission(instance);
     }
 
+    fn accept(&mut self, set: &VolumeSet) -> Result<(), VolumeRefusal> {
+        let has_only_twin = set.disk.twin.is_some()
+            && (set.disk.fault.is_some() || !self.inspections.agents.contains_key(&set.agent));
+        let is_behind = matches!(set.doubt(), Some(Doubt::Outdated | Doubt::Superseded));
+        if !(set.is_held() && (is_behind || has_only_twin)) {
+            return Err(VolumeRefusal::NothingToAccept);
+        }
+        tracing::warn!(
+            "{} goes on with data that may not be its newest, as it was told",
+            set.instance
+        );
+        let disk = Disk { written: Stamp::ZERO, dissent: None, ..set.disk.clone() };
+        self.store(VolumeSet { descent: self.successor_of(set), disk, ..set.clone() });
+        Ok(())
+    }
+
+    /// A set that comes back to its app goes on in its line. One that is used beside that line begins a new one.
+    fn descent_of_gift(
+        &self,
+        kept: &VolumeSet,
+        (app, instance): (&AppId, &InstanceId),
+        replaced: Option<&VolumeSet>,
+    ) -> Descent {
+        let mut descent = self.successor_of(replaced.unwrap_or(kept));
+        // The set's own snapshots must not look like those of a later one.
+        descent.generation = descent.generation.max(self.successor_of(kept).generation);
+        let goes_on = *app == kept.app
+            && !self.inventory.of(app).any(|it| it.is_held() && it.line() == kept.line());
+        if replaced.is_none() && !goes_on {
+            descent.line = Some(instance.clone());
+        }
+        descent
+    }
+
     fn give(
         &mut self,
         kept: &VolumeSet,
@@ -80,15 +116,17 @@ impl Volumes {
         let suspended = replaced.as_ref().filter(|it| self.inventory.attachment(it).is_none());
         let VolumeSet { turn, was_running, created_at, .. } = match suspended {
             Some(suspended) => VolumeSet::clone(suspended),
-            None => VolumeSet { turn: self.turn, ..kept.clone() },
+            None => VolumeSet { turn: self.turn, ..replaced.as_deref().unwrap_or(kept).clone() },
         };
         let instance = self.entropy.instance_id(&app, self.wall);
         tracing::info!("giving the volumes of {} on {} to {instance}", kept.instance, kept.host);
+        let descent = self.descent_of_gift(kept, (&app, &instance), replaced.as_deref());
         // In this order, a failover in between cannot leave the app with neither.
         self.store(VolumeSet {
             app,
             instance,
             volumes,
+            descent,
             turn,
             was_running,
             created_at,
@@ -119,7 +157,8 @@ impl Volumes {
         let own = all.iter().filter(|it| it.created_at <= end);
         let Some(first) = own.filter_map(|it| destroyed_at(it)).min() else { return };
         for kept in all.iter().filter(|it| destroyed_at(it) == Some(first)) {
-            let held = VolumeSet { lifecycle: Lifecycle::Held, ..VolumeSet::clone(kept) };
+            let mut held = VolumeSet { lifecycle: Lifecycle::Held, ..VolumeSet::clone(kept) };
+            self.revise(&mut held);
             // If the change is then not committed, the next leader finds no app and keeps them again.
             self.effects.push(Effect::PersistAhead(records::put_set(&held)));
             self.list(held);

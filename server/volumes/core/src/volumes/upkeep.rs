@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use matching::offer::Offer;
+use model::copying::Stamp;
 use model::identity::app_of;
 use model::{Conversion, InstanceId, OfferId, Role, Scalar};
 use proto::mesos::v1::offer::Operation;
@@ -15,7 +16,7 @@ use wire::volumes::Reason;
 
 use crate::reservation::{FRAMEWORK_LABEL, Reserved, SET_LABEL};
 use crate::volumes::Timer;
-use crate::{Attachment, Effect, Lifecycle, ROLE, VolumeSet, Volumes};
+use crate::{Attachment, Disk, Effect, Lifecycle, Presence, ROLE, VolumeSet, Volumes};
 
 /// How long offers are taken to see what is reserved. The periodic reconciliation catches what that misses.
 const SURVEY: Duration = Duration::from_secs(20);
@@ -75,7 +76,7 @@ impl Volumes {
         let Some(set) = self.by_label.get(label).filter(is_new) else {
             return;
         };
-        if self.is_connected() && !self.has_task(set) {
+        if self.is_connected() && !self.has_task(set) && !set.disk.is_unheard {
             tracing::warn!(
                 "{} has not offered the new volumes of {}; giving them up",
                 set.host,
@@ -87,7 +88,7 @@ impl Volumes {
         }
     }
 
-    fn has_task(&self, set: &VolumeSet) -> bool {
+    pub(super) fn has_task(&self, set: &VolumeSet) -> bool {
         self.inventory.attachment(set).is_some_and(Attachment::has_task)
     }
 
@@ -130,11 +131,9 @@ impl Volumes {
         }
         let agents: BTreeSet<_> = offers.iter().map(|it| (&it.agent, &it.role)).collect();
         for label in &self.doubtful - &seen {
-            if self
-                .by_label
-                .get(&label)
-                .is_some_and(|it| agents.contains(&(&it.agent, &it.role)) && !self.has_task(it))
-            {
+            if self.by_label.get(&label).is_some_and(|it| {
+                agents.contains(&(&it.agent, &it.role)) && !self.has_task(it) && !it.disk.is_unheard
+            }) {
                 self.forget(&label);
             }
         }
@@ -146,6 +145,13 @@ impl Volumes {
         let Some(mut set) = self.by_label.get(label).map(|it| VolumeSet::clone(it)) else {
             return self.adopt(label, offer, &reserved);
         };
+        if set.agent != offer.agent && set.is_described() && set.disk.written != Stamp::ZERO {
+            // Only the disk can tell whether it is the set's own or an older copy.
+            self.inspect(&offer.agent, None);
+            let runs =
+                self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
+            return if runs { reserved.trim() } else { Vec::new() };
+        }
         let is_lost = self.inventory.attachment(&set).is_some_and(Attachment::is_unreachable);
         if is_lost && set.agent != offer.agent && reserved.has_all(&set.volumes) {
             // The machine is back under a new id, so nobody will ever report the end of the old task.
@@ -161,6 +167,14 @@ impl Volumes {
             set.attributes = Arc::clone(&offer.attributes);
             // The master offers new volumes before their agent has them, which it may never do.
             set.is_confirmed |= set.lifecycle != Lifecycle::Incoming;
+            if reserved.rest.is_empty() {
+                set.footprint = [Scalar::ZERO; 3];
+            }
+            // Compat: Apache's agents offer volumes, and never answer.
+            let is_mute = set.disk.written == Stamp::ZERO
+                && !self.inspections.is_complete
+                && !self.is_hearing();
+            set.disk.is_unheard &= !is_mute;
             if set.copies.is_away {
                 set = self.kept_anew(&set);
                 Arc::make_mut(&mut set.copies).is_away = false;
@@ -191,9 +205,10 @@ impl Volumes {
             .all(|it| it.label(FRAMEWORK_LABEL) == own);
         let Some(app) = app_of(label).filter(|_| is_own) else { return Vec::new() };
         if !reserved.volumes.is_empty() {
+            let disk = Disk { is_unheard: self.era.is_some(), ..Disk::default() };
             let empty = VolumeSet::new(app, label.clone(), offer, self.wall);
             self.keep(
-                &VolumeSet { volumes: reserved.described(), is_confirmed: true, ..empty },
+                &VolumeSet { volumes: reserved.described(), is_confirmed: true, disk, ..empty },
                 Reason::Found,
             );
         }

@@ -28,7 +28,13 @@ fn volumes() -> Vec<VolumeId> {
 }
 
 fn take() -> Order {
-    Order::Take { to: vec![Place::Offsite], snapshot: 1, max_pause_seconds: 1, next_in_seconds: 0 }
+    Order::Take {
+        to: vec![Place::Offsite],
+        snapshot: 1,
+        max_pause_seconds: 1,
+        next_in_seconds: 0,
+        tags: copying::Tags::default(),
+    }
 }
 
 impl Harness {
@@ -132,7 +138,7 @@ fn a_volume_is_never_filled_and_mounted_at_once_even_if_the_job_is_cancelled() {
 }
 
 #[test]
-fn a_snapshot_fails_if_a_container_may_have_escaped_its_pause() {
+fn no_snapshot_succeeds_if_a_container_may_have_escaped_its_pause() {
     let upsets: [fn(&mut Harness, ErrandId); 3] = [
         |harness, id| {
             harness.launch_resident();
@@ -153,8 +159,39 @@ fn a_snapshot_fails_if_a_container_may_have_escaped_its_pause() {
         upset(&mut harness, id);
         harness.apply(Command::ErrandNews(id, News::Resumed { had_users: false }));
         let ended = harness.apply(Command::ErrandNews(id, News::Ended(Ok(Outcome::Done))));
-        assert!(matches!(report(&ended).jobs[0].1, Status::Ended(Err(_))));
+        assert!(!matches!(report(&ended).jobs[0].1, Status::Ended(Ok(_))));
     }
+}
+
+#[test]
+fn a_snapshot_that_a_launch_has_spoilt_is_taken_again_once_the_container_runs() {
+    let mut harness = Harness::with_resident();
+    let id = started(&harness.order(take())).unwrap();
+    harness.apply(Command::ErrandNews(id, News::Pausing));
+    let name = launch(&harness.launch_resident()).container;
+    let end = |result| Command::ErrandNews(id, News::Ended(result));
+    assert_eq!(started(&harness.apply(end(Err("cancelled".to_owned())))), None);
+    assert_eq!(started(&harness.apply(Command::ContainerLaunched(name, inspection()))), Some(id));
+    assert_eq!(
+        report(&harness.apply(end(Ok(Outcome::Done)))).jobs[0].1,
+        Status::Ended(Ok(Outcome::Done))
+    );
+}
+
+#[test]
+fn a_described_volume_is_adopted_once_on_whichever_disk_has_room() {
+    let holdings = Harness::with_resident().agent.snapshot().holdings;
+    let (folder, description) = holdings.descriptions().next().unwrap();
+    let description = serde_json::from_value(serde_json::json!(description)).unwrap();
+    let mut settings = settings();
+    settings.description.info.resources =
+        resources_to_v1(&Resources::parse("disk:99;disk[PATH:/mnt]:200").unwrap(), None);
+    let mut agent = crate::Agent::recover(settings, [1, 2], []).unwrap();
+    let disk = model::Source { root: "/mnt".to_owned(), is_mount: false };
+    let adopted = [None, Some(&disk), Some(&disk)]
+        .map(|it| agent.adopt(it, folder.name(), &description).is_ok());
+    assert_eq!(adopted, [false, true, false]);
+    assert_eq!(agent.folder_of(&volumes()[0]).unwrap().path("/work"), folder.path("/mnt"));
 }
 
 #[test]

@@ -16,13 +16,15 @@ use crate::command::{AppChange, CopyChange, Restore, VolumeChange};
 use crate::effect::{Call, CopyRefusal, Reply};
 
 const DAY: u64 = 86_400;
-const RESCUED: Protection = Protection {
+pub(super) const RESCUED: Protection = Protection {
     every_seconds: Some(30),
     copies: 1,
     offsite: false,
     max_pause_seconds: 10,
     move_on_drain: false,
     restore_on_loss: true,
+    restore_after_seconds: None,
+    max_loss_seconds: None,
 };
 
 type Selector = fn(&Order) -> bool;
@@ -32,8 +34,9 @@ type Selector = fn(&Order) -> bool;
 pub(super) struct Errands {
     pub(super) requests: VecDeque<(AgentId, Request)>,
     /// The jobs that get this status instead of succeeding.
-    upset: Option<(Selector, Status)>,
-    lease: Option<LeaseStatus>,
+    pub(super) upset: Option<(Selector, Status)>,
+    pub(super) lease: Option<LeaseStatus>,
+    pub(super) disks: super::disks::Disks,
 }
 
 impl World {
@@ -44,6 +47,8 @@ impl World {
             let leased = request.leased.iter().map(|it| (it.clone(), guarded.clone()));
             let report = Report {
                 serial: request.serial,
+                inspects: true,
+                findings: request.inspection.as_ref().map(|it| self.inspect(&agent, it)),
                 at: Moment { process: agent.to_string(), millis: self.now.as_millis() },
                 jobs: request
                     .jobs
@@ -80,9 +85,19 @@ impl World {
                 Outcome::Copied { pause_ms: 7, copies: to.iter().map(copy).collect() }
             }
             (Order::Send { to, .. }, _) => Outcome::Copied { pause_ms: 0, copies: vec![copy(to)] },
-            (Order::Discard | Order::Thin { .. } | Order::Fill { .. } | Order::AwaitIdle, _) => {
-                Outcome::Done
-            }
+            (Order::List { at, .. }, _) => Outcome::Listed(
+                at.iter()
+                    .map(|it| (it.clone(), copy(it).1.map(|_| self.snapshots_in(job, it))))
+                    .collect(),
+            ),
+            (
+                Order::Check { .. }
+                | Order::Discard
+                | Order::Thin { .. }
+                | Order::Fill { .. }
+                | Order::AwaitIdle,
+                _,
+            ) => Outcome::Done,
         };
         Status::Ended(Ok(outcome))
     }
@@ -96,7 +111,7 @@ impl World {
         world
     }
 
-    fn protect(&mut self, protection: Protection) {
+    pub(super) fn protect(&mut self, protection: Protection) {
         let reply = self.send_request(|request| Command::SetProtection {
             request,
             app: id("/db"),
@@ -111,24 +126,24 @@ impl World {
         held.next().unwrap().volumes[0].uuid().to_owned()
     }
 
-    fn ask(&mut self, change: CopyChange) -> Option<Reply> {
+    pub(super) fn ask(&mut self, change: CopyChange) -> Option<Reply> {
         let (volume, change) = (self.held(), VolumeChange::Copy(change));
         self.send_request(|request| Command::ChangeVolume { request, volume, change })
     }
 
-    fn does(&mut self, change: CopyChange) {
+    pub(super) fn does(&mut self, change: CopyChange) {
         assert_eq!(self.ask(change), Some(Reply::Done));
         self.wait(25);
     }
 
-    fn copies(&self) -> Copies {
+    pub(super) fn copies(&self) -> Copies {
         let state = &self.core.state;
         state
             .volumes
             .copies_of(state.volumes.with_uuid(&self.held()).unwrap(), state.wall(self.now))
     }
 
-    fn problem(&self, of: Activity) -> String {
+    pub(super) fn problem(&self, of: Activity) -> String {
         self.copies()
             .problems
             .into_iter()
@@ -137,12 +152,12 @@ impl World {
             .unwrap_or_default()
     }
 
-    fn orders(&self) -> impl Iterator<Item = (&str, &Order)> {
+    pub(super) fn orders(&self) -> impl Iterator<Item = (&str, &Order)> {
         self.copy_jobs().map(|(agent, job)| (agent, &job.order))
     }
 
     /// The parts of the snapshots that have been ordered, and of those whose deletion has.
-    fn taken_and_forgotten(&self) -> [BTreeSet<String>; 2] {
+    pub(super) fn taken_and_forgotten(&self) -> [BTreeSet<String>; 2] {
         let [mut taken, mut forgotten] = [BTreeSet::new(), BTreeSet::new()];
         for (_, job) in self.copy_jobs() {
             if let Order::Take { .. } = job.order {
@@ -155,7 +170,7 @@ impl World {
         [taken, forgotten]
     }
 
-    fn copy_jobs(&self) -> impl Iterator<Item = (&str, &Job)> {
+    pub(super) fn copy_jobs(&self) -> impl Iterator<Item = (&str, &Job)> {
         let requests = self.calls.iter().filter_map(|call| {
             if let Call::Volumes { agent, request } = call { Some((agent, request)) } else { None }
         });
@@ -171,10 +186,10 @@ impl World {
     }
 }
 
-const SNAPSHOT: CopyChange = CopyChange::Snapshot { user: None };
-const MOVE: CopyChange = CopyChange::Move { host: None };
+pub(super) const SNAPSHOT: CopyChange = CopyChange::Snapshot { user: None };
+pub(super) const MOVE: CopyChange = CopyChange::Move { host: None };
 
-fn refused(why: CopyRefusal) -> Option<Reply> {
+pub(super) fn refused(why: CopyRefusal) -> Option<Reply> {
     Some(Reply::Refused(why.into()))
 }
 
@@ -453,15 +468,13 @@ fn a_lost_machine_is_waited_for_until_somebody_says_that_it_is_off() {
         refused(CopyRefusal::MayBeRunning("host0".to_owned()))
     );
     world.does(CopyChange::Restore(Restore { machine_is_off: true, ..Restore::default() }));
-    world.wait(20 * DAY);
     world.return_agent("S0");
-    world.wait(6 * DAY);
+    world.wait(8 * DAY);
     assert_eq!(
         (world.why_kept(&old), world.mounted()),
         (Some(Reason::Lost), [world.held()].into())
     );
-    world.wait(DAY + 700);
-    assert_eq!(world.stored_volumes(), world.mounted());
+    assert!(world.stored_volumes().contains(&old));
 }
 
 #[test]

@@ -26,7 +26,7 @@ impl World {
         (world, uuid)
     }
 
-    fn change_volume(&mut self, uuid: &str, change: VolumeChange) -> Option<Reply> {
+    pub(super) fn change_volume(&mut self, uuid: &str, change: VolumeChange) -> Option<Reply> {
         let reply = self.send_request(|request| Command::ChangeVolume {
             request,
             volume: uuid.into(),
@@ -36,7 +36,7 @@ impl World {
         reply
     }
 
-    fn give(&mut self, uuid: &str, app: &str, replace: Option<&str>) -> Option<Reply> {
+    pub(super) fn give(&mut self, uuid: &str, app: &str, replace: Option<&str>) -> Option<Reply> {
         self.change_volume(
             uuid,
             VolumeChange::Give { app: id(app), replace: replace.map(Into::into) },
@@ -111,7 +111,7 @@ fn a_wipe_starts_afresh_even_if_the_agent_is_lost_and_can_be_undone() {
         ([old.clone()].into(), Some(Reason::Replaced))
     );
     world.advance(8 * DAY);
-    assert_eq!(world.stored_volumes(), [old].into());
+    assert_eq!(world.stored_volumes(), [old, new].into());
 }
 
 #[test]

@@ -228,6 +228,9 @@ impl World {
         let stored = self.records.iter().map(|(path, value)| (path.as_str(), value));
         self.core = Marathon::recover(start(self.now, seed, &self.settings), stored).unwrap();
         self.wakes_at = None;
+        if let Some(generation) = self.errands.disks.generation {
+            self.send(Command::DisksEnabled { generation });
+        }
         self.send(Command::Tick);
         self.subscribe();
     }
@@ -587,6 +590,11 @@ impl World {
     pub(super) fn rename_agent(&mut self, old: &str, new: &str) {
         let agent = self.agents.remove(old).unwrap();
         self.agents.insert(AgentId::named(new).unwrap(), agent);
+    }
+
+    /// All that an agent has.
+    pub(super) fn total_of(&mut self, agent: &str) -> &mut Resources {
+        &mut self.agents.get_mut(agent).unwrap().total
     }
 
     /// The reservations and volumes of each agent that has any.

@@ -103,7 +103,7 @@ async fn a_deployer_copies_only_its_own_volumes_and_gets_no_key() {
         (with_role(&api, deployer("/shop")), with_role(&api, web::auth::Role::Viewer));
     let (foreign, own) =
         (start(&cluster, &api, "/bank/db").await, start(&cluster, &dana, "/shop/db").await);
-    for action in ["snapshots", "move", "restore", "cancel"] {
+    for action in ["snapshots", "move", "restore", "cancel", "verify", "accept"] {
         expect(&dana, &format!("POST {foreign}/{action}"), json!({}), 404).await;
         expect(&viewer, &format!("POST {own}/{action}"), json!({}), 403).await;
     }
@@ -112,6 +112,10 @@ async fn a_deployer_copies_only_its_own_volumes_and_gets_no_key() {
     expect(&dana, &format!("POST {own}/restore"), json!({"app": "/bank/db"}), 403).await;
     expect(&dana, "PUT /ekiden/v1/protection/bank/db", json!({"offsite": true}), 403).await;
     expect(&dana, "PUT /ekiden/v1/protection/shop/db", json!({"offsite": true}), 200).await;
+    for (user, status) in [(&dana, 403), (&api, 200)] {
+        expect(user, "PUT /ekiden/v1/default-protection", json!({"copies": 2}), status).await;
+    }
+    assert_eq!(get(&viewer, "/ekiden/v1/default-protection").await.json()["copies"], 2);
     expect(&dana, &format!("POST {own}/snapshots"), Value::Null, 202).await;
     expect(&dana, &format!("POST {own}/key"), Value::Null, 403).await;
     assert!(expect(&api, &format!("POST {own}/key"), Value::Null, 200).await.contains("password"));
@@ -127,6 +131,9 @@ async fn a_wrong_request_about_copies_is_told_why_and_changes_nothing() {
         (protect, json!({"every_seconds": 9}), 422, "from 10 to"),
         (protect, json!({"copies": 0}), 422, "nowhere"),
         (protect, json!({"restore_on_loss": true}), 422, "every_seconds"),
+        (protect, json!({"max_loss_seconds": 1}), 422, "from 10 to"),
+        (&format!("POST {volume}/verify"), Value::Null, 409, "no snapshot"),
+        (&format!("POST {volume}/accept"), Value::Null, 409, "outdated or superseded"),
         (protect, json!([]), 422, "Invalid JSON"),
         (protect, json!({"every": 60}), 422, "every"),
         ("PUT /ekiden/v1/protection/plain", json!({"copies": 2}), 422, "no persistent volume"),

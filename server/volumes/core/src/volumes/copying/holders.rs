@@ -171,7 +171,11 @@ impl Volumes {
 
     /// Has all repositories of a set deleted, except the one off-site.
     pub(in crate::volumes) fn discard_snapshots(&mut self, set: &mut VolumeSet) {
-        if let Some(series) = Arc::make_mut(&mut set.copies).series.take() {
+        let series = Arc::make_mut(&mut set.copies).series.take();
+        // After a restore of the masters, two sets of a line may name the same repositories.
+        let others = self.inventory.of(&set.app).filter(|it| it.label != set.label);
+        let named = Vec::from_iter(others.filter_map(|it| Some(&it.copies.series.as_ref()?.id)));
+        if let Some(series) = series.filter(|it| !named.contains(&&it.id)) {
             series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id, None));
         }
     }

@@ -28,6 +28,14 @@ impl Volumes {
         set.is_held() && set.is_confirmed && self.inventory.protection_of(&set.app).restore_on_loss
     }
 
+    /// Whether the agent would refuse a launch only because it has restarted, and has not got the lease again yet.
+    pub(in crate::volumes) fn awaits_lease(&self, set: &VolumeSet) -> bool {
+        let mut statuses =
+            set.volumes.iter().map(|it| self.copying.talks.lease(&set.agent, &it.id, true));
+        set.copies.lease == Lease::On
+            && statuses.any(|it| matches!(it, None | Some(LeaseStatus::Pending)))
+    }
+
     /// Returns whether the record has changed.
     pub(super) fn advance_lease(&mut self, set: &VolumeSet) -> bool {
         let is_wanted = self.wants_lease(set);

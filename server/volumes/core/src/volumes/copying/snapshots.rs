@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use model::copying::{Order, Outcome, Place, Stored};
+use model::copying::{Order, Outcome, Place, Stored, Tags};
 use wire::volumes::Activity;
 
-use crate::copies::{Duty, Series, Taken, Wish, thinning};
+use crate::copies::{Duty, Reading, Series, Taken, Wish, thinning};
 use crate::{VolumeSet, Volumes};
 
 /// The longest wait after a scheduled snapshot has failed.
@@ -17,6 +17,9 @@ const FREQUENT_SECONDS: u32 = 1_800;
 impl Volumes {
     pub(super) fn begin_due_snapshot(&mut self, set: &VolumeSet) {
         let is_usable = set.is_held() && set.is_confirmed && !self.inventory.is_lost(set);
+        if let Some(queued) = set.copies.series.as_ref().and_then(|it| it.queued.as_ref()) {
+            return self.wish(set, true, queued.user.clone());
+        }
         let Some(wait) = self.next_snapshot_after(set).filter(|_| is_usable) else { return };
         let last = set.copies.series.as_ref().map(|it| it.last_id);
         if last.is_none_or(|it| self.has_waited(&set.label, it, wait)) {
@@ -49,9 +52,15 @@ impl Volumes {
             since: wall,
             ..Series::default()
         });
-        series.last_id = wall.as_millis().max(series.last_id + 1);
         let after_run = self.inventory.attachment(set).is_none().then_some(set.incarnation);
-        series.wanted = Some(Wish { id: series.last_id, is_manual, user, after_run });
+        let wish =
+            Wish { id: wall.as_millis().max(series.last_id + 1), is_manual, user, after_run };
+        if series.wanted.is_some() || series.reading.is_some() {
+            // The snapshot under way may lack what was written just before this request.
+            series.queued = Some(wish);
+        } else {
+            (series.last_id, series.wanted, series.queued) = (wish.id, Some(wish), None);
+        }
         self.change_copies(set, |it| it.series = Some(series));
     }
 
@@ -59,21 +68,33 @@ impl Volumes {
         self.change_copies(set, |it| it.series.iter_mut().next().map_or((), change));
     }
 
-    /// Goes on with the pruning or the snapshot that is under way.
+    /// Goes on with the pruning, the snapshot or the reading that is under way.
     pub(super) fn advance_series(&mut self, set: &VolumeSet) {
         let Some(series) = &set.copies.series else { return };
+        if series.reading == Some(Reading::List) {
+            return self.list_snapshots(set, series);
+        }
         if self.inventory.is_lost(set) || !set.is_held() {
             let problem = series
                 .wanted
                 .as_ref()
                 .filter(|_| set.is_held())
                 .map(|_| format!("the agent {} is lost", set.host));
-            let series = Series { wanted: None, is_pruning: false, ..series.clone() };
-            return self.conclude(set, Activity::Snapshot, problem, |it| it.series = Some(series));
+            let series = Series {
+                wanted: None,
+                queued: None,
+                reading: None,
+                is_pruning: false,
+                ..series.clone()
+            };
+            return self.conclude(set, Activity::Snapshot, problem, |it| {
+                it.series = it.former.take().or(Some(series))
+            });
         }
         match &series.wanted {
-            Some(wish) if !series.is_pruning => self.take(set, series, wish),
-            Some(_) | None => self.prune(set, series),
+            _ if series.is_pruning => self.prune(set, series),
+            Some(wish) => self.take(set, series, wish),
+            None => self.check(set, series),
         }
     }
 
@@ -97,7 +118,13 @@ impl Volumes {
             Err("no other agent can hold the snapshot; add one, or use an off-site repository"
                 .to_owned())
         } else {
-            let order = Order::Take { to, snapshot: wish.id, max_pause_seconds, next_in_seconds };
+            let tags = Tags {
+                app: set.app.to_string(),
+                generation: set.descent.generation,
+                is_manual: wish.is_manual,
+            };
+            let order =
+                Order::Take { to, snapshot: wish.id, max_pause_seconds, next_in_seconds, tags };
             let job = super::job(id, &series.id, Some(set), order);
             let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else {
                 return;
@@ -114,7 +141,15 @@ impl Volumes {
             other => other.err(),
         };
         self.dismiss_holders(&mut series);
-        self.conclude(set, Activity::Snapshot, problem, |it| it.series = Some(series));
+        let is_renewed = set.copies.former.is_some() && problem.is_none();
+        if let Some(former) = set.copies.former.clone() {
+            let dropped = if is_renewed { former } else { std::mem::replace(&mut series, former) };
+            dropped.holders.iter().for_each(|it| self.discard(&it.agent, &dropped.id, None));
+        }
+        self.conclude(set, Activity::Snapshot, problem, |it| {
+            (it.series, it.former) = (Some(series), None);
+            it.problems.retain(|of, _| !is_renewed || *of == Activity::Lease);
+        });
     }
 
     /// Adds a snapshot if it has arrived anywhere, and returns what is wrong with its copies.
@@ -143,6 +178,7 @@ impl Volumes {
                         .iter_mut()
                         .filter(|_| is_first)
                         .for_each(|it| it.copies.retain(|(at, _)| *at != place));
+                    series.unlisted.retain(|it| !is_first || *it != place);
                     taken.added_bytes = taken.added_bytes.max(added_bytes);
                     taken.copies.push((place, parts));
                 }

@@ -75,9 +75,13 @@ impl Volumes {
     }
 
     /// For how long an agent has not answered although it could have.
-    pub(super) fn silence_of(&self, agent: &AgentId) -> Duration {
+    pub(in crate::volumes) fn silence_of(&self, agent: &AgentId) -> Duration {
         let talk = self.copying.talks.all.get(agent).filter(|_| self.is_connected());
         talk.map_or(Duration::ZERO, |it| self.now.duration_since(it.heard_at))
+    }
+
+    pub(in crate::volumes) fn open_talk(&mut self, agent: &AgentId) {
+        self.copying.talks.open(agent, self.now);
     }
 
     pub(super) fn update_talks(
@@ -131,6 +135,7 @@ impl Volumes {
         if (is_new || is_back) && !talk.sent.leased.is_empty() {
             self.copying.talks.hasten(agent);
         }
+        self.inspected(agent, report.inspects, report.findings);
     }
 
     /// Has an agent delete a repository, whenever it can be reached.
@@ -183,7 +188,9 @@ impl Volumes {
                 talk.leases.clear();
             }
             talk.sent = request.clone();
-            if !talk.labels.is_empty() || !talk.discards.is_empty() {
+            request.inspection = self.inspection_for(&agent);
+            if !talk.labels.is_empty() || !talk.discards.is_empty() || request.inspection.is_some()
+            {
                 self.timers.arm(self.now + interval, Timer::Talk(agent.clone()));
                 self.copying.talks.all.insert(agent.clone(), talk);
             }

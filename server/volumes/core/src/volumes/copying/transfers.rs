@@ -25,7 +25,7 @@ impl Volumes {
             .inventory
             .restorable(set, None)
             .map(|it| it.wish.id)
-            .filter(|_| self.needs_rescue(set));
+            .filter(|it| self.needs_rescue(set) && self.may_rescue(set, *it));
         let purpose = match snapshot {
             Some(snapshot) => Purpose::Rescue { snapshot },
             // One at a time, so that a replicated database keeps its quorum.
@@ -58,6 +58,18 @@ impl Volumes {
                 && (it.is_unreachable() || (it.waits_for_launch() && self.is_fenced(&set.agent)))
         });
         is_down && set.copies.lease == Lease::On
+    }
+
+    /// Whether the machine has been waited for long enough, and `snapshot` lacks few enough writes.
+    fn may_rescue(&self, set: &VolumeSet, snapshot: i64) -> bool {
+        let (protection, silence) =
+            (self.inventory.protection_of(&set.app), self.silence_of(&set.agent));
+        let age = Duration::from_millis(self.wall.as_millis().abs_diff(snapshot));
+        let seconds = |it: u32| Duration::from_secs(it.into());
+        protection.restore_after_seconds.is_none_or(|it| silence >= seconds(it))
+            && protection
+                .max_loss_seconds
+                .is_none_or(|it| age.saturating_sub(silence) <= seconds(it))
     }
 
     pub(super) fn begin_transfer(
@@ -161,6 +173,8 @@ impl Volumes {
         let has_expired = set.copies.lease == Lease::On && self.is_fenced(&set.agent);
         match purpose {
             Purpose::Restore { machine_is_off: true, .. } if self.inventory.is_lost(set) => true,
+            // The agent may not even know the volumes any more.
+            Purpose::Restore { .. } if set.disk.fault.is_some() && !self.has_task(set) => true,
             Purpose::Restore { .. } | Purpose::Rescue { .. } => has_expired,
             Purpose::Move | Purpose::Copy { .. } => false,
         }
@@ -184,7 +198,7 @@ impl Volumes {
         outcome: Outcome,
     ) {
         match outcome {
-            Outcome::Done => {}
+            Outcome::Done | Outcome::Listed(_) => {}
             Outcome::Held(place) => transfer.from = vec![(place, Vec::new())],
             Outcome::Copied { copies, .. } => {
                 transfer.from = copies
@@ -228,8 +242,9 @@ impl Volumes {
         });
         let copies = Arc::new(Copies { series, ..Copies::default() });
         let suspended = self.inventory.attachment(set).is_none().then_some(set);
-        let VolumeSet { turn, was_running, created_at, .. } = *suspended.unwrap_or(&held);
-        self.store(VolumeSet { copies, turn, was_running, created_at, ..held });
+        let VolumeSet { turn, was_running, .. } = *suspended.unwrap_or(&held);
+        let (descent, created_at) = (self.successor_of(set), set.created_at);
+        self.store(VolumeSet { copies, descent, turn, was_running, created_at, ..held });
     }
 
     /// Completes a transfer that has been committed.
@@ -249,6 +264,7 @@ impl Volumes {
         let copies = Copies {
             lease: set.copies.lease,
             is_away: reason == Reason::Lost,
+            forked_at: transfer.purpose.snapshot(),
             ..Copies::default()
         };
         self.keep(&VolumeSet { copies: Arc::new(copies), ..set.clone() }, reason);

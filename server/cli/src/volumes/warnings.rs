@@ -1,0 +1,132 @@
+//! Warns before an instance starts on empty volumes although there is data that it may be meant to have.
+
+use std::collections::BTreeSet;
+
+use model::PathId;
+use serde_json::Value;
+use wire::volumes::{Reason, State, Volume};
+
+use super::tables::{ID_CHARS, state};
+use crate::Client;
+use crate::output::warn;
+
+/// `definitions` has each app of the file, by its id. With `group`, the other apps of that group are destroyed.
+pub(crate) async fn before_deploy(
+    client: &Client,
+    group: Option<&PathId>,
+    definitions: &[(&PathId, &Value)],
+) {
+    if definitions.iter().any(|(_, it)| !names_in(it).is_empty()) {
+        let all = super::list(client, None).await.unwrap_or_default();
+        of_deploy(&all, group, definitions).iter().for_each(|it| warn(it));
+    }
+}
+
+pub(crate) async fn before_scaling(client: &Client, app: &PathId, instances: u32) {
+    let all = super::list(client, Some(app.as_str())).await.unwrap_or_default();
+    of_scaling(&all, app, instances.into()).iter().for_each(|it| warn(it));
+}
+
+fn of_scaling(all: &[Volume], app: &PathId, instances: u64) -> Option<String> {
+    let held = all.iter().filter(|it| it.app == app.as_str() && it.state.is_held());
+    let sets = BTreeSet::from_iter(held.map(|it| &it.instance)).len() as u64;
+    (1..instances).contains(&sets).then(|| {
+        format!("instances of {app} do not share their data: {sets} of {instances} have some, and the rest start on empty volumes")
+    })
+}
+
+fn of_deploy(
+    all: &[Volume],
+    group: Option<&PathId>,
+    definitions: &[(&PathId, &Value)],
+) -> Vec<String> {
+    let app_of = |it: &Volume| PathId::parse(&it.app).ok();
+    let is_defined = |it: &Volume| definitions.iter().any(|(id, _)| id.as_str() == it.app);
+    let is_dropped = |it: &Volume| {
+        let is_within =
+            |group: &PathId| group.is_root() || it.app.starts_with(&format!("{group}/"));
+        it.state.is_held() && !is_defined(it) && group.is_some_and(is_within)
+    };
+    let mut warnings = Vec::new();
+    for (app, definition) in definitions {
+        let instances =
+            definition["instances"].as_u64().or(definition["scaling"]["instances"].as_u64());
+        warnings.extend(of_scaling(all, app, instances.unwrap_or(1)));
+        let (names, is_own) = (names_in(definition), |it: &Volume| it.app == app.as_str());
+        if names.is_empty() || all.iter().any(|it| is_own(it) && it.state.is_held()) {
+            continue;
+        }
+        let ended = all.iter().filter_map(|it| match it.state {
+            State::Kept { reason: Reason::Destroyed, since_ms, .. } => Some((since_ms, it)),
+            _ => is_dropped(it).then_some((i64::MAX, it)),
+        });
+        let is_renamed = |it: &Volume| {
+            names.contains(&it.name.as_str())
+                && (is_dropped(it) || app_of(it).and_then(|it| it.parent()) == app.parent())
+        };
+        let candidates = ended.filter(|(_, it)| is_own(it) || is_renamed(it));
+        let Some((_, data)) = candidates.max_by_key(|(since, it)| (is_own(it), *since)) else {
+            continue;
+        };
+        let fate = if data.state.is_held() {
+            "kept once this change has destroyed that app".to_owned()
+        } else {
+            state(data)
+        };
+        let replace =
+            if instances == Some(0) { String::new() } else { format!(" --replace {app}") };
+        warnings.push(format!(
+            "{app} starts on empty volumes. The volume `{}` of {} is {fate}. To go on with that data, afterwards run `ekiden volume give {:.ID_CHARS$} {app}{replace}`",
+            data.name, data.app, data.id
+        ));
+    }
+    warnings
+}
+
+/// The names of the persistent volumes of an app or a pod.
+fn names_in(definition: &Value) -> Vec<&str> {
+    let lists = [&definition["container"]["volumes"], &definition["volumes"]];
+    let all = lists
+        .into_iter()
+        .filter_map(Value::as_array)
+        .flatten()
+        .filter(|it| it["persistent"].is_object());
+    all.filter_map(|it| it["containerPath"].as_str().or(it["name"].as_str())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_empty_start_beside_the_data_of_a_destroyed_or_renamed_app_names_that_data() {
+        let warnings = |state: &str, group: Option<&str>, app: &str, instances: u32| {
+            let volume = json!({"id": "5d2a1787-0", "name": "data", "persistence_id": "", "app": "/shop/db", "instance": "i",
+                "agent": "S", "host": "h", "size": 1.0, "used": null, "state": state, "reason": "destroyed", "since_ms": 0, "until_ms": 86_400_000});
+            let definition = json!({"instances": instances, "container": {"volumes": [{"containerPath": "data", "persistent": {}}]}});
+            let id = |it| PathId::parse(it).unwrap();
+            of_deploy(
+                &[serde_json::from_value(volume).unwrap()],
+                group.map(id).as_ref(),
+                &[(&id(app), &definition)],
+            )
+            .concat()
+        };
+        let again = warnings("kept", None, "/shop/db", 1);
+        assert!(
+            again.contains("until 1970-01-02")
+                && again.contains("give 5d2a1787 /shop/db --replace /shop/db`"),
+            "{again}"
+        );
+        assert!(warnings("kept", None, "/shop/pg", 0).contains("give 5d2a1787 /shop/pg`"));
+        assert!(
+            warnings("in_use", Some("/shop"), "/shop/pg", 1).contains("this change has destroyed")
+        );
+        assert!(warnings("in_use", None, "/shop/db", 2).contains("1 of 2 have some"));
+        for (state, app) in [("in_use", "/shop/db"), ("in_use", "/shop/pg"), ("kept", "/blog/db")] {
+            assert_eq!(warnings(state, None, app, 1), "");
+        }
+    }
+}

@@ -1,0 +1,334 @@
+//! The disks are believed: after a restore of the masters, under a new agent, and when they are missing, old or copied.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use model::copying::{Findings, Inspection, LeaseStatus, Note, OnDisk, Place};
+use model::{AgentId, TaskState, VolumeId};
+use serde_json::json;
+use wire::volumes::{Doubt, Protection, Reason};
+
+use super::copying::{MOVE, RESCUED, SNAPSHOT, refused};
+use super::residents::{db, with_volume};
+use super::world::{World, id, world};
+use crate::Command;
+use crate::command::{AppChange, CopyChange, Restore, VolumeChange};
+use crate::effect::{CopyRefusal, Reply};
+
+/// So short that a test can wait it out while the disks are inspected.
+const KEPT_SECONDS: u64 = 600;
+
+/// The agents' side of inspections.
+#[derive(Default)]
+pub(super) struct Disks {
+    /// `None` in a cluster whose feature level is too low.
+    pub(super) generation: Option<u64>,
+    notes: BTreeMap<String, BTreeMap<VolumeId, Note>>,
+    unmounted: BTreeSet<&'static str>,
+}
+
+impl World {
+    pub(super) fn inspect(&mut self, agent: &AgentId, inspection: &Inspection) -> Findings {
+        let (total, disks) = (self.total_of(agent.as_str()).clone(), &mut self.errands.disks);
+        let is_missing = disks.unmounted.contains(agent.as_str());
+        let notes = disks.notes.entry(agent.to_string()).or_default();
+        for write in &inspection.writes {
+            if !is_missing && write.replaces(notes.get(&write.volume)) {
+                notes.insert(write.volume.clone(), write.note.clone());
+            }
+        }
+        let volumes = total.volumes().map(|(kind, it)| {
+            let (size, note) = (
+                total.filter(|it| it == kind).disk(),
+                notes.get(&it.id).filter(|_| !is_missing).cloned(),
+            );
+            OnDisk { id: it.id.clone(), size, source: None, is_missing, note }
+        });
+        let (volumes, place) = (volumes.collect(), Place::Agent(agent.to_string()));
+        let held =
+            self.copy_jobs().filter(|(of, it)| *of == agent.as_str() && it.id.contains("/hold"));
+        let repositories = held.map(|(_, it)| it.repository.clone()).collect();
+        Findings { id: inspection.id, volumes, repositories, place }
+    }
+
+    /// Three agents that describe their volumes, and `/db` on the first.
+    pub(super) fn described(protection: Protection) -> Self {
+        let mut world = world(3);
+        (world.lists_agents, world.errands.disks.generation) = (true, Some(0));
+        world.settings.keep_volumes_for = std::time::Duration::from_secs(KEPT_SECONDS);
+        world.checks_capacity = false;
+        world.restart();
+        world.roll_out(db(1, json!({})));
+        world.protect(protection);
+        world.wait(5);
+        world
+    }
+
+    pub(super) fn restore_masters(&mut self, backup: &BTreeMap<String, Bytes>) {
+        self.records.clone_from(backup);
+        self.errands.disks.generation = Some(self.now.as_millis());
+        self.restart();
+        self.rest();
+    }
+
+    pub(super) fn switch_off(&mut self, agent: &str) {
+        self.lose_agent(agent);
+        self.tasks.retain(|_, it| it.agent.as_str() != agent);
+        self.list_agents();
+    }
+
+    fn switch_on(&mut self, agent: &str) {
+        self.return_agent(agent);
+        self.list_agents();
+        self.reconcile();
+        self.rest();
+    }
+
+    fn fail_tasks(&mut self) {
+        self.live_tasks().iter().for_each(|it| self.set_state(it, TaskState::Failed));
+        self.rest();
+    }
+
+    fn copy_disk(&mut self, from: &str, to: &str) {
+        *self.total_of(to) = self.total_of(from).clone();
+        let notes = &mut self.errands.disks.notes;
+        notes.insert(to.to_owned(), notes[from].clone());
+        self.list_agents();
+        self.rest();
+    }
+
+    fn launches(&self) -> usize {
+        self.tasks.len()
+    }
+
+    /// Returns a backup from before a move, and the volume of that time.
+    fn moved() -> (Self, BTreeMap<String, Bytes>, String) {
+        let mut world = Self::described(Protection::default());
+        let (backup, old) = (world.records.clone(), world.held());
+        world.does(MOVE);
+        (world, backup, old)
+    }
+}
+
+#[test]
+fn masters_from_before_a_move_go_on_with_the_moved_data_despite_a_crash_after_any_effect() {
+    for effects in 0.. {
+        let (mut world, backup, old) = World::moved();
+        let (new, launches) = (world.mounted(), world.launches());
+        world.crashes_after = Some(world.performed + effects);
+        world.restore_masters(&backup);
+        assert_eq!(
+            (world.mounted(), world.why_kept(&old)),
+            (new, Some(Reason::Moved)),
+            "{effects}"
+        );
+        assert_eq!(world.launches(), launches + 1, "{effects}");
+        if world.crashes_after.is_some() {
+            break;
+        }
+    }
+}
+
+#[test]
+fn a_superseded_volume_waits_for_its_successor_or_for_a_person() {
+    for is_accepted in [false, true] {
+        let (mut world, backup, old) = World::moved();
+        let (new, agent) = (world.held(), world.running_on()[0].to_owned());
+        world.switch_off(&agent);
+        world.restore_masters(&backup);
+        world.wait(2 * KEPT_SECONDS);
+        assert_eq!((world.mounted().len(), world.copies().doubt), (0, Some(Doubt::Superseded)));
+        if is_accepted {
+            assert_eq!(world.change_volume(&old, VolumeChange::Accept), Some(Reply::Done));
+        }
+        world.switch_on(&agent);
+        world.wait(2 * KEPT_SECONDS);
+        let expected = if is_accepted {
+            ([old].into(), Some(Reason::Lost))
+        } else {
+            ([new.clone()].into(), None)
+        };
+        assert_eq!((world.mounted(), world.why_kept(&new)), expected);
+    }
+}
+
+#[test]
+fn masters_from_before_a_destruction_give_the_app_its_last_data_back() {
+    for is_moved in [false, true] {
+        let mut world = World::described(Protection::default());
+        let backup = world.records.clone();
+        if is_moved {
+            world.does(MOVE);
+        }
+        let last = world.mounted();
+        world.change(vec![AppChange::Delete(id("/db"))], false).unwrap();
+        world.rest();
+        world.restore_masters(&backup);
+        assert_eq!(world.mounted(), last);
+    }
+}
+
+#[test]
+fn an_app_that_is_newer_than_the_backup_gets_its_data_when_it_is_deployed_again() {
+    let mut world = World::described(Protection::default());
+    let backup = world.records.clone();
+    let late = || {
+        with_volume(
+            "/late",
+            1,
+            json!({"containerPath": "data", "persistent": {"size": 1}}),
+            json!({}),
+        )
+    };
+    world.roll_out(late());
+    let both = world.mounted();
+    world.restore_masters(&backup);
+    world.wait(2 * KEPT_SECONDS);
+    assert_eq!(world.mounted().len(), 1);
+    world.roll_out(late());
+    assert_eq!((world.mounted(), world.stored_volumes()), (both.clone(), both));
+}
+
+#[test]
+fn a_disk_in_another_machine_is_followed() {
+    let mut world = World::described(Protection::default());
+    let data = world.mounted();
+    world.switch_off("S0");
+    world.copy_disk("S0", "S2");
+    assert_eq!((world.mounted(), world.running_on()), (data, vec!["S2"]));
+}
+
+#[test]
+fn a_copy_of_a_disk_in_use_is_used_only_when_a_person_accepts_it() {
+    let mut world = World::described(Protection::default());
+    world.copy_disk("S0", "S2");
+    world.switch_off("S0");
+    world.rest();
+    assert_eq!(world.running_on(), [""; 0]);
+    assert_eq!(world.change_volume(&world.held(), VolumeChange::Accept), Some(Reply::Done));
+    assert_eq!(world.running_on(), ["S2"]);
+}
+
+#[test]
+fn nothing_starts_on_a_disk_that_is_missing_or_has_gone_back_in_time() {
+    let mut world = World::described(Protection::default());
+    let (data, earlier) = (world.mounted(), world.errands.disks.notes.clone());
+    world.errands.disks.unmounted.insert("S0");
+    world.rest();
+    assert_eq!(
+        (world.copies().doubt, world.ask(SNAPSHOT)),
+        (Some(Doubt::Missing), refused(CopyRefusal::Doubted))
+    );
+    world.fail_tasks();
+    assert_eq!(world.launches(), 1);
+    world.errands.disks.unmounted.clear();
+    world.rest();
+    assert_eq!(world.mounted(), data);
+
+    world.errands.disks.notes = earlier;
+    world.fail_tasks();
+    assert_eq!((world.launches(), world.copies().doubt), (2, Some(Doubt::Outdated)));
+    world.change_volume(&world.held(), VolumeChange::Accept);
+    assert_eq!(world.mounted(), data);
+}
+
+#[test]
+fn what_a_rescue_or_a_restore_leaves_behind_is_deleted_only_by_a_person() {
+    let mut world = World::described(RESCUED);
+    let (lost, snapshot) = (world.held(), world.copies().latest.unwrap().id);
+    world.switch_off("S0");
+    world.rest();
+    world.switch_on("S0");
+    let replaced = world.held();
+    world.does(CopyChange::Restore(Restore::default()));
+    world.wait(2 * KEPT_SECONDS);
+    assert_eq!(
+        [&lost, &replaced].map(|it| world.why_kept(it)),
+        [Reason::Lost, Reason::Replaced].map(Some)
+    );
+    assert_eq!(world.core.state.volumes.with_uuid(&lost).unwrap().copies.forked_at, Some(snapshot));
+    world.change_volume(&lost, VolumeChange::Delete);
+    assert!(!world.stored_volumes().contains(&lost));
+}
+
+#[test]
+fn what_a_move_leaves_behind_stays_while_the_new_machine_is_lost() {
+    let (mut world, _, old) = World::moved();
+    let agent = world.running_on()[0].to_owned();
+    world.switch_off(&agent);
+    world.wait(2 * KEPT_SECONDS);
+    assert!(world.stored_volumes().contains(&old));
+    world.switch_on(&agent);
+    world.wait(KEPT_SECONDS);
+    assert!(!world.stored_volumes().contains(&old));
+}
+
+#[test]
+fn a_rescue_waits_as_long_as_it_is_told_and_takes_no_snapshot_that_is_too_old() {
+    for (max_loss, rescued) in [(200, 1), (50, 0)] {
+        let mut world = World::described(Protection {
+            every_seconds: Some(3_600),
+            restore_after_seconds: Some(300),
+            max_loss_seconds: Some(max_loss),
+            ..RESCUED
+        });
+        world.wait(100);
+        world.switch_off("S0");
+        world.wait(290);
+        assert_eq!(world.running_on().len(), 0);
+        world.wait(60);
+        assert_eq!(world.running_on().len(), rescued);
+    }
+}
+
+#[test]
+fn after_a_reboot_the_launch_waits_for_the_lease() {
+    let mut world = World::described(RESCUED);
+    world.errands.lease = Some(LeaseStatus::Pending);
+    world.fail_tasks();
+    assert_eq!(world.launches(), 1);
+    world.errands.lease = None;
+    world.wait(3);
+    assert_eq!(world.running_on(), ["S0"]);
+}
+
+#[test]
+fn scaling_down_keeps_the_oldest_data_whatever_has_restarted_or_moved() {
+    let upsets: [fn(&mut World); 3] = [World::rest, World::settle, |world| {
+        world.rest();
+        let oldest = world.core.state.volumes.all().min_by_key(|it| it.created_at).unwrap().volumes
+            [0]
+        .clone();
+        world.change_volume(oldest.uuid(), VolumeChange::Copy(MOVE));
+    }];
+    for (upset, more) in
+        upsets.into_iter().flat_map(|it| [(it, json!({})), (it, json!({"mem": 33}))])
+    {
+        let mut world = World::described(Protection::default());
+        let (first, data) = (world.live_tasks().remove(0), world.mounted());
+        world.roll_out(db(2, json!({})));
+        let empty = &world.mounted() - &data;
+        world.set_state(&first, TaskState::Failed);
+        upset(&mut world);
+        world.roll_out(db(1, more.clone()));
+        assert!(world.mounted().len() == 1 && world.mounted() != empty, "{more}");
+    }
+}
+
+#[test]
+fn an_app_gets_the_default_protection_with_its_first_volume_and_not_later() {
+    let mut world = World::described(Protection::default());
+    let protection = Protection { every_seconds: Some(3_600), ..Protection::default() };
+    world.send_request(|request| Command::SetProtection { request, app: id("/"), protection });
+    world.restart();
+    world.roll_out(db(2, json!({})));
+    world.roll_out(with_volume(
+        "/new",
+        1,
+        json!({"containerPath": "data", "persistent": {"size": 1}}),
+        json!({}),
+    ));
+    let snapshots =
+        world.core.state.volumes.all().map(|it| (it.app.as_str(), it.snapshots().len()));
+    assert_eq!(Vec::from_iter(snapshots), [("/db", 0), ("/db", 0), ("/new", 1)]);
+}

@@ -1,0 +1,108 @@
+//! The two rules for data. The content of a folder is the runs that have written to it.
+//!
+//! 1. No program starts on empty or older data in place of its own, unless a person chose that.
+//! 2. Writes that exist in only one place are deleted only after a person has asked for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use model::AppId;
+use model::identity::{app_of, instance_of};
+
+use crate::world::World;
+
+/// Never empty. The first run names the data, in whichever folder it is.
+type Content = BTreeSet<usize>;
+
+#[derive(Debug, Default)]
+pub(crate) struct Data {
+    /// The folder of each run.
+    pub(crate) runs: Vec<String>,
+    folders: BTreeMap<String, Content>,
+    /// With each part, whether it is the last copy of a move.
+    parts: BTreeMap<String, (Content, bool)>,
+    /// For each first run, the latest that has gone on from it.
+    latest: BTreeMap<usize, usize>,
+    /// On how many empty volumes a person has let each app start.
+    pub(crate) may_start_empty: BTreeMap<AppId, u32>,
+    /// The folders that a person has chosen, directly or by asking for a snapshot.
+    pub(crate) chosen: BTreeSet<String>,
+    /// The folders that a person has destroyed or wiped.
+    pub(crate) given_up: BTreeSet<String>,
+    /// The runs that were deleted with those.
+    released: Content,
+    /// The machines whose disks the masters may not have heard since they were restored.
+    pub(crate) unheard: BTreeSet<usize>,
+}
+
+impl Data {
+    pub(crate) fn stored(&mut self, folder: &str, part: &str, is_move: bool) {
+        self.parts
+            .extend(self.folders.get(folder).map(|it| (part.to_owned(), (it.clone(), is_move))));
+    }
+
+    pub(crate) fn filled(&mut self, folder: &str, part: &str) {
+        let Some((content, is_move)) = self.parts.get(part).cloned() else {
+            return self.chosen.extend([folder.to_owned()]);
+        };
+        let was_chosen = self.chosen.iter().any(|it| self.folders.get(it) == Some(&content));
+        self.chosen.extend((!is_move || was_chosen).then(|| folder.to_owned()));
+        self.folders.insert(folder.to_owned(), content);
+    }
+}
+
+impl World {
+    /// Runs when a container has started.
+    pub(crate) fn check_data_used(&mut self, machine: usize, name: &str) {
+        let running =
+            self.machines[machine].engine.containers.get(name).filter(|it| it.is_running());
+        let Some((data, container)) = self.check.data.as_mut().zip(running) else { return };
+        let app = instance_of(&container.task()).and_then(|(it, _)| app_of(&it));
+        let Some((app, volume)) = app.zip(container.spec.volumes.first()) else { return };
+        let (folder, run) = (volume.source.clone(), data.runs.len());
+        let is_chosen = data.chosen.remove(&folder);
+        let content = data.folders.entry(folder.clone()).or_default();
+        let missed = data
+            .latest
+            .insert(content.first().copied().unwrap_or(run), run)
+            .filter(|it| !content.contains(it));
+        let is_empty = content.is_empty();
+        content.insert(run);
+        data.runs.push(folder.clone());
+        self.trace.note(self.now, || format!("data: {app} runs on {folder} with {content:?}"));
+        let allowed = data.may_start_empty.entry(app.clone()).or_default();
+        if is_empty && !is_chosen && std::mem::replace(allowed, allowed.saturating_sub(1)) == 0 {
+            return self.fail("own data", format!("{app} starts on the empty {folder}"));
+        }
+        let Some(newer) = missed.filter(|_| !is_chosen).map(|it| data.runs[it].clone()) else {
+            return;
+        };
+        // Nothing in reach knows of the successor of a disk that was replaced while it was away.
+        let is_untold = self.machines[machine]
+            .disk
+            .note(&folder)
+            .is_some_and(|it| it.content.contains(r#""given_up":null"#));
+        if is_untold && data.unheard.iter().any(|it| newer.starts_with(&format!("/machine{it}/"))) {
+            data.chosen.insert(newer);
+        } else {
+            self.fail("own data", format!("{app} starts on {folder}, although {newer} is newer"));
+        }
+    }
+
+    /// Runs when an agent deletes a folder.
+    pub(crate) fn check_data_deleted(&mut self, folder: &str) {
+        let Some(data) = &mut self.check.data else { return };
+        let Some(mut content) = data.folders.remove(folder) else { return };
+        if data.given_up.contains(folder) {
+            data.released.append(&mut content);
+        }
+        content.retain(|run| {
+            !data.released.contains(run) && data.folders.values().all(|it| !it.contains(run))
+        });
+        if !content.is_empty() {
+            self.fail(
+                "only copy",
+                format!("{folder} is deleted, and with it the runs {content:?}"),
+            );
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! What the operator asks of Marathon, and which choices that makes.
+
+use marathon_core::command::{AppChange, ChangeApps, CopyChange, Restore, VolumeChange};
+use marathon_core::run_spec::RunSpec;
+use marathon_core::{Command, Snapshot};
+use model::{AppId, RequestId};
+use serde_json::json;
+use volumes_core::VolumeSet;
+use wire::volumes::{Doubt, Protection};
+
+use super::Operator;
+
+/// No client waits for this id, so the replies are dropped.
+const REQUEST: RequestId = RequestId(u64::MAX);
+
+impl Operator {
+    /// Returns what was asked for.
+    pub(super) fn request(&mut self, state: &Snapshot) -> Option<&'static str> {
+        let Some(app) = state.apps.keys().next().cloned() else {
+            let create = self.creation("/db")?;
+            return self.change_apps(vec![create], "deploy");
+        };
+        let held = Vec::from_iter(state.volumes.of(&app).filter(|it| it.is_held()).cloned());
+        let draw = self.random.below(100);
+        if let 0..15 = draw {
+            let instances = self.random.pick(&[0, 1, 1, 2])?;
+            let new = (instances as usize).saturating_sub(held.len());
+            *self.data().may_start_empty.entry(app.clone()).or_default() +=
+                u32::try_from(new).ok()?;
+            return self.change_apps(vec![AppChange::Scale { app, instances }], "scale");
+        }
+        let set = self.random.pick(&held)?;
+        match draw {
+            _ if held.iter().any(|it| it.copies.transfer.is_some()) => None,
+            15..25 => {
+                held.iter().for_each(|it| self.give_up(it));
+                let other = if app.as_str() == "/db" { "/pg" } else { "/db" };
+                let mut changes = vec![AppChange::Delete(app)];
+                changes.extend((draw < 20).then(|| self.creation(other)).flatten());
+                self.change_apps(changes, if draw < 20 { "rename" } else { "destroy" })
+            }
+            25..29 => {
+                self.give_up(&set);
+                *self.data().may_start_empty.entry(app).or_default() += 1;
+                self.change_volume(&set, VolumeChange::Wipe, "wipe")
+            }
+            // With two instances, both might get copies of the same data, and the check could not tell whose is whose.
+            29..37 if held.len() == 1 => {
+                let kept = self.random.pick(&Vec::from_iter(
+                    state.volumes.all().filter(|it| it.reason().is_some()),
+                ))?;
+                self.choose(kept);
+                let replace = Some(set.volumes[0].uuid().to_owned());
+                self.change_volume(kept, VolumeChange::Give { app, replace }, "give")
+            }
+            37..55 if set.doubt() == Some(Doubt::Superseded) => {
+                self.choose(&set);
+                self.change_volume(&set, VolumeChange::Accept, "accept")
+            }
+            37..70 => self.change_volume(
+                &set,
+                VolumeChange::Copy(CopyChange::Move { host: None }),
+                "move",
+            ),
+            _ if set.copies.series.is_some() => self.change_volume(
+                &set,
+                VolumeChange::Copy(CopyChange::Restore(Restore::default())),
+                "restore a snapshot",
+            ),
+            _ => {
+                let (every_seconds, restore_on_loss) = (Some(20), self.random.percent(60));
+                let protection =
+                    Protection { every_seconds, restore_on_loss, ..Protection::default() };
+                self.send(Command::SetProtection { request: REQUEST, app, protection }, "protect")
+            }
+        }
+    }
+
+    fn creation(&mut self, id: &str) -> Option<AppChange> {
+        *self.data().may_start_empty.entry(AppId::parse(id).ok()?).or_default() += 1;
+        let volume = json!({"containerPath": "data", "persistent": {"size": 10}});
+        let posted = json!({"id": id, "cpus": 0.2, "mem": 32, "maxLaunchDelaySeconds": 5,
+            "container": {"docker": {"image": "db"}, "volumes": [volume]}});
+        Some(AppChange::Create(RunSpec::parse(serde_json::from_value(posted).ok()?).ok()?))
+    }
+
+    fn give_up(&mut self, set: &VolumeSet) {
+        let folder = self.folder_of(set);
+        self.data().given_up.extend(folder);
+    }
+
+    fn choose(&mut self, set: &VolumeSet) {
+        let folder = self.folder_of(set);
+        self.data().chosen.extend(folder);
+    }
+
+    fn change_apps(&mut self, changes: Vec<AppChange>, deed: &'static str) -> Option<&'static str> {
+        self.send(
+            Command::ChangeApps(ChangeApps {
+                request: REQUEST,
+                changes,
+                force: true,
+                caller: None,
+            }),
+            deed,
+        )
+    }
+
+    fn change_volume(
+        &mut self,
+        set: &VolumeSet,
+        change: VolumeChange,
+        deed: &'static str,
+    ) -> Option<&'static str> {
+        let volume = set.volumes[0].uuid().to_owned();
+        self.world.trace.note(self.world.now, || format!("operator: {volume}: {change:?}"));
+        self.send(Command::ChangeVolume { request: REQUEST, volume, change }, deed)
+    }
+
+    fn send(&mut self, command: Command, deed: &'static str) -> Option<&'static str> {
+        let (node, _) = self.world.marathon_leader()?;
+        self.world.enqueue_for_marathon(node, command);
+        Some(deed)
+    }
+}

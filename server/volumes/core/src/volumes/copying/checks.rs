@@ -1,0 +1,56 @@
+//! Checks repositories, so that damage is found while the volume still exists.
+
+use std::time::Duration;
+
+use model::copying::{Order, Place};
+use wire::volumes::Activity;
+
+use crate::copies::{Duty, Reading, Series};
+use crate::{VolumeSet, Volumes};
+
+const INTERVAL: Duration = Duration::from_secs(86_400);
+/// Each scheduled check reads the next of so many slices, so all data is read in a month.
+const SLICES: u32 = 30;
+
+impl Volumes {
+    /// Returns whether a check has begun.
+    pub(super) fn begin_due_check(&mut self, set: &VolumeSet) -> bool {
+        let is_possible = set.is_held()
+            && !self.inventory.is_lost(set)
+            && self.inspections.is_able(&set.agent) == Some(true);
+        let series = set.copies.series.as_ref().filter(|it| is_possible && !it.taken.is_empty());
+        let last = series.map(|it| it.checked_at.unwrap_or(it.since.as_millis()));
+        let is_due = last.is_some_and(|it| self.has_waited(&set.label, it, INTERVAL));
+        if is_due {
+            // Another slice could pass although the damage is still there.
+            let has_failed = set.copies.problems.contains_key(&Activity::Check);
+            self.begin_check(set, if has_failed { Reading::Verify } else { Reading::Check });
+        }
+        is_due
+    }
+
+    pub(super) fn begin_check(&mut self, set: &VolumeSet, reading: Reading) {
+        let wall = self.wall.as_millis();
+        self.change_series(set, |it| (it.reading, it.checked_at) = (Some(reading), Some(wall)));
+    }
+
+    pub(super) fn check(&mut self, set: &VolumeSet, series: &Series) {
+        // A holder that has been replaced because it is gone is no news.
+        let is_gone = |place: &Place| {
+            let mut retired = series.holders.iter().filter(|it| it.duty == Duty::Retired);
+            retired.any(|it| {
+                it.place.as_ref() == Some(place) && !self.inspections.agents.contains_key(&it.agent)
+            })
+        };
+        let at = series.places().into_iter().filter(|it| !is_gone(it)).collect();
+        let is_whole = series.reading == Some(Reading::Verify);
+        let slice = if is_whole { (1, 1) } else { (series.checks % SLICES + 1, SLICES) };
+        let id = format!("{}/check-{}", series.id, series.checked_at.unwrap_or(0));
+        let job = super::job(id, &series.id, None, Order::Check { at, slice });
+        if let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) {
+            let checks = series.checks + u32::from(result.is_ok());
+            let series = Series { reading: None, checks, ..series.clone() };
+            self.conclude(set, Activity::Check, result.err(), |it| it.series = Some(series));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Reads from the repositories which snapshots exist, when the records may be behind.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::AgentId;
+use model::copying::{Findings, Listed, Order, Outcome, Place};
+use wire::volumes::{Activity, Reason};
+
+use crate::copies::{Duty, Holder, Reading, Series, Taken, Wish};
+use crate::volumes::Timer;
+use crate::{Dissent, VolumeSet, Volumes};
+
+/// The wait before a place that has not answered is tried again.
+const RETRY: Duration = Duration::from_secs(60);
+/// The wait for an agent that can list.
+const POLL: Duration = Duration::from_secs(1);
+
+impl Volumes {
+    /// Has every place listed in which `set` may have snapshots.
+    pub(in crate::volumes) fn doubt_snapshots(&self, set: &mut VolumeSet, is_offsite: bool) {
+        let is_offsite = is_offsite || self.inventory.protection_of(&set.app).offsite;
+        let Some(series) = &mut Arc::make_mut(&mut set.copies).series else { return };
+        let offsite = (is_offsite || series.is_offsite()).then_some(Place::Offsite);
+        series.unlisted =
+            series.holders.iter().filter_map(|it| it.place.clone()).chain(offsite).collect();
+        (series.wanted, series.queued, series.reading, series.complete_up_to) = Default::default();
+        (series.is_pruning, series.awaits_listing) = (false, true);
+    }
+
+    /// Remembers who holds which repository, since a holder may have been chosen after the backup.
+    pub(in crate::volumes) fn note_repositories(&mut self, agent: &AgentId, findings: &Findings) {
+        for name in findings.repositories.iter().filter(|_| self.era > Some(0)) {
+            let holders = self.copying.found_holders.entry(name.clone()).or_default();
+            holders.insert(findings.place.clone(), agent.clone());
+        }
+    }
+
+    /// Returns whether the set has to wait for a listing.
+    pub(super) fn begin_due_listing(&mut self, set: &VolumeSet) -> bool {
+        let Some(mut series) = set.copies.series.clone() else { return false };
+        let is_due = series.awaits_listing
+            || (!series.unlisted.is_empty()
+                && self.has_waited(&set.label, series.listed_at, RETRY));
+        if !is_due || self.is_hearing() {
+            return is_due;
+        }
+        for (place, agent) in self.copying.found_holders.get(&series.id).into_iter().flatten() {
+            if series.awaits_listing
+                && series.holders.iter().all(|it| it.place.as_ref() != Some(place))
+            {
+                let (host, duty) = (self.host_of(agent), Duty::Active { failing_since: None });
+                series.holders.push(Holder {
+                    agent: agent.clone(),
+                    host,
+                    place: Some(place.clone()),
+                    duty,
+                });
+                series.unlisted.push(place.clone());
+            }
+        }
+        let is_held =
+            |place: &Place| series.holders.iter().any(|it| it.place.as_ref() == Some(place));
+        series.unlisted.retain(|it| *it == Place::Offsite || is_held(it));
+        (series.reading, series.listed_at) = (Some(Reading::List), self.wall.as_millis());
+        self.change_copies(set, |it| it.series = Some(series));
+        true
+    }
+
+    pub(super) fn list_snapshots(&mut self, set: &VolumeSet, series: &Series) {
+        let Some(result) = self.ask_for_list(set, series) else { return };
+        let failed = |problem: String| {
+            series.unlisted.iter().map(|it| (it.clone(), Err(problem.clone()))).collect()
+        };
+        let answers = match result {
+            Ok(Outcome::Listed(answers)) => answers,
+            other => failed(other.err().unwrap_or_default()),
+        };
+        let (mut set, mut problem) = (set.clone(), None);
+        let mut series = Series { reading: None, awaits_listing: false, ..series.clone() };
+        for (place, answer) in answers {
+            match answer {
+                Ok(listed) => adopt(&mut series, &place, listed),
+                Err(why) if place == Place::Offsite => problem = Some(why),
+                Err(why) => {
+                    tracing::warn!("could not list the snapshots of {} in {place}: {why}", set.app)
+                }
+            }
+        }
+        if set.is_held() && series.generation > set.descent.generation {
+            set.disk.dissent.get_or_insert(Dissent::Superseded(Reason::Lost));
+        }
+        self.conclude(&set, Activity::Listing, problem, |it| it.series = Some(series));
+    }
+
+    /// Any agent can list, so the set's own machine may be lost.
+    fn ask_for_list(
+        &mut self,
+        set: &VolumeSet,
+        series: &Series,
+    ) -> Option<Result<Outcome, String>> {
+        let agents = &self.inspections.agents;
+        let all = agents.get_key_value(&set.agent).into_iter().chain(agents);
+        let mut answering = all.filter(|(id, it)| it.is_able != Some(false) && !self.is_fenced(id));
+        match answering.next().map(|(id, it)| (id.clone(), it.is_able)) {
+            Some((agent, Some(_))) => {
+                let order = Order::List { at: series.unlisted.clone(), parts: set.volumes.len() };
+                let id = format!("{}/list-{}-{}", series.id, series.listed_at, set.label);
+                let (host, job) = (self.host_of(&agent), super::job(id, &series.id, None, order));
+                return self.pursue(&set.label, (&agent, &host), job);
+            }
+            Some((agent, None)) => self.inspect(&agent, None),
+            None if agents.is_empty() => {}
+            None => {
+                return Some(
+                    Err("no agent of version 0.24.0 or later answers; add one".to_owned()),
+                );
+            }
+        }
+        self.timers.arm_by(self.now + POLL, Timer::Copies(set.label.clone()));
+        None
+    }
+}
+
+/// Makes `series` say of `place` exactly what has been found there.
+fn adopt(series: &mut Series, place: &Place, listed: Vec<Listed>) {
+    let known = BTreeSet::from_iter(series.taken.iter().map(|it| it.wish.id));
+    series.unlisted.retain(|it| it != place);
+    series.unwanted.take(std::slice::from_ref(place));
+    series.taken.iter_mut().for_each(|it| it.copies.retain(|(at, _)| at != place));
+    for Listed { snapshot: id, tags, parts } in listed {
+        if !known.contains(&id) {
+            let wish = Wish { id, is_manual: tags.is_manual, user: None, after_run: None };
+            series.taken.push(Taken { wish, added_bytes: 0, pause_ms: 0, copies: Vec::new() });
+        }
+        if let Some(taken) = series.taken.iter_mut().find(|it| it.wish.id == id) {
+            taken.copies.push((place.clone(), parts));
+        }
+        if Some(&id) > known.last() {
+            series.base = series.base.max(Some(id));
+        }
+        series.generation = series.generation.max(tags.generation);
+        series.last_id = series.last_id.max(id);
+    }
+    series.taken.retain(|it| !it.copies.is_empty());
+    series.taken.sort_by_key(|it| it.wish.id);
+}

@@ -1,0 +1,230 @@
+//! Corrects the records by what an agent has found on its disks.
+//!
+//! **Invariant:** nothing here takes a set away from its app, since the app would then start empty. A held set that has
+//! been given up is only marked, and `succession` replaces it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use model::copying::{Findings, OnDisk, Stamp};
+use model::{AgentId, InstanceId, Scalar, VolumeId};
+use wire::volumes::{Protection, Reason};
+
+use crate::copies::{Lease, Series};
+use crate::disk::Description;
+use crate::{Attachment, Descent, Disk, Dissent, Effect, Fault, LocalVolume, VolumeSet, Volumes};
+
+type Found<'a> = BTreeMap<&'a VolumeId, &'a OnDisk>;
+
+impl Volumes {
+    /// `asked` has the sets that the agent should have had when the inspection was sent.
+    pub(super) fn believe(&mut self, agent: &AgentId, asked: &[InstanceId], findings: &Findings) {
+        let found: Found<'_> = findings.volumes.iter().map(|it| (&it.id, it)).collect();
+        let mut labels = BTreeSet::from_iter(self.sets_on(agent).iter().map(|it| it.label.clone()));
+        for description in findings.volumes.iter().filter_map(description_of) {
+            labels.insert(description.label.clone());
+            let is_own = description.framework == self.framework;
+            if is_own && !self.by_label.contains_key(&description.label) {
+                self.discover(agent, description, &found);
+            }
+        }
+        for label in &labels {
+            let Some(set) = self.set(label).filter(|it| it.is_described()) else { continue };
+            if set.agent != *agent {
+                self.seen_elsewhere(&set, agent, &found);
+            } else if asked.contains(label) {
+                self.check_disk(&set, &found);
+            }
+        }
+        self.note_repositories(agent, findings);
+    }
+
+    /// Goes by the record of a set whose agent is too old to say more.
+    pub(super) fn trust_record(&mut self, label: &InstanceId) {
+        let Some(mut set) = self.set(label).map(Arc::unwrap_or_clone) else { return };
+        (set.disk.is_unheard, set.disk.fault) = (false, None);
+        self.store(set);
+    }
+
+    /// Makes a record for a set that has none. The next inspection fills it in.
+    fn discover(&mut self, agent: &AgentId, description: Description, found: &Found<'_>) {
+        let Description { label, app, role, volumes, created_at, .. } = description;
+        let volume = |(id, name): (VolumeId, String)| {
+            let disk = found.get(&id);
+            let size = disk.map_or(Scalar::ZERO, |it| it.size);
+            LocalVolume { source: disk.and_then(|it| it.source.clone()), id, name, size }
+        };
+        let host = self.host_of(agent);
+        tracing::warn!("{host} has volumes of {app} that the masters had no record of");
+        let instance = self.entropy.instance_id(&app, self.wall);
+        self.store(VolumeSet {
+            instance,
+            label,
+            app,
+            incarnation: 1,
+            agent: agent.clone(),
+            host,
+            attributes: Arc::default(),
+            role,
+            volumes: volumes.into_iter().map(volume).collect(),
+            footprint: Default::default(),
+            ports: Vec::new(),
+            created_at,
+            turn: 0,
+            was_running: false,
+            is_confirmed: true,
+            lifecycle: self.kept(Reason::Found),
+            copies: Arc::default(),
+            descent: Descent::default(),
+            disk: Disk { is_unheard: true, ..Disk::default() },
+        });
+        self.survey();
+    }
+
+    fn check_disk(&mut self, before: &VolumeSet, found: &Found<'_>) {
+        let is_gone = before.volumes.iter().all(|it| !found.contains_key(&it.id));
+        let is_needless = !before.is_held() && before.copies.series.is_none();
+        if is_gone && is_needless && self.inventory.attachment(before).is_none() {
+            return self.forget(&before.label);
+        }
+        let mut set = before.clone();
+        set.disk.fault = match oldest(before, found) {
+            None => Some(Fault::Missing),
+            Some(revision) if revision < set.disk.written => Some(Fault::Outdated),
+            Some(revision) => {
+                (set.disk.written, set.is_confirmed) = (revision, true);
+                None
+            }
+        };
+        if let Some(fault) = set.disk.fault.filter(|it| before.disk.fault != Some(*it)) {
+            tracing::warn!(
+                "the volumes of {} on {} cannot be used: {fault:?}",
+                set.instance,
+                set.host
+            );
+        }
+        // A disk that is not there has not been heard either.
+        set.disk.is_unheard &= set.disk.fault == Some(Fault::Missing) && !is_gone;
+        self.effects.extend(
+            (before.disk != set.disk && before.disk.is_unheard).then_some(Effect::WantOffers),
+        );
+        let newest =
+            before.volumes.iter().filter_map(|it| found.get(&it.id)).max_by_key(|it| it.revision());
+        match newest.and_then(|it| Some((it.revision(), description_of(it)?))) {
+            Some((revision, description)) if is_news(before, revision, &description) => {
+                set.disk.revision = revision;
+                self.learn(set, description);
+            }
+            Some(_) | None => self.store(set),
+        }
+    }
+
+    /// Takes over a description that is newer than the record.
+    fn learn(&mut self, mut set: VolumeSet, description: Description) {
+        let Description {
+            app,
+            volumes,
+            incarnation,
+            descent,
+            given_up,
+            repository,
+            protection,
+            ..
+        } = description;
+        set.incarnation = set.incarnation.max(incarnation);
+        Arc::make_mut(&mut set.copies).lease = Lease::Unsure;
+        if set.is_held() {
+            let is_same =
+                app == set.app && descent.line.as_ref().unwrap_or(&set.label) == set.line();
+            let reason = if is_same { given_up } else { Some(Reason::Replaced) };
+            set.disk.dissent = reason.map(Dissent::Superseded);
+            set.descent = if is_same { descent } else { set.descent };
+        } else {
+            set.disk.dissent = given_up.is_none().then_some(Dissent::Claimed);
+            set.lifecycle = self.kept(given_up.unwrap_or(Reason::Found));
+            for (id, name) in volumes {
+                set.volumes
+                    .iter_mut()
+                    .filter(|it| it.id == id)
+                    .for_each(|it| it.name.clone_from(&name));
+            }
+            if set.app != app {
+                set.instance = self.entropy.instance_id(&app, self.wall);
+            }
+            (set.app, set.descent) = (app.clone(), descent);
+        }
+        let is_current = given_up.is_none() && app == set.app;
+        if is_current && self.inventory.protection_of(&app) == Protection::default() {
+            self.store_protection(&app, protection);
+        }
+        // A superseded set keeps its snapshots for its successor.
+        let is_known = set.copies.series.as_ref().map(|it| &it.id) == repository.as_ref();
+        if !is_known && (is_current || !set.is_held()) {
+            let series = repository.map(|id| Series { id, since: self.wall, ..Series::default() });
+            Arc::make_mut(&mut set.copies).series = series;
+        }
+        self.doubt_snapshots(&mut set, protection.offsite);
+        self.unsettled.insert(set.app.clone());
+        self.store_unrevised(set);
+    }
+
+    /// Follows a set to an agent that was installed anew or has got its disk. A copy of the disk is never used.
+    fn seen_elsewhere(&mut self, before: &VolumeSet, agent: &AgentId, found: &Found<'_>) {
+        let (mut set, host) = (before.clone(), self.host_of(agent));
+        let Some(revision) = oldest(before, found) else {
+            set.disk.twin.take_if(|(it, _)| it == agent);
+            return self.store(set);
+        };
+        let attachment = self.inventory.attachment(before);
+        let is_in_use = attachment.is_some_and(|it| it.has_task() && !it.is_unreachable());
+        let has_left =
+            set.disk.fault.is_some() || !self.inspections.agents.contains_key(&set.agent);
+        if has_left && !is_in_use && revision >= set.disk.written {
+            tracing::info!(
+                "the volumes of {} are with the agent {agent} on {host} now",
+                set.instance
+            );
+            (set.agent, set.host, set.disk.twin) = (agent.clone(), host, None);
+            for volume in &mut set.volumes {
+                volume.source = found.get(&volume.id).and_then(|it| it.source.clone());
+            }
+            let copies = Arc::make_mut(&mut set.copies);
+            copies.lease = if copies.lease == Lease::On { Lease::Unsure } else { copies.lease };
+            self.store(set);
+            if attachment.is_some_and(Attachment::is_unreachable) {
+                // Nobody will ever report the end of the old task.
+                self.decommission(&before.instance);
+            }
+            self.survey();
+        } else if set
+            .disk
+            .twin
+            .as_ref()
+            .is_none_or(|(it, _)| !self.inspections.agents.contains_key(it))
+        {
+            // If the first agent is alive, it gets ahead of the copy with this.
+            set.disk.twin = Some((agent.clone(), host));
+            self.describe_anew(set);
+        }
+    }
+
+    pub(super) fn host_of(&self, agent: &AgentId) -> Arc<str> {
+        self.inspections.agents.get(agent).map(|it| Arc::clone(&it.host)).unwrap_or_default()
+    }
+}
+
+fn description_of(volume: &OnDisk) -> Option<Description> {
+    serde_json::from_str(&volume.note.as_ref()?.content).ok()
+}
+
+/// The lowest revision among the volumes of `set`; `None` if one of them is not there.
+fn oldest(set: &VolumeSet, found: &Found<'_>) -> Option<Stamp> {
+    let present = |it: &LocalVolume| found.get(&it.id).filter(|it| !it.is_missing);
+    set.volumes.iter().map(|it| Some(present(it)?.revision())).min().flatten()
+}
+
+/// Whoever has given up a set before it was heard did not know that another app had got it since.
+fn is_news(set: &VolumeSet, revision: Stamp, description: &Description) -> bool {
+    let is_of_another = description.given_up.is_none() && description.app != set.app;
+    revision > set.disk.revision || (set.disk.is_unheard && !set.is_held() && is_of_another)
+}

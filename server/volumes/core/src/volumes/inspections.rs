@@ -1,0 +1,237 @@
+//! Keeps a description beside each volume, and asks the agents what is on their disks.
+//!
+//! **Invariant:** an instance starts on a set only after an inspection that began when it was waiting already. If the set
+//! has replaced another, the disk of that one has been told so too, unless its agent does not answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::copying::{Findings, Inspection, Note, NoteWrite, Stamp};
+use model::{AgentId, InstanceId};
+
+use super::Timer;
+use crate::disk::Description;
+use crate::{Attachment, Effect, VolumeSet, Volumes};
+
+/// How often the disks of an agent with volumes are looked at.
+const INTERVAL: Duration = Duration::from_secs(30);
+/// The same while an operator may be mending one.
+const SHORT_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a launch waits for an agent that does not have the set, or that is too old to answer.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Default)]
+pub(super) struct Inspections {
+    /// The agents that the master lists.
+    pub(super) agents: BTreeMap<AgentId, Inspected>,
+    /// Whether the master has listed all.
+    pub(super) is_complete: bool,
+    /// The labels of the sets that each agent has, or has a twin of.
+    labels: BTreeMap<AgentId, BTreeSet<InstanceId>>,
+    /// The sets whose waiting instances may not start yet.
+    gated: BTreeSet<InstanceId>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Inspected {
+    pub(super) host: Arc<str>,
+    /// Whether its version knows inspections; `None` until it has answered one.
+    pub(super) is_able: Option<bool>,
+    pub(super) open: Option<Open>,
+}
+
+/// An inspection that has not been answered.
+#[derive(Debug, Default)]
+pub(super) struct Open {
+    /// The sets that wait for it.
+    waiting: BTreeSet<InstanceId>,
+    /// As it was first sent, with the sets that the agent had by then.
+    sent: Option<(Inspection, Vec<InstanceId>)>,
+}
+
+impl Inspections {
+    pub(super) fn index(&mut self, set: &VolumeSet, exists: bool) {
+        for agent in set.disk.twin.iter().map(|(it, _)| it).chain([&set.agent]) {
+            let labels = self.labels.entry(agent.clone()).or_default();
+            if exists {
+                labels.insert(set.label.clone());
+            } else if labels.remove(&set.label) && labels.is_empty() {
+                self.labels.remove(agent);
+            }
+        }
+    }
+
+    pub(super) fn is_able(&self, agent: &AgentId) -> Option<bool> {
+        self.agents.get(agent)?.is_able
+    }
+
+    fn is_awaited_by(&self, set: &VolumeSet) -> bool {
+        let open = self.agents.get(&set.agent).and_then(|it| it.open.as_ref());
+        open.is_some_and(|it| it.waiting.contains(&set.label))
+    }
+}
+
+impl Volumes {
+    /// The master has listed these agents with their host names, or without one as lost.
+    pub fn agents_listed(&mut self, agents: Vec<(AgentId, Option<Arc<str>>)>, is_complete: bool) {
+        for (agent, host) in agents {
+            match host {
+                Some(host) => {
+                    self.inspections.agents.entry(agent.clone()).or_default().host = host;
+                    self.greet(&agent);
+                }
+                None => drop(self.inspections.agents.remove(&agent)),
+            }
+        }
+        self.inspections.is_complete = is_complete;
+    }
+
+    /// Inspects an agent that has appeared, if it may have anything. A mere change of leader asks only those with volumes.
+    pub(super) fn greet(&mut self, agent: &AgentId) {
+        let may_bring_any = !self.by_label.is_empty() || self.era > Some(0);
+        if self.is_hearing() || (self.inspections.is_complete && may_bring_any) {
+            self.inspect(agent, None);
+        }
+        self.sets_on(agent).iter().for_each(|it| self.inspect(agent, Some(&it.label)));
+    }
+
+    /// Asks for an inspection. For a `waiting` set, one that has been sent already will not do.
+    pub(super) fn inspect(&mut self, agent: &AgentId, waiting: Option<&InstanceId>) {
+        let known = self.inspections.agents.get_mut(agent).filter(|_| self.era.is_some());
+        let Some(open) = known.map(|it| it.open.get_or_insert_default()) else { return };
+        if let Some(label) = waiting {
+            open.waiting.insert(label.clone());
+            open.sent = None;
+            self.copying.wake(label.clone());
+        }
+        self.open_talk(agent);
+    }
+
+    pub(super) fn sets_on(&self, agent: &AgentId) -> Vec<Arc<VolumeSet>> {
+        let labels = self.inspections.labels.get(agent).into_iter().flatten();
+        labels.filter_map(|it| self.set(it)).collect()
+    }
+
+    /// The inspection that belongs in the next request to `agent`.
+    pub(super) fn inspection_for(&mut self, agent: &AgentId) -> Option<Inspection> {
+        if let Some((sent, _)) = &self.inspections.agents.get(agent)?.open.as_ref()?.sent {
+            return Some(sent.clone());
+        }
+        let mut own = self.sets_on(agent);
+        own.retain(|it| it.agent == *agent && it.is_described());
+        let writes = own.iter().flat_map(|it| self.writes_for(it)).collect();
+        let inspection = Inspection { id: self.entropy.next_u64(), writes };
+        let made = own.iter().filter(|it| it.is_confirmed || it.disk.is_unheard);
+        let sent = (inspection.clone(), made.map(|it| it.label.clone()).collect());
+        self.inspections.agents.get_mut(agent)?.open.as_mut()?.sent = Some(sent);
+        Some(inspection)
+    }
+
+    fn writes_for(&self, set: &VolumeSet) -> Vec<NoteWrite> {
+        if set.disk.is_frozen() || set.disk.written == set.disk.revision {
+            return Vec::new();
+        }
+        let content = serde_json::json!(self.describe(set)).to_string();
+        let (note, at_least) = (Note { revision: set.disk.revision, content }, set.disk.written);
+        let ids = set.volumes.iter().map(|it| it.id.clone());
+        ids.map(|volume| NoteWrite { volume, at_least, note: note.clone() }).collect()
+    }
+
+    fn describe(&self, set: &VolumeSet) -> Description {
+        Description {
+            framework: self.framework.clone(),
+            label: set.label.clone(),
+            app: set.app.clone(),
+            role: set.role.clone(),
+            volumes: set.volumes.iter().map(|it| (it.id.clone(), it.name.clone())).collect(),
+            created_at: set.created_at,
+            incarnation: set.incarnation,
+            descent: set.descent.clone(),
+            given_up: set.reason(),
+            repository: set.copies.series.as_ref().map(|it| it.id.clone()),
+            protection: self.inventory.protection_of(&set.app),
+        }
+    }
+
+    /// Gives a set that is about to be stored a new revision, if its description changes.
+    pub(super) fn revise(&self, set: &mut VolumeSet) {
+        let old = self.by_label.get(&set.label);
+        // A caller's copy may be from before the last change.
+        set.disk.revision = set.disk.revision.max(old.map_or(Stamp::ZERO, |it| it.disk.revision));
+        let is_decision = old.is_some_and(|it| (&it.app, it.reason()) != (&set.app, set.reason()));
+        set.disk.dissent.take_if(|_| is_decision);
+        let has_changed = set.disk.revision == Stamp::ZERO
+            || old.is_none_or(|it| {
+                it.disk.dissent.is_some() || self.describe(it) != self.describe(set)
+            });
+        if set.is_described() && (is_decision || (has_changed && !set.disk.is_frozen())) {
+            set.disk.revision = self.next(set.disk.revision);
+        }
+    }
+
+    /// Has the description of a set written again.
+    pub(super) fn describe_anew(&mut self, mut set: VolumeSet) {
+        if !set.disk.is_frozen() {
+            set.disk.revision = self.next(set.disk.revision);
+        }
+        self.store(set);
+    }
+
+    /// Nothing is counted while a master may take over that would forget the count.
+    pub(super) fn next(&self, stamp: Stamp) -> Stamp {
+        self.era.map_or(stamp, |era| stamp.next(era))
+    }
+
+    /// Takes the part of a report that concerns inspections.
+    pub(super) fn inspected(&mut self, agent: &AgentId, is_able: bool, findings: Option<Findings>) {
+        let Some(known) = self.inspections.agents.get_mut(agent) else { return };
+        let id = findings.as_ref().map(|it| it.id);
+        let is_answered =
+            |it: &mut Open| it.sent.as_ref().is_some_and(|(it, _)| !is_able || Some(it.id) == id);
+        let Some(Open { sent: Some((_, asked)), .. }) = known.open.take_if(is_answered) else {
+            return;
+        };
+        known.is_able = Some(is_able);
+        match findings {
+            Some(findings) => self.believe(agent, &asked, &findings),
+            None => asked.iter().for_each(|it| self.trust_record(it)),
+        }
+        self.settle_successions();
+        let sets = self.sets_on(agent);
+        let is_troubled = sets
+            .iter()
+            .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
+        if !sets.is_empty() {
+            let interval = if is_troubled { SHORT_INTERVAL } else { INTERVAL };
+            self.timers.arm(self.now + interval, Timer::Inspection(agent.clone()));
+        }
+        let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
+        labels.for_each(|it| self.copying.wake(it.clone()));
+    }
+
+    /// Whether an instance may start on `set` now.
+    pub(super) fn is_ready(&self, set: &VolumeSet) -> bool {
+        let is_awaited = |it: &VolumeSet| self.inspections.is_awaited_by(it);
+        let may_answer = |it: &VolumeSet| self.silence_of(&it.agent) < PATIENCE;
+        let replaced = set.descent.replaces.as_ref().and_then(|it| self.by_label.get(it));
+        let waits = self.is_hearing()
+            || (is_awaited(set) && (set.disk.written != Stamp::ZERO || may_answer(set)))
+            || replaced.is_some_and(|it| is_awaited(it) && may_answer(it))
+            || self.awaits_lease(set);
+        !waits && set.doubt().is_none()
+    }
+
+    /// Asks for offers again when a set that has declined them becomes ready.
+    pub(super) fn review_gate(&mut self, label: &InstanceId) {
+        let waits = |it: &VolumeSet| {
+            self.inventory.attachment(it).is_some_and(Attachment::waits_for_launch)
+        };
+        if self.set(label).is_some_and(|it| waits(&it) && !self.is_ready(&it)) {
+            self.inspections.gated.insert(label.clone());
+            self.timers.arm_by(self.now + PATIENCE, Timer::Copies(label.clone()));
+        } else if self.inspections.gated.remove(label) {
+            self.effects.push(Effect::WantOffers);
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Puts an app on the newest of its sets, where the disks have shown the records to be behind.
+
+use std::sync::Arc;
+
+use model::AppId;
+use wire::volumes::Reason;
+
+use crate::copies::{Copies, Series};
+use crate::{Descent, Dissent, Lifecycle, VolumeSet, Volumes};
+
+impl Volumes {
+    /// The descent of a set that takes the place of `replaced`.
+    pub(super) fn successor_of(&self, replaced: &VolumeSet) -> Descent {
+        let line = self.inventory.of(&replaced.app).filter(|it| it.line() == replaced.line());
+        let listed = replaced.copies.series.as_ref().map(|it| it.generation);
+        let highest = line.map(|it| it.descent.generation).chain(listed).max().unwrap_or_default();
+        Descent {
+            line: Some(replaced.line().clone()),
+            generation: self.next(highest),
+            replaces: Some(replaced.label.clone()),
+        }
+    }
+
+    /// During the hearing, a better successor may still turn up.
+    pub(super) fn settle_successions(&mut self) {
+        while self.era.is_some()
+            && !self.is_hearing()
+            && let Some(app) = self.unsettled.pop_first()
+        {
+            while self.follow_line(&app) || self.settle_claim(&app) || self.undo_destruction(&app) {
+            }
+        }
+    }
+
+    /// Replaces or marks one held set that is not the last of its line. Returns whether there was one.
+    fn follow_line(&mut self, app: &AppId) -> bool {
+        let all = Vec::from_iter(self.inventory.of(app).cloned());
+        for held in all.iter().filter(|it| it.is_held() && it.copies.transfer.is_none()) {
+            let later = all.iter().filter(|it| {
+                it.line() == held.line() && it.descent.generation > held.descent.generation
+            });
+            let Some(last) = later.max_by_key(|it| it.descent.generation) else { continue };
+            if last.is_held() {
+                self.step_down(held, last);
+            } else if self.can_serve(last)
+                && (is_claimed(last) || last.reason() == Some(Reason::Destroyed))
+            {
+                self.instate(last, Some(held));
+            } else if held.disk.dissent.is_none() {
+                let mut marked = VolumeSet::clone(held);
+                marked.disk.dissent = Some(Dissent::Superseded(Reason::Lost));
+                self.store(marked);
+            } else {
+                continue;
+            }
+            return true;
+        }
+        false
+    }
+
+    /// Finds the place of one set that had belonged to `app`. One without a place waits for a deployment or a person.
+    fn settle_claim(&mut self, app: &AppId) -> bool {
+        let mut all = Vec::from_iter(self.inventory.of(app).cloned());
+        all.sort_by_key(|it| it.created_at);
+        // An app that was wiped, or destroyed and created again, has gone on in a new line.
+        let has_ended = |held: &&Arc<VolumeSet>| {
+            let line = all.iter().filter(|it| it.line() == held.line());
+            let last = line.max_by_key(|it| it.descent.generation).and_then(|it| given_up(it));
+            held.is_held() && matches!(last, Some(Reason::Wiped | Reason::Destroyed))
+        };
+        let has_vacancy =
+            self.definitions.get(app).is_some_and(|it| self.inventory.has_vacancy(&it.spec));
+        for claimed in all.iter().filter(|it| is_claimed(it)) {
+            let mut line = all.iter().filter(|it| it.line() == claimed.line());
+            let ended = all.iter().find(has_ended);
+            if line.clone().any(|it| it.descent.generation > claimed.descent.generation) {
+                self.keep(&without_snapshots(claimed), Reason::Lost);
+            } else if self.can_serve(claimed)
+                && !line.any(|it| it.is_held())
+                && (ended.is_some() || has_vacancy)
+            {
+                self.instate(claimed, ended);
+            } else {
+                continue;
+            }
+            return true;
+        }
+        false
+    }
+
+    /// The restore has brought back an app that was destroyed since, and so it gets its data back as in a rollback.
+    fn undo_destruction(&mut self, app: &AppId) -> bool {
+        let destroyed = Some(Dissent::Superseded(Reason::Destroyed));
+        let found = self.inventory.of(app).find(|it| it.disk.dissent == destroyed).cloned();
+        let Some(mut set) = found.map(Arc::unwrap_or_clone) else { return false };
+        let is_last = self
+            .inventory
+            .of(app)
+            .all(|it| it.line() != set.line() || it.descent.generation <= set.descent.generation);
+        set.disk.dissent = (!is_last).then_some(Dissent::Superseded(Reason::Lost));
+        self.store(set);
+        true
+    }
+
+    fn can_serve(&self, set: &VolumeSet) -> bool {
+        !set.disk.is_unheard && self.definitions.get(&set.app).is_some_and(|it| set.suits(&it.spec))
+    }
+
+    fn instate(&mut self, kept: &VolumeSet, replaced: Option<&Arc<VolumeSet>>) {
+        tracing::info!("{} goes on with the volumes that were found on {}", kept.app, kept.host);
+        let instance = self.entropy.instance_id(&kept.app, self.wall);
+        let mut set =
+            VolumeSet { instance, lifecycle: Lifecycle::Held, turn: self.turn, ..kept.clone() };
+        if let Some(suspended) = replaced.filter(|it| self.inventory.attachment(it).is_none()) {
+            (set.turn, set.was_running) = (suspended.turn, suspended.was_running);
+        }
+        // The record knows more of the older snapshots than their repository does.
+        if let Some(known) = replaced.and_then(|it| shared_series(it, kept)) {
+            let is_offsite = kept.copies.series.iter().any(Series::is_offsite);
+            Arc::make_mut(&mut set.copies).series = Some(known.clone());
+            self.doubt_snapshots(&mut set, is_offsite);
+        }
+        // In this order, a failover in between cannot leave the app with neither.
+        self.store(set);
+        replaced.into_iter().for_each(|it| self.step_down(it, kept));
+    }
+
+    /// A disk that was never told of its successor may have writes which that lacks.
+    fn step_down(&mut self, held: &VolumeSet, successor: &VolumeSet) {
+        let is_shared = shared_series(held, successor).is_some();
+        let set = if is_shared { without_snapshots(held) } else { held.clone() };
+        self.keep(&set, given_up(held).unwrap_or(Reason::Lost));
+        self.decommission(&held.instance);
+    }
+}
+
+fn is_claimed(set: &VolumeSet) -> bool {
+    set.disk.dissent == Some(Dissent::Claimed)
+}
+
+fn given_up(set: &VolumeSet) -> Option<Reason> {
+    if let Some(Dissent::Superseded(reason)) = set.disk.dissent {
+        Some(reason)
+    } else {
+        set.reason()
+    }
+}
+
+fn shared_series<'a>(set: &'a VolumeSet, other: &VolumeSet) -> Option<&'a Series> {
+    let id = &other.copies.series.as_ref()?.id;
+    set.copies.series.as_ref().filter(|it| it.id == *id)
+}
+
+/// Snapshots go on with the line, and must not be deleted with a set that is left behind.
+fn without_snapshots(set: &VolumeSet) -> VolumeSet {
+    let copies = Copies { lease: set.copies.lease, ..Copies::default() };
+    VolumeSet { copies: Arc::new(copies), ..set.clone() }
+}
