@@ -1,4 +1,5 @@
-//! Measures what a move and a destroyed machine cost the clients of a database under `pgbench`.
+//! Measures what a move and a destroyed machine cost the clients of a database under `pgbench`, and the pause of a
+//! snapshot.
 
 use std::time::Duration;
 
@@ -23,6 +24,42 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 const STARTUP: &[u8] = b"\0\0\0\x17\0\x03\0\0user\0postgres\0\0";
 
 pub(crate) async fn rows() -> Result<Vec<Row>> {
+    let mut rows = Box::pin(database()).await?;
+    rows.push(Box::pin(many_files()).await?);
+    Ok(rows)
+}
+
+/// The floor is `find`, which looks at every file once.
+async fn many_files() -> Result<Row> {
+    let cluster = Cluster::start(2).await?;
+    let app = json!({"cmd": "exec sleep 1000", "constraints": [["hostname", "IS", cluster.agent_host(1)]],
+        "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "persistent": {"size": 100}}]}});
+    send("PUT", &cluster.marathon("/v2/apps/files"), &app).await?.expect(201)?;
+    cluster.settled("files", 1).await?;
+    let folder = std::fs::read_dir(cluster.data().join("agent-1/volumes/data"))?
+        .next()
+        .context("no volume")??
+        .path();
+    (0..200_000).try_for_each(|it| std::fs::write(folder.join(it.to_string()), ""))?;
+    cluster.manage(&["volume", "snapshot", "/files"]).await?;
+    let all = get(&cluster.marathon("/ekiden/v1/volumes")).await?.expect(200)?;
+    let began = Instant::now();
+    ensure!(
+        tokio::process::Command::new("find")
+            .arg(&folder)
+            .args(["-ctime", "+1"])
+            .status()
+            .await?
+            .success()
+    );
+    Ok(Row {
+        what: "200,000 unchanged files: paused for a snapshot".to_owned(),
+        ours: format!("{} ms", all["volumes"][0]["copies"]["latest"]["pause_ms"]),
+        floor: format!("goal 2 s; `find -ctime`: {} ms", began.elapsed().as_millis()),
+    })
+}
+
+async fn database() -> Result<Vec<Row>> {
     let cluster = Cluster::start(3).await?;
     let database = Database::create(&cluster, 1_000, SCALE).await?;
     database.run(&["psql", "-c", "checkpoint"]).await?;

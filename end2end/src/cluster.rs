@@ -246,6 +246,29 @@ impl Cluster {
         Ok(String::from_utf8(output.stdout)?)
     }
 
+    /// Replaces the data of the only master with a backup, as the manual says.
+    pub async fn restore_master(&self, backup: &Path) -> Result<()> {
+        self.control("kill", "master-1").await?;
+        let folder = self.empty_work_dir("master-1", &["cluster_secret", "backups"])?;
+        let mut restore = Command::new(&self.program);
+        let output =
+            restore.arg("restore").arg(backup).arg("--work_dir").arg(folder).output().await?;
+        ensure!(output.status.success(), "{output:?}");
+        self.control("start", "master-1").await.map(drop)
+    }
+
+    /// Deletes all but `except` in the work directory of a stopped node, and returns its path.
+    pub fn empty_work_dir(&self, node: &str, except: &[&str]) -> Result<PathBuf> {
+        let folder = self.data().join(node);
+        for entry in fs::read_dir(&folder)? {
+            let path = entry?.path();
+            if !except.iter().any(|it| path.ends_with(it)) {
+                fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path))?;
+            }
+        }
+        Ok(folder)
+    }
+
     /// The process id of a node that is running.
     pub fn pid_of(&self, node: &str) -> Result<u32> {
         let flag = format!("--work_dir={}\0", self.data().join(node).display());

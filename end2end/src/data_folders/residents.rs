@@ -40,7 +40,15 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     .await?;
     let app = format!("/{id}");
     cluster
-        .manage(&["volume", "protect", &app, "--copies=0", "--offsite", "--move_on_drain"])
+        .manage(&[
+            "volume",
+            "protect",
+            &app,
+            "--copies=0",
+            "--offsite",
+            "--move_on_drain",
+            "--max_loss=1hrs",
+        ])
         .await?;
     cluster.manage(&["volume", "snapshot", &app]).await.map(drop)
 }
@@ -56,5 +64,16 @@ pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
 
 pub(super) async fn describe_copies(cluster: &Cluster) -> Result<Value> {
     let all = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?;
-    Ok(all["volumes"].as_array().into_iter().flatten().map(|it| it["copies"].clone()).collect())
+    // The cluster has been recovered once, so its first start looks for the off-site repository, which is not in the folder.
+    let stored = |volume: &Value| {
+        let mut copies = volume["copies"].as_object().cloned().unwrap_or_default();
+        copies.retain(|name, _| !["doubt", "is_checking", "checked_ms"].contains(&name.as_str()));
+        copies
+            .get_mut("problems")
+            .and_then(Value::as_array_mut)
+            .into_iter()
+            .for_each(|all| all.retain(|it| it["of"] != "listing"));
+        Value::Object(copies)
+    };
+    Ok(all["volumes"].as_array().into_iter().flatten().map(stored).collect())
 }

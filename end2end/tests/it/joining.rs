@@ -287,6 +287,13 @@ async fn only_force_removes_a_machine_with_data(switch: &Switch, master: &Host) 
     host.refuses("ekiden leave", "has persistent volumes").await?;
 
     host.stop("agent").await?;
+    master.refuses("ekiden machine remove 192.0.2.5", "db#data#").await?;
+    until("the agent is lost", TIMEOUT, async || {
+        let agents = master.run("ekiden agents list").await?;
+        agents.contains("lost").then_some(()).context(agents)
+    })
+    .await?;
+    master.refuses("ekiden machine remove 192.0.2.5", "db#data#").await?;
     master.run("ekiden machine remove 192.0.2.5 --force").await?;
     host.start("ekiden agent")?;
     host.machine.wait_for_log("agent", "does not belong to the cluster").await?;

@@ -124,3 +124,27 @@ async fn postgresql_moves_with_a_drain_and_outlives_a_machine_that_is_cut_off() 
     );
     Ok(())
 }
+
+#[tokio::test]
+async fn postgresql_loses_no_commit_to_an_old_backup_or_a_reinstalled_agent() -> Result<()> {
+    let (cluster, backup) = (Cluster::start(2).await?, tempfile::NamedTempFile::new()?);
+    let database = Database::create(&cluster, 200, 1).await?;
+    cluster.manage(&["backup", &backup.path().to_string_lossy()]).await?;
+    cluster.manage(&["volume", "move", "/db"]).await?;
+    database.stored().await?;
+    let moved = database.volume().await?["id"].take();
+    database.survives(async || cluster.restore_master(backup.path()).await).await?;
+    ensure!(database.volume().await?["id"] == moved, "the database is back on its old volume");
+
+    // The database goes on writing while its agent forgets it.
+    let agent = database.agent().await?;
+    let reinstall = async || {
+        cluster.kill_process(&agent).await?;
+        cluster.empty_work_dir(&agent, &["volumes"])?;
+        cluster.control("start", &agent).await
+    };
+    database.survives(reinstall).await?;
+    ensure!(database.volume().await?["id"] == moved, "the volume was not found again");
+    ensure!(cluster.running(database.image).await?.len() == 1, "the data has two writers");
+    Ok(())
+}

@@ -16,6 +16,7 @@ use super::TIMEOUT;
 /// Kills its agent instead of running restic, the first time for each kind of step.
 const TREACHEROUS: &str = r#"#!/bin/sh
 case "$*" in
+    *version | --no-cache*) exec restic "$@" ;;
     *--tag*) step=snapshot ;; *--parent*) step=rest ;; *--force*) step=send ;; *) step=$1 ;;
 esac
 if mkdir "$(dirname "$0")/killed-at-$step" 2> /dev/null; then kill -KILL $PPID; exit 1; fi
@@ -108,7 +109,17 @@ async fn volumes_are_copied_moved_and_restored_although_agents_die_at_every_step
     let first = site.writing().await?;
     fs::write(first.join("note"), "before")?;
     site.volume(&["protect", "/db", "--offsite"]).await?;
+    let backup = site.outside.path().join("backup");
+    site.cluster.manage(&["backup", &backup.to_string_lossy()]).await?;
     ensure!(site.volume(&["snapshot", "/db"]).await?.contains(",off-site"));
+    // All that follows uses a snapshot which the masters know only from the repositories.
+    site.cluster.restore_master(&backup).await?;
+    until("the snapshot is found", TIMEOUT, async || {
+        let listed = site.cluster.manage(&["volume", "list"]).await?;
+        ensure!(listed.contains(",off-site"), "{listed}");
+        Ok(())
+    })
+    .await?;
     site.writing().await?;
     fs::write(first.join("note"), "after")?;
     is_readable_without_ekiden(&site).await?;
@@ -152,7 +163,26 @@ async fn volumes_are_copied_moved_and_restored_although_agents_die_at_every_step
         Ok(())
     })
     .await?;
+    damage_is_found(&site).await?;
     a_vanished_folder_is_not_made_anew(&site).await
+}
+
+async fn damage_is_found(site: &Site) -> Result<()> {
+    let spoil = "for pack in offsite/*/data/*/*; do printf oops | dd of=$pack conv=notrunc status=none; done";
+    ensure!(
+        Command::new("sh")
+            .args(["-ec", spoil])
+            .current_dir(&site.outside)
+            .status()
+            .await?
+            .success()
+    );
+    let said = format!("{:?}", site.cluster.manage(&["volume", "verify", "/db"]).await);
+    ensure!(
+        said.contains("the off-site repository: restic") && !said.contains("the agent at"),
+        "{said}"
+    );
+    Ok(())
 }
 
 /// The machine starts without the disk that has its volumes.
@@ -166,28 +196,18 @@ async fn a_vanished_folder_is_not_made_anew(site: &Site) -> Result<()> {
     let written = log(&folder)?;
     fs::rename(&volumes, &unmounted)?;
     cluster.control("start", agent).await?;
-    let complaint = format!("{}` (No such file", folder.display());
-    until("the failed launch needs attention", TIMEOUT, async || {
-        let concerns = get(&cluster.marathon("/ekiden/v1/attention")).await?.body;
-        ensure!(concerns.contains(&complaint), "{concerns}");
-        Ok(())
-    })
-    .await?;
-    until("the shortened message keeps the safe cure", TIMEOUT, async || {
+    until("the missing folder needs attention", TIMEOUT, async || {
         let status = format!("{:?}", cluster.manage(&["app", "status", "/db"]).await);
-        ensure!(
-            status.contains("cannot be found; mount its disk or put the folder back"),
-            "{status}"
-        );
+        ensure!(status.contains("folder cannot be found. Mount its disk"), "{status}");
         Ok(())
     })
     .await?;
     let snapshot = cluster.manage(&["volume", "snapshot", "/db"]).await;
-    ensure!(format!("{snapshot:?}").contains(&complaint), "{snapshot:?}");
+    ensure!(format!("{snapshot:?}").contains("newest data"), "{snapshot:?}");
     ensure!(!folder.exists(), "the folder has been made anew");
 
     fs::create_dir_all(&volumes)?;
-    for part in ["roles", "data"] {
+    for part in ["roles", "descriptions", "data"] {
         fs::rename(unmounted.join(part), volumes.join(part))?;
     }
     ensure!(log(&site.writing().await?)?.starts_with(&written), "the data has not come back");
