@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 use crate::{Options, style};
 
 /// Increment this whenever a change to this tool alters its output for the same inputs.
-const EDITION: &str = "3";
+const EDITION: &str = "4";
 
 /// Contents of all inputs.
 #[derive(Debug)]

@@ -16,6 +16,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 mod assets;
 mod compact;
+mod imports;
 mod inputs;
 mod packs;
 mod prune;

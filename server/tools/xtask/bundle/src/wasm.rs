@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use anyhow::{Context, Result};
 use wasm_bindgen_cli_support::Bindgen;
 
-use crate::{compact::compact, split::Split};
+use crate::{compact::compact, imports, split::Split};
 
 /// The browser code, ready to serve.
 #[derive(Debug)]
@@ -53,10 +53,12 @@ pub(crate) fn bind(module: &[u8], program: &str, scratch: &Path) -> Result<Bound
         fs::read(scratch.join(name))
             .with_context(|| format!("wasm-bindgen did not create `{name}`"))
     };
+    let javascript = String::from_utf8(read(&format!("{program}.js"))?)
+        .context("the generated JavaScript is not text")?;
+    let (wasm, javascript) = imports::number(&read(&format!("{program}_bg.wasm"))?, javascript)?;
     let bound = Bound {
-        javascript: String::from_utf8(read(&format!("{program}.js"))?)
-            .context("the generated JavaScript is not text")?,
-        wasm: compact(&read(&format!("{program}_bg.wasm"))?)?,
+        javascript,
+        wasm: compact(&wasm)?,
         snippets: snippets(scratch, "snippets")?,
         split,
     };
