@@ -58,7 +58,7 @@ impl std::fmt::Debug for Offsite {
 impl SnapshotConfig {
     pub(super) fn check(&self) -> Result<()> {
         let is_there = self.restic.is_file()
-            || PATH.split(':').any(|it| Path::new(it).join(&self.restic).is_file());
+            || search_path().split(':').any(|it| Path::new(it).join(&self.restic).is_file());
         ensure!(
             is_there,
             "the agent has no program `{}`; run `apt install restic` there, or set --restic",
@@ -317,7 +317,9 @@ impl<'a> Restic<'a> {
     pub(super) async fn check(&self, (slice, slices): (u32, u32)) -> Result<()> {
         let subset = format!("--read-data-subset={slice}/{slices}");
         self.quietly(&["check", "--no-lock", &subset]).await.map_err(|error| {
-            anyhow!("{error:#}; if the repository is damaged, run `ekiden volume snapshot --new_repository`")
+            anyhow!(
+                "{error:#}; if the repository is damaged, take a snapshot with --new_repository"
+            )
         })
     }
 
@@ -358,7 +360,7 @@ impl<'a> Restic<'a> {
         let mut command = warden.dependent(&config.restic).await?;
         command.args(cache.is_none().then_some("--no-cache"));
         command.args(arguments).current_dir(folder).stderr(Stdio::piped());
-        command.env("PATH", PATH).envs(self.variables.iter().cloned());
+        command.env("PATH", search_path()).envs(self.variables.iter().cloned());
         command.env("RESTIC_REPOSITORY", &self.location).env("RESTIC_PASSWORD", &job.keys.password);
         command
             .envs(cache.iter().map(|it| ("RESTIC_CACHE_DIR", it)))
@@ -401,6 +403,12 @@ impl<'a> Restic<'a> {
         let text = password.map_or_else(|| text.to_owned(), |it| text.replace(it, "***"));
         text.chars().take(MAX_COMPLAINT_CHARS).collect()
     }
+}
+
+/// The agent's own folders come first. A relative one is left out, since restic starts among the files of a volume.
+fn search_path() -> String {
+    let own = std::env::var("PATH").unwrap_or_default();
+    Vec::from_iter(own.split(':').filter(|it| it.starts_with('/')).chain([PATH])).join(":")
 }
 
 #[cfg(test)]
