@@ -181,8 +181,8 @@ fn state(volume: &Volume) -> AnyView {
     let (lang, now) = (Boot::here().lang, Now::here());
     let (state, is_lost) = (volume.state, volume.copies.is_lost);
     let tone = match state {
-        State::InUse => Tone::OK,
-        State::Waiting | State::Deleting => Tone::WARN,
+        State::InUse if volume.copies.doubt.is_none() => Tone::OK,
+        State::InUse | State::Waiting | State::Deleting => Tone::WARN,
         State::Suspended => Tone::NEUTRAL,
         State::Kept { .. } => Tone { icon: "clock", ..Tone::NEUTRAL },
     };

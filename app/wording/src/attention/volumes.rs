@@ -94,8 +94,8 @@ pub(super) fn left_over(lang: Lang, volume: Option<&str>, period: Option<(u64, u
     let Some(volume) = volume.and_then(|it| it.split('-').next()) else {
         return say!(
             lang,
-            "That agent has a copy of the volume's disk. Save what you need, and remove the volume's folder there.",
-            "该节点上有此卷磁盘的副本。请保存所需数据，再删除那里的卷目录。"
+            "That agent has a second copy of the volume, which may have writes that the first lacks. If the first is lost, accept the second.",
+            "该节点上有此卷的另一份副本，可能包含独有的写入。若原卷已丢失，请接受此副本。"
         );
     };
     let writes = match period.map(|(from, to)| (iso(from), iso(to))) {

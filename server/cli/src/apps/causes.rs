@@ -2,7 +2,8 @@
 
 use host::clock::Clock;
 use host::text::inert;
-use wire::attention::{Attention, Concern, Fix, Severity, Subject};
+use wire::attention::{Attention, Cause, Concern, Fix, Severity, Subject};
+use wire::volumes::Doubt;
 use wording::Lang::En;
 use wording::attention::{evidence, label, predicate, subject, unanswered};
 
@@ -35,6 +36,26 @@ pub(super) fn one(concern: &Concern, now_ms: u64) -> String {
     text
 }
 
+/// The command for a decision about data. The consoles have those buttons on the page of the volumes.
+fn decision(cause: &Cause, app: &str) -> Option<String> {
+    Some(match cause {
+        Cause::VolumeDoubted { doubt: Doubt::Outdated | Doubt::Superseded, .. } => {
+            format!(
+                "ekiden volume restore {app}, or ekiden volume accept {app}, if the newer data is gone"
+            )
+        }
+        Cause::VolumeLeftOver { volume: Some(id), .. } => {
+            format!("ekiden volume give {id:.8} APP, or ekiden volume remove {id:.8}")
+        }
+        Cause::VolumeLeftOver { volume: None, .. } => {
+            format!(
+                "ekiden volume accept {app}, if the first copy is lost; or else move the second out of that agent's volumes/data"
+            )
+        }
+        _ => return None,
+    })
+}
+
 fn cure(concern: &Concern) -> String {
     let id = match &concern.subject {
         Subject::App { id, .. } | Subject::Agent { id, .. } => id.as_str(),
@@ -43,6 +64,9 @@ fn cure(concern: &Concern) -> String {
         }
         _ => "",
     };
+    if let Some(step) = decision(&concern.cause, id) {
+        return format!("  Try: {}\n", inert(&step));
+    }
     let step = concern.fixes.iter().find_map(|fix| {
         Some(match fix {
             Fix::Scale { to } => format!("ekiden app scale {id} {to} --force"),

@@ -65,9 +65,11 @@ fn of_deploy(
                 && (is_dropped(it) || app_of(it).and_then(|it| it.parent()) == app.parent())
         };
         let candidates = ended.filter(|(_, it)| is_own(it) || is_renamed(it));
-        let Some((_, data)) = candidates.max_by_key(|(since, it)| (is_own(it), *since)) else {
-            continue;
-        };
+        let rank = |(since, it): &(i64, &Volume)| (is_own(it), *since);
+        let Some(best) = candidates.clone().max_by_key(rank) else { continue };
+        let equals = candidates.filter(|it| rank(it) == rank(&best) && it.1.name == best.1.name);
+        let ids = Vec::from_iter(equals.map(|(_, it)| format!("{:.ID_CHARS$}", it.id)));
+        let (data, (id, choice)) = (best.1, choice(&ids));
         let fate = if data.state.is_held() {
             "kept once this change has destroyed that app".to_owned()
         } else {
@@ -76,11 +78,21 @@ fn of_deploy(
         let replace =
             if instances == Some(0) { String::new() } else { format!(" --replace {app}") };
         warnings.push(format!(
-            "{app} starts on empty volumes. The volume `{}` of {} is {fate}. To go on with that data, afterwards run `ekiden volume give {:.ID_CHARS$} {app}{replace}`",
-            data.name, data.app, data.id
+            "{app} starts on empty volumes. The volume `{}` of {} is {fate}. To go on with that data, afterwards run `ekiden volume give {id} {app}{replace}`{choice}",
+            data.name, data.app
         ));
     }
     warnings
+}
+
+/// Only a person knows which of several instances had the data that matters.
+fn choice(ids: &[String]) -> (&str, String) {
+    match ids {
+        [one] => (one, String::new()),
+        all => {
+            ("ID", format!(" with one of {}; `ekiden volume list` shows their use", all.join(", ")))
+        }
+    }
 }
 
 /// The names of the persistent volumes of an app or a pod.
@@ -99,6 +111,19 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn none_of_the_volumes_of_several_destroyed_instances_is_preferred() {
+        let kept = ["a", "b"].map(|id| {
+            let volume = json!({"id": id, "name": "data", "persistence_id": "", "app": "/db", "instance": id, "agent": "S",
+                "host": "h", "size": 1.0, "used": null, "state": "kept", "reason": "destroyed", "since_ms": 0, "until_ms": 1});
+            serde_json::from_value(volume).unwrap()
+        });
+        let definition = json!({"volumes": [{"name": "data", "persistent": {}}]});
+        let said =
+            of_deploy(&kept, None, &[(&PathId::parse("/db").unwrap(), &definition)]).concat();
+        assert!(said.contains("give ID /db --replace /db` with one of a, b;"), "{said}");
+    }
 
     #[test]
     fn an_empty_start_beside_the_data_of_a_destroyed_or_renamed_app_names_that_data() {

@@ -68,7 +68,7 @@ pub(super) async fn begin(client: &Client, of: &Lasting, work: Work) -> Result<S
         }
         Work::Verify => {
             ensure!(after.state.is_held() && !after.copies.is_lost, "the check has been given up");
-            return Ok("All data in the repositories has been read, and is intact.\n".to_owned());
+            return Ok("All stored snapshots have been read, and are intact.\n".to_owned());
         }
         Work::Move(_) => before.app,
         Work::Restore(restore) => restore.app.unwrap_or(before.app),
