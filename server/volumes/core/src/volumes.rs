@@ -196,7 +196,7 @@ impl Volumes {
                 Timer::Expiry(label) => self.expire(&label),
                 Timer::Copies(label) => self.copying.wake(label),
                 Timer::Talk(agent) => self.talk_is_due(&agent),
-                Timer::Inspection(agent) => self.inspect(&agent, None),
+                Timer::Inspection(agent) => self.inspect_again(&agent),
                 Timer::Hearing => self.review_hearing(),
             }
         }

@@ -106,7 +106,7 @@ fn a_lease_that_nothing_enforces_is_detected() {
 #[test]
 fn a_breach_of_each_rule_for_data_is_detected() {
     for (bug, rule, likely) in
-        [(Bug::NotesNotWritten, "own data", 0), (Bug::ReasonMisread, "only copy", 0)]
+        [(Bug::NotesNotWritten, "own data", 9), (Bug::ReasonMisread, "only copy", 0)]
     {
         let options = Options { bug: Some(bug), ..Options::default() };
         let violates =

@@ -56,13 +56,13 @@ fn assert_data_survives(seeds: Range<u64>) {
 
 #[test]
 fn both_rules_for_data_hold_whatever_an_operator_does() {
-    assert_data_survives(0..8);
+    assert_data_survives(0..4);
 }
 
 mod heavy {
     #[test]
-    fn both_rules_for_data_hold_for_seeds_8_to_99() {
-        super::assert_data_survives(8..100);
+    fn both_rules_for_data_hold_for_seeds_4_to_99() {
+        super::assert_data_survives(4..100);
     }
 
     #[test]

@@ -134,8 +134,10 @@ impl Volumes {
         set.incarnation = set.incarnation.max(incarnation);
         Arc::make_mut(&mut set.copies).lease = Lease::Unsure;
         if set.is_held() {
-            let is_same =
-                app == set.app && descent.line.as_ref().unwrap_or(&set.label) == set.line();
+            // A gift may have put it into another line. Two held sets in one line would leave an instance without data.
+            let line = descent.line.as_ref().unwrap_or(&set.label);
+            let is_taken = self.inventory.of(&app).any(|it| it.is_held() && it.line() == line);
+            let is_same = app == set.app && (line == set.line() || !is_taken);
             let reason = if is_same { given_up } else { Some(Reason::Replaced) };
             set.disk.dissent = reason.map(Dissent::Superseded);
             set.descent = if is_same { descent } else { set.descent };

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::copying::{Findings, Inspection, Note, NoteWrite, Stamp};
-use model::{AgentId, InstanceId};
+use model::{AgentId, InstanceId, Instant};
 
 use super::Timer;
 use crate::disk::Description;
@@ -18,6 +18,8 @@ use crate::{Attachment, Effect, VolumeSet, Volumes};
 const INTERVAL: Duration = Duration::from_secs(30);
 /// The same while an operator may be mending one.
 const SHORT_INTERVAL: Duration = Duration::from_secs(2);
+/// What each set adds to the time between two renewals of a description, so that the masters' writes stay few.
+const RENEWAL_PER_SET: Duration = Duration::from_millis(300);
 /// How long a launch waits for an agent that does not have the set, or that is too old to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -39,6 +41,7 @@ pub(super) struct Inspected {
     /// Whether its version knows inspections; `None` until it has answered one.
     pub(super) is_able: Option<bool>,
     pub(super) open: Option<Open>,
+    renewal_due: Instant,
 }
 
 /// An inspection that has not been answered.
@@ -106,6 +109,24 @@ impl Volumes {
             self.copying.wake(label.clone());
         }
         self.open_talk(agent);
+    }
+
+    /// Renews the descriptions of the sets in use too, so that a copy from earlier in the same run shows as outdated.
+    pub(super) fn inspect_again(&mut self, agent: &AgentId) {
+        self.inspect(agent, None);
+        let known = self.inspections.agents.get_mut(agent);
+        let Some(known) = known.filter(|it| it.is_able == Some(true) && it.renewal_due <= self.now)
+        else {
+            return;
+        };
+        let sets = u32::try_from(self.by_label.len()).unwrap_or(u32::MAX);
+        known.renewal_due = self.now + INTERVAL.max(RENEWAL_PER_SET * sets);
+        for set in self.sets_on(agent) {
+            let is_in_use = self.inventory.attachment(&set).is_some_and(Attachment::has_task);
+            if is_in_use && set.doubt().is_none() && set.disk.twin.is_none() {
+                self.describe_anew(Arc::unwrap_or_clone(set));
+            }
+        }
     }
 
     pub(super) fn sets_on(&self, agent: &AgentId) -> Vec<Arc<VolumeSet>> {
@@ -204,7 +225,7 @@ impl Volumes {
             .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
         if !sets.is_empty() {
             let interval = if is_troubled { SHORT_INTERVAL } else { INTERVAL };
-            self.timers.arm(self.now + interval, Timer::Inspection(agent.clone()));
+            self.timers.arm_by(self.now + interval, Timer::Inspection(agent.clone()));
         }
         let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
         labels.for_each(|it| self.copying.wake(it.clone()));

@@ -66,7 +66,8 @@ impl Volumes {
         let has_ended = |held: &&Arc<VolumeSet>| {
             let line = all.iter().filter(|it| it.line() == held.line());
             let last = line.max_by_key(|it| it.descent.generation).and_then(|it| given_up(it));
-            held.is_held() && matches!(last, Some(Reason::Wiped | Reason::Destroyed))
+            held.is_held()
+                && matches!(last, Some(Reason::Wiped | Reason::Destroyed | Reason::Found))
         };
         let has_vacancy =
             self.definitions.get(app).is_some_and(|it| self.inventory.has_vacancy(&it.spec));
@@ -129,7 +130,12 @@ impl Volumes {
     fn step_down(&mut self, held: &VolumeSet, successor: &VolumeSet) {
         let is_shared = shared_series(held, successor).is_some();
         let set = if is_shared { without_snapshots(held) } else { held.clone() };
-        self.keep(&set, given_up(held).unwrap_or(Reason::Lost));
+        let reason = match given_up(held) {
+            // The masters may have been restored in order to undo just that.
+            Some(Reason::Destroyed) => Reason::Found,
+            reason => reason.unwrap_or(Reason::Lost),
+        };
+        self.keep(&set, reason);
         self.decommission(&held.instance);
     }
 }

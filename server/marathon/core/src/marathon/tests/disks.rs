@@ -169,6 +169,27 @@ fn masters_from_before_a_destruction_give_the_app_its_last_data_back() {
 }
 
 #[test]
+fn masters_from_before_a_second_deployment_go_on_with_the_last_choice_and_keep_the_rest() {
+    for is_given_back in [false, true] {
+        let mut world = World::described(Protection::default());
+        let (backup, first) = (world.records.clone(), world.held());
+        world.change(vec![AppChange::Delete(id("/db"))], false).unwrap();
+        world.rest();
+        world.roll_out(db(1, json!({})));
+        if is_given_back {
+            let give = VolumeChange::Give { app: id("/db"), replace: Some(world.held()) };
+            world.change_volume(&first, give);
+        }
+        let last = world.mounted();
+        for _ in 0..2 {
+            world.restore_masters(&backup);
+            assert_eq!((&world.mounted(), world.copies().doubt), (&last, None));
+            assert_eq!(world.why_kept(&first), (!is_given_back).then_some(Reason::Found));
+        }
+    }
+}
+
+#[test]
 fn an_app_that_is_newer_than_the_backup_gets_its_data_when_it_is_deployed_again() {
     let mut world = World::described(Protection::default());
     let backup = world.records.clone();
@@ -230,6 +251,17 @@ fn nothing_starts_on_a_disk_that_is_missing_or_has_gone_back_in_time() {
     assert_eq!((world.launches(), world.copies().doubt), (2, Some(Doubt::Outdated)));
     world.change_volume(&world.held(), VolumeChange::Accept);
     assert_eq!(world.mounted(), data);
+}
+
+#[test]
+fn a_disk_from_earlier_in_the_same_run_is_outdated() {
+    let mut world = World::described(Protection::default());
+    world.wait(100);
+    let earlier = world.errands.disks.notes.clone();
+    world.wait(31);
+    world.errands.disks.notes = earlier;
+    world.fail_tasks();
+    assert_eq!((world.launches(), world.copies().doubt), (1, Some(Doubt::Outdated)));
 }
 
 #[test]

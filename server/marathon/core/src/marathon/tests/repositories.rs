@@ -121,7 +121,9 @@ fn a_daily_check_finds_damage_and_only_a_new_repository_that_works_replaces_the_
     world.does(SNAPSHOT);
     let old = world.snapshot_ids();
     world.fail_at(|it| matches!(it, Order::Check { slice: (1, 30), .. }));
-    world.wait(86_400);
+    // In one leap, since a day has thousands of inspections.
+    world.now = world.now + std::time::Duration::from_secs(86_400);
+    world.wait(5);
     assert_eq!(world.problem(Activity::Check), "host0: broken");
     world.fail_at(|it| matches!(it, Order::Take { .. }));
     world.does(CopyChange::Renew { user: None });
