@@ -7,8 +7,8 @@ use sim::{
     run_with_drains, run_with_operator, run_with_volumes,
 };
 
-/// The least counts are those for 32 seeds, of which 16 have each feature.
-fn assert_mixed_seeds_pass(seeds: Range<u64>) {
+/// The least counts are those for the seeds of CI, of which 13 have each feature.
+fn assert_mixed_seeds_pass(seeds: impl Iterator<Item = u64>) {
     let run = |seed| match run_mixed(seed, Options::default()) {
         Ok((_, Tally { runs, returns, pod_tasks, attached })) => {
             [runs, returns, pod_tasks, attached]
@@ -29,9 +29,10 @@ fn assert_mixed_seeds_pass(seeds: Range<u64>) {
     assert!(all.iter().any(|it| !it.contains(&0)), "no run had all four at work: {all:?}");
 }
 
+/// The first 16 seeds have each combination once, and the others have all four.
 #[test]
-fn seeds_0_to_31_pass_with_jobs_volumes_pods_and_the_network_mixed() {
-    assert_mixed_seeds_pass(0..32);
+fn seeds_pass_with_jobs_volumes_pods_and_the_network_mixed() {
+    assert_mixed_seeds_pass((0..16).chain([31, 47, 63, 79, 95]));
 }
 
 fn assert_data_survives(seeds: Range<u64>) {
@@ -66,8 +67,8 @@ mod heavy {
     }
 
     #[test]
-    fn seeds_32_to_159_pass_with_jobs_volumes_pods_and_the_network_mixed() {
-        super::assert_mixed_seeds_pass(32..160);
+    fn seeds_16_to_159_pass_with_jobs_volumes_pods_and_the_network_mixed() {
+        super::assert_mixed_seeds_pass(16..160);
     }
 }
 
