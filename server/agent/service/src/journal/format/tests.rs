@@ -84,6 +84,8 @@ fn any_corrupt_byte_is_reported_at_the_offset_of_its_record() {
             damaged[at] ^= change;
             let offset = match decode(&damaged) {
                 Err(Unreadable::Damaged { offset }) => offset,
+                // A write that lacks its last byte looks just the same.
+                Ok(content) if damaged.ends_with(&[0]) => content.valid_length,
                 other => panic!("byte {at} changed by {change}: {other:?}"),
             };
             let owner = starts.iter().rev().find(|start| **start <= at).copied();

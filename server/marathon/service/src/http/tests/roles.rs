@@ -50,7 +50,8 @@ async fn every_described_operation_respects_every_role() {
                 let is_reserved = reserved.iter().any(|word| template.contains(word))
                     || template == "/ekiden/v1/volumes/{volume}"
                     || template == "/ekiden/v1/volumes/{volume}/key"
-                    || (template == "/v2/leader" && method != "GET");
+                    || (matches!(&**template, "/v2/leader" | "/ekiden/v1/default-protection")
+                        && method != "GET");
                 let is_ruled_out = match role {
                     Role::Balancer => unreachable!("the gate decides for this role"),
                     Role::Viewer => is_reserved || method != "GET",
