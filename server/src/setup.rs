@@ -14,6 +14,7 @@ mod join;
 mod journal;
 mod leave;
 pub(crate) mod machine;
+mod origin;
 mod settings;
 pub(crate) mod standing;
 mod units;
@@ -35,9 +36,14 @@ use self::machine::Machine;
 pub(crate) enum SetupCommand {
     /// Founds a cluster on this machine, with TLS and an operator's account, and prints how others join it.
     #[command(
-        after_help = "Examples:\n  ekiden init\n  ekiden init --lb --dns --name cluster.example.com\n  ekiden init --ip 10.0.0.1 --no-agent"
+        after_help = "Examples:\n  ekiden init\n  ekiden init --lb --dns --name cluster.example.com\n  ekiden init --ip 10.0.0.1 --no-agent\n  ekiden init --from s3:s3.example.com/backups --environment s3.env --key-file recovery.key"
     )]
-    Init(Wishes),
+    Init {
+        #[command(flatten)]
+        wishes: Wishes,
+        #[command(flatten)]
+        origin: origin::OriginFlags,
+    },
     /// Makes this machine a part of a cluster.
     #[command(
         after_help = "Examples:\n  ekiden join TOKEN@10.0.0.1\n  ekiden join TOKEN@10.0.0.1 --master\n  ekiden join TOKEN@10.0.0.1 --no-agent --lb"
@@ -118,7 +124,9 @@ async fn carry_out(command: SetupCommand) -> Result<()> {
     let machine = Machine::this()?;
     let _only_one = machine.claim()?;
     match command {
-        SetupCommand::Init(wishes) => Box::pin(init::run(&machine, &wishes)).await,
+        SetupCommand::Init { wishes, origin } => {
+            Box::pin(init::run(&machine, &wishes, &origin)).await
+        }
         SetupCommand::Join { invitation, master, wishes } => {
             let invitation = invitation.parse().map_err(anyhow::Error::msg)?;
             Box::pin(join::run(&machine, invitation, &wishes.services(master)?, &wishes)).await

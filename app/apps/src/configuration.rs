@@ -47,7 +47,9 @@ fn volumes(app: &App, form: &FormWords) -> String {
     let lines = volumes.filter(|it| it.secret.is_none()).map(|it| {
         let source = match (&it.persistent, &it.external) {
             (Some(own), _) => {
-                format!("{} ({} MiB)", form.persistent_volume, own.size.unwrap_or_default())
+                let name =
+                    if it.host_path.is_empty() { form.persistent_volume } else { &it.host_path };
+                format!("{name} ({} MiB)", own.size.unwrap_or_default())
             }
             (_, Some(own)) => {
                 format!("{} ({})", form.external_volume, own.name.as_deref().unwrap_or_default())

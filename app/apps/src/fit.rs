@@ -73,6 +73,10 @@ pub(crate) fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
     let rest = rest.into_iter().map(|text| view! { {gap(lang)}<span>{text}</span> }).collect_view();
     let movable = result.as_ref().ok().and_then(|it| it.movable.as_deref());
     let warning = movable.map(|path| view! { <br/><span class="is-warn" data-testid="movable">{may_leave(lang, path)}</span> });
-    view! { <span class=tone><Icon name=icon/></span><p><b class=tone>{verdict}</b>{rest}{warning}</p> }
+    let kept = result.as_ref().ok().and_then(|it| it.kept.as_ref()).map(|(owner, id)| {
+        let text = kit::say!(lang, "It starts empty, although data of {owner} is kept. Afterwards you can give it that data.", "{owner} 的数据仍被保留，但应用将以空卷启动。之后可以把这些数据交给它。");
+        view! { <br/><a class="is-warn" data-testid="kept-data" target="_blank" href=format!("/ui/volumes?q={id}")>{text}</a> }
+    });
+    view! { <span class=tone><Icon name=icon/></span><p><b class=tone>{verdict}</b>{rest}{warning}{kept}</p> }
         .into_any()
 }

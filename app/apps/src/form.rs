@@ -130,7 +130,12 @@ fn sections(words: &FormWords) -> [Section; 10] {
         section("env", words.environment, &[], &[List::Env]),
         section("labels", words.labels, &[], &[List::Labels]),
         section("health", words.health_checks, &[], &[List::Checks]),
-        section("volumes", words.volumes, &[], &[List::Persistent, List::Volumes, List::External]),
+        section(
+            "volumes",
+            words.volumes,
+            &[],
+            &[List::Named, List::Persistent, List::Volumes, List::External],
+        ),
         section("files", words.config_files, &[], &[List::Files]),
         section("secrets", words.secrets, &[], &[List::Secrets]),
         section(

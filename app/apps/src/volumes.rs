@@ -4,7 +4,7 @@ mod copies;
 mod copy_fields;
 mod dialog;
 
-use console_data::{AppDetail, Topic, VolumeList, VolumesQuery, escape, has_panel};
+use console_data::{AppDetail, Topic, VolumeList, VolumesQuery, escape, has_panel, volume_key};
 use kit::boot::{Boot, Now};
 use kit::components::{
     Find, Icon, ListLinks, Modal, PageTitle, Pager, SortHead, StateChips, Status, Tone,
@@ -20,7 +20,7 @@ use wire::volumes::{State, Volume};
 
 pub(crate) use self::dialog::DataOfDestroyed;
 use self::dialog::VolumeDialogs;
-use crate::api::volumes::{self, CANCEL, DELETE, GIVE, WIPE, tag};
+use crate::api::volumes::{self, CANCEL, CREATE, DELETE, GIVE, REMOVE, WIPE, tag};
 use crate::i18n::AppWords;
 use crate::i18n::copies::CopyWords;
 use crate::i18n::volumes::{self as say, VolumeWords};
@@ -48,7 +48,7 @@ fn content(live: Live<VolumeList>) -> AnyView {
     let (subject, keep_ms) = (live.pick(|it| it.subject.clone()), live.pick(|it| it.keep_ms));
     let (chosen, lost) = (live.pick(|it| it.chosen.clone()), live.pick(|it| it.lost.clone()));
     let chosen_id = live.pick(|it| it.chosen.as_ref().map(|it| it.id.clone()));
-    let copy = CopyWords::here();
+    let (copy, modal) = (CopyWords::here(), Modal::here());
     let word = |name: &str| say::state(Boot::here().lang, name).to_owned();
     let head =
         move |column, label| view! { <SortHead links=links column=column label=label default=""/> };
@@ -60,7 +60,9 @@ fn content(live: Live<VolumeList>) -> AnyView {
         <PageTitle text=title/>
         <div class="shell solo">
             <main class="main" id="main">
-                <div class="page-head"><h1>{title}</h1><span class="grow"></span><Find links=links/></div>
+                <div class="page-head"><h1>{title}</h1><span class="grow"></span><Find links=links/>
+                    <ForDeployers><a class="btn" href=move || modal.href_with(CREATE, "subject", "") data-noscroll="" data-testid="new-volume">{words.create}</a></ForDeployers>
+                </div>
                 {move || lost.with(|all| all.iter().map(copies::lost).collect_view())}
                 <section class="panel">
                     <div class="panel-head"><StateChips links=links total=total states=states word=word/></div>
@@ -74,7 +76,7 @@ fn content(live: Live<VolumeList>) -> AnyView {
                                     <th scope="col"><span class="sr">{common.more_actions}</span></th>
                                 </tr>
                             </thead>
-                            <tbody><Rows rows=rows key=|row: &Volume| row.id.clone() steady=steady cells=move |row| cells(row, chosen_id)/></tbody>
+                            <tbody><Rows rows=rows key=|row: &Volume| volume_key(row).to_owned() steady=steady cells=move |row| cells(row, chosen_id)/></tbody>
                         </table>
                     </div>
                     {none}
@@ -100,12 +102,19 @@ fn actions(volume: &Volume) -> Vec<copies::Action> {
     let (words, mut all) = (VolumeWords::here(), copies::actions(volume));
     match volume.state {
         _ if !viewer::may_deploy(&volume.app) => all.clear(),
+        _ if volume.id.is_empty() => {
+            all = Vec::from_iter(volume.mounted_by.is_empty().then_some((REMOVE, words.delete)))
+        }
         _ if volume.copies.transfer.is_some() => {}
         State::Kept { .. } => {
             all.push((GIVE, words.give));
             all.extend(viewer::may_operate().then_some((DELETE, words.delete)));
         }
         State::Deleting => {}
+        _ if volume.path.is_some() => all.extend([
+            (CREATE, words.grow),
+            if volume.mounted_by.is_empty() { (REMOVE, words.delete) } else { (WIPE, words.wipe) },
+        ]),
         State::InUse | State::Waiting | State::Suspended => all.push((WIPE, words.wipe)),
     }
     all
@@ -113,7 +122,9 @@ fn actions(volume: &Volume) -> Vec<copies::Action> {
 
 /// An action replaces the buttons of its row, so the keyboard goes on from the row's name.
 fn focus_row(id: &str) {
-    kit::components::focus_on(format!("#volume-{id}"));
+    if !id.starts_with('/') {
+        kit::components::focus_on(format!("#volume-{id}"));
+    }
 }
 
 /// A volume's name, which leads to its panel if there can be something to see.
@@ -126,19 +137,14 @@ fn name(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
         let others: String = others.flat_map(|it| [it, "&"]).collect();
         row.with(|it| has_panel(it).then(|| format!("/ui/volumes?{others}volume={}#volume", it.id)))
     };
-    let anchor = format!("volume-{id}");
+    let anchor = (!id.is_empty()).then(|| format!("volume-{id}"));
     let current = move || (chosen.get().as_ref() == Some(&id)).then_some("true");
-    view! { <a class="name" id=anchor href=href data-chosen=current data-testid="choose">{move || row.get().name}</a> }.into_any()
+    view! { <a class="name" id=anchor href=href data-chosen=current data-testid="choose">{move || row.with(|it| it.path.as_ref().unwrap_or(&it.name).clone())}</a> }.into_any()
 }
 
 fn cells(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
     let copy = CopyWords::here();
     let (words, common, modal) = (VolumeWords::here(), AppWords::here(), Modal::here());
-    let owner = Memo::new(move |_| row.with(|it| (it.app.clone(), it.state.is_held())));
-    let app = move || match owner.get() {
-        (app, true) => view! { <a href=urls::app(&app)>{app.clone()}</a> }.into_any(),
-        (app, false) => view! { <span class="muted">{app}</span> }.into_any(),
-    };
     let actions = Memo::new(move |_| row.with(actions));
     // Its link must not be rebuilt whenever the use is measured.
     let calm = Memo::new(move |_| Volume { used: None, ..row.get() });
@@ -146,13 +152,13 @@ fn cells(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
         if kind == CANCEL {
             return copies::at_once((kind, text), row.get_untracked().id);
         }
-        let href = move || modal.href_with(kind, "subject", &row.get().id);
+        let href = move || modal.href_with(kind, "subject", volume_key(&row.get()));
         let label = move || row.with(|it| format!("{text} {} {} {}", it.app, it.name, tag(&it.id)));
         view! { <a class="btn sm" class:danger=kind == DELETE href=href aria-label=label data-noscroll="" data-testid=kind>{text}</a> }.into_any()
     };
     view! {
         <td class="head">{name(row, chosen)}<span class="sub mono" title=move || row.get().id>{move || tag(&row.get().id).to_owned()}</span></td>
-        <td data-l=words.app><div>{app}<span class="sub mono" title=move || row.get().instance>{move || format::task_tag(&row.get().instance)}</span></div></td>
+        <td data-l=words.app>{move || calm.with(users)}</td>
         <td data-l=common.agent>{move || calm.with(copies::agent)}</td>
         <td data-l=words.used>{move || row.with(gauge)}</td>
         <td data-l=copy.last_snapshot data-testid="cell-snapshot">{move || calm.with(copies::last_snapshot)}</td>
@@ -163,13 +169,31 @@ fn cells(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
     .into_any()
 }
 
-fn gauge(&Volume { used, size, .. }: &Volume) -> AnyView {
+/// The app and the instance that have a volume, or all that mount a named one.
+fn users(Volume { app, path, mounted_by, instance, state, .. }: &Volume) -> AnyView {
+    let first = match path {
+        Some(_) if mounted_by.is_empty() => {
+            view! { <span class="muted">{VolumeWords::here().unmounted}</span> }.into_any()
+        }
+        Some(_) if !mounted_by.contains(app) => ().into_any(),
+        _ if state.is_held() => view! { <a href=urls::app(app)>{app.clone()}</a> }.into_any(),
+        _ => view! { <span class="muted">{app.clone()}</span> }.into_any(),
+    };
+    let others =
+        Vec::from_iter(mounted_by.iter().filter(|it| *it != app).map(String::as_str)).join(", ");
+    let tag = path.is_none().then(|| view! { <span class="sub mono" title=instance.clone()>{format::task_tag(instance)}</span> });
+    view! { <div>{first}{tag}{(!others.is_empty()).then(|| view! { <span class="sub">{others}</span> })}</div> }.into_any()
+}
+
+fn gauge(&Volume { used, size, wanted_size, .. }: &Volume) -> AnyView {
+    let wanted =
+        wanted_size.map(|it| format!(" ({} {})", VolumeWords::here().awaited, mebibytes(it)));
     let is_full = used.is_some_and(|used| 100.0 * used >= f64::from(NEARLY_FULL) * size);
     let mark = is_full.then(|| view! { <Icon name="warn"/> });
     let share = used.map(|used| format!("{} %", (100.0 * used / size).floor()));
     view! {
         <div class="filling" class:warn=is_full>
-            <span>{used.map_or_else(|| "–".to_owned(), mebibytes)}<span class="muted">" / "{mebibytes(size)}</span></span>
+            <span>{used.map_or_else(|| "–".to_owned(), mebibytes)}<span class="muted">" / "{mebibytes(size)}{wanted}</span></span>
             <span class=if is_full { "is-warn" } else { "muted" }>{mark}{share}</span>
             <i style=format!("--v:{}", format::bar(used.unwrap_or_default(), size))></i>
         </div>
@@ -179,17 +203,19 @@ fn gauge(&Volume { used, size, .. }: &Volume) -> AnyView {
 
 fn state(volume: &Volume) -> AnyView {
     let (lang, now) = (Boot::here().lang, Now::here());
-    let (state, is_lost) = (volume.state, volume.copies.is_lost);
+    let (state, shown) = (volume.state, volume.clone());
     let tone = match state {
         State::InUse if volume.copies.doubt.is_none() => Tone::OK,
         State::InUse | State::Waiting | State::Deleting => Tone::WARN,
         State::Suspended => Tone::NEUTRAL,
         State::Kept { .. } => Tone { icon: "clock", ..Tone::NEUTRAL },
     };
-    let word = say::state(lang, state.name()).to_owned();
+    let is_idle = state == State::Suspended && volume.path.is_some();
+    let word = if is_idle { VolumeWords::of(lang).idle } else { say::state(lang, state.name()) }
+        .to_owned();
     // The agent's cell says why it waits.
     let is_explained = state == State::Waiting && volume.copies.transfer.is_some();
-    view! { <div><Status tone=tone word=word/><span class="sub">{move || (!is_explained).then(|| say::outlook(lang, state, is_lost, now.get()))}</span>{copies::trouble(&volume.copies)}</div> }.into_any()
+    view! { <div><Status tone=tone word=word/><span class="sub">{move || (!is_explained).then(|| say::outlook(lang, &shown, now.get()))}</span>{copies::trouble(&volume.copies)}</div> }.into_any()
 }
 
 /// The panel of an app's overview, if it has volumes.

@@ -52,10 +52,8 @@ pub struct Item {
     pub instances: u32,
     pub cpus: f64,
     pub mem: f64,
-    /// The name and the size of each persistent volume.
+    /// The name and the size of each named volume.
     pub volumes: Vec<(String, u32)>,
-    /// The app whose volumes it borrows.
-    pub lender: Option<String>,
     /// Such as `8080 → 80`.
     pub ports: Vec<String>,
 }
@@ -65,8 +63,6 @@ pub struct Item {
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     App,
-    /// An app that only has the volumes of others.
-    Holder,
     /// A job that the deployment waits for.
     Step,
     /// A job that somebody has to start.

@@ -115,6 +115,9 @@ pub struct Fit {
     /// A writable `hostPath` that the only app would leave behind if it restarted elsewhere.
     #[serde(default)]
     pub movable: Option<String>,
+    /// Kept data that an app may be meant to have, and beside which it would start empty: the owner, and a volume's id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<(String, String)>,
     /// Why Marathon would refuse the change. That is an ordinary answer, because the console asks while one types.
     pub refusal: Option<ErrorBody>,
     /// Why the caller, a deployer, may not make the change.

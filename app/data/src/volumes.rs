@@ -45,6 +45,9 @@ pub struct VolumeList {
     pub page: Page<Volume>,
     /// How many of all selected volumes belong to an app.
     pub held: u64,
+    /// How many have names.
+    #[serde(default)]
+    pub named: u64,
     /// How long a volume is kept once it does not.
     pub keep_ms: u64,
     /// What the query's `subject` names.
@@ -57,11 +60,16 @@ pub struct VolumeList {
 
 /// Whether a volume has snapshots, or can get some.
 pub fn has_panel(volume: &Volume) -> bool {
-    volume.state.is_held() || volume.copies.snapshots > 0
+    (volume.state.is_held() && !volume.id.is_empty()) || volume.copies.snapshots > 0
+}
+
+/// What names a volume in a list and in requests. One without an agent has only its path.
+pub fn volume_key(volume: &Volume) -> &str {
+    volume.path.as_ref().filter(|_| volume.id.is_empty()).unwrap_or(&volume.id)
 }
 
 /// The volumes of one instance, and where they could go.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct VolumeChoice {
     /// The id that was asked for.
     pub id: String,
@@ -78,6 +86,6 @@ pub struct VolumeChoice {
 impl VolumeChoice {
     /// The volume that was asked for.
     pub fn volume(&self) -> Option<&Volume> {
-        self.volumes.iter().find(|it| it.id == self.id)
+        self.volumes.iter().find(|it| volume_key(it) == self.id)
     }
 }

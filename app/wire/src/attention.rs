@@ -324,6 +324,10 @@ pub enum Cause {
         /// The `hostPath`.
         path: String,
     },
+    /// The cluster has been restored, and nobody has confirmed that the old one is gone.
+    Rehearsal,
+    /// The masters' backup has not reached the off-site repository.
+    BackupFailed,
     /// A master does not answer.
     MasterDown {
         /// How many masters are in service.
@@ -424,9 +428,10 @@ pub enum Shortage {
     NoMesosContainerizer,
     /// The agents are too old for pods, images of type MESOS, GPUs or the cluster's network.
     AgentTooOld,
-    /// The volumes that it borrows do not exist.
-    NoLender {
-        /// The app that should have them.
+    /// A volume that it mounts does not exist, or not on the agent of its others.
+    #[serde(rename = "no_lender")]
+    NoVolume {
+        /// The path of the volume, or the app that should have it.
         app: String,
     },
     /// The agents cannot set up the cluster's network.

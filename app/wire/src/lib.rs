@@ -36,6 +36,7 @@ pub mod marathon;
 pub mod members;
 pub mod mesos;
 pub mod network;
+pub mod offsite;
 pub mod progress;
 pub mod routes;
 pub mod secrets;

@@ -1,4 +1,4 @@
-//! The persistent volumes of apps, and those that are kept after their instance has gone.
+//! Named volumes, the persistent volumes of instances, and those that are kept.
 //!
 //! Times are in milliseconds since the Unix epoch; sizes are in MiB.
 
@@ -21,13 +21,19 @@ pub struct List {
 /// One volume.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Volume {
-    /// Names it in requests. A move or a restore makes a new volume, with a new id.
+    /// Names it in requests. A move or a restore makes a new volume, with a new id. Empty while it has no agent.
     pub id: String,
-    /// Its `containerPath`.
+    /// Its `containerPath`, or the last part of its path.
     pub name: String,
+    /// For a named volume, its group and name. That names its present data in requests too, percent-encoded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+    /// The apps, pods and jobs that mount it by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mounted_by: Vec<String>,
     /// Its id in Mesos.
     pub persistence_id: String,
-    /// The app that has it, or had it last.
+    /// The app that has it, or had it last. For a named volume, an app that mounts it, or else its group.
     pub app: String,
     /// The instance of that app. The volumes of one instance are wiped, given and deleted together.
     pub instance: String,
@@ -37,6 +43,9 @@ pub struct Volume {
     pub host: String,
     /// What is reserved.
     pub size: f64,
+    /// The size to which a named volume grows once its agent has room.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wanted_size: Option<f64>,
     /// What its files take; `None` while its agent does not report that.
     pub used: Option<f64>,
     /// What it is doing.
@@ -45,6 +54,20 @@ pub struct Volume {
     /// Its snapshots, and a move or a restore. They are the same for all volumes of an instance.
     #[serde(default)]
     pub copies: Copies,
+}
+
+/// The media type of an import and an export.
+pub const TAR: &str = "application/x-tar";
+
+/// The body of `PUT /ekiden/v1/volumes/PATH`, which creates a named volume or lets it grow.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Create {
+    /// In MiB.
+    pub size: u32,
+    /// Its agent; by default one with other volumes of its group, or else the one with the most free disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<String>,
 }
 
 /// The `until_ms` of a volume that only a person deletes: the start of the year 9999, since clients expect a number.
@@ -58,7 +81,7 @@ pub enum State {
     InUse,
     /// Its instance should run, but does not, or its agent does not answer.
     Waiting,
-    /// Its app has been scaled down, and gets it back when it is scaled up.
+    /// Its app has been scaled down, and gets it back when it is scaled up; or no task has the named volume mounted.
     Suspended,
     /// It belongs to no instance any more.
     Kept {
@@ -95,7 +118,7 @@ impl State {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reason {
-    /// The app was destroyed.
+    /// The app was destroyed, or the named volume deleted.
     Destroyed,
     /// The instance was wiped.
     Wiped,
@@ -122,7 +145,7 @@ impl Reason {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Give {
-    /// The app that gets the volume.
+    /// The app that gets the volume, or the path that it gets.
     pub app: String,
     /// The id of a volume of that app, which makes way and is kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -133,6 +133,10 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::AgentLost { .. } | Cause::MasterDown { .. } => {
             say!(lang, "does not answer", "没有响应")
         }
+        Cause::Rehearsal => {
+            say!(lang, "has been restored, and only rehearses", "已从备份恢复，目前仅为演练")
+        }
+        Cause::BackupFailed => say!(lang, "cannot back up off site", "无法完成异地备份"),
         Cause::KeptFree { .. } => say!(lang, "has an unused guarantee", "有未使用的保障量"),
         Cause::DrainStuck { .. } => say!(lang, "cannot finish its drain", "无法完成排空"),
         Cause::RolledBack { .. } => {
@@ -373,8 +377,13 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "正常的主节点有 {in_service} 个，集群至少需要 {needed} 个。请在该机器上重新启动它。"
             )
         }
+        Cause::Rehearsal => say!(
+            lang,
+            "`ekiden volume restore --all` brings back lost volumes. Jobs, webhooks, external volumes and off-site backups wait until you confirm that the old cluster is gone.",
+            "`ekiden volume restore --all` 可恢复丢失的存储卷。在你确认旧集群已不存在之前，作业、Webhook、外部卷和异地备份均暂停。"
+        ),
         // These sentences name no reason, so the beginning of the message has to.
-        Cause::LaunchFailed | Cause::Failed | Cause::CopyFailed { .. } => {
+        Cause::LaunchFailed | Cause::Failed | Cause::CopyFailed { .. } | Cause::BackupFailed => {
             let message =
                 concern.raw.as_deref().and_then(|raw| raw.lines().next()).unwrap_or_default();
             let message = message.trim_start_matches("Failed to launch container: ");

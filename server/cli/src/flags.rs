@@ -7,6 +7,7 @@ mod examples;
 mod job;
 mod login;
 mod machine;
+mod offsite;
 mod secret;
 mod switches;
 mod user;
@@ -28,12 +29,15 @@ pub use self::examples::with_examples;
 pub(crate) use self::job::JobCommand;
 pub(crate) use self::login::{ContextCommand, LoginFlags};
 pub(crate) use self::machine::{MachineCommand, TokenCommand};
+pub(crate) use self::offsite::OffsiteCommand;
 pub(crate) use self::secret::{SecretCommand, SecretFlags};
 pub(crate) use self::switches::{
     AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,
 };
 pub(crate) use self::user::UserCommand;
-pub(crate) use self::volume::{Lasting, Protect, VolumeCommand, VolumeFlags};
+pub(crate) use self::volume::{
+    Chosen, Files, Lasting, NewDisk, Protect, VolumeCommand, VolumeFlags,
+};
 pub use self::zk::ZkFlags;
 pub(crate) use self::zk::{ZkCommand, ZkCreate, ZkEnsemble};
 

@@ -13,6 +13,7 @@ pub mod flags;
 mod login;
 mod machines;
 pub mod members;
+mod offsite;
 mod output;
 mod progress;
 mod secrets;

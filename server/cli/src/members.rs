@@ -15,6 +15,7 @@ pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
         ClusterCommand::Token { command, target } => {
             crate::machines::token(&target.client()?, command).await
         }
+        ClusterCommand::Offsite { command, target } => crate::offsite::run(target, command).await,
         ClusterCommand::Machine { command, target } => {
             crate::machines::machine(&target.client()?, command).await
         }

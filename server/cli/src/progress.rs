@@ -38,6 +38,13 @@ impl Progress {
         self.shown = text;
     }
 
+    /// For what changes too often to write a line for each change.
+    pub(crate) fn show_live(&mut self, text: String, seconds: u64) {
+        if self.is_live {
+            self.show(text, seconds);
+        }
+    }
+
     /// Writes a line that stays.
     pub(crate) fn remark(&self, text: &str) {
         self.draw("");

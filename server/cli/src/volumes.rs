@@ -1,10 +1,15 @@
 //! `ekiden volume`: lists, copies and deletes persistent volumes through Marathon's API.
 
+mod creation;
+mod engine;
+pub(crate) mod recovery;
+mod streams;
 mod tables;
 pub(crate) mod warnings;
 mod work;
 
 use anyhow::{Context as _, Result, ensure};
+use console_data::{escape, volume_key};
 use host::text::inert;
 use http::Method;
 use model::PathId;
@@ -17,59 +22,76 @@ use wire::volumes::{
 use self::work::{Work, begin};
 use crate::Client;
 use crate::cluster::Prefer;
-use crate::flags::{Protect, VolumeCommand, VolumeFlags};
+use crate::flags::{Chosen, Format, Lasting, Protect, VolumeCommand, VolumeFlags};
 
 /// Runs the command and returns what to print.
 pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<String> {
     let cluster = target.target.cluster(Prefer::Settings, target.http_port)?;
     let client = &cluster.marathon();
-    let call = async |method, which: &str, action: &str| {
-        let volume = find(client, which).await?;
-        client.call(method, &format!("{PATH}/{}{action}", volume.id), Vec::new()).await
-    };
     match command {
-        VolumeCommand::List { which: Some(id), format } if !id.starts_with('/') => {
-            let volume = find(client, &id).await?;
-            let Snapshots { snapshots } =
-                client.get(&format!("{PATH}/{}/snapshots", volume.id)).await?;
-            format.show(&snapshots, |it| tables::snapshots(it) + &tables::problems(&volume))
+        VolumeCommand::Create { path, disk } => {
+            check_host(&cluster.masters(), disk.host.as_deref()).await?;
+            Ok(tables::volumes(&[creation::ensure(client, &path, disk).await?]))
         }
-        VolumeCommand::List { which, format } => {
-            format.show(list(client, which.as_deref()).await?.as_slice(), tables::volumes)
+        VolumeCommand::Import { of, files, disk } => {
+            check_host(&cluster.masters(), disk.host.as_deref()).await?;
+            Box::pin(streams::import(client, &of.volume, files, disk)).await
         }
+        VolumeCommand::Export { of, files } => {
+            Box::pin(streams::export(client, &of.volume, files)).await
+        }
+        VolumeCommand::List { which, format } => show(client, which.as_deref(), format).await,
         VolumeCommand::Snapshot { of, new_repository } => {
             begin(client, &of, Work::Snapshot { new_repository }).await
         }
         VolumeCommand::Verify(of) => begin(client, &of, Work::Verify).await,
         VolumeCommand::Give { volume, app, replace } => give(client, &volume, &app, replace).await,
         VolumeCommand::Accept(it) => {
-            call(Method::POST, &it.volume, "/accept").await?;
+            call_each(client, &it.volume, "/accept").await?;
             Ok("The instance goes on with this data.\n".to_owned())
         }
         VolumeCommand::Wipe(it) => {
-            call(Method::POST, &it.volume, "/wipe").await?;
-            Ok("The instance is replaced. `ekiden volume list` shows for how long its volumes are kept.\n".to_owned())
+            call_each(client, &it.volume, "/wipe").await?;
+            Ok("Empty volumes take their place. `ekiden volume list` shows for how long the data is kept.\n".to_owned())
         }
-        VolumeCommand::Restore { of, snapshot, app, host, machine_is_off } => {
+        VolumeCommand::Restore { volume: None, yes, .. } => {
+            Box::pin(recovery::restore_all(client, yes)).await
+        }
+        VolumeCommand::Restore {
+            volume: Some(volume),
+            no_wait,
+            snapshot,
+            app,
+            to,
+            together,
+            host,
+            machine_is_off,
+            ..
+        } => {
             check_host(&cluster.masters(), host.as_deref()).await?;
-            let restore =
-                Restore { snapshot, app: app.map(|it| it.to_string()), host, machine_is_off };
-            begin(client, &of, Work::Restore(restore)).await
+            let restore = Restore {
+                snapshot,
+                app: app.map(|it| it.to_string()),
+                to: to.map(|it| it.to_string()),
+                together,
+                host,
+                machine_is_off,
+            };
+            begin(client, &Lasting { chosen: Chosen { volume }, no_wait }, Work::Restore(restore))
+                .await
         }
         VolumeCommand::Move { of, host } => {
             check_host(&cluster.masters(), host.as_deref()).await?;
             begin(client, &of, Work::Move(Move { host })).await
         }
         VolumeCommand::Cancel(it) => {
-            call(Method::POST, &it.volume, "/cancel").await.map(|_| "Cancelled.\n".to_owned())
+            call_each(client, &it.volume, "/cancel").await.map(|()| "Cancelled.\n".to_owned())
         }
-        VolumeCommand::Remove(it) => {
-            call(Method::DELETE, &it.volume, "").await?;
-            Ok("The volume is deleted as soon as its agent offers it.\n".to_owned())
-        }
+        VolumeCommand::Remove(it) => remove(client, &it.volume).await,
         VolumeCommand::Protect(change) => protect(client, change).await,
         VolumeCommand::Key { of, format } => {
-            let key = serde_json::from_slice(&call(Method::POST, &of.volume, "/key").await?)?;
+            let path = url(&find(client, &of.volume).await?, "/key");
+            let key = serde_json::from_slice(&client.call(Method::POST, &path, Vec::new()).await?)?;
             format.show(&key, |Key { repository, password }| {
                 format!("repository  {repository}\npassword    {password}\n")
             })
@@ -100,47 +122,142 @@ async fn find(client: &Client, which: &str) -> Result<Volume> {
     choose(list(client, None).await?, which)
 }
 
-/// One volume of the instance that `which` names.
-fn choose(mut all: Vec<Volume>, which: &str) -> Result<Volume> {
-    let is_app = which.starts_with('/');
-    all.retain(|it| {
-        if is_app {
-            it.app == which && it.state.is_held()
+fn url(volume: &Volume, action: &str) -> String {
+    url_of(volume_key(volume)) + action
+}
+
+fn url_of(key: &str) -> String {
+    format!("{PATH}/{}", escape(key).replace('/', "%2F"))
+}
+
+async fn show(client: &Client, which: Option<&str>, format: Format) -> Result<String> {
+    let all = list(client, None).await?;
+    let Some(which) = which else { return format.show(all.as_slice(), tables::volumes) };
+    if which.starts_with('/') {
+        let mut found = if PathId::parse(which).is_ok() {
+            list(client, Some(which)).await?
         } else {
-            !which.is_empty() && it.id.starts_with(which)
-        }
-    });
+            Vec::new()
+        };
+        let others = all.into_iter().filter(|it| {
+            it.path.as_deref() == Some(which) && found.iter().all(|known| known.id != it.id)
+        });
+        found.extend(Vec::from_iter(others));
+        return format.show(found.as_slice(), tables::volumes);
+    }
+    let volume = choose(all, which)?;
+    let Snapshots { snapshots } = client.get(&url(&volume, "/snapshots")).await?;
+    format.show(&snapshots, |it| tables::snapshots(it) + &tables::problems(&volume))
+}
+
+/// Succeeds if the action applies to any of the volumes that `which` names.
+async fn call_each(client: &Client, which: &str, action: &str) -> Result<()> {
+    let mut outcomes = Vec::new();
+    for volume in choose_all(list(client, None).await?, which)? {
+        outcomes.push(client.call(Method::POST, &url(&volume, action), Vec::new()).await.map(drop));
+    }
+    outcomes.into_iter().reduce(Result::or).unwrap_or(Ok(()))
+}
+
+async fn remove(client: &Client, which: &str) -> Result<String> {
+    let volume = find(client, which).await?;
+    client.call(Method::DELETE, &url(&volume, ""), Vec::new()).await?;
+    let kept = list(client, None).await?.into_iter().find(|it| it.id == volume.id);
+    Ok(match (volume.path.filter(|_| volume.state.is_held()), kept) {
+        (Some(path), _) if volume.id.is_empty() => format!("{path} is deleted. It had no data.\n"),
+        (Some(path), Some(it)) => format!(
+            "{path} is deleted, and its data is {}.\n`ekiden volume give {id:.8} {path}` brings it back, and `ekiden volume remove {id:.8}` frees its disk now.\n",
+            tables::state(&it),
+            id = it.id
+        ),
+        _ => "The volume is deleted as soon as its agent offers it.\n".to_owned(),
+    })
+}
+
+/// The present data of the named volume `path`.
+fn named<'a>(all: &'a [Volume], path: &str) -> Option<&'a Volume> {
+    all.iter().find(|it| it.path.as_deref() == Some(path) && it.state.is_held())
+}
+
+fn unknown(which: &str) -> String {
     let shown = inert(which);
-    let first = all.first().with_context(|| match is_app {
-        true => format!("there is no app `{shown}` with a volume; `ekiden volume list` shows the ids of all, the kept ones too"),
-        false => format!("no volume's id begins with `{shown}`; `ekiden volume list` shows them, and an app's id begins with `/`"),
-    })?;
-    let is_one = all.iter().all(|it| it.instance == first.instance);
+    match which.starts_with('/') {
+        true => format!(
+            "there is no volume `{shown}`, and no app `{shown}` with a volume; `ekiden volume list` shows the ids of all, the kept ones too"
+        ),
+        false => format!(
+            "no volume's id begins with `{shown}`; `ekiden volume list` shows them, and a path or an app's id begins with `/`"
+        ),
+    }
+}
+
+/// One volume of the instance that `which` names, or each named volume of an app. A path goes before an app's id.
+fn choose_all(mut all: Vec<Volume>, which: &str) -> Result<Vec<Volume>> {
+    if let Some(volume) = named(&all, which) {
+        return Ok(vec![volume.clone()]);
+    }
+    let is_app = which.starts_with('/');
+    all.retain(|it| match it.path {
+        _ if !is_app => !which.is_empty() && it.id.starts_with(which),
+        Some(_) => it.mounted_by.iter().any(|it| it == which),
+        None => it.app == which && it.state.is_held(),
+    });
+    let first = all.first().with_context(|| unknown(which))?;
+    if !is_app || first.path.is_none() {
+        ensure!(
+            all.iter().all(|it| it.instance == first.instance),
+            "`{}` fits the volumes of several instances; name one by its id\n{}",
+            inert(which),
+            tables::volumes(&all).trim_end()
+        );
+        all.truncate(1);
+    }
+    Ok(all)
+}
+
+fn choose(all: Vec<Volume>, which: &str) -> Result<Volume> {
+    let mut all = choose_all(all, which)?;
     ensure!(
-        is_one,
-        "`{shown}` fits the volumes of several instances; name one by its id\n{}",
+        all.len() == 1,
+        "`{}` mounts several volumes; name one by its path\n{}",
+        inert(which),
         tables::volumes(&all).trim_end()
     );
     Ok(all.swap_remove(0))
 }
 
-async fn give(
-    client: &Client,
-    volume: &str,
-    app: &PathId,
-    replace: Option<String>,
-) -> Result<String> {
+async fn give(client: &Client, volume: &str, app: &str, replace: Option<String>) -> Result<String> {
     let all = list(client, None).await?;
     let replace = replace.map(|it| choose(all.clone(), &it)).transpose()?.map(|it| it.id);
-    let path = format!("{PATH}/{}/give", choose(all, volume)?.id);
-    client.send(Method::POST, &path, &Give { app: app.to_string(), replace }).await?;
-    Ok(tables::volumes(&list(client, Some(app.as_str())).await?))
+    let given = choose(all, volume)?;
+    client
+        .send(Method::POST, &url(&given, "/give"), &Give { app: app.to_owned(), replace })
+        .await?;
+    let mut all = list(client, None).await?;
+    if let Some(own) = all.iter().find(|it| it.id == given.id)
+        && let Some(other) = all.iter().find(|it| work::is_beside(it, own) && it.agent != own.agent)
+    {
+        crate::output::warn(&format!(
+            "what mounts this volume waits, because its volume `{}` is on another agent; run `ekiden volume move {:.8} --host {}`",
+            other.name, own.id, other.host
+        ));
+    }
+    let owner = all.iter().find(|it| it.id == given.id).map(|it| (it.app.clone(), it.path.clone()));
+    all.retain(|it| Some((it.app.clone(), it.path.clone())) == owner);
+    Ok(tables::volumes(&all))
 }
 
 async fn protect(client: &Client, change: Protect) -> Result<String> {
-    let path = change
-        .app
-        .map_or_else(|| DEFAULT_PROTECTION_PATH.to_owned(), |it| format!("{PROTECTION_PATH}{it}"));
+    let path = match &change.app {
+        None => DEFAULT_PROTECTION_PATH.to_owned(),
+        Some(which) => match named(&list(client, None).await?, which) {
+            Some(volume) => url(volume, "/protection"),
+            None => format!(
+                "{PROTECTION_PATH}{}",
+                PathId::parse(which).ok().with_context(|| unknown(which))?
+            ),
+        },
+    };
     let old: Protection = client.get(&path).await?;
     let new = Protection {
         every_seconds: change.every.map_or(old.every_seconds, |it| it.0),
@@ -152,7 +269,13 @@ async fn protect(client: &Client, change: Protect) -> Result<String> {
         restore_after_seconds: change.restore_after.map_or(old.restore_after_seconds, |it| it.0),
         max_loss_seconds: change.max_loss.map_or(old.max_loss_seconds, |it| it.0),
     };
-    if new != old {
+    // The volumes of one app may differ, so what the first has says nothing of the others.
+    let switches = [change.offsite, change.move_on_drain, change.restore_on_loss];
+    let times = [change.every, change.restore_after, change.max_loss];
+    if switches.iter().any(Option::is_some)
+        || times.iter().any(Option::is_some)
+        || change.copies.or(change.max_pause).is_some()
+    {
         check_protection(&new)?;
         client.send(Method::PUT, &path, &new).await?;
     }
@@ -187,7 +310,7 @@ mod tests {
             ("/two", "several"),
             ("", "no volume"),
             ("db", "`/`"),
-            ("/d", "no app"),
+            ("/d", "no volume"),
         ] {
             assert!(chosen(which).unwrap_err().contains(problem), "{which}");
         }

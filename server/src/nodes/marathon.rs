@@ -74,7 +74,8 @@ pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {
         zookeeper: ZooKeeper::new(url, &process.tracker),
         state_id: node.cluster().id(),
     });
-    let seal = super::encryption_key::seal(None, &process_flags.work_dir, true);
+    let secret = super::encryption_key::secret(None, &process_flags.work_dir, true);
+    let seal = secret.as_deref().map(net::certificate::seal::Seal::new);
     let config = MarathonConfig { leading_master: Some(leading_master), latch, seal, ..config };
     let parts = Parts::start(&node, &process, &process_flags.work_dir, HISTORY, None, consoles)
         .guarding(&ports, std::iter::repeat(rules))?;

@@ -7,10 +7,12 @@ use std::path::PathBuf;
 
 use host::address::{Server, ZkUrl, authority};
 use marathon_service::MarathonConfig;
+use net::certificate::seal::Seal;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tracing::warn;
 use web::auth::Rules;
+use web::offsite::Offsite;
 use web::{Access, listen};
 
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
@@ -55,8 +57,13 @@ pub(crate) async fn master(
     };
 
     let is_alone = !topology.has_several() && !flags.join;
-    let seal = super::encryption_key::seal(secret.as_deref(), &flags.work_dir, is_alone);
-    let config = MarathonConfig { seal, ..config };
+    let key = super::encryption_key::secret(secret.as_deref(), &flags.work_dir, is_alone);
+    let offsite = Offsite::new(&node, key.clone(), &flags.work_dir);
+    let config = MarathonConfig {
+        seal: key.as_deref().map(Seal::new),
+        offsite: Some(offsite.clone()),
+        ..config
+    };
     let process = Process::new(follow_stdin);
     if let Some((limits, place)) = client_port {
         zookeeper::start(&node, limits, place, &process.tracker, process.stop.clone())?;
@@ -69,6 +76,7 @@ pub(crate) async fn master(
     let marathon_rules = Rules { acls: rules.acls.clone(), ..marathon.rules() };
     let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles)
         .with_machines(register::config(&settings, address.ip, secret.clone(), ssl_dir), flags)
+        .with_offsite(offsite)
         .guarding(&ports, iter::once(rules.clone()).chain(iter::repeat(marathon_rules)))?;
     let trusts_deployers = config.core.trusts_deployers;
     let mut routers = vec![parts.mesos_router(flags, &address, secret, rules, trusts_deployers)];

@@ -67,6 +67,8 @@ pub(super) struct Parts<'a> {
     accounts: Accounts,
     /// `None` for a Marathon that runs alone.
     machines: Option<Machines>,
+    /// The routes of the off-site repository.
+    offsite: Router,
     consumers: Consumers,
     masters: Masters,
     /// The authentication gate for each port, in port order.
@@ -111,6 +113,7 @@ impl<'a> Parts<'a> {
             ports,
             accounts,
             machines: None,
+            offsite: Router::new(),
             consumers,
             masters,
             node,
@@ -136,6 +139,13 @@ impl<'a> Parts<'a> {
             machines: Some(machines),
             ..self
         }
+    }
+
+    /// Makes the Mesos leader send backups off site.
+    pub(super) fn with_offsite(self, offsite: web::offsite::Offsite) -> Self {
+        let routes = offsite.routes();
+        self.process.spawn(offsite.run(marathon_service::offsite_repositories));
+        Self { offsite: routes, ..self }
     }
 
     fn manage_machines(&self, master: &master_service::MasterHandle) -> Router {
@@ -283,6 +293,7 @@ impl<'a> Parts<'a> {
             .manage_accounts(Election::Mesos)
             .merge(self.manage_consumers(Election::Mesos))
             .merge(self.manage_machines(&service.handle))
+            .merge(self.offsite.clone())
             .merge(auth::session_routes(self.accounts.clone(), Election::Mesos));
         service
             .router

@@ -21,6 +21,7 @@ use web::machines::Machines;
 use wire::machines::{Admission, Application, NewToken, Scope, Service};
 
 use super::machine::Machine;
+use super::origin::Origin;
 use super::settings::CLUSTER_SECRET;
 use crate::nodes::register;
 
@@ -33,22 +34,31 @@ pub(super) struct Founded {
     pub(super) cluster: String,
     pub(super) authority: Fingerprint,
     pub(super) admission: Admission,
-    pub(super) password: String,
+    /// `None` if a backup has brought the accounts.
+    pub(super) password: Option<String>,
     /// The lines that join a master and an agent.
     pub(super) lines: [String; 2],
 }
 
-pub(super) async fn found(machine: &Machine, application: &Application) -> Result<Founded> {
+pub(super) async fn found(
+    machine: &Machine,
+    application: &Application,
+    origin: Option<&Origin>,
+) -> Result<Founded> {
     let settings = machine.master()?.flags;
     let (flags, folder) = (&settings.mesos, machine.node(Service::Master).path().to_owned());
     host::private::master_folder(&flags.work_dir)?;
-    let secret = Arc::new(ClusterSecret::read_or_create(&flags.work_dir.join(CLUSTER_SECRET))?);
     let authority = Authority::open(&folder, Clock.wall())?.fingerprint();
     let config = Config {
         address: SocketAddr::new(application.address, flags.peer_port).to_string(),
         timing: Timing { election_timeout: flags.election_timeout.0 },
         ..Config::new(NodeId(1), &flags.work_dir, || Clock.wall())
     };
+    let has_accounts = match origin {
+        Some(origin) => Box::pin(origin.restore(&flags.work_dir, &config)).await?,
+        None => false,
+    };
+    let secret = Arc::new(ClusterSecret::read_or_create(&flags.work_dir.join(CLUSTER_SECRET))?);
     let node = tokio::time::timeout(TIMEOUT, Box::pin(Node::start(config))).await.ok();
     let node = node.with_context(|| {
         format!("cannot write to {}; make room on its disk", flags.work_dir.display())
@@ -61,7 +71,7 @@ pub(super) async fn found(machine: &Machine, application: &Application) -> Resul
     );
     let founded = tokio::select! {
         error = Box::pin(lead(&node)) => Err(error),
-        founded = Box::pin(write_records(&registrar, &machines, application, authority)) => founded,
+        founded = Box::pin(write_records(&registrar, &machines, application, authority, has_accounts)) => founded,
     };
     Box::pin(node.shutdown()).await;
     founded
@@ -82,6 +92,7 @@ async fn write_records(
     machines: &Machines,
     application: &Application,
     authority: Fingerprint,
+    has_accounts: bool,
 ) -> Result<Founded> {
     let caller = Caller { identity: Identity::Cluster, acls: None };
     let line = async |scope| {
@@ -96,10 +107,18 @@ async fn write_records(
         role: "operator".to_owned(),
         groups: Vec::new(),
     };
-    as_leader(async || Ok(registrar.add(&caller, user()).await?)).await?;
+    if !has_accounts {
+        as_leader(async || Ok(registrar.add(&caller, user()).await?)).await?;
+    }
     let admission = as_leader(|| machines.admit_founder(application)).await?;
     let cluster = machines.cluster_name().map_err(|error| anyhow!(error.message))?;
-    Ok(Founded { cluster, authority, admission, password, lines })
+    Ok(Founded {
+        cluster,
+        authority,
+        admission,
+        password: (!has_accounts).then_some(password),
+        lines,
+    })
 }
 
 async fn as_leader<T>(change: impl AsyncFn() -> Result<T, ApiError>) -> Result<T> {

@@ -15,11 +15,12 @@ use super::founding::{self, Founded, USER};
 use super::install::{self, Newcomer};
 use super::journal::Journal;
 use super::machine::Machine;
+use super::origin::OriginFlags;
 use super::settings::Files;
 use super::units::Units;
 use super::{Wishes, address, checks, join, leave, listed, print};
 
-pub(super) async fn run(machine: &Machine, wishes: &Wishes) -> Result<()> {
+pub(super) async fn run(machine: &Machine, wishes: &Wishes, origin: &OriginFlags) -> Result<()> {
     let (wanted, units) = (wishes.services(true)?, Units::of(machine).await);
     if let Some(journal) = Journal::read(machine)? {
         ensure!(
@@ -27,6 +28,10 @@ pub(super) async fn run(machine: &Machine, wishes: &Wishes) -> Result<()> {
             "this machine has joined a cluster; run `ekiden leave` before it founds its own"
         );
         if machine.joined().contains(&Service::Master) {
+            ensure!(
+                origin.from.is_none(),
+                "this machine has a cluster already; `ekiden init` starts that, and `ekiden leave --force` makes way for a restored one"
+            );
             return Box::pin(again(machine, &journal, &wanted, wishes)).await;
         }
         // An earlier attempt was interrupted before it showed the password.
@@ -39,18 +44,25 @@ pub(super) async fn run(machine: &Machine, wishes: &Wishes) -> Result<()> {
     checks::machine(machine, &plan, false)?;
     checks::own_ports(machine, &plan)?;
     checks::engine(machine, &mut plan).await?;
+    let origin = origin.fetch().await?;
 
     let mut journal = Journal::new(address);
     journal.is_founder = true;
     journal.write(machine, &Files::new())?;
     let newcomer = Newcomer::new(plan)?;
     let Founded { cluster, authority, admission, password, lines: [master, agent] } =
-        Box::pin(founding::found(machine, &newcomer.application(Vec::new()))).await?;
+        Box::pin(founding::found(machine, &newcomer.application(Vec::new()), origin.as_ref()))
+            .await?;
     (journal.cluster, journal.authority) = (cluster, Some(authority));
     newcomer.install(machine, &mut journal, &admission).await?;
     // The password comes before the start, so that it is not lost if the start fails.
-    let account = format!(
-        "  user                  {USER}\n  password              {password}   (shown only now)\n"
+    let account = password.map_or_else(
+        || "  users and passwords   as in the backup\n".to_owned(),
+        |it| {
+            format!(
+                "  user                  {USER}\n  password              {it}   (shown only now)\n"
+            )
+        },
     );
     print(format_args!(
         "This machine has founded a cluster, as: {}.\n\n{}",
@@ -60,6 +72,14 @@ pub(super) async fn run(machine: &Machine, wishes: &Wishes) -> Result<()> {
     print(format_args!(
         "For 24 hours, these lines add machines. Three masters survive the loss of one.\n\n  {master}\n  {agent}\n"
     ));
+    if let Some(origin) = origin {
+        print(format_args!(
+            "The cluster has the state of {}. It is a rehearsal: it runs no job, and only reads the repository.\n\n  \
+             ekiden volume restore --all    once the agents have joined\n  \
+             ekiden offsite confirm         only if the old cluster is gone\n",
+            origin.backup.made_at
+        ));
+    }
     units.start().await?;
     units.print_lines().await
 }

@@ -1,9 +1,9 @@
 //! Lists persistent volumes, and builds the changes that their forms ask for.
 
-use console_data::{VolumeList, VolumesQuery};
+use console_data::{VolumeList, VolumesQuery, escape};
 use kit::api::Pending;
 use kit::boot::Lang;
-use wire::volumes::{Give, Move, PATH, PROTECTION_PATH, Protection, Restore};
+use wire::volumes::{Create, Give, Move, PATH, Protection, Restore};
 
 use super::Change;
 use super::batch::is_id;
@@ -30,9 +30,13 @@ pub const CANCEL: &str = "cancel-transfer";
 pub const VERIFY: &str = "verify-volume";
 /// Of the dialog and form that let an instance go on with older data.
 pub const ACCEPT: &str = "accept-volume";
+/// Of those that create a named volume, or let it grow.
+pub const CREATE: &str = "create-volume";
+/// Of those that end a named volume.
+pub const REMOVE: &str = "remove-volume";
 /// All forms that [`change`] reads.
-pub const FORMS: [&str; 10] =
-    [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, SNAPSHOT, CANCEL, VERIFY, ACCEPT];
+pub const FORMS: [&str; 12] =
+    [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, SNAPSHOT, CANCEL, VERIFY, ACCEPT, CREATE, REMOVE];
 
 /// What happens to a volume. It is complete, so that the start page needs no code to put it together.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,6 +69,9 @@ type Field<'a> = &'a dyn Fn(&str) -> String;
 pub fn change(lang: Lang, action: &str, field: Field<'_>) -> Result<Change, &'static str> {
     let (words, copy) = (VolumeWords::of(lang), CopyWords::of(lang));
     let (id, typed) = (field("volume"), field("typed"));
+    if matches!(action, CREATE | REMOVE) {
+        return Ok(Change::Volume { id, step: by_path(words, action, field)? });
+    }
     // It goes into a URL.
     if id.is_empty() || !id.chars().all(|c| c.is_ascii_hexdigit() || c == '-') {
         return Err(words.gone);
@@ -84,7 +91,7 @@ pub fn change(lang: Lang, action: &str, field: Field<'_>) -> Result<Change, &'st
         RESTORE => (post("restore", json(&restore(copy, field)?)), copy.restoring.to_owned()),
         MOVE => (post("move", json(&Move { host: host(field) })), copy.moving.to_owned()),
         PROTECT => {
-            let path = PROTECTION_PATH.to_owned() + &app(&field("subject")).ok_or(copy.bad_app)?;
+            let path = format!("{PATH}/{id}/protection");
             (("PUT", path, json(&protection(copy, field)?)), copy.protected.to_owned())
         }
         SNAPSHOT => (post("snapshots", None), copy.taking.to_owned()),
@@ -94,6 +101,20 @@ pub fn change(lang: Lang, action: &str, field: Field<'_>) -> Result<Change, &'st
         _ => return Err(words.gone),
     };
     Ok(Change::Volume { id, step: Step { request, done } })
+}
+
+/// These name the volume by its path, so that a form which is sent twice cannot delete the data that is kept.
+fn by_path(words: &VolumeWords, action: &str, field: Field<'_>) -> Result<Step, &'static str> {
+    let path = format!("/{}", field("path").trim().trim_start_matches('/'));
+    let url = format!("{PATH}/{}", escape(&path).replace('/', "%2F"));
+    if action == REMOVE {
+        return Ok(Step { request: ("DELETE", url, None), done: words.removed.to_owned() });
+    }
+    let size = field("size").trim().parse().ok().filter(|it| *it > 0).ok_or(words.bad_size)?;
+    Ok(Step {
+        request: ("PUT", url, json(&Create { size, host: host(field) })),
+        done: words.creating.to_owned(),
+    })
 }
 
 fn json(body: &impl serde::Serialize) -> Option<String> {
@@ -111,12 +132,17 @@ fn host(field: Field<'_>) -> Option<String> {
 fn restore(words: &CopyWords, field: Field<'_>) -> Result<Restore, &'static str> {
     let snapshot = Some(field("snapshot").parse().map_err(|_| words.no_snapshot)?);
     let is_in_place = field("place") == "own";
-    let app = if is_in_place { None } else { Some(app(&field("into")).ok_or(words.bad_app)?) };
+    let to = (field("place") == "name").then(|| field("into").trim().to_owned());
+    let app = if is_in_place || to.is_some() {
+        None
+    } else {
+        Some(app(&field("into")).ok_or(words.bad_app)?)
+    };
     let machine_is_off = is_in_place && field("machine_is_off") == "true";
     if is_in_place && field("may_run") == "true" && !machine_is_off {
         return Err(words.confirm_off);
     }
-    Ok(Restore { snapshot, app, host: host(field), machine_is_off })
+    Ok(Restore { snapshot, app, to, together: false, host: host(field), machine_is_off })
 }
 
 fn protection(words: &CopyWords, field: Field<'_>) -> Result<Protection, &'static str> {
@@ -166,6 +192,16 @@ mod tests {
     }
 
     #[test]
+    fn a_named_volume_is_created_and_removed_by_its_path() {
+        assert_eq!(
+            request(CREATE, "path=shop/a%3Fb&size=64").unwrap(),
+            r#"PUT /%2Fshop%2Fa%3Fb {"size":64}"#
+        );
+        assert_eq!(request(REMOVE, "path=/shop/data").unwrap(), "DELETE /%2Fshop%2Fdata ");
+        assert_eq!(request(CREATE, "path=/a&size=1G"), Err(VolumeWords::of(Lang::En).bad_size));
+    }
+
+    #[test]
     fn only_a_restore_in_place_needs_the_word_that_the_machine_is_off() {
         let restore = |form| request(RESTORE, &format!("snapshot=5&may_run=true&{form}"));
         assert_eq!(restore("place=own"), Err(CopyWords::of(Lang::En).confirm_off));
@@ -183,13 +219,12 @@ mod tests {
     #[test]
     fn a_schedule_is_checked_before_it_is_sent() {
         let words = CopyWords::of(Lang::En);
-        let protect = |form| request(PROTECT, &format!("{form}&subject=/db&copies=1&pause=10"));
+        let protect = |form| request(PROTECT, &format!("{form}&copies=1&pause=10"));
         assert_eq!(protect("copies=0"), Err(words.needs_place));
         assert_eq!(protect("restore_on_loss=true"), Err(words.needs_schedule));
         assert_eq!(protect("pause=0"), Err(words.bad_pause));
-        assert_eq!(protect("subject=/../x"), Err(words.bad_app));
         let sent = protect("every=60&move_on_drain=true").unwrap();
-        let body = sent.strip_prefix("PUT /ekiden/v1/protection/db ").unwrap();
+        let body = sent.strip_prefix("PUT /ab-1/protection ").unwrap();
         let expected =
             Protection { every_seconds: Some(60), move_on_drain: true, ..Protection::default() };
         assert_eq!(serde_json::from_str::<Protection>(body).unwrap(), expected);

@@ -17,12 +17,11 @@ pub fn fixed(definition: &Definition, fix: &Fix) -> Option<Definition> {
 fn fixed_pod(mut pod: Value, fix: &Fix) -> Option<Value> {
     match fix {
         Fix::Grow { volume, to } => {
-            let volume = pod
-                .get_mut("volumes")?
-                .as_array_mut()?
-                .iter_mut()
-                .find(|it| it["name"] == **volume)?;
-            *volume.pointer_mut("/persistent/size")? = (*to).into();
+            let volume =
+                pod.get_mut("volumes")?.as_array_mut()?.iter_mut().find(|it| {
+                    it["name"] == **volume || it["host"] == format!("volume:{volume}")
+                })?;
+            volume["persistent"]["size"] = (*to).into();
         }
         Fix::Pin { host } => {
             let all = pod.pointer_mut("/scheduling/placement/constraints")?.as_array_mut()?;
@@ -55,8 +54,10 @@ fn fixed_app(app: &App, fix: &Fix) -> Option<App> {
         }
         Fix::Grow { volume, to } => {
             let volumes = json.pointer_mut("/container/volumes")?.as_array_mut()?;
-            let volume = volumes.iter_mut().find(|it| it["containerPath"] == **volume)?;
-            *volume.pointer_mut("/persistent/size")? = (*to).into();
+            let volume = volumes.iter_mut().find(|it| {
+                it["containerPath"] == **volume || it["hostPath"] == format!("volume:{volume}")
+            })?;
+            volume["persistent"]["size"] = (*to).into();
         }
         Fix::Pin { host } => {
             let pin = ["hostname", "IS", host].map(str::to_owned).to_vec();

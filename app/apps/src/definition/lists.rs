@@ -71,6 +71,12 @@ const VOLUME: &[Column] = &[
     MODE,
 ];
 const MODE: Column = column("mode", &["mode"], Kind::Choice(&["RW", "RO"]), "RW");
+const NAMED: &[Column] = &[
+    required("name", &["hostPath"], Kind::Name),
+    column("size", &["persistent", "size"], whole(1, MAX_COUNT), ""),
+    required("containerPath", &["containerPath"], Kind::AbsolutePath),
+    MODE,
+];
 const PERSISTENT: &[Column] = &[
     required("name", &["containerPath"], Kind::Name),
     required("size", &["persistent", "size"], whole(1, MAX_COUNT)),
@@ -111,6 +117,8 @@ pub enum List {
     Checks,
     /// Persistent volumes.
     Persistent,
+    /// Volumes of the group. A row has the name without its `volume:`.
+    Named,
     /// Files and folders of the agent.
     Volumes,
     /// Volumes of Docker's drivers.
@@ -125,7 +133,7 @@ pub enum List {
 
 impl List {
     /// All lists, in the order of the enum.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Parameters,
         Self::Mappings,
         Self::Definitions,
@@ -133,6 +141,7 @@ impl List {
         Self::Labels,
         Self::Checks,
         Self::Persistent,
+        Self::Named,
         Self::Volumes,
         Self::External,
         Self::Files,
@@ -150,6 +159,7 @@ impl List {
             Self::Labels => "labels",
             Self::Checks => "healthChecks",
             Self::Persistent => "localVolumes",
+            Self::Named => "namedVolumes",
             Self::Volumes => "containerVolumes",
             Self::External => "externalVolumes",
             Self::Files => "configFiles",
@@ -165,6 +175,7 @@ impl List {
             Self::Definitions => DEFINITION,
             Self::Checks => CHECK,
             Self::Persistent => PERSISTENT,
+            Self::Named => NAMED,
             Self::Volumes => VOLUME,
             Self::External => EXTERNAL,
             Self::Files => CONFIG_FILE,
@@ -182,7 +193,9 @@ impl List {
             Self::Env => &["env"],
             Self::Labels => &["labels"],
             Self::Checks => &["healthChecks"],
-            Self::Persistent | Self::Volumes | Self::External => &["container", "volumes"],
+            Self::Persistent | Self::Named | Self::Volumes | Self::External => {
+                &["container", "volumes"]
+            }
             Self::Files => &["configFiles"],
             Self::Fetch => &["fetch"],
             Self::Secrets => &["secrets"],
@@ -201,6 +214,7 @@ impl List {
             | Self::Labels
             | Self::Checks
             | Self::Persistent
+            | Self::Named
             | Self::Volumes
             | Self::External
             | Self::Files
@@ -335,7 +349,9 @@ impl List {
             let changed = match value {
                 Some(value) => set(&text, column.keys, &value),
                 // Without its inner object, a volume would turn into one of another kind.
-                None if volumes::LISTS.contains(&self) => remove(&text, column.keys),
+                None if self != Self::Named && volumes::LISTS.contains(&self) => {
+                    remove(&text, column.keys)
+                }
                 None => remove(&text, &column.keys[..1]),
             };
             text = changed.unwrap_or(text);

@@ -1,4 +1,4 @@
-//! The volumes section of the app form: three lists that share one array in the JSON.
+//! The volumes section of the app form: four lists that share one array in the JSON.
 //!
 //! A persistent volume can only be in the sandbox. To be at an absolute path too, it needs an *alias*: a second volume
 //! whose `hostPath` is its name. The form shows both as one row.
@@ -10,7 +10,8 @@ use super::lists::List;
 use super::secrets::{self, Declared};
 use crate::json::value_at;
 
-pub(super) const LISTS: [List; 3] = [List::Persistent, List::Volumes, List::External];
+pub(super) const LISTS: [List; 4] = [List::Persistent, List::Volumes, List::External, List::Named];
+const NAMED: &str = "volume:";
 /// The column of a persistent volume that has the path of its alias.
 pub(super) const ALIAS: usize = 2;
 
@@ -44,18 +45,25 @@ fn alias_of(raw: &str, all: &[Entry]) -> Option<usize> {
     all.iter().position(|it| it.value["hostPath"] == name && it.value["mode"] == "RW")
 }
 
+fn name_in(entry: &Entry) -> Option<&str> {
+    entry.value["hostPath"].as_str()?.strip_prefix(NAMED).filter(|it| !it.contains('/'))
+}
+
 pub(super) fn rows(list: List, all: &[Entry]) -> Vec<Row> {
     let list_of =
         |it: &Entry| match (it.value["persistent"].is_null(), it.value["external"].is_null()) {
+            _ if name_in(it).is_some() => List::Named,
             (false, _) => List::Persistent,
             (true, false) => List::External,
             (true, true) => List::Volumes,
         };
     let persistent = all.iter().filter(|it| list_of(it) == List::Persistent);
     let aliases: Vec<_> = persistent.filter_map(|it| alias_of(&it.raw, all)).collect();
-    let row = |(_, Entry { raw, .. }): (usize, &Entry)| {
+    let row = |(_, entry @ Entry { raw, .. }): (usize, &Entry)| {
         let mut cells = list.cells(raw);
-        if list == List::Persistent {
+        if let Some(name) = name_in(entry) {
+            cells[0] = name.to_owned();
+        } else if list == List::Persistent {
             let path = alias_of(raw, all).and_then(|at| all[at].value["containerPath"].as_str());
             cells[ALIAS] = path.unwrap_or_default().to_owned();
         }
@@ -76,7 +84,9 @@ pub(super) fn write<'a>(
     let mut all = Vec::new();
     for (list, row) in rows {
         let at = before.iter().position(|it| Some(&it.raw) == row.raw.as_ref());
-        all.push((at, Place::Cell(list, row.key, 0), list.row_text(row)));
+        let mut written = row.clone();
+        written.cells[0].insert_str(0, if list == List::Named { NAMED } else { "" });
+        all.push((at, Place::Cell(list, row.key, 0), list.row_text(&written)));
         if list == List::Persistent && !row.cells[ALIAS].is_empty() {
             let alias =
                 json!({"containerPath": row.cells[ALIAS], "hostPath": row.cells[0], "mode": "RW"});
@@ -110,11 +120,13 @@ mod tests {
         let mut form = Form::read("{}").unwrap();
         let key = add(&mut form, List::Persistent, &["data", "64", "/var/lib/db"]);
         add(&mut form, List::External, &["media", "rexray", "/srv"]);
+        add(&mut form, List::Named, &["logs", "8", "/logs"]);
         let text = form.write("{}");
         let expected = json!([
             {"containerPath": "data", "mode": "RW", "persistent": {"size": 64}},
             {"containerPath": "/var/lib/db", "hostPath": "data", "mode": "RW"},
             {"containerPath": "/srv", "mode": "RW", "external": {"name": "media", "provider": "dvdi", "options": {"dvdi/driver": "rexray"}}},
+            {"containerPath": "/logs", "mode": "RW", "hostPath": "volume:logs", "persistent": {"size": 8}},
         ]);
         assert_eq!(volumes(&text), expected);
         for (path, column) in
@@ -126,7 +138,7 @@ mod tests {
             );
         }
         let again = Form::read(&text).unwrap();
-        assert_eq!(LISTS.map(|list| again.keys(list).len()), [1, 0, 1]);
+        assert_eq!(LISTS.map(|list| again.keys(list).len()), [1, 0, 1, 1]);
         assert_eq!(again.write(&text), text);
     }
 

@@ -80,7 +80,6 @@ fn item(it: &Item, plan: &Plan) -> AnyView {
     let (words, lang) = (ComposeWords::here(), Boot::here().lang);
     let (icon, role) = match &it.role {
         Role::App => ("app", None),
-        Role::Holder => ("volume", Some(words.holder.to_owned())),
         Role::Step => ("task", Some(words.step.to_owned())),
         Role::OnDemand => ("task", Some(words.on_demand.to_owned())),
         Role::Scheduled(cron) => ("clock", Some(format!("{} {cron}", words.scheduled))),
@@ -100,10 +99,7 @@ fn item(it: &Item, plan: &Plan) -> AnyView {
         .map(|it| &it.outlook)
         .filter(|own| own.app == it.id);
     let hosts = Vec::from_iter(outlooks.flat_map(|it| &it.landings).map(|it| it.host.as_str()));
-    notes.extend(match &it.lender {
-        Some(lender) => Some(format!("{} {lender}", words.beside)),
-        None => (!hosts.is_empty()).then(|| format!("{} {}", words.lands, hosts.join(", "))),
-    });
+    notes.extend((!hosts.is_empty()).then(|| format!("{} {}", words.lands, hosts.join(", "))));
     view! {
         <li>
             <Icon name=icon/>

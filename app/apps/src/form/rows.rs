@@ -17,7 +17,7 @@ fn widths(list: List) -> &'static [u8] {
         List::Checks => &[4, 7, 7, 3, 3, 3, 3, 3, 3, 6, 6],
         List::Persistent => &[3, 3, 5],
         List::Volumes => &[4, 4, 3],
-        List::External => &[3, 2, 3, 3],
+        List::External | List::Named => &[3, 2, 3, 3],
         List::Files => &[11, 12],
         List::Fetch => &[5, 2, 2, 2],
         List::Secrets => &[4, 3, 4],

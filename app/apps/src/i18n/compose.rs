@@ -18,9 +18,7 @@ words! {
         secret: "Secret", "密钥";
         volume: "Volume", "卷";
         ports: "Published ports", "发布的端口";
-        beside: "Runs beside its volumes, on the agent of", "与卷在一起，所在机器同";
         lands: "Fits on", "可放在";
-        holder: "Holds the volumes of others", "为其他服务保存卷";
         step: "Job that the deployment waits for", "部署会等待的作业";
         on_demand: "Job that does not start by itself: run it under Jobs", "不会自行启动的作业，请在“作业”页面运行";
         scheduled: "Job with the schedule", "定时作业";

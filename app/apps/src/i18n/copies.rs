@@ -99,9 +99,10 @@ pub fn taken_by(lang: Lang, snapshot: &Snapshot) -> String {
 }
 
 /// "Move: copying, 64 %"
-pub fn progress(lang: Lang, transfer: &Transfer, own_app: &str) -> String {
-    let app = &transfer.app;
+pub fn progress(lang: Lang, transfer: &Transfer, volume: &Volume) -> String {
+    let (app, own_app) = (&transfer.app, volume.path.as_ref().unwrap_or(&volume.app));
     let what = match transfer.snapshot {
+        None if transfer.is_import => say!(lang, "Import", "导入"),
         None => say!(lang, "Move", "迁移"),
         Some(_) if app == own_app => say!(lang, "Restore", "恢复"),
         Some(_) => say!(lang, "Restore into {app}", "恢复到 {app}"),

@@ -87,6 +87,8 @@ pub fn request(lang: Lang, entry: &Entry) -> String {
         "RUN_JOB" => ("Run of a job", "运行作业"),
         "STOP_JOB" => ("Stop of a job", "停止作业"),
         "RESET_DELAY" => ("Reset of the delay", "重置延迟"),
+        "IMPORT_VOLUME" => ("Import into a volume", "导入卷"),
+        "EXPORT_VOLUME" => ("Export of a volume", "导出卷"),
         "WIPE_VOLUME" => ("Wipe of a volume", "弃用卷"),
         "GIVE_VOLUME" => ("Handover of a volume", "移交卷"),
         "SNAPSHOT_VOLUME" => ("Snapshot of a volume", "创建卷快照"),

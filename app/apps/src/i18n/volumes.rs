@@ -23,6 +23,23 @@ words! {
         none: "No volumes yet", "还没有卷";
         none_found: "No volume matches the filter", "没有符合筛选条件的卷";
         about: "A persistent volume keeps an instance's files through restarts and upgrades. Add one under Volumes when you create an application.", "持久卷可让实例的文件在重启和升级后依然保留。创建应用时，可在“卷”中添加。";
+        create: "Create Volume", "创建卷";
+        path: "Group and name", "分组和名称";
+        path_help: "Such as /shop/data. Applications and jobs of /shop then mount it as data.", "例如 /shop/data。/shop 中的应用和作业可按名称 data 挂载它。";
+        size: "Size (MiB)", "大小（MiB）";
+        host_help: "Leave it empty for an agent with other volumes of the group, or else with the most free disk.", "留空则选择已有该分组其他卷的节点，否则选择空闲磁盘最多的节点。";
+        bad_size: "The size must be a whole number of MiB.", "大小须为以 MiB 计的正整数。";
+        creating: "Reserving the disk.", "正在预留磁盘。";
+        grow: "Grow…", "扩大…";
+        grow_title: "Grow Volume", "扩大卷";
+        removed: "Deleted the volume. Its data is kept for now.", "已删除该卷，其数据暂时保留。";
+        unmounted: "Not mounted", "未挂载";
+        awaited: "waits for", "等待扩至";
+        idle: "Not in use", "未使用";
+        unplaced: "It gets an agent when it is needed and one has room", "需要时且有节点有空间，才会分配节点";
+        other_name: "As another volume", "恢复为另一个卷";
+        other_name_help: "The volume is created, and this one stays as it is.", "将创建新卷，当前卷保持不变。";
+        named_stay: "Named volumes stay, with their data, until you delete them under Volumes.", "命名卷及其数据会一直保留，直到您在“卷”页面将其删除。";
         wipe: "Wipe…", "弃用 Wipe…";
         wipe_title: "Wipe Volume", "弃用卷";
         give: "Give…", "交给应用…";
@@ -54,8 +71,11 @@ pub fn state(lang: Lang, name: &str) -> &'static str {
 }
 
 /// What comes next for a volume that is not in use.
-pub fn outlook(lang: Lang, state: State, is_lost: bool, now_ms: u64) -> String {
-    match state {
+pub fn outlook(lang: Lang, volume: &Volume, now_ms: u64) -> String {
+    let (is_named, is_lost) = (volume.path.is_some(), volume.copies.is_lost);
+    match volume.state {
+        _ if volume.id.is_empty() => VolumeWords::of(lang).unplaced.to_owned(),
+        State::Suspended if is_named => String::new(),
         State::InUse => String::new(),
         State::Waiting => say!(lang, "Its instance is not known to run", "其实例未在运行或已失联"),
         State::Suspended => say!(lang, "Returns when scaled up", "扩容后恢复使用"),
@@ -72,6 +92,7 @@ pub fn outlook(lang: Lang, state: State, is_lost: bool, now_ms: u64) -> String {
             // Just after a destruction, 7 days must not read as 6.
             let left = roughly(lang, left + left / 100);
             let reason = match reason {
+                Reason::Destroyed if is_named => say!(lang, "Deleted", "已删除"),
                 Reason::Destroyed => say!(lang, "Application destroyed", "应用已销毁"),
                 Reason::Wiped => say!(lang, "Wiped", "已弃用"),
                 Reason::Replaced => say!(lang, "Replaced", "已被替换"),
@@ -115,6 +136,24 @@ pub fn wipe_help(lang: Lang, keep_ms: u64) -> String {
         "Its instance ends for good. The application goes on with a suspended volume, or else with an empty one. This data is kept for {time}, and can be given back.",
         "其实例将永久结束，应用会改用已停用的卷；若没有，则使用新的空卷。这些数据会保留 {time}，期间可以交还给应用。"
     )
+}
+
+/// What wiping or deleting does to a named volume.
+pub fn end_help(lang: Lang, is_wipe: bool, keep_ms: u64) -> String {
+    let time = roughly(lang, keep_ms);
+    let empty = is_wipe.then(|| {
+        say!(
+            lang,
+            "All that mounts the volume restarts on an empty one. ",
+            "挂载该卷的应用都将使用空卷重启。"
+        )
+    });
+    empty.unwrap_or_default()
+        + &say!(
+            lang,
+            "This data is kept for {time}, and can be given back.",
+            "这些数据会保留 {time}，期间可以交还。"
+        )
 }
 
 /// What destroying apps does to their volumes.

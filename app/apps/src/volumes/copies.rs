@@ -24,7 +24,9 @@ pub(super) type Action = (&'static str, &'static str);
 pub(super) fn actions(Volume { state, copies, .. }: &Volume) -> Vec<Action> {
     let words = CopyWords::here();
     match &copies.transfer {
-        Some(transfer) if transfer.snapshot.is_some() => vec![(CANCEL, words.cancel_restore)],
+        Some(transfer) if transfer.snapshot.is_some() || transfer.is_import => {
+            vec![(CANCEL, words.cancel_restore)]
+        }
         Some(_) => vec![(CANCEL, words.cancel_move)],
         None => {
             let can_move = state.is_held() && !copies.is_lost && copies.doubt.is_none();
@@ -78,7 +80,7 @@ fn opener((kind, text): Action, class: &'static str, id: String) -> AnyView {
 }
 
 /// The agent, whether it answers, and where the data is going.
-pub(super) fn agent(Volume { app, agent, host, copies, .. }: &Volume) -> AnyView {
+pub(super) fn agent(volume @ Volume { agent, host, copies, .. }: &Volume) -> AnyView {
     let (boot, words) = (Boot::here(), CopyWords::here());
     let href = Link::to(&boot, ConsoleKind::Cluster, &format!("/agents/{}", escape(agent))).href;
     let note = match copies {
@@ -90,7 +92,7 @@ pub(super) fn agent(Volume { app, agent, host, copies, .. }: &Volume) -> AnyView
         .map(|(class, icon, text)| view! { <span class=class><Icon name=icon/>" "{text}</span> });
     let transfer = copies.transfer.as_ref();
     let to = transfer.and_then(|it| it.host.as_ref()).filter(|it| *it != host);
-    let progress = transfer.map(|it| view! { <span class="sub is-warn" data-testid="transfer"><Icon name="half"/>" "{say::progress(boot.lang, it, app)}</span> });
+    let progress = transfer.map(|it| view! { <span class="sub is-warn" data-testid="transfer"><Icon name="half"/>" "{say::progress(boot.lang, it, volume)}</span> });
     view! { <div><a href=href rel="external">{host.clone()}</a>{to.map(|it| format!(" → {it}"))}{note}{progress}</div> }.into_any()
 }
 
@@ -155,7 +157,7 @@ pub(super) fn summary(volume: &Volume) -> AnyView {
             let href = format!("{}&modal={kind}&subject={}", address(volume), volume.id);
             view! { <a href=href data-testid=kind>{text}</a> }
         });
-    let progress = copies.transfer.as_ref().map(|it| say::progress(lang, it, &volume.app));
+    let progress = copies.transfer.as_ref().map(|it| say::progress(lang, it, volume));
     view! {
         <div class="protection">
             <div class="grow"><span class="muted">{words.last_snapshot}</span>" "{age(copies)}<span class="sub">{progress}</span></div>
@@ -174,7 +176,7 @@ pub(super) fn address(volume: &Volume) -> String {
 pub(super) fn lost(volume: &Volume) -> AnyView {
     let (lang, now) = (Boot::here().lang, Now::here());
     let taken = volume.copies.latest.as_ref().map(|it| it.id.unsigned_abs());
-    let progress = volume.copies.transfer.as_ref().map(|it| say::progress(lang, it, &volume.app));
+    let progress = volume.copies.transfer.as_ref().map(|it| say::progress(lang, it, volume));
     let outlook = move || progress.clone().unwrap_or_else(|| after_loss(lang, taken, now.get()));
     let button = may_restore(volume)
         .then(|| opener((RESTORE, CopyWords::here().restore), "btn", volume.id.clone()));

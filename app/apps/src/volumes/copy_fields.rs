@@ -8,6 +8,7 @@ use kit::i18n::phrases::duration;
 use leptos::prelude::*;
 use wire::volumes::{Protection, Snapshot, Volume};
 
+use crate::i18n::AppWords;
 use crate::i18n::copies::{self as say, CopyWords};
 use crate::i18n::volumes::VolumeWords;
 
@@ -38,17 +39,39 @@ pub(super) fn restore(choice: &VolumeChoice, volume: &Volume) -> AnyView {
         let (text, help) = (say::machine_is_off(lang, &volume.host), say::two_writers(lang, &volume.host));
         view! { <div class="banner warn for-own"><input type="hidden" name="may_run" value="true"/>{tick("checkbox", ("machine_is_off", "true"), false, &text, &help)}</div> }
     });
-    let into = view! { <input class="in" id="field-into" name="into" value=(!is_held).then(|| volume.app.clone()) autocomplete="off" autocapitalize="off"/> };
+    let named = VolumeWords::of(lang);
+    let (other, text, help, label) = match volume.path {
+        Some(_) => ("name", named.other_name, named.other_name_help, named.path),
+        None => ("other", words.other_app, words.other_app_help, named.app),
+    };
+    let into = view! { <input class="in" id="field-into" name="into" value=(!is_held).then(|| volume.path.as_ref().unwrap_or(&volume.app).clone()) autocomplete="off" autocapitalize="off"/> };
     view! {
         {field("snapshot", words.snapshot, snapshot.into_any(), words.restore_loses)}
         <fieldset class="places">
             <legend>{words.restore_where}</legend>
             {in_place}
             {confirmation}
-            {tick("radio", ("place", "other"), !is_held, words.other_app, words.other_app_help)}
-            <div class="for-other">{field("into", VolumeWords::of(lang).app, into.into_any(), "")}</div>
+            {tick("radio", ("place", other), !is_held, text, help)}
+            <div class="for-other">{field("into", label, into.into_any(), "")}</div>
         </fieldset>
         {host(choice, words.restore_agent)}
+    }
+    .into_any()
+}
+
+/// The fields for a new named volume, or for the size of a `present` one.
+pub(super) fn creation(present: Option<&Volume>) -> AnyView {
+    let words = VolumeWords::here();
+    let input = |name: &'static str, value: String| {
+        view! { <input class="in" id=format!("field-{name}") name=name value=value autofocus=true autocomplete="off" autocapitalize="off"/> }.into_any()
+    };
+    let new = |name, label, help| {
+        present.is_none().then(|| field(name, label, input(name, String::new()), help))
+    };
+    view! {
+        {new("path", words.path, words.path_help)}
+        {field("size", words.size, input("size", present.map_or(1_024.0, |it| it.size).to_string()), "")}
+        {new("host", AppWords::here().agent, words.host_help)}
     }
     .into_any()
 }
@@ -69,7 +92,6 @@ pub(super) fn protection(volume: &Volume) -> AnyView {
     let pause = view! { <input class="in" id="field-pause" name="pause" inputmode="numeric" aria-describedby="help-pause" value=now.max_pause_seconds.to_string()/> };
     let check = |name, is_on, text, help: &str| tick("checkbox", (name, "true"), is_on, text, help);
     view! {
-        <input type="hidden" name="subject" value=volume.app.clone()/>
         {field("every", words.snapshots, every, "")}
         {field("copies", words.copies, copies.into_any(), "")}
         {check("offsite", now.offsite, words.keep_offsite, words.offsite_help)}

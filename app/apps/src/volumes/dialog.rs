@@ -6,7 +6,9 @@ use kit::components::{Modal, dialog_field};
 use leptos::prelude::*;
 
 use super::copy_fields;
-use crate::api::volumes::{self, ACCEPT, DELETE, GIVE, MOVE, PROTECT, RESTORE, WIPE, tag};
+use crate::api::volumes::{
+    self, ACCEPT, CREATE, DELETE, GIVE, MOVE, PROTECT, REMOVE, RESTORE, WIPE, tag,
+};
 use crate::change_form::ChangeForm;
 use crate::i18n::copies::CopyWords;
 use crate::i18n::phrases;
@@ -22,13 +24,26 @@ pub(super) fn VolumeDialogs(
     let (kind, id) = (modal.value("modal"), modal.value("subject"));
     // Live updates must neither rebuild an open dialog nor close it.
     let open = Memo::new(move |last: Option<&Option<(&str, VolumeChoice)>>| {
-        let action = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, ACCEPT]
+        let action = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, ACCEPT, CREATE, REMOVE]
             .into_iter()
             .find(|it| *it == kind.get())?;
         let shown = last.and_then(|it| Some(it.as_ref()?.1.clone()));
         Some((action, shown.into_iter().chain(subject.get()).find(|it| it.id == id.get())?))
     });
-    move || open.get().and_then(|(action, choice)| dialog(action, &choice, keep_ms.get_untracked()))
+    let is_new = Memo::new(move |_| kind.get() == CREATE && id.get().is_empty());
+    move || {
+        is_new.get().then(creation).or_else(|| {
+            open.get().and_then(|(action, choice)| dialog(action, &choice, keep_ms.get_untracked()))
+        })
+    }
+}
+
+fn creation() -> AnyView {
+    let (lang, fields) = (Boot::here().lang, copy_fields::creation(None));
+    let read = Callback::new(move |()| {
+        volumes::change(lang, CREATE, &dialog_field).map(|change| vec![change])
+    });
+    view! { <ChangeForm action=CREATE title=VolumeWords::of(lang).create read=read is_dangerous=false>{fields}</ChangeForm> }.into_any()
 }
 
 fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<AnyView> {
@@ -51,13 +66,20 @@ fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<A
         ACCEPT => (copy.accept_title, help(copy.accept_help)),
         MOVE => (copy.move_title, copy_fields::move_(choice)),
         PROTECT => (copy.protect_title, copy_fields::protection(volume)),
+        CREATE => (words.grow_title, copy_fields::creation(Some(volume))),
+        REMOVE => (words.delete_title, help(&say::end_help(lang, false, keep_ms))),
+        _ if volume.path.is_some() => (words.wipe_title, help(&say::end_help(lang, true, keep_ms))),
         _ => (words.wipe_title, help(&say::wipe_help(lang, keep_ms))),
     };
     let lines = match action {
-        PROTECT => vec![copy.protect_help.to_owned()],
+        PROTECT if volume.path.is_none() => vec![copy.protect_help.to_owned()],
         _ => choice.volumes.iter().map(|it| say::named(lang, it)).collect(),
     };
-    let (app, lines) = (volume.app.clone(), lines.into_iter().map(|it| view! { <br/>{it} }));
+    let path = volume.path.clone();
+    let (app, lines) = (
+        path.clone().unwrap_or_else(|| volume.app.clone()),
+        lines.into_iter().map(|it| view! { <br/>{it} }),
+    );
     let is_submitted = ArcStoredValue::new(false);
     on_cleanup({
         let (is_submitted, id) = (is_submitted.clone(), id.clone());
@@ -72,8 +94,9 @@ fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<A
         volumes::change(lang, action, &dialog_field).map(|change| vec![change])
     });
     let form = view! {
-        <ChangeForm action=action title=title read=read is_dangerous=matches!(action, WIPE | DELETE | RESTORE | ACCEPT)>
+        <ChangeForm action=action title=title read=read is_dangerous=matches!(action, WIPE | REMOVE | DELETE | RESTORE | ACCEPT)>
             <input type="hidden" name="volume" value=id/>
+            <input type="hidden" name="path" value=path/>
             <p class="named-volumes"><b>{app}</b>{lines.collect_view()}</p>
             {fields}
         </ChangeForm>
@@ -109,7 +132,11 @@ pub(crate) fn DataOfDestroyed(within: Vec<String>) -> impl IntoView {
         leptos::task::spawn_local(async move {
             text.try_set(match volumes::list(query).await {
                 Ok(list) => {
-                    (list.held > 0).then(|| say::after_destroy(lang, list.held, list.keep_ms))
+                    let kept =
+                        (list.held > 0).then(|| say::after_destroy(lang, list.held, list.keep_ms));
+                    let named =
+                        (list.named > 0).then(|| VolumeWords::of(lang).named_stay.to_owned());
+                    kept.into_iter().chain(named).reduce(|all, it| all + " " + &it)
                 }
                 Err(_) => Some(general.to_owned()),
             });

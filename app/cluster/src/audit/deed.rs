@@ -29,6 +29,8 @@ const ROUTES: &[(&str, &str)] = &[
     ("POST /ekiden/v1/runs*", "RUN_JOB"),
     ("DELETE /ekiden/v1/runs*", "STOP_JOB"),
     ("PUT /ekiden/v1/strategies*", "SET_STRATEGY"),
+    ("POST /ekiden/v1/volumes/*/import", "IMPORT_VOLUME"),
+    ("POST /ekiden/v1/volumes/*/export", "EXPORT_VOLUME"),
     ("POST /ekiden/v1/volumes/*/wipe", "WIPE_VOLUME"),
     ("POST /ekiden/v1/volumes/*/give", "GIVE_VOLUME"),
     ("POST /ekiden/v1/volumes/*/snapshots", "SNAPSHOT_VOLUME"),

@@ -58,6 +58,9 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("RUN_JOB", JOB, "ran", "run {}", "运行{}"),
     ("STOP_JOB", JOB, "stopped", "stop runs of {}", "停止{}的运行"),
     ("MARK_JOB_SUCCEEDED", JOB, "marked", "mark {} as succeeded", "标记{}为成功"),
+    ("CREATE_VOLUME", App, "created", "create the volume {}", "创建卷{}"),
+    ("IMPORT_VOLUME", App, "imported", "import files into a volume of {}", "向{}的卷导入文件"),
+    ("EXPORT_VOLUME", App, "exported", "export a volume of {}", "导出{}的卷"),
     ("WIPE_VOLUME", App, "wiped", "wipe a volume of {}", "弃用{}的卷"),
     ("GIVE_VOLUME", App, "handed", "hand over a volume of {}", "移交{}的卷"),
     ("DELETE_VOLUME", App, "deleted", "delete a volume of {}", "删除{}的卷"),
@@ -123,6 +126,10 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("MOVE_MASTER", MASTER, "moved", "move {}", "迁移{}"),
     ("REMOVE_MASTER", MASTER, "removed", "remove {}", "移除{}"),
     ("SET_LOGGING_LEVEL", MASTER, "changed", "change the log level", "更改日志级别"),
+    ("SET_OFFSITE", MASTER, "set", "set the off-site repository", "设置异地仓库"),
+    ("REMOVE_OFFSITE", MASTER, "removed", "remove the off-site repository", "移除异地仓库"),
+    ("BACK_UP_OFFSITE", MASTER, "made", "make an off-site backup", "创建异地备份"),
+    ("END_REHEARSAL", MASTER, "confirmed", "confirm that the old cluster is gone", "确认旧集群已不存在"),
     ("DOWNLOAD_BACKUP", MASTER, "downloaded", "download a backup", "下载备份"),
 ];
 

@@ -88,6 +88,9 @@ pub struct Copies {
     pub doubt: Option<Doubt>,
     /// Whether its repositories are being checked.
     pub is_checking: bool,
+    /// Whether the repositories have yet to say which snapshots they have, after a restore of the masters.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_listing: bool,
     /// When the last check of its repositories began.
     pub checked_ms: Option<i64>,
 }
@@ -135,9 +138,12 @@ pub struct Snapshot {
 /// A move or a restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {
-    /// The snapshot that is restored; `None` for a move.
+    /// The snapshot that is restored; `None` for a move or an import.
     pub snapshot: Option<i64>,
-    /// The app that gets the data.
+    /// Whether the data comes from a client.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_import: bool,
+    /// The app or the named volume that gets the data.
     pub app: String,
     /// The agent that gets it, once that is known.
     pub host: Option<String>,
@@ -204,6 +210,12 @@ pub struct Restore {
     /// Another app that gets the data. If it does not exist, it is created as a copy without instances.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub app: Option<String>,
+    /// A named volume that gets the data instead. If it does not exist, it is created.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
+    /// Whether the volumes that are mounted together with this one go back to the same snapshot.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub together: bool,
     /// The agent that gets it. By default the volume's own for a restore in place, unless that is lost; otherwise any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,

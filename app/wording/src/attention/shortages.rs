@@ -121,8 +121,12 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
             "No available agent runs commands without an image.",
             "没有能运行无镜像命令的可用节点。"
         ),
-        Shortage::NoLender { app } => {
-            say!(lang, "It waits for the volumes of {app}.", "正在等待 {app} 的卷。")
+        Shortage::NoVolume { app } => {
+            say!(
+                lang,
+                "It waits for the volume {app}, which does not exist, finds no free disk, or is apart from its other volumes.",
+                "正在等待卷 {app}：该卷不存在、没有空闲磁盘，或与其他卷不在同一节点。"
+            )
         }
         Shortage::AgentTooOld => say!(
             lang,

@@ -16,8 +16,10 @@ pub struct Errand {
     pub id: ErrandId,
     /// What to do.
     pub job: Job,
-    /// In the order of the job's volumes.
+    /// In the order of the job's volumes. Those that a snapshot is taken with follow.
     pub folders: Vec<Folder>,
+    /// Whether the errand of another volume has made the clones for this snapshot, and no container has spoilt them.
+    pub is_cloned: bool,
 }
 
 /// What the driver reports of an errand.

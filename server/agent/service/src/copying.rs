@@ -9,6 +9,7 @@ mod mirror;
 mod reading;
 mod repositories;
 mod restic;
+mod streams;
 mod taking;
 mod unchanged;
 mod workshop;
@@ -50,6 +51,8 @@ pub(crate) struct Copier {
     address: String,
     inbox: mpsc::Sender<Command>,
     background: Semaphore,
+    /// One container may have two volumes, and the end of one pause would end the other too.
+    pausing: tokio::sync::Mutex<()>,
     running: Mutex<BTreeMap<ErrandId, CancellationToken>>,
     tracker: TaskTracker,
     stop: CancellationToken,
@@ -89,6 +92,7 @@ impl Copier {
             workshops,
             inbox,
             background: Semaphore::new(MAX_BACKGROUND),
+            pausing: tokio::sync::Mutex::default(),
             running: Mutex::default(),
             tracker,
             stop,
@@ -123,6 +127,7 @@ impl Copier {
             let findings = Findings {
                 id: order.inspection.id,
                 volumes: crate::volumes::descriptions::inspect(&order, &copier.workshops.work_dir),
+                has_streams: true,
                 repositories: copier.repositories.names(),
                 place: Place::Agent(copier.address.clone()),
             };
@@ -166,7 +171,7 @@ impl<'a> Work<'a> {
                 let known = job.known_parts.clone();
                 blocking(move || repositories.discard(&name, &token, known.as_deref())).await?;
             }
-            Order::Take { to, snapshot, max_pause_seconds, next_in_seconds, tags } => {
+            Order::Take { to, snapshot, max_pause_seconds, next_in_seconds, tags, .. } => {
                 let tags = reading::options(*snapshot, tags);
                 return self.take(to, &tags, *max_pause_seconds, *next_in_seconds).await;
             }
@@ -175,6 +180,8 @@ impl<'a> Work<'a> {
             Order::Check { at, slice } => self.check(at, *slice).await?,
             Order::Send { to, after } => return self.send(to, after.as_deref()).await,
             Order::Fill { from, is_final } => self.fill(from, *is_final).await?,
+            Order::Import => self.import().await?,
+            Order::Export { max_pause_seconds } => self.export(*max_pause_seconds).await?,
             Order::AwaitIdle => anyhow::bail!("only the core knows whether a volume is idle"),
         }
         Ok(Outcome::Done)

@@ -5,6 +5,8 @@
 
 pub use notation::{address, duration};
 
+pub mod archive;
+pub mod bridge;
 pub mod clock;
 pub mod cluster_secret;
 pub mod disk;
@@ -13,6 +15,7 @@ pub mod file_lock;
 pub mod log;
 pub mod private;
 pub mod readiness;
+pub mod restic;
 pub mod settings_file;
 pub mod shutdown;
 pub mod tasks;

@@ -107,7 +107,7 @@ impl<'a> DockerSettings<'a> {
             is_unconfined: container.linux_info.as_ref().is_some_and(|it| is_unconfined(it, group)),
             volumes: volumes
                 .map(source_of)
-                .filter(|it| !it.starts_with(crate::docker::BORROWED))
+                .filter(|it| !it.starts_with(crate::docker::VOLUME_PREFIX))
                 .collect(),
             persistent: resources
                 .iter()

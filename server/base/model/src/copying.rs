@@ -18,6 +18,11 @@ pub const ADDRESSEE: &str = "ekiden.volumes";
 /// The role whose frameworks may do that, about the volumes of the roles that [`is_role`] accepts.
 pub const ROLE: &str = "marathon";
 
+/// The HTTP header with [`Keys::token`].
+pub const TOKEN: &str = "ekiden-repository-token";
+/// At an agent, the tar stream of an import or an export is the file with this name in the job's repository.
+pub const STREAM: &str = "stream";
+
 /// Whether `role` is [`ROLE`], or the role of that name below another one.
 pub fn is_role(role: &str) -> bool {
     role.rsplit('/').next() == Some(ROLE)
@@ -107,6 +112,50 @@ pub struct Keys {
     pub password: String,
     /// Admits to it at an agent that holds it.
     pub token: String,
+    /// Where [`Place::Offsite`] is, for an agent that has no setting of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offsite: Option<Remote>,
+}
+
+/// A place for repositories, with what admits to it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Remote {
+    /// In restic's notation. It may contain a password.
+    pub location: String,
+    /// For restic's environment.
+    pub variables: Vec<(String, String)>,
+}
+
+impl fmt::Debug for Remote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Remote").finish_non_exhaustive()
+    }
+}
+
+impl Remote {
+    /// The location of the repository with this name.
+    pub fn of(&self, repository: &str) -> String {
+        format!("{}/{repository}", self.location.trim_end_matches('/'))
+    }
+}
+
+impl Order {
+    /// Whether it reads or writes [`Place::Offsite`].
+    pub fn goes_offsite(&self) -> bool {
+        match self {
+            Self::Take { to: at, .. }
+            | Self::List { at, .. }
+            | Self::Check { at, .. }
+            | Self::Thin { at, .. } => at.contains(&Place::Offsite),
+            Self::Fill { from, .. } => from.iter().any(|(it, _)| *it == Place::Offsite),
+            Self::Hold
+            | Self::Discard
+            | Self::Export { .. }
+            | Self::Import
+            | Self::Send { .. }
+            | Self::AwaitIdle => false,
+        }
+    }
 }
 
 impl fmt::Debug for Keys {
@@ -135,7 +184,17 @@ pub enum Order {
         /// What the repository says of the snapshot.
         #[serde(default)]
         tags: Tags,
+        /// Other volumes that get a snapshot with this id. The first of their jobs clones them all in one pause.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        with: Vec<VolumeId>,
     },
+    /// Clone the volume, and offer the clone as a tar stream under the name of the repository.
+    Export {
+        /// How long the volume's users may be paused.
+        max_pause_seconds: u32,
+    },
+    /// Fill a volume that has never been used from a tar stream, which arrives under the name of the repository.
+    Import,
     /// List the snapshots that are whole.
     List {
         /// Where.

@@ -116,8 +116,16 @@ pub const DISKS: Format = Format {
     data_folder: "0.24.0",
 };
 
+/// Volumes with names, and backups off site. Masters of earlier versions cannot read the records of such volumes.
+pub const NAMES: Format = Format {
+    level: 16,
+    since: "0.25.0",
+    feature: "a named volume, an import or an export",
+    data_folder: "0.25.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 15] = [
+pub const ALL: [Format; 16] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -133,6 +141,7 @@ pub const ALL: [Format; 15] = [
     JOBS,
     SHARING,
     DISKS,
+    NAMES,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

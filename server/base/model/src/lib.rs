@@ -28,6 +28,7 @@ mod task_state;
 mod time;
 pub mod users;
 pub mod v1;
+mod volume_path;
 
 pub use attributes::{AttributeValue, Attributes, MalformedAttributes};
 pub use id::{
@@ -46,6 +47,7 @@ pub use role::InvalidRole;
 pub use scalar::{InvalidScalar, Scalar};
 pub use task_state::TaskState;
 pub use time::{Instant, InvalidTimestamp, Timestamp};
+pub use volume_path::{InvalidVolumePath, VolumePath};
 
 /// The name by which the MESOS containerizer knows the bridge network, which is the engine's own here.
 pub const MESOS_BRIDGE: &str = "mesos-bridge";

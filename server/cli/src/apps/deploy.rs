@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use console_data::{AppRow, Review};
+use console_data::{AppRow, Fit, Review};
 use http::Method;
 use marathon_core::difference::between;
 use serde_json::{Value, json};
@@ -17,8 +17,9 @@ use super::wait::Wait;
 use super::{Api, Kind, diff};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, print, warn};
-use crate::volumes::warnings::before_deploy;
+use crate::volumes::warnings::{before_deploy, has_data};
 
+const FIT: &str = "/ui/api/v1/fit";
 const REVIEW: &str = "/ui/api/v1/app/review";
 
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
@@ -79,6 +80,10 @@ pub(super) async fn deploy(api: &Api, definition: &Definition, flags: &DeployFla
     }
     let apps = Vec::from_iter(definition.apps().map(|it| (&it.id, definition.json_of(it))));
     Box::pin(before_deploy(&api.client, (*kind == Kind::Group).then_some(id), &apps)).await;
+    for (id, json) in apps.iter().filter(|(id, it)| diffs.contains_key(id.as_str()) && has_data(it))
+    {
+        Box::pin(warn_of_no_room(api, id.as_str(), json)).await;
+    }
     if flags.dry_run {
         return print(&text);
     }
@@ -108,6 +113,20 @@ pub(super) async fn deploy(api: &Api, definition: &Definition, flags: &DeployFla
             .any(|it| Some(&it.deployment_id) == own.as_ref() && it.duration_ms != Some(0));
     let decisive = if has_changed { own } else { running.or(own.filter(|_| flags.force)) };
     wait.join(decisive.as_deref()).await
+}
+
+/// An app with volumes cannot go to another agent for room.
+async fn warn_of_no_room(api: &Api, id: &str, json: &Value) {
+    let fit = api
+        .client
+        .read::<Fit>(Method::POST, &format!("{FIT}?id={id}&whole=true"), json.to_string().into())
+        .await;
+    for why in fit.iter().flat_map(|it| &it.apps).flat_map(|it| &it.outlook.why) {
+        let why = wording::attention::shortage(wording::Lang::En, why);
+        warn(&format!(
+            "{id} would not fit beside its volumes, so the deployment would wait, and what runs would go on. {why}"
+        ));
+    }
 }
 
 /// The cluster ignores such a dependency, so a misspelt migration would be skipped.

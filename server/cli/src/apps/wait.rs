@@ -90,7 +90,7 @@ impl<'a> Wait<'a> {
                 let hint = if rows.iter().any(|it| it.activity == Some(Activity::AwaitingJob)) {
                     " (it waits for a job, whose task goes on; see `ekiden job list`)"
                 } else if all_run {
-                    " (it runs, so its checks may need longer)"
+                    " (it runs, so its checks may need longer, or its new version has no room)"
                 } else {
                     ""
                 };

@@ -19,6 +19,13 @@ pub enum ClusterCommand {
         #[command(flatten)]
         target: Target,
     },
+    /// Sends the masters' backups to an off-site repository, and ends the rehearsal of a restored cluster.
+    Offsite {
+        #[command(subcommand)]
+        command: super::OffsiteCommand,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
     /// Lists and removes the machines that have joined.
     Machine {
         #[command(subcommand)]

@@ -1,10 +1,11 @@
 //! Flags of `ekiden volume`.
 
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 
 use clap::{ArgAction, Args, Subcommand};
 use host::duration::FlagDuration;
-use model::AppId;
+use model::{AppId, VolumePath};
 use wire::volumes::Protection;
 
 use super::{Format, MarathonTarget};
@@ -23,7 +24,32 @@ pub struct VolumeFlags {
 /// What to do with the volumes.
 #[derive(Debug, Subcommand)]
 pub enum VolumeCommand {
+    /// Creates a named volume, or lets it grow.
+    Create {
+        /// Its group and name, such as `/shop/data`.
+        #[arg(value_parser = VolumePath::parse)]
+        path: VolumePath,
+        #[command(flatten)]
+        disk: NewDisk,
+    },
+    /// Replaces the files of a volume, and keeps what it had. A named volume that does not exist is created.
+    Import {
+        #[command(flatten)]
+        of: Chosen,
+        #[command(flatten)]
+        files: Files,
+        #[command(flatten)]
+        disk: NewDisk,
+    },
+    /// Copies out the files of a volume, as they are at one moment.
+    Export {
+        #[command(flatten)]
+        of: Chosen,
+        #[command(flatten)]
+        files: Files,
+    },
     /// Lists the volumes, or the snapshots of one.
+    #[command(alias = "ls")]
     List {
         /// An app or a group, to list only its volumes; or a volume, to list its snapshots.
         #[arg(value_name = "/APP|VOLUME")]
@@ -31,7 +57,7 @@ pub enum VolumeCommand {
         #[command(flatten)]
         format: Format,
     },
-    /// Takes a snapshot of all volumes of an instance.
+    /// Takes a snapshot of a volume, and of those that are mounted with it on the same schedule.
     #[command(rename_all = "snake_case")]
     Snapshot {
         #[command(flatten)]
@@ -42,32 +68,48 @@ pub enum VolumeCommand {
     },
     /// Reads all data in the repositories of a volume, and fails if one is damaged.
     Verify(Lasting),
-    /// Gives a kept volume to an app, with the others of its instance.
+    /// Gives a kept volume a name, or gives it to an app with the others of its instance.
     Give {
         /// The id of the kept volume, or its beginning.
         volume: String,
-        /// The app that gets it.
-        #[arg(value_parser = AppId::parse)]
-        app: AppId,
+        /// The path that it gets, or the app.
+        #[arg(value_name = "/PATH|/APP")]
+        app: String,
         /// The volume that makes way and is kept, or the app if it has one instance.
         #[arg(long, value_name = "VOLUME|/APP")]
         replace: Option<String>,
     },
     /// Lets an instance go on with a volume that is outdated or superseded, and so without the newer writes.
     Accept(Chosen),
-    /// Replaces an instance by one with empty volumes. Its own are kept for a while.
+    /// Replaces a named volume, or those of an instance, by empty ones. The data is kept for a while.
     Wipe(Chosen),
     /// Restores a snapshot. The data that it replaces is kept.
     #[command(rename_all = "snake_case")]
     Restore {
-        #[command(flatten)]
-        of: Lasting,
+        /// The path of a named volume, the id of any volume or its beginning, or the id of an app with one instance.
+        #[arg(value_name = "VOLUME|/APP", required_unless_present = "all")]
+        volume: Option<String>,
+        /// Instead, every volume whose machine is lost, from its newest snapshot.
+        #[arg(long, conflicts_with_all = ["volume", "snapshot", "app", "to", "together", "host", "no_wait"])]
+        all: bool,
+        /// With `--all`, do not ask.
+        #[arg(long, short)]
+        yes: bool,
+        /// Return once it has begun, instead of when it has ended.
+        #[arg(long)]
+        no_wait: bool,
         /// The id of the snapshot, instead of the latest.
         #[arg(long, value_name = "ID")]
         snapshot: Option<i64>,
         /// Restore for this app instead. If it does not exist, it is created as a copy without instances.
         #[arg(long, value_parser = AppId::parse)]
         app: Option<AppId>,
+        /// Restore as this named volume instead.
+        #[arg(long, value_name = "/PATH", value_parser = VolumePath::parse, conflicts_with = "app")]
+        to: Option<VolumePath>,
+        /// Also restore the volumes that are mounted together with this one. Naming an app implies this.
+        #[arg(long, conflicts_with_all = ["app", "to"])]
+        together: bool,
         /// The host name of the agent that gets the data.
         #[arg(long)]
         host: Option<String>,
@@ -75,7 +117,7 @@ pub enum VolumeCommand {
         #[arg(long)]
         machine_is_off: bool,
     },
-    /// Moves an instance to another agent, with its data.
+    /// Moves a volume to another agent, with all that mounts it and their other volumes.
     Move {
         #[command(flatten)]
         of: Lasting,
@@ -83,11 +125,12 @@ pub enum VolumeCommand {
         #[arg(long)]
         host: Option<String>,
     },
-    /// Cancels a move or a restore.
+    /// Cancels a move, a restore or an import.
     Cancel(Chosen),
-    /// Deletes a kept volume for good, with the others of its instance and their snapshots on agents.
+    /// Ends a named volume, whose data is kept for a while. Deletes a kept volume for good, with its snapshots on agents.
+    #[command(alias = "rm")]
     Remove(Chosen),
-    /// Shows how the data of an app is protected, and changes what the flags name.
+    /// Shows how a named volume or the data of an app is protected, and changes what the flags name.
     Protect(Protect),
     /// Prints the name and the password of the repository with a volume's snapshots, for use with restic.
     Key {
@@ -99,8 +142,43 @@ pub enum VolumeCommand {
 }
 
 #[derive(Debug, Args)]
+pub struct NewDisk {
+    /// How much disk is reserved: MiB, or a size such as `20G`. A new volume gets 1 GiB by default.
+    #[arg(long, value_parser = mebibytes)]
+    pub size: Option<u32>,
+    /// The host name of the agent that gets a new volume.
+    #[arg(long)]
+    pub host: Option<String>,
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub struct Files {
+    /// A folder, a `.tar` file, or `-` for a tar stream on standard input or output.
+    #[arg(value_name = "FOLDER|FILE.tar|-")]
+    pub local: Option<PathBuf>,
+    /// A volume of this computer's Docker engine instead.
+    #[arg(long, value_name = "NAME")]
+    pub docker: Option<String>,
+}
+
+fn mebibytes(text: &str) -> Result<u32, String> {
+    let (number, unit) =
+        text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let factor = match unit.trim().to_ascii_lowercase().as_str() {
+        "" | "m" | "mb" | "mi" | "mib" => 1,
+        "g" | "gb" | "gi" | "gib" => 1 << 10,
+        "t" | "tb" | "ti" | "tib" => 1 << 20,
+        _ => 0,
+    };
+    let size =
+        number.parse::<u32>().ok().and_then(|it| it.checked_mul(factor)).filter(|it| *it > 0);
+    size.ok_or_else(|| "expected a whole number of MiB above 0, or a size such as `20G`".to_owned())
+}
+
+#[derive(Debug, Args)]
 pub struct Chosen {
-    /// The id of a volume or its beginning, or the id of an app with one instance.
+    /// The path of a named volume, the id of any volume or its beginning, or the id of an app with one instance.
     #[arg(value_name = "VOLUME|/APP")]
     pub volume: String,
 }
@@ -118,10 +196,10 @@ pub struct Lasting {
 #[derive(Debug, Args)]
 #[command(rename_all = "snake_case")]
 pub struct Protect {
-    /// The app.
-    #[arg(value_parser = AppId::parse, required_unless_present = "default")]
-    pub app: Option<AppId>,
-    /// Instead of an app's protection, the one that every app gets with its first volume from now on.
+    /// A named volume, or an app for all its volumes.
+    #[arg(value_name = "/PATH|/APP", required_unless_present = "default")]
+    pub app: Option<String>,
+    /// Instead, the protection that new volumes get from now on.
     #[arg(long, conflicts_with = "app")]
     pub default: bool,
     /// The time between two snapshots, such as `15mins`, or `never`.
@@ -130,7 +208,7 @@ pub struct Protect {
     /// How many other agents get each snapshot.
     #[arg(long, value_parser = |text: &str| whole_number(text, 0..=Protection::MAX_COPIES))]
     pub copies: Option<u32>,
-    /// Whether each snapshot also goes to the agents' `--snapshot_repository`.
+    /// Whether each snapshot also goes to the off-site repository.
     #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub offsite: Option<bool>,
     /// How long an instance may be paused for a snapshot.
@@ -165,7 +243,7 @@ fn limit(text: &str) -> Result<Interval, String> {
     (text != "off").then(|| seconds(text, Protection::EVERY_SECONDS)).transpose().map(Interval)
 }
 
-fn seconds(text: &str, range: RangeInclusive<u32>) -> Result<u32, String> {
+pub(super) fn seconds(text: &str, range: RangeInclusive<u32>) -> Result<u32, String> {
     let FlagDuration(time) = text.parse()?;
     let seconds = u32::try_from(time.as_secs()).ok().filter(|it| range.contains(it));
     let shown = |it: u32| match it % 86_400 {

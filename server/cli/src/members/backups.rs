@@ -29,13 +29,17 @@ pub(super) async fn of_stopped_master(file: &Path, work_dir: &Path) -> Result<St
 }
 
 pub(super) async fn restore(file: &Path, work_dir: &Path, myid: u8) -> Result<String> {
-    let state = coordination::restore(file, &config(myid, work_dir)).await?;
+    let rehearse = |state: &_| Vec::from_iter(web::offsite::rehearse(state, Clock.wall()));
+    let state = coordination::restore(file, &config(myid, work_dir), rehearse).await?;
     let mut text = format!(
         "restored master {myid} in {} to the state of {}; start it first, then add any other masters anew, with `ekiden join` or with --join and empty data folders\n",
         work_dir.display(),
         state.time()
     );
     text += "keep all agents running when it starts: it asks them for their volumes, and goes on with the newest data that they have\n";
+    if web::offsite::status(&state).is_some() {
+        text += "it runs no job and only reads the off-site repository until you run `ekiden offsite confirm`\n";
+    }
     text += &accounts_warning(&state);
     let secret = work_dir.join("cluster_secret");
     if !secret.exists() {

@@ -18,8 +18,8 @@ pub(super) fn volumes(all: &[Volume]) -> String {
         let latest = it.copies.latest.as_ref();
         [
             it.id.chars().take(ID_CHARS).collect(),
-            it.name.clone(),
-            it.app.clone(),
+            it.path.as_ref().unwrap_or(&it.name).clone(),
+            if it.path.is_some() { it.mounted_by.join(",") } else { it.app.clone() },
             it.host.clone(),
             it.used.map(|it| format!("{it:.0}")).unwrap_or_default(),
             it.size.to_string(),
@@ -99,14 +99,23 @@ pub(super) fn state(volume: &Volume) -> String {
                 if until_ms == NEVER_MS { "you remove it".to_owned() } else { time(until_ms) };
             format!("kept ({reason:?})").to_lowercase() + &format!(" until {end}")
         }
+        State::Waiting if volume.id.is_empty() => "waiting, without an agent".to_owned(),
+        State::Suspended if volume.path.is_some() => "not in use".to_owned(),
         other => other.name().to_owned(),
     }];
+    parts.extend(volume.wanted_size.map(|it| format!("waits for room to grow to {it} MiB")));
     parts.extend(volume.copies.is_lost.then(|| "its agent is lost".to_owned()));
     parts.extend(volume.copies.doubt.map(|it| format!("{it:?}").to_lowercase()));
     parts.extend(volume.copies.is_checking.then(|| "checking its repositories".to_owned()));
     parts.extend(volume.copies.is_taking.then(|| "taking a snapshot".to_owned()));
     parts.extend(volume.copies.transfer.as_ref().map(|it| {
-        let verb = if it.snapshot.is_some() { "restoring" } else { "moving" };
+        let verb = if it.is_import {
+            "importing"
+        } else if it.snapshot.is_some() {
+            "restoring"
+        } else {
+            "moving"
+        };
         let host = it.host.as_ref().map(|it| format!(" to {it}")).unwrap_or_default();
         let percent = it.percent.map(|it| format!(" {it} %")).unwrap_or_default();
         format!("{verb}{host}: {}{percent}", format!("{:?}", it.step).to_lowercase())

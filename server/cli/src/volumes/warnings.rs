@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use model::PathId;
+use model::docker::VOLUME_PREFIX;
+use model::{PathId, VolumePath};
 use serde_json::Value;
 use wire::volumes::{Reason, State, Volume};
 
@@ -16,9 +17,12 @@ pub(crate) async fn before_deploy(
     group: Option<&PathId>,
     definitions: &[(&PathId, &Value)],
 ) {
-    if definitions.iter().any(|(_, it)| !names_in(it).is_empty()) {
+    if definitions.iter().any(|(_, it)| has_data(it)) {
         let all = super::list(client, None).await.unwrap_or_default();
-        of_deploy(&all, group, definitions).iter().for_each(|it| warn(it));
+        of_deploy(&all, group, definitions)
+            .iter()
+            .chain(&of_names(&all, group, definitions))
+            .for_each(|it| warn(it));
     }
 }
 
@@ -28,7 +32,8 @@ pub(crate) async fn before_scaling(client: &Client, app: &PathId, instances: u32
 }
 
 fn of_scaling(all: &[Volume], app: &PathId, instances: u64) -> Option<String> {
-    let held = all.iter().filter(|it| it.app == app.as_str() && it.state.is_held());
+    let held =
+        all.iter().filter(|it| it.path.is_none() && it.app == app.as_str() && it.state.is_held());
     let sets = BTreeSet::from_iter(held.map(|it| &it.instance)).len() as u64;
     (1..instances).contains(&sets).then(|| {
         format!("instances of {app} do not share their data: {sets} of {instances} have some, and the rest start on empty volumes")
@@ -45,7 +50,7 @@ fn of_deploy(
     let is_dropped = |it: &Volume| {
         let is_within =
             |group: &PathId| group.is_root() || it.app.starts_with(&format!("{group}/"));
-        it.state.is_held() && !is_defined(it) && group.is_some_and(is_within)
+        it.path.is_none() && it.state.is_held() && !is_defined(it) && group.is_some_and(is_within)
     };
     let mut warnings = Vec::new();
     for (app, definition) in definitions {
@@ -85,6 +90,55 @@ fn of_deploy(
     warnings
 }
 
+/// A named volume that is new may be meant to have the data of one that was deleted, or that loses its last mount now.
+fn of_names(
+    all: &[Volume],
+    group: Option<&PathId>,
+    definitions: &[(&PathId, &Value)],
+) -> BTreeSet<String> {
+    let paths = definitions.iter().flat_map(|(app, it)| {
+        mounts_in(it).filter_map(|name| VolumePath::new(app.parent()?, name).ok())
+    });
+    let paths = BTreeSet::from_iter(paths);
+    let group_of = |it: &Volume| match &it.path {
+        Some(path) => Some(VolumePath::parse(path).ok()?.group().clone()),
+        None => PathId::parse(&it.app).ok()?.parent(),
+    };
+    let is_left = |it: &Volume| {
+        let is_changed = group.is_some() || definitions.iter().any(|(id, _)| id.as_str() == it.app);
+        is_changed
+            && !it.id.is_empty()
+            && it.mounted_by.contains(&it.app)
+            && paths.iter().all(|path| path.name() != it.name)
+    };
+    let warning = |path: &VolumePath| {
+        let near = || all.iter().filter(|it| group_of(it).as_ref() == Some(path.group()));
+        let kept = near().filter(|it| it.name == path.name()).filter_map(|it| match it.state {
+            State::Kept { reason: Reason::Destroyed | Reason::Found, since_ms, .. } => {
+                Some((since_ms, it))
+            }
+            _ => None,
+        });
+        Some(match kept.max_by_key(|it| it.0) {
+            Some((_, it)) => format!(
+                "{path} starts empty. An earlier volume `{}` is {}. To go on with that data, afterwards run `ekiden volume give {:.ID_CHARS$} {path} --replace {path}`",
+                it.name,
+                state(it),
+                it.id
+            ),
+            None => format!(
+                "{path} starts empty, and {} stays with its data, but is mounted no longer",
+                near().find(|it| is_left(it))?.path.as_ref()?
+            ),
+        })
+    };
+    paths
+        .iter()
+        .filter(|it| super::named(all, &it.to_string()).is_none_or(|it| it.id.is_empty()))
+        .filter_map(warning)
+        .collect()
+}
+
 /// Only a person knows which of several instances had the data that matters.
 fn choice(ids: &[String]) -> (&str, String) {
     match ids {
@@ -95,15 +149,32 @@ fn choice(ids: &[String]) -> (&str, String) {
     }
 }
 
-/// The names of the persistent volumes of an app or a pod.
-fn names_in(definition: &Value) -> Vec<&str> {
-    let lists = [&definition["container"]["volumes"], &definition["volumes"]];
-    let all = lists
+/// The volumes of an app or a pod.
+fn volumes_in(definition: &Value) -> impl Iterator<Item = &Value> {
+    [&definition["container"]["volumes"], &definition["volumes"]]
         .into_iter()
         .filter_map(Value::as_array)
         .flatten()
-        .filter(|it| it["persistent"].is_object());
-    all.filter_map(|it| it["containerPath"].as_str().or(it["name"].as_str())).collect()
+}
+
+fn mount_of(volume: &Value) -> Option<&str> {
+    volume["hostPath"].as_str().or(volume["host"].as_str())?.strip_prefix(VOLUME_PREFIX)
+}
+
+fn mounts_in(definition: &Value) -> impl Iterator<Item = &str> {
+    volumes_in(definition).filter_map(mount_of)
+}
+
+/// The names of the volumes that each instance has for itself.
+fn names_in(definition: &Value) -> Vec<&str> {
+    let own =
+        volumes_in(definition).filter(|it| it["persistent"].is_object() && mount_of(it).is_none());
+    own.filter_map(|it| it["containerPath"].as_str().or(it["name"].as_str())).collect()
+}
+
+/// Whether an app or a pod runs only where its volumes are.
+pub(crate) fn has_data(definition: &Value) -> bool {
+    mounts_in(definition).chain(names_in(definition)).next().is_some()
 }
 
 #[cfg(test)]
@@ -111,6 +182,29 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_new_named_volume_beside_a_deleted_or_abandoned_one_names_that() {
+        let warnings = |state: &str, mount: &str| {
+            let volume = json!({"id": "5d2a1787-0", "name": "data", "path": "/shop/data", "mounted_by": ["/shop/db"], "persistence_id": "", "app": "/shop/db",
+                "instance": "i", "agent": "S", "host": "h", "size": 1.0, "used": null, "state": state, "reason": "destroyed", "since_ms": 0, "until_ms": 1});
+            let definition = json!({"instances": 2, "container": {"volumes": [{"hostPath": mount, "persistent": {}}]}});
+            let (all, apps) = (
+                [serde_json::from_value(volume).unwrap()],
+                [(&PathId::parse("/shop/db").unwrap(), &definition)],
+            );
+            String::from_iter(of_names(&all, None, &apps)) + &of_deploy(&all, None, &apps).concat()
+        };
+        assert_eq!(warnings("in_use", "volume:data"), "");
+        assert!(
+            warnings("kept", "volume:data")
+                .ends_with("give 5d2a1787 /shop/data --replace /shop/data`")
+        );
+        assert!(
+            warnings("in_use", "volume:date")
+                .starts_with("/shop/date starts empty, and /shop/data stays")
+        );
+    }
 
     #[test]
     fn none_of_the_volumes_of_several_destroyed_instances_is_preferred() {

@@ -5,11 +5,13 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 use host::text::inert;
 use http::Method;
-use wire::volumes::{Activity, Copies, Move, PATH, Problem, Restore, State, Volume};
+use tokio::time::Instant;
+use wire::volumes::{Activity, Copies, Move, Problem, Restore, State, Volume};
 
-use super::{choose, list, tables};
+use super::{choose_all, list, named, tables, url};
 use crate::Client;
 use crate::flags::Lasting;
+use crate::progress::Progress;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How many polls in a row may fail, as they do during a failover.
@@ -41,27 +43,59 @@ impl Work {
     }
 }
 
-pub(super) async fn begin(client: &Client, of: &Lasting, work: Work) -> Result<String> {
-    let all = list(client, None).await?;
-    let before = choose(all.clone(), &of.chosen.volume)?;
-    let path = |action| format!("{PATH}/{}/{action}", before.id);
+pub(super) async fn begin(client: &Client, of: &Lasting, mut work: Work) -> Result<String> {
+    let (all, which) = (list(client, None).await?, &of.chosen.volume);
+    let mut chosen = choose_all(all.clone(), which)?;
+    // One request covers the volumes that are mounted together, as far as the work does.
+    match &mut work {
+        Work::Verify | Work::Snapshot { new_repository: true } => {}
+        Work::Snapshot { .. } => {
+            chosen.sort_by_key(|it| it.copies.protection.every_seconds);
+            chosen.dedup_by_key(|it| it.copies.protection.every_seconds);
+        }
+        Work::Move(_) => chosen.truncate(1),
+        Work::Restore(restore) => {
+            ensure!(
+                chosen.len() == 1 || restore.to.is_none(),
+                "{which} mounts several volumes; name one by its path"
+            );
+            restore.together |= chosen.len() > 1 && named(&all, which).is_none();
+            chosen.sort_by_key(|it| it.copies.latest.is_none());
+            chosen.truncate(1);
+        }
+    }
+    let mut said = String::new();
+    for volume in chosen {
+        said += &carry_out(client, &all, volume, &work, of.no_wait).await?;
+    }
+    Ok(said)
+}
+
+pub(super) async fn carry_out(
+    client: &Client,
+    all: &[Volume],
+    before: Volume,
+    work: &Work,
+    no_wait: bool,
+) -> Result<String> {
+    let path = |action| url(&before, "/") + action;
     let post = async |action| client.call(Method::POST, &path(action), Vec::new()).await;
-    match &work {
+    match work {
         Work::Snapshot { new_repository: false } => post("snapshots").await?,
         Work::Snapshot { new_repository: true } => post("snapshots?new_repository=true").await?,
         Work::Verify => post("verify").await?,
         Work::Move(body) => client.send(Method::POST, &path("move"), body).await?,
         Work::Restore(body) => client.send(Method::POST, &path("restore"), body).await?,
     };
-    if of.no_wait {
+    if no_wait {
         return Ok("It has begun; `ekiden volume list` shows how it goes on.\n".to_owned());
     }
-    let (after, mut now) = ended(client, &before.id, &work).await?;
+    let (after, mut now) = ended(client, &before, work).await?;
     let is_new = |it: &&Problem| it.of == work.activity() && !before.copies.problems.contains(it);
     if let Some(problem) = after.copies.problems.iter().find(is_new) {
         bail!("{}", inert(&problem.message));
     }
-    let app = match work {
+    match work {
         Work::Snapshot { .. } => {
             let taken = after.copies.latest.filter(|it| Some(it) != before.copies.latest.as_ref());
             return Ok(tables::snapshots(&[taken.context("the snapshot has been given up")?]));
@@ -70,35 +104,55 @@ pub(super) async fn begin(client: &Client, of: &Lasting, work: Work) -> Result<S
             ensure!(after.state.is_held() && !after.copies.is_lost, "the check has been given up");
             return Ok("All stored snapshots have been read, and are intact.\n".to_owned());
         }
-        Work::Move(_) => before.app,
-        Work::Restore(restore) => restore.app.unwrap_or(before.app),
-    };
+        Work::Move(_) | Work::Restore(_) => {}
+    }
+    let (app, to) =
+        if let Work::Restore(it) = work { (it.app.as_ref(), it.to.as_ref()) } else { (None, None) };
     now.retain(|it| {
-        it.app == app && all.iter().all(|old| old.id != it.id) && it.state != State::Deleting
+        let is_meant = it.app == *app.unwrap_or(&before.app)
+            || is_beside(it, &before)
+            || to.is_some_and(|to| it.path.as_ref() == Some(to));
+        is_meant && all.iter().all(|old| old.id != it.id) && it.state != State::Deleting
     });
     ensure!(!now.is_empty(), "it has been cancelled");
     Ok(tables::volumes(&now))
 }
 
+/// Whether something mounts both volumes.
+pub(super) fn is_beside(a: &Volume, b: &Volume) -> bool {
+    a.mounted_by.iter().any(|it| b.mounted_by.contains(it))
+}
+
 /// Waits until `work` is over for a volume. Returns that, and all volumes.
-async fn ended(client: &Client, id: &str, work: &Work) -> Result<(Volume, Vec<Volume>)> {
-    let mut failures = 0;
+async fn ended(client: &Client, before: &Volume, work: &Work) -> Result<(Volume, Vec<Volume>)> {
+    let id = &before.id;
+    let (mut progress, began) = (Progress::new(), Instant::now());
     loop {
-        tokio::time::sleep(POLL).await;
-        let all = match list(client, None).await {
-            Ok(all) => all,
-            Err(_) if failures < MAX_FAILED_POLLS => {
-                failures += 1;
-                continue;
-            }
-            Err(error) => {
-                return Err(error.context("it has begun, but its end could not be awaited"));
-            }
-        };
-        failures = 0;
-        let volume = all.iter().find(|it| it.id == id).context("the volume has been deleted")?;
-        if !work.is_under_way(&volume.copies) {
-            return Ok((volume.clone(), all));
+        let all = poll(client).await.context("it has begun, but its end could not be awaited")?;
+        // After the loss of everything, a restore leaves no record of the old volume.
+        let is_replaced = before.copies.is_lost && matches!(work, Work::Restore(_));
+        let volume = all
+            .iter()
+            .find(|it| it.id == *id)
+            .or(is_replaced.then_some(before))
+            .context("the volume has been deleted")?;
+        match all
+            .iter()
+            .find(|it| (it.id == *id || is_beside(it, volume)) && work.is_under_way(&it.copies))
+        {
+            Some(it) => progress.show_live(tables::state(it), began.elapsed().as_secs()),
+            None => return Ok((volume.clone(), all)),
         }
     }
+}
+
+/// The list of all volumes after a pause, also across a failover.
+pub(super) async fn poll(client: &Client) -> Result<Vec<Volume>> {
+    for _ in 0..MAX_FAILED_POLLS {
+        tokio::time::sleep(POLL).await;
+        if let Ok(all) = list(client, None).await {
+            return Ok(all);
+        }
+    }
+    list(client, None).await
 }

@@ -62,8 +62,13 @@ impl AppsConsole {
                 snapshot.apps.values().flat_map(|app| of_app(app)).collect()
             }
         };
-        let sets = snapshot.volumes.all().filter(|it| about.has_app(it.app.as_str()));
-        all.extend(sets.filter_map(|it| diagnosis.left_over(it)));
+        let sets = snapshot
+            .volumes
+            .all()
+            .filter(|it| about.has_app(snapshot.volumes.shown_under(&it.owner).as_str()));
+        all.extend(
+            sets.flat_map(|it| diagnosis.unmounted(it).into_iter().chain(diagnosis.left_over(it))),
+        );
         let of_jobs = snapshot.jobs.jobs.values().filter(|it| about.has_app(it.id().as_str()));
         all.extend(of_jobs.filter_map(|it| jobs::concern(it, snapshot.wall(now))));
         all.sort_by_key(|concern| concern.severity);

@@ -49,6 +49,8 @@ pub(super) fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
         && last.versions.ptr_eq(&next.versions)
         && last.strategies.ptr_eq(&next.strategies)
         && last.volumes.sets.ptr_eq(&next.volumes.sets)
+        && last.volumes.users.ptr_eq(&next.volumes.users)
+        && last.volumes.requested.ptr_eq(&next.volumes.requested)
         && last.volumes.protections.ptr_eq(&next.volumes.protections)
         && last.volumes.observations.ptr_eq(&next.volumes.observations)
         && last.root_version == next.root_version

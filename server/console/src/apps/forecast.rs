@@ -46,6 +46,10 @@ impl AppsConsole {
             Ok(specs) => specs,
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
+        if let Some(apart) = specs.iter().find_map(|it| snapshot.volumes.check_together(it).err()) {
+            let refusal = ErrorBody { message: apart.to_string(), ..ErrorBody::default() };
+            return Ok(Fit { refusal: Some(refusal), ..Fit::default() });
+        }
         let is_new = *query == FitQuery::New;
         let draft = (is_new && !is_pod_text(body)).then(|| read(body).ok()).flatten();
         self.fit_of(&snapshot, specs, is_new, draft).await
@@ -68,6 +72,9 @@ impl AppsConsole {
         } else {
             None
         };
+        let kept = specs.iter().find_map(|it| snapshot.volumes.kept_for(it));
+        let kept =
+            kept.and_then(|it| Some((it.owner.to_string(), it.volumes.first()?.uuid().to_owned())));
         // One pass of matching has the offers of one role, so a change in several is tried in Marathon's own.
         let role = specs
             .first()
@@ -76,13 +83,16 @@ impl AppsConsole {
             .cloned();
         let forecast = self.forecast(role, move |state, room, roles| {
             // Whatever its id is so far, a new app has no instances.
-            let nothing = Snapshot::default();
+            let mut nothing = Snapshot::default();
+            if specs.iter().any(RunSpec::has_mounts) {
+                nothing.volumes = state.volumes.clone();
+            }
             let state = if is_new { &nothing } else { state };
-            Ok(summary(forecast::fit(state, room, &specs)?, room.open().count(), roles))
+            Ok(summary(state, forecast::fit(state, room, &specs)?, room.open().count(), roles))
         });
         let fit =
             forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() });
-        Ok(Fit { movable, ..fit })
+        Ok(Fit { movable, kept, ..fit })
     }
 
     /// Why a deployer may not store a definition. What only stands in for the missing parts of a `draft` does not count.
@@ -230,9 +240,21 @@ fn scaled_group(snapshot: &Snapshot, id: &str, body: &[u8]) -> Result<Vec<RunSpe
     Ok(apps.into_iter().filter_map(|app| Some(app.intent.target?.spec.clone())).collect())
 }
 
-fn summary(fits: Vec<forecast::Fit>, agents: usize, roles: &Roles) -> Fit {
+fn summary(state: &Snapshot, fits: Vec<forecast::Fit>, agents: usize, roles: &Roles) -> Fit {
     let explained = |fit: &forecast::Fit| {
         let mut shown = outlook(&fit.outlook, MAX_LANDINGS);
+        let spec = &fit.outlook.definition.spec;
+        if let Some(set) = state.volumes.sets_named_in(spec).first().filter(|_| shown.why.is_some())
+        {
+            shown.why = Some(
+                shortage::at_home(
+                    spec,
+                    set,
+                    fit.outlook.unused.iter().find(|it| it.offer.agent == set.agent),
+                )
+                .0,
+            );
+        }
         let limit = || roles.limit(&fit.outlook.definition.spec, count(fit.outlook.placed() + 1));
         if matches!(shown.why, Some(Shortage::TooLittle { .. } | Shortage::Gpus)) {
             shown.why = limit().or(shown.why);
@@ -262,15 +284,14 @@ pub(super) fn fate(
     leaving: Leaving,
 ) -> Fate {
     let spec = &fate.outlook.definition.spec;
-    let app = &spec.lender().unwrap_or_else(|| spec.id().clone());
-    let homes = || state.volumes.of(app).filter(|it| it.is_held() && agents.contains(&it.agent));
-    let (home, protection) = (homes().next(), state.volumes.protection_of(app));
+    let mut homes = state.volumes.data_of(spec.id());
+    homes.retain(|it| agents.contains(&it.agent));
+    let (home, mut all) =
+        (homes.first(), homes.iter().map(|it| (it, state.volumes.protection_of(&it.owner))));
     let follows_data = home.is_some()
         && match leaving {
-            Leaving::Drained => protection.move_on_drain,
-            Leaving::Lost => {
-                protection.restore_on_loss && homes().all(|it| !it.snapshots().is_empty())
-            }
+            Leaving::Drained => all.any(|(_, it)| it.move_on_drain),
+            Leaving::Lost => all.all(|(set, it)| it.restore_on_loss && !set.snapshots().is_empty()),
         };
     Fate {
         outlook: outlook(&fate.outlook, usize::MAX),

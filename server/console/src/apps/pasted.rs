@@ -184,7 +184,6 @@ fn item(member: &Member, spec: &RunSpec) -> Item {
         id: member.id.to_string(),
         role: match member.kind {
             Kind::App => Role::App,
-            Kind::Holder => Role::Holder,
             Kind::Once if member.is_awaited => Role::Step,
             Kind::Once => Role::OnDemand,
             Kind::Scheduled => Role::Scheduled(
@@ -195,8 +194,10 @@ fn item(member: &Member, spec: &RunSpec) -> Item {
         instances: spec.instances(),
         cpus: spec.cpus().to_f64(),
         mem: spec.mem().to_f64(),
-        volumes: spec.persistent_volumes().map(|(name, it)| (name.to_owned(), it.size)).collect(),
-        lender: spec.lender().map(|it| it.to_string()),
+        volumes: spec
+            .mounts()
+            .filter_map(|it| Some((it.name.clone(), it.demand.as_ref()?.size)))
+            .collect(),
         ports: member.published.iter().map(port).collect(),
     }
 }

@@ -124,6 +124,7 @@ fn merged(
         settings.default_network_name.iter().for_each(|name| name_networks(&mut update, name));
         before.merged(update)?
     };
+    let after = snapshot.volumes.converted(&after).unwrap_or(after);
     if !before.keeps_volumes_in(&after, |name| snapshot.volumes.largest_volume(before.id(), name)) {
         return Err(before.changed_volumes());
     }

@@ -13,10 +13,10 @@ use console_data::{
 };
 use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
-use model::{AppId, PathId, Timestamp};
-use volumes_core::VolumeSet;
+use model::{AppId, PathId, Timestamp, VolumePath};
+use volumes_core::{Owner, VolumeSet};
 use web::auth::Caller;
-use wire::volumes::{List, PATH, State, Volume};
+use wire::volumes::{Copies, List, PATH, State, Volume};
 
 use super::AppsConsole;
 use crate::api::public_refusal;
@@ -80,23 +80,36 @@ impl AppsConsole {
             hosts: listing.other_hosts(it),
             ..listing.choice(&query.subject, it)
         });
+        let unplaced =
+            all.iter().find(|it| it.id.is_empty() && it.path.as_ref() == Some(&query.subject));
+        let subject = subject.or_else(|| {
+            Some(VolumeChoice {
+                id: query.subject.clone(),
+                volumes: vec![unplaced?.clone()],
+                ..VolumeChoice::default()
+            })
+        });
         let mut instances = BTreeSet::new();
         let lost = all.iter().filter(|it| it.copies.is_lost && it.state == State::Waiting);
         let lost =
             lost.filter(|it| instances.insert(&it.instance)).take(MAX_LOST).cloned().collect();
-        let held = all.iter().filter(|it| it.state.is_held()).count() as u64;
+        let held = all.iter().filter(|it| it.state.is_held() && it.path.is_none()).count() as u64;
+        let named = all.iter().filter(|it| it.state.is_held()).count() as u64 - held;
         let keep_ms = self.marathon.settings().keep_volumes_for.as_secs().saturating_mul(1_000);
         let dir = if query.list.sort.is_empty() { Direction::Asc } else { query.list.dir };
-        let asked = all.iter().find(|it| it.id == query.volume).cloned();
+        let asked = all.iter().find(|it| !it.id.is_empty() && it.id == query.volume).cloned();
         let page = page_of(all, &ListQuery { dir, ..query.list });
         let chosen = chosen(asked.as_ref(), &page.rows)
             .and_then(|it| Some(listing.choice(&it.id, snapshot.volumes.with_uuid(&it.id)?)));
-        Ok(VolumeList { page, held, keep_ms, subject, chosen, lost })
+        Ok(VolumeList { page, held, named, keep_ms, subject, chosen, lost })
     }
 
     pub(super) async fn first_volumes(&self, snapshot: &Snapshot, app: &AppId) -> Vec<Volume> {
         let listing = self.listing(snapshot, Reader::Page).await;
         let mut all: Vec<_> = snapshot.volumes.of(app).collect();
+        all.extend(
+            snapshot.volumes.used_by(app).into_iter().filter_map(|it| snapshot.volumes.held_by(it)),
+        );
         all.sort_by_key(|it| (!it.is_held(), it.created_at));
         all.into_iter().flat_map(|it| listing.rows(it)).take(IN_OVERVIEW).collect()
     }
@@ -104,7 +117,8 @@ impl AppsConsole {
 
 /// The volume whose snapshots are shown. A move or a restore hands them on, so the choice then falls on the same app.
 fn chosen<'a>(asked: Option<&'a Volume>, rows: &'a [Volume]) -> Option<&'a Volume> {
-    let is_related = |it: &Volume| asked.is_some_and(|asked| asked.app == it.app);
+    let is_related =
+        |it: &Volume| asked.is_some_and(|asked| (&asked.path, &asked.app) == (&it.path, &it.app));
     let is_heir = |it: &Volume| asked.is_some_and(|asked| asked.instance == it.instance);
     let all = asked.into_iter().chain(rows).filter(|it| has_panel(it));
     all.min_by_key(|it| (!is_heir(it), !is_related(it)))
@@ -124,9 +138,46 @@ impl Listing<'_> {
             })
         };
         let ids: Vec<_> = ids.iter().map(parse).collect::<Result<_, _>>()?;
-        let apps = self.snapshot.volumes.sets.iter();
-        let apps = apps.filter(|(app, _)| ids.is_empty() || ids.iter().any(|id| app.is_within(id)));
-        Ok(apps.flat_map(|(_, all)| all.values()).flat_map(|it| self.rows(it)).collect())
+        let volumes = &self.snapshot.volumes;
+        let is_meant = |owner: &Owner| {
+            let users = || {
+                volumes.users_of(owner).into_iter().map(|(it, _)| it).filter(|_| owner.is_name())
+            };
+            ids.is_empty()
+                || ids.iter().any(|id| owner.place().is_within(id) || users().any(|it| it == id))
+        };
+        let sets =
+            volumes.sets.iter().filter(|(it, _)| is_meant(it)).flat_map(|(_, all)| all.values());
+        let unplaced = volumes.unplaced().filter(|(path, _)| is_meant(&Owner::from(*path)));
+        Ok(sets
+            .flat_map(|it| self.rows(it))
+            .chain(unplaced.map(|(path, size)| self.unplaced(path, size)))
+            .collect())
+    }
+
+    fn users(&self, owner: &Owner) -> Vec<String> {
+        self.snapshot.volumes.users_of(owner).iter().map(|(it, _)| it.to_string()).collect()
+    }
+
+    fn unplaced(&self, path: &VolumePath, size: u32) -> Volume {
+        let (volumes, [id, persistence_id, instance, agent, host]) =
+            (&self.snapshot.volumes, <[String; 5]>::default());
+        Volume {
+            name: path.name().to_owned(),
+            path: Some(path.to_string()),
+            mounted_by: self.users(&path.into()),
+            app: volumes.shown_under(&path.into()).to_string(),
+            size: size.into(),
+            wanted_size: None,
+            used: None,
+            state: State::Waiting,
+            copies: Copies { protection: volumes.protection_of(path), ..Copies::default() },
+            id,
+            persistence_id,
+            instance,
+            agent,
+            host,
+        }
     }
 
     fn rows(&self, set: &VolumeSet) -> impl Iterator<Item = Volume> {
@@ -135,11 +186,20 @@ impl Listing<'_> {
             id: volume.uuid().to_owned(),
             name: volume.name.clone(),
             persistence_id: volume.id.to_string(),
-            app: set.app.to_string(),
+            app: self.snapshot.volumes.shown_under(&set.owner).to_string(),
+            path: set.owner.path().map(ToString::to_string),
+            mounted_by: if set.is_held() { self.users(&set.owner) } else { Vec::new() },
             instance: set.instance.to_string(),
             agent: set.agent.to_string(),
             host: set.host.to_string(),
             size: volume.size.to_f64(),
+            wanted_size: set
+                .owner
+                .path()
+                .filter(|_| set.is_held())
+                .and_then(|it| self.snapshot.volumes.demand(it))
+                .map(|it| f64::from(it.size))
+                .filter(|it| *it > volume.size.to_f64()),
             used: self
                 .measured
                 .of(volume)
@@ -173,14 +233,22 @@ impl Listing<'_> {
         }
         let specs = self.snapshot.apps.values().map(|it| &it.definition.spec);
         let mut specs: Vec<_> = specs.filter(|it| kept.can_serve(it)).collect();
-        specs.sort_by_key(|it| *it.id() != kept.app);
+        specs.sort_by_key(|it| Some(it.id()) != kept.owner.app());
         let places = specs.into_iter().flat_map(|spec| {
             let held = self.snapshot.volumes.of(spec.id()).filter(|it| it.is_held());
             let free = self.snapshot.volumes.has_vacancy(spec).then_some(None);
             let all = free.into_iter().chain(held.map(|it| self.rows(it).next()));
             all.map(|replaced| (spec.id().to_string(), replaced))
         });
-        places.take(MAX_TAKERS).collect()
+        let volumes = &self.snapshot.volumes;
+        let others =
+            volumes.sets.keys().filter(|it| **it != kept.owner && volumes.held_by(*it).is_some());
+        let names = [&kept.owner].into_iter().chain(others).filter(|it| it.is_name());
+        let names = names
+            .map(|it| (it.to_string(), volumes.held_by(it).and_then(|it| self.rows(it).next())));
+        let mut all = Vec::from_iter(places.take(MAX_TAKERS).chain(names.take(MAX_TAKERS)));
+        all.sort_by_key(|(it, _)| *it != kept.owner.to_string());
+        all
     }
 }
 
@@ -189,7 +257,12 @@ impl Listed for Volume {
     const STATES: &'static [&'static str] = &["in_use", "waiting", "suspended", "kept", "deleting"];
 
     fn texts(&self) -> Vec<&str> {
-        vec![&self.name, &self.app, &self.host, &self.id, &self.instance]
+        [&self.name, &self.app, &self.host, &self.id, &self.instance]
+            .into_iter()
+            .chain(&self.path)
+            .chain(&self.mounted_by)
+            .map(String::as_str)
+            .collect()
     }
 
     fn state(&self) -> &str {
@@ -212,6 +285,6 @@ impl Listed for Volume {
     }
 
     fn key(&self) -> &str {
-        &self.id
+        console_data::volume_key(self)
     }
 }

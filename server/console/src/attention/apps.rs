@@ -87,7 +87,7 @@ impl<'a> Diagnosis<'a> {
                 )
         });
         let lost = lost.or_else(|| unreachable(app, instances()));
-        let all = [running, lost, no_place, self.rollback(app)];
+        let all = [running, lost, no_place.or_else(|| self.held_back(app)), self.rollback(app)];
         let mut all: Vec<_> = all.into_iter().flatten().collect();
         all.sort_by_key(|concern| concern.severity);
         all
@@ -160,6 +160,18 @@ impl<'a> Diagnosis<'a> {
             fixes,
             ..Concern::new(severity, subject(app), cause)
         })
+    }
+
+    fn held_back(&self, app: &App) -> Option<Concern> {
+        let since = millis(app.definition.version);
+        let is_waiting = app.counts.running > 0
+            && self.snapshot.locks.contains_key(app.definition.spec.id())
+            && self.now_ms >= since + PLACING_MS;
+        let (why, mut fixes) = is_waiting.then(|| shortage::of_upgrade(self.snapshot, app))??;
+        fixes.extend(self.undo(app));
+        let concern =
+            Concern::new(Severity::Warning, subject(app), Cause::NoPlace { instances: 1, why });
+        Some(Concern { since_ms: Some(since), fixes, ..concern })
     }
 
     fn failed(&self, app: &App) -> Option<Concern> {

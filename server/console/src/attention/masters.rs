@@ -13,9 +13,15 @@ pub struct Masters {
 }
 
 impl Masters {
-    /// Masters that are down, or whose disk is full.
+    /// Masters that are down or whose disk is full, and the state of their off-site backups.
     pub(crate) fn concerns(&self) -> Vec<Concern> {
-        of_members(&driver::members::describe(&self.cluster))
+        let members = driver::members::describe(&self.cluster);
+        let leader = members.iter().find(|it| it.leads_mesos);
+        let offsite = leader.zip(web::offsite::status(&self.cluster.state()));
+        of_members(&members)
+            .into_iter()
+            .chain(offsite.and_then(|(leader, it)| of_offsite(leader, it)))
+            .collect()
     }
 
     /// The disk of this master, which is `leader`. The others report theirs only once it is full.
@@ -46,6 +52,18 @@ pub(super) fn of_members(members: &[Member]) -> Vec<Concern> {
         Some(status) => status.disk_full.then(|| full_disk(subject(member), 100)),
     };
     members.iter().filter_map(concern).collect()
+}
+
+fn of_offsite(leader: &Member, status: wire::offsite::Status) -> Option<Concern> {
+    let (cause, command, raw) = match status.rehearses_since_ms {
+        Some(_) => (Cause::Rehearsal, "ekiden offsite confirm", None),
+        None => (Cause::BackupFailed, "ekiden offsite backup", Some(status.problem?)),
+    };
+    Some(Concern {
+        raw,
+        fixes: vec![Fix::Run { command: command.to_owned() }],
+        ..Concern::new(Severity::Warning, subject(leader), cause)
+    })
 }
 
 fn subject(member: &Member) -> Subject {

@@ -36,11 +36,8 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
         });
         return at_home(spec, home, own.as_ref());
     }
-    if let Some(lender) = spec.lender() {
-        let Some(home) = snapshot.volumes.lent_by(&lender) else {
-            return (Shortage::NoLender { app: lender.to_string() }, vec![Fix::Edit]);
-        };
-        return at_home(spec, home, offers.find(|it| it.offer.agent == home.agent));
+    if spec.has_mounts() {
+        return of_user(snapshot, spec, &Vec::from_iter(offers));
     }
     let mut vacant = app.coverage.iter().flat_map(|it| &it.vacant);
     if let Some((id, agent)) = vacant.find_map(|it| snapshot.roster.agents.get_key_value(it)) {
@@ -53,6 +50,42 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
     let fewer = (1..spec.instances()).contains(&running).then_some(Fix::Scale { to: running });
     let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
     (why, fewer.into_iter().chain(fix).chain(agent).collect())
+}
+
+/// Why an app that mounts volumes by name does not start.
+fn of_user(snapshot: &Snapshot, spec: &RunSpec, offers: &[&UnusedOffer]) -> (Shortage, Vec<Fix>) {
+    let (volumes, sets) = (&snapshot.volumes, snapshot.volumes.sets_named_in(spec));
+    let home = sets.iter().min_by_key(|it| volumes.is_lost(it));
+    let missing = volumes.named_in(spec).into_iter().find(|it| {
+        volumes.held_by(it).is_none_or(|it| home.is_some_and(|home| home.agent != it.agent))
+    });
+    let would_fit =
+        offers.iter().any(|it| it.reasons == [RejectReason::NoCorrespondingReservationFound]);
+    match (home, missing) {
+        (Some(home), None) => {
+            at_home(spec, home, offers.iter().copied().find(|it| it.offer.agent == home.agent))
+        }
+        (_, Some(owner)) if home.is_some() || would_fit => {
+            (Shortage::NoVolume { app: owner.to_string() }, vec![Fix::Edit])
+        }
+        (Some(_) | None, _) => {
+            let (why, fix) = among(spec, offers.iter().copied());
+            (why, fix.into_iter().chain([Fix::AddAgent]).collect())
+        }
+    }
+}
+
+/// Why an upgrade leaves the old instances running.
+pub(crate) fn of_upgrade(snapshot: &Snapshot, app: &App) -> Option<(Shortage, Vec<Fix>)> {
+    let (spec, volumes) = (&app.definition.spec, &snapshot.volumes);
+    let Some((offer, reasons)) = volumes.cramped.get(spec.id()).cloned() else {
+        let missing =
+            volumes.named_in(spec).into_iter().find(|it| volumes.held_by(it).is_none())?;
+        return Some((Shortage::NoVolume { app: missing.to_string() }, vec![Fix::Edit]));
+    };
+    let home = volumes.data_of(spec.id()).into_iter().find(|it| it.agent == offer.agent)?;
+    let unused = UnusedOffer { offer, reasons, timestamp: app.definition.version };
+    Some(at_home(spec, home, Some(&unused)))
 }
 
 /// Why an app that runs on every agent does not start on `host`, given that agent's latest offer.
@@ -81,7 +114,11 @@ pub(crate) fn no_agent(snapshot: &Snapshot, spec: &RunSpec) -> Option<(Shortage,
 }
 
 /// Why an instance does not start beside its volumes, given the latest offer of their agent.
-fn at_home(spec: &RunSpec, home: &VolumeSet, unused: Option<&UnusedOffer>) -> (Shortage, Vec<Fix>) {
+pub(crate) fn at_home(
+    spec: &RunSpec,
+    home: &VolumeSet,
+    unused: Option<&UnusedOffer>,
+) -> (Shortage, Vec<Fix>) {
     let host = home.host.to_string();
     match among(spec, unused.into_iter()) {
         (Shortage::NoOffer, _) => (

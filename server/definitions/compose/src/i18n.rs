@@ -151,25 +151,10 @@ impl Problem {
                 "port {port} is published by `{app}` already; choose another",
                 "端口 {port} 已由 `{app}` 发布，请换一个"
             ),
-            Self::VolumesFixed { volume, app } => say!(
-                lang,
-                "`{volume}` would have to join the volumes of `{app}`, which are fixed; mount an absolute path of the agent instead, or deploy a new project and copy the data",
-                "`{volume}` 必须加入 `{app}` 的卷，但这些卷已固定；请改为挂载机器上的绝对路径，或部署新项目并复制数据"
-            ),
-            Self::OwnerChanges => say!(
-                lang,
-                "has volumes, and so must stay an app with at most one replica; rename the service for this change, and it keeps its data",
-                "拥有卷，因此只能是至多一个副本的应用；如需此更改，请同时重命名该服务，数据会保留"
-            ),
             Self::BalancersPort(port) => say!(
                 lang,
                 "load balancers normally keep port {port} for themselves; publish another, or add `x-ekiden.vhost`",
                 "负载均衡器通常自己占用端口 {port}；请发布其他端口，或添加 `x-ekiden.vhost`"
-            ),
-            Self::DataLeaves(app) => say!(
-                lang,
-                "`{app}` has left the file, so its volumes are kept only for a while; see `ekiden volume list`",
-                "`{app}` 已不在文件中，它的卷只会保留一段时间；见 `ekiden volume list`"
             ),
             Self::NotSecret(name) => say!(
                 lang,

@@ -19,7 +19,6 @@ mod project;
 mod remark;
 mod run_line;
 mod service;
-mod sharing;
 mod units;
 mod yaml;
 

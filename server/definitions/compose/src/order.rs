@@ -85,7 +85,7 @@ pub(crate) fn connect(
     Ok(())
 }
 
-pub(crate) fn check_size(all: &Services) -> Result<()> {
+fn check_size(all: &Services) -> Result<()> {
     let count: usize = all.values().map(|it| it.dependencies.len()).sum();
     if count > MAX_DEPENDENCIES { Err(Place::default().has(Problem::TooLarge)) } else { Ok(()) }
 }

@@ -13,7 +13,7 @@ use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::order::{self, Services};
 use crate::service::{OF_BALANCERS, Service, id_of, slug};
-use crate::{Kind, Place, Problem, Result, sharing};
+use crate::{Kind, Place, Problem, Result};
 
 const PROFILES: &str = "COMPOSE_PROFILES";
 
@@ -118,14 +118,13 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
     spread_aliases(&mut all, cx)?;
-    sharing::settle(&mut all, cx)?;
     root.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
 
     let group = group(cx).ok_or_else(|| root.place.has(Problem::NoName))?;
     let apps = all.values().filter(|it| !it.kind.is_job());
     let awaited = BTreeSet::from_iter(apps.flat_map(|it| order::before(&it.id, &all)));
     let mut in_order = Vec::from_iter(all.values());
-    in_order.sort_by_cached_key(|it| (order::before(&it.id, &all).len(), it.kind != Kind::Holder));
+    in_order.sort_by_cached_key(|it| order::before(&it.id, &all).len());
     let members = in_order
         .iter()
         .map(|it| member(it, &group, awaited.contains(&*it.id)))
@@ -210,7 +209,7 @@ fn member(service: &Service, group: &PathId, is_awaited: bool) -> Result<Member>
     let (mut task, mut definition) = (service.task.clone(), service.own.clone());
     task["container"]["docker"]["parameters"] =
         service.parameters.iter().map(|(key, value)| json!({"key": key, "value": value})).collect();
-    task["container"]["volumes"] = json!(service.volumes);
+    task["container"]["volumes"] = service.volumes.iter().chain(&service.mounts).cloned().collect();
     task["constraints"] = json!(service.constraints);
     for name in &service.secrets {
         task["secrets"][name] = json!({"source": within(group, name)});

@@ -58,11 +58,6 @@ pub enum Problem {
         port: u16,
         app: String,
     },
-    VolumesFixed {
-        volume: String,
-        app: String,
-    },
-    OwnerChanges,
     // The warnings.
     NoEffect,
     OptionIgnored(String),
@@ -78,7 +73,6 @@ pub enum Problem {
     NotIsolated,
     NoNames,
     BalancersPort(u16),
-    DataLeaves(String),
     NotSecret(String),
     NotReserved,
     NoHealthCheck(String),

@@ -16,7 +16,6 @@ use indexmap::IndexSet;
 use serde_json::{Value, json};
 
 pub use self::lifetime::Kind;
-pub(crate) use self::mounts::Mount;
 pub(crate) use self::ports::OF_BALANCERS;
 use crate::context::Context;
 use crate::node::Node;
@@ -36,8 +35,8 @@ pub(crate) struct Service {
     pub(crate) parameters: IndexSet<(&'static str, String)>,
     pub(crate) constraints: IndexSet<Vec<String>>,
     pub(crate) volumes: Vec<Value>,
-    /// Its named volumes, until it is known which app has them.
-    pub(crate) mounts: Vec<Mount>,
+    /// Its named volumes.
+    pub(crate) mounts: Vec<Value>,
     /// The names of the group's secrets that it uses.
     pub(crate) secrets: BTreeSet<String>,
     /// Its further names; `None` if it is not on the cluster's network.

@@ -27,7 +27,8 @@ pub fn choose(
     Some((disks, rest))
 }
 
-fn growth(wanted: &Persistent, present: &LocalVolume, free: &Resources) -> Option<Resources> {
+/// What `present` has to take of `free` to become as large as is `wanted`. That may be more than there is.
+pub fn growth(wanted: &Persistent, present: &LocalVolume, free: &Resources) -> Option<Resources> {
     let more = Scalar::from_units(wanted.size).saturating_sub(present.size);
     if more.is_zero() {
         return Some(Resources::new());
@@ -36,7 +37,8 @@ fn growth(wanted: &Persistent, present: &LocalVolume, free: &Resources) -> Optio
     Some(Resources::of(kind.clone(), Quantity::Scalar(more)))
 }
 
-fn smallest(wanted: &Persistent, free: &Resources) -> Option<Resources> {
+/// What a new volume takes of `free`: a part of the smallest disk that will do.
+pub fn smallest(wanted: &Persistent, free: &Resources) -> Option<Resources> {
     let fitting = disks(free).filter(|(kind, free)| wanted.fits(kind.source(), *free));
     let (kind, whole) = fitting.min_by_key(|(_, free)| *free)?;
     let is_mount = kind.source().is_some_and(|it| it.is_mount);

@@ -1,7 +1,6 @@
 //! What an instance with persistent volumes already has on its agent.
 
 use model::{AgentId, Scalar, Source, VolumeId};
-use run_spec::RunSpec;
 use serde::{Deserialize, Serialize};
 
 /// The part of a set of volumes that decides whether its instance fits there again.
@@ -32,19 +31,14 @@ impl LocalVolume {
     }
 }
 
-/// The volumes that an app can lend now.
+/// The volumes that a definition mounts by name, while a task may start on them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Loan {
+pub struct Mounted {
     pub agent: AgentId,
     pub volumes: Vec<LocalVolume>,
 }
 
-impl Loan {
-    /// Whether a task of `spec` would find all that it borrows on `agent`.
-    pub fn serves(&self, spec: &RunSpec, agent: &AgentId) -> bool {
-        self.agent == *agent && spec.borrowed_volumes().all(|it| self.id_of(&it.name).is_some())
-    }
-
+impl Mounted {
     pub fn id_of(&self, name: &str) -> Option<&VolumeId> {
         self.volumes.iter().find(|it| it.name == name).map(|it| &it.id)
     }

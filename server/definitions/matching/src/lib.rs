@@ -18,7 +18,7 @@ use model::{Attributes, Kind, Resources, Role, Scalar};
 use run_spec::{RunSpec, VersionedRunSpec};
 
 pub use constraints::{Spread, field_value};
-pub use home::{Home, Loan, LocalVolume};
+pub use home::{Home, LocalVolume, Mounted};
 pub use reason::RejectReason;
 
 use crate::entropy::Entropy;

@@ -23,6 +23,7 @@ mod limits;
 mod merge;
 mod message;
 mod migrate;
+mod mount;
 mod parse;
 mod pod;
 mod read;
@@ -57,6 +58,7 @@ pub use health_check::{CheckPort, HealthCheck, IpProtocol, Probe, Prober, Scheme
 pub use invalid::{InvalidDefinition, Violations};
 pub use limits::MAX_ID;
 pub use message::Message;
+pub use mount::Mount;
 pub use parse::{invalid_id, invalid_id_message};
 pub use pod::{MAX_CONTAINERS, Pod};
 pub use read::read;
@@ -68,7 +70,7 @@ pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};
-pub use volume::{Borrowed, Disk, External, Persistent, Storage, Volume};
+pub use volume::{Disk, External, Persistent, Storage, Volume};
 pub use workload::{Command, SharedVolume, Workload};
 
 /// The definition of an app or a pod that has passed validation; only parsing and [`RunSpec::restore`] make one.

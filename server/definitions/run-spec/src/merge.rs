@@ -58,7 +58,9 @@ impl RunSpec {
         schema::check(&update)?;
         let update = migrate(update)?;
         // Otherwise the client would first be told to mend the strategies, in vain.
-        if !self.is_resident() && volumes_of(&update).any(|it| it.persistent.is_some()) {
+        if !self.is_resident()
+            && volumes_of(&update).any(|it| it.persistent.is_some() && it.host_path.is_none())
+        {
             return Err(self.changed_volumes());
         }
         let mut old = render::posted(self);

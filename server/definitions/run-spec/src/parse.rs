@@ -12,7 +12,7 @@ mod linux;
 mod networking;
 mod resource_limits;
 mod secrets;
-mod volumes;
+pub(crate) mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -76,12 +76,6 @@ impl RunSpec {
             workloads.push(spec.adopt(&posted, container, &app, first_port));
         }
         let mut errors = Violations::default();
-        let mut hosts = posted.volumes.iter().flatten().flat_map(|it| &it.host);
-        errors.forbid(
-            hosts.any(|it| it.starts_with(model::docker::BORROWED)),
-            "/volumes",
-            "only apps and jobs can borrow a volume",
-        );
         crate::config_files::check(&workloads, &mut errors);
         parse::check_secret_count(workloads.iter().map(|it| &it.secrets), &mut errors);
         errors.or_invalid()?;
@@ -99,6 +93,14 @@ impl RunSpec {
             linux,
             contents: contents_of(posted),
         }));
+        let mut errors = Violations::default();
+        parse::volumes::check_mounts(&spec, "/volumes", &mut errors);
+        errors.forbid(
+            spec.has_mounts() && spec.is_on_every_agent(),
+            "/onEveryAgent",
+            "does not go with a named volume; use a host volume",
+        );
+        errors.or_invalid()?;
         Ok(spec)
     }
 

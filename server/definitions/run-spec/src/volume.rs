@@ -6,7 +6,7 @@ use std::path::Path;
 use model::docker::DEFAULTS_LABEL;
 use model::{AppId, Scalar, Source};
 
-use super::{Constraint, InvalidDefinition, Message, Operator, RunSpec};
+use super::{Constraint, InvalidDefinition, Message, Mount, Operator, RunSpec};
 
 /// With this label set to `true`, an app says that any agent has what it needs at its host paths.
 const MAY_MOVE_LABEL: &str = "EKIDEN_MAY_MOVE";
@@ -32,15 +32,7 @@ pub enum Storage {
     Host(String),
     Persistent(Persistent),
     External(External),
-    Borrowed(Borrowed),
-}
-
-/// A persistent volume of another app in the same group.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Borrowed {
-    /// The last part of that app's id.
-    pub app: String,
-    pub name: String,
+    Named(Mount),
 }
 
 /// Disk that is reserved for each instance.
@@ -116,7 +108,7 @@ impl RunSpec {
     pub fn persistent_volumes(&self) -> impl Iterator<Item = (&str, &Persistent)> {
         self.volumes().filter_map(|volume| match &volume.storage {
             Storage::Persistent(it) => Some((volume.container_path.as_str(), it)),
-            Storage::Host(_) | Storage::External(_) | Storage::Borrowed(_) => None,
+            Storage::Host(_) | Storage::External(_) | Storage::Named(_) => None,
         })
     }
 
@@ -124,7 +116,7 @@ impl RunSpec {
     pub fn external_volumes(&self) -> impl Iterator<Item = &External> {
         self.volumes().filter_map(|volume| match &volume.storage {
             Storage::External(it) => Some(it),
-            Storage::Host(_) | Storage::Persistent(_) | Storage::Borrowed(_) => None,
+            Storage::Host(_) | Storage::Persistent(_) | Storage::Named(_) => None,
         })
     }
 
@@ -132,21 +124,8 @@ impl RunSpec {
     pub fn host_volumes(&self) -> impl Iterator<Item = (&str, &Volume)> {
         self.volumes().filter_map(|volume| match &volume.storage {
             Storage::Host(path) => Some((path.as_str(), volume)),
-            Storage::Persistent(_) | Storage::External(_) | Storage::Borrowed(_) => None,
+            Storage::Persistent(_) | Storage::External(_) | Storage::Named(_) => None,
         })
-    }
-
-    /// The volumes of its [lender](Self::lender).
-    pub fn borrowed_volumes(&self) -> impl Iterator<Item = &Borrowed> {
-        self.volumes().filter_map(|volume| match &volume.storage {
-            Storage::Borrowed(it) => Some(it),
-            Storage::Host(_) | Storage::Persistent(_) | Storage::External(_) => None,
-        })
-    }
-
-    /// The app whose volumes it mounts, and on whose agent it therefore runs.
-    pub fn lender(&self) -> Option<AppId> {
-        AppId::resolve(&self.borrowed_volumes().next()?.app, &self.id().parent()?).ok()
     }
 
     /// Whether it runs as under Docker where Marathon differs.
@@ -156,7 +135,7 @@ impl RunSpec {
 
     /// Whether it needs the format [`model::formats::SHARING`], and agents of that version.
     pub fn needs_sharing(&self) -> bool {
-        self.has_docker_defaults() || self.lender().is_some()
+        self.has_docker_defaults() || self.has_mounts()
     }
 
     /// Whether its instances stay on the agents of their persistent volumes.
@@ -166,9 +145,7 @@ impl RunSpec {
 
     /// Whether an instance has to end before its successor can have its data.
     pub fn has_exclusive_data(&self) -> bool {
-        self.is_resident()
-            || self.lender().is_some()
-            || self.external_volumes().any(|it| !it.is_shared)
+        self.is_resident() || self.has_mounts() || self.external_volumes().any(|it| !it.is_shared)
     }
 
     /// A folder of the agent to which the app writes, although its instances may restart on another agent.
@@ -191,7 +168,7 @@ impl RunSpec {
             |path: &Path| path.is_absolute() && !NO_DATA.iter().any(|it| path.starts_with(it));
         let (path, _) =
             self.host_volumes().find(|(path, it)| it.is_writable && holds_data(Path::new(path)))?;
-        (!self.is_resident() && self.lender().is_none() && !is_pinned && !may_move).then_some(path)
+        (!self.is_resident() && !self.has_mounts() && !is_pinned && !may_move).then_some(path)
     }
 
     /// Whether its instances can run `new` with the volumes that they have. `least` says how far the size of the volume

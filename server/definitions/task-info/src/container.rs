@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::MESOS_BRIDGE;
-use model::docker::BORROWED;
+use model::docker::VOLUME_PREFIX;
 use proto::mesos::v1;
 use proto::mesos::v1::container_info::docker_info::Network;
 use proto::mesos::v1::container_info::{DockerInfo, MesosInfo, Type};
@@ -195,10 +195,10 @@ fn volume(volume: &Volume, launch: &Launch) -> Option<v1::Volume> {
     let (host_path, source) = match &volume.storage {
         Storage::Host(path) => (Some(path.clone()), None),
         Storage::External(external) => (None, Some(Box::new(driver_source(external)))),
-        Storage::Borrowed(it) => {
+        Storage::Named(it) => {
             // Without an id the agent fails the task, which must not run without its data.
-            let id = launch.loan.as_ref().and_then(|loan| loan.id_of(&it.name));
-            (Some(format!("{BORROWED}{}", id.map_or("", |it| it.as_str()))), None)
+            let id = launch.mounted.as_ref().and_then(|all| all.id_of(&it.name));
+            (Some(format!("{VOLUME_PREFIX}{}", id.map_or("", |it| it.as_str()))), None)
         }
         Storage::Persistent(_) => return None,
     };

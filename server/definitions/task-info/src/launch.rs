@@ -26,8 +26,8 @@ pub struct Launch {
     pub env_vars_prefix: Arc<str>,
     /// Whether its top-level group has `enforceRole`.
     pub has_enforced_role: bool,
-    /// The volumes of its lender.
-    pub loan: Option<matching::Loan>,
+    /// The volumes that it mounts by name.
+    pub mounted: Option<matching::Mounted>,
 }
 
 impl Launch {

@@ -50,6 +50,12 @@ fn of_workload(
     if spec.is_on_every_agent() {
         own_labels.insert(LEAVES_LAST_LABEL.to_owned(), "true".to_owned());
     }
+    if launch.mounted.is_some()
+        && spec.instances() == 1
+        && !model::identity::is_run(&launch.instance)
+    {
+        own_labels.insert(model::docker::SOLE_WRITER_LABEL.to_owned(), "true".to_owned());
+    }
     v1::TaskInfo {
         name: workload.name.clone().unwrap_or_else(|| spec.id().hostname()),
         task_id: v1::TaskId { value: task.to_string() },

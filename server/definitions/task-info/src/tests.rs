@@ -24,7 +24,7 @@ pub(super) fn launch(posted: Value, ports: &[u16]) -> Launch {
         role: Role::any(),
         ports: ports.to_vec(),
         has_enforced_role: false,
-        loan: None,
+        mounted: None,
         resources: matching::wanted(&definition, ports),
         definition: Arc::new(definition),
         env_vars_prefix: Arc::from(""),

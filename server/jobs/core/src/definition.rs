@@ -201,7 +201,7 @@ fn task(job: &json::Definition, defaults: &Defaults) -> Result<RunSpec, InvalidD
     errors.forbid(
         spec.is_resident(),
         "/container/volumes",
-        "a job has no persistent volumes; use a borrowed, a host or an external volume",
+        "a job has no persistent volumes; use a named, a host or an external volume",
     );
     errors.forbid(spec.vips().next().is_some(), "/", "a job has no VIPs; remove their labels");
     for (at, it) in spec.constraints().iter().enumerate() {

@@ -19,6 +19,8 @@ pub type JobId = PathId;
 pub struct Snapshot {
     pub framework: Option<FrameworkId>,
     pub jobs: OrdMap<JobId, Arc<Job>>,
+    /// Whether no run starts, because the cluster only rehearses. Kept in memory only.
+    pub is_held: bool,
 }
 
 /// A job with its runs.

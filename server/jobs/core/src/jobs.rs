@@ -89,6 +89,16 @@ impl Jobs {
         &self.state
     }
 
+    /// Lets no run start, or ends that. Schedules then make up for the time as they do after an outage.
+    pub fn set_held(&mut self, is_held: bool) {
+        self.state.is_held = is_held;
+        for id in self.state.jobs.clone().keys() {
+            self.plan(id);
+            self.update_turn(id);
+        }
+        self.revive();
+    }
+
     /// Sets the time, and does what has become due.
     pub fn advance(&mut self, now: Now) {
         let before = std::mem::replace(&mut self.now, now);

@@ -70,6 +70,10 @@ pub enum Refusal {
     TooManyRuns(JobId),
     #[error("there are {MAX_JOBS} jobs, which is the limit; remove one first")]
     TooManyJobs,
+    #[error(
+        "this cluster has been restored, and runs no job; if the old cluster is gone, run `ekiden offsite confirm`"
+    )]
+    Held,
     #[error("job '{0}' is to run after '{1}', which is no job; create that first")]
     ParentUnknown(JobId, JobId),
     #[error("job '{0}' would run after itself; check its `after`, and that of '{1}'")]
@@ -100,6 +104,7 @@ impl Refusal {
             | Self::Outdated(_)
             | Self::Active(..)
             | Self::Needed(..)
+            | Self::Held
             | Self::TooManyRuns(_) => 409,
             Self::TooManyJobs
             | Self::ParentUnknown(..)
@@ -154,6 +159,7 @@ impl Snapshot {
                 Err(Refusal::LongArguments(text.len()))
             }
             Request::Run { .. } => match job? {
+                _ if self.is_held => Err(Refusal::Held),
                 job if job.definition.json.overlap.unwrap_or_default() == Overlap::Skip => {
                     check_idle(job)
                 }

@@ -12,9 +12,9 @@ use std::sync::Arc;
 
 use jobs_core::Request;
 use model::identity::{app_of, instance_of};
-use model::{AppId, PathId, TaskId};
+use model::{AppId, PathId, TaskId, VolumePath};
 use overlay::VipHost;
-use volumes_core::Lifecycle;
+use volumes_core::Owner;
 use wire::volumes::Reason;
 
 use crate::change::{Kind, Outcome};
@@ -195,7 +195,7 @@ impl Scope {
             Request::Run { arguments, .. } => old.filter(|_| arguments.is_some()),
             Request::Remove { .. } | Request::Stop { .. } | Request::MarkSucceeded { .. } => None,
         };
-        changed.iter().try_for_each(|it| self.check_lender(state, it.spec()))?;
+        changed.iter().try_for_each(|it| self.check_mounts(state, it.spec()))?;
         match changed.filter(|_| !self.may_access_agents).and_then(|it| host::access_of(it.spec()))
         {
             Some(access) => Err(Forbidden::JobHostAccess(request.job().clone(), access).into()),
@@ -213,21 +213,24 @@ impl Scope {
             return Err(Forbidden::HostAccess(spec.id().clone(), access).into());
         }
         if state.tree.get(spec.id()).is_none_or(|current| spec.is_upgrade_from(&current.spec)) {
-            self.check_lender(state, spec)?;
+            self.check_mounts(state, spec)?;
         }
         self.check_vips(state, spec)
     }
 
-    fn check_lender(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
-        spec.lender().map_or(Ok(()), |it| self.check_data_of(state, &it))
+    fn check_mounts(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
+        state.volumes.named_in(spec).iter().try_for_each(|it| self.check_data_of(state, it))
     }
 
-    /// Checks that a deployer may choose the files in the volumes of `app`, which may run what it finds there.
-    fn check_data_of(&self, state: &Snapshot, app: &PathId) -> Result<(), Refusal> {
-        self.check_id(app)?;
-        let access = state.tree.get(app).and_then(|it| host::access_of(&it.spec));
-        let access = access.filter(|_| !self.may_access_agents);
-        access.map_or(Ok(()), |it| Err(Forbidden::HostAccess(app.clone(), it).into()))
+    /// Checks that a deployer may choose the files in the volumes of `owner`, whose users may run what they find there.
+    fn check_data_of(&self, state: &Snapshot, owner: &Owner) -> Result<(), Refusal> {
+        self.check_id(owner.place())?;
+        let users = state.volumes.users_of(owner).into_iter().flat_map(|(_, it)| &it.definition);
+        let mut all = owner.app().and_then(|it| state.tree.get(it)).into_iter().chain(users);
+        let access = all.find_map(|it| {
+            Some(Forbidden::HostAccess(it.spec.id().clone(), host::access_of(&it.spec)?))
+        });
+        access.filter(|_| !self.may_access_agents).map_or(Ok(()), |it| Err(it.into()))
     }
 
     /// All apps with the same VIP share its traffic, and one with an address can take that of any machine.
@@ -294,18 +297,35 @@ impl Scope {
         volume: &str,
         change: &VolumeChange,
     ) -> Result<(), Refusal> {
-        let home = state.volumes.with_uuid(volume).filter(|it| self.contains(&it.app));
-        let home = home.ok_or_else(|| VolumeRefusal::Unknown(volume.to_owned()))?;
+        let set = state.volumes.with_uuid(volume).filter(|it| self.contains(it.owner.place()));
+        let owner = set
+            .map(|it| it.owner.clone())
+            .or_else(|| VolumePath::parse(volume).ok().map(Owner::Name));
+        let owner = owner.ok_or_else(|| VolumeRefusal::Unknown(volume.to_owned()))?;
+        self.check_id(owner.place())?;
         // Only its first app is known, and it may have served another group since.
-        let is_found = matches!(home.lifecycle, Lifecycle::Kept { reason: Reason::Found, .. });
-        require(!is_found, || Forbidden::OperatorsOnly)?;
+        require(set.is_none_or(|it| it.reason() != Some(Reason::Found)), || {
+            Forbidden::OperatorsOnly
+        })?;
         match change {
-            VolumeChange::Give { app, .. }
-            | VolumeChange::Copy(CopyChange::Restore(Restore { app: Some(app), .. })) => {
-                self.check_data_of(state, app)
+            VolumeChange::Give { to, .. }
+            | VolumeChange::Copy(CopyChange::Restore(Restore { to: Some(to), .. })) => {
+                self.check_data_of(state, to)
             }
-            VolumeChange::Wipe | VolumeChange::Accept | VolumeChange::Copy(_) => Ok(()),
-            VolumeChange::Delete => Err(Forbidden::OperatorsOnly.into()),
+            VolumeChange::Copy(CopyChange::Import(_) | CopyChange::Export(_)) => {
+                self.check_data_of(state, &owner)
+            }
+            // Like the destruction of an app, this keeps the data for a while.
+            VolumeChange::Delete => {
+                require(owner.is_name() && set.is_none_or(|it| it.is_held()), || {
+                    Forbidden::OperatorsOnly
+                })
+            }
+            VolumeChange::Create(_)
+            | VolumeChange::Protect(_)
+            | VolumeChange::Wipe
+            | VolumeChange::Accept
+            | VolumeChange::Copy(_) => Ok(()),
         }
     }
 

@@ -114,6 +114,10 @@ pub enum Command {
     },
     /// Every master knows [`model::formats::DISKS`]. The cluster's `generation` tells whether they have been restored.
     DisksEnabled { generation: u64 },
+    /// Every master knows [`model::formats::NAMES`].
+    NamesEnabled,
+    /// An operator has confirmed that the cluster which this one continues is gone.
+    RehearsalEnded,
     /// A new reading of the wall clock.
     WallClockRead(Timestamp),
 }

@@ -35,6 +35,14 @@ impl Snapshot {
             return Err(jobs_core::Refusal::IsApp(id.clone()).into());
         }
         self.check_secrets_of(definition.spec())?;
+        if self
+            .jobs
+            .jobs
+            .get(id)
+            .is_none_or(|old| !old.definition.spec().mounts().eq(definition.spec().mounts()))
+        {
+            self.volumes.check_together(definition.spec())?;
+        }
         let original = self.jobs.jobs.get(id).map(|it| Arc::clone(&it.definition.task));
         self.tree.check_role(&Intent {
             app: id.clone(),

@@ -5,6 +5,7 @@
 //! the caller to perform; durable writes come before the effects that depend on them.
 
 mod changes;
+mod conversion;
 mod deployments;
 mod documents;
 mod draining;
@@ -14,7 +15,7 @@ mod job_gates;
 mod jobs;
 mod kills;
 mod launches;
-mod lending;
+mod mounts;
 mod network;
 mod offers;
 mod overdue;
@@ -73,8 +74,6 @@ pub struct Marathon {
     moves: rebalancing::Moves,
     vacating: vacating::Vacating,
     following: every_agent::Following,
-    /// For each app that borrows volumes, the one that has them.
-    lenders: BTreeMap<AppId, AppId>,
     volumes: Volumes,
     network: network_core::Network,
     jobs: jobs_core::Jobs,
@@ -184,8 +183,13 @@ impl Marathon {
             Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
             Command::DisksEnabled { generation } => {
-                self.with_volumes(|it| it.enter_era(generation))
+                self.with_volumes(|it| it.enter_era(generation));
+                if self.volumes.is_hearing() {
+                    self.skip_unknown_runs();
+                }
             }
+            Command::NamesEnabled => self.with_volumes(Volumes::enable_names),
+            Command::RehearsalEnded => self.rehearse(false),
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
         }
         self.fire_timers();
@@ -228,8 +232,9 @@ impl Marathon {
 
     fn review(&mut self, app: &AppId) {
         // Which volumes the app has decides which instances can come back.
-        self.note_lender(app);
         self.review_volumes(app);
+        self.follow_conversion(app);
+        self.review_mounts(app);
         self.reconcile(app);
         self.prefer_suspended(app);
         // The rest follows from the instances as they are now.

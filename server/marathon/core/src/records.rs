@@ -32,6 +32,11 @@ pub(crate) use stored::{Extended, Stored};
 /// All that a leader loads is below these.
 pub const FOLDERS: [&str; 3] = [jobs_core::records::PREFIX, PREFIX, extensions::PREFIX];
 
+/// What becomes of a record when all machines are lost, if it has to change.
+pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
+    volumes_core::without_machines(path, value).or_else(|| network_core::without_machines(path))
+}
+
 /// A record that cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("record `{path}` cannot be read: {reason}")]

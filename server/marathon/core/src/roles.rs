@@ -78,6 +78,14 @@ impl Tree {
         present.or_else(|| self.enforced_role(app)).unwrap_or_else(|| self.role.clone())
     }
 
+    /// The role of something new in `group`.
+    pub fn role_in(&self, group: &PathId) -> Role {
+        PathId::resolve("new", group)
+            .ok()
+            .and_then(|it| self.enforced_role(&it))
+            .unwrap_or_else(|| self.role.clone())
+    }
+
     /// Checks the role that `intent` gives its app. One that it had before stays valid.
     pub(crate) fn check_role(&self, intent: &Intent) -> Result<(), Refusal> {
         let Intent { app, original, target: Some(target) } = intent else { return Ok(()) };

@@ -187,11 +187,6 @@ pub(crate) fn allows_extra_instance(definition: &VersionedRunSpec) -> bool {
     capacity(definition, wanted).1 > wanted
 }
 
-/// How many instances an upgrade leaves running.
-pub(crate) fn minimum(definition: &VersionedRunSpec) -> usize {
-    capacity(definition, definition.spec.instances() as usize).0
-}
-
 /// Tolerance for floating-point error: for example, 100 × 0.07 evaluates to slightly more than 7.
 const SLACK: f64 = 1e-9;
 

@@ -142,7 +142,7 @@ fn launch_operations(
 
 /// `None` if the instance has no task.
 fn placed(launch: &Launch) -> Option<task_info::Launch> {
-    let Launch { instance, definition, resources, env_vars_prefix, has_enforced_role, loan } =
+    let Launch { instance, definition, resources, env_vars_prefix, has_enforced_role, mounted } =
         launch.clone();
     let run = instance.run.as_ref()?;
     Some(task_info::Launch {
@@ -157,7 +157,7 @@ fn placed(launch: &Launch) -> Option<task_info::Launch> {
         resources,
         env_vars_prefix,
         has_enforced_role,
-        loan,
+        mounted,
     })
 }
 

@@ -42,9 +42,12 @@ fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
         Command::KillTasks(KillTasks { tasks: TaskSelection::Named(tasks), .. }) => {
             tasks.iter().filter_map(|task| app_of(&instance_of(task)?.0)).collect()
         }
-        Command::ChangeVolume { volume, .. } => {
-            state.volumes.with_uuid(volume).iter().map(|it| it.app.clone()).collect()
-        }
+        Command::ChangeVolume { volume, .. } => state
+            .volumes
+            .with_uuid(volume)
+            .iter()
+            .map(|it| state.volumes.shown_under(&it.owner).clone())
+            .collect(),
         _ => BTreeSet::new(),
     }
 }
@@ -130,14 +133,18 @@ fn job_note(change: &jobs_core::Request) -> Note {
 fn volume_note(change: &VolumeChange) -> Note {
     match change {
         VolumeChange::Wipe => Note::new("WIPE_VOLUME"),
-        VolumeChange::Give { app, .. } => Note::new("GIVE_VOLUME").with_subject(app),
+        VolumeChange::Give { to, .. } => Note::new("GIVE_VOLUME").with_subject(to),
+        VolumeChange::Create(_) => Note::new("CREATE_VOLUME"),
+        VolumeChange::Protect(_) => Note::new("SET_PROTECTION"),
+        VolumeChange::Copy(CopyChange::Import(_)) => Note::new("IMPORT_VOLUME"),
+        VolumeChange::Copy(CopyChange::Export(_)) => Note::new("EXPORT_VOLUME"),
         VolumeChange::Accept => Note::new("ACCEPT_VOLUME"),
         VolumeChange::Copy(CopyChange::Verify) => Note::new("VERIFY_VOLUME"),
         VolumeChange::Copy(CopyChange::Renew { .. }) => Note::new("RENEW_REPOSITORY"),
         VolumeChange::Delete => Note::new("DELETE_VOLUME"),
         VolumeChange::Copy(CopyChange::Snapshot { .. }) => Note::new("SNAPSHOT_VOLUME"),
         VolumeChange::Copy(CopyChange::Restore(it)) => {
-            Note::new("RESTORE_VOLUME").with_subjects(&it.app)
+            Note::new("RESTORE_VOLUME").with_subjects(&it.to)
         }
         VolumeChange::Copy(CopyChange::Move { .. }) => Note::new("MOVE_VOLUME"),
         VolumeChange::Copy(CopyChange::Cancel) => Note::new("CANCEL_TRANSFER"),
@@ -171,7 +178,10 @@ mod tests {
 
     #[test]
     fn a_given_volume_is_noted_with_the_app_that_gets_it() {
-        let change = VolumeChange::Give { app: AppId::parse("/db").unwrap(), replace: None };
+        let change = VolumeChange::Give {
+            to: volumes_core::Owner::App(AppId::parse("/db").unwrap()),
+            replace: None,
+        };
         let command =
             Command::ChangeVolume { request: RequestId(1), volume: "v".to_owned(), change };
         assert_eq!(

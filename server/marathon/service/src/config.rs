@@ -48,6 +48,8 @@ pub struct MarathonConfig {
     pub latch: Option<Latch>,
     /// Protects secrets and private keys; `None` without a cluster secret.
     pub seal: Option<Seal>,
+    /// `None` for a Marathon that runs alone.
+    pub offsite: Option<web::offsite::Offsite>,
     /// Settings of the core.
     pub core: marathon_core::Settings,
 }
@@ -73,6 +75,7 @@ impl MarathonConfig {
             leading_master: None,
             latch: None,
             seal: None,
+            offsite: None,
             core: marathon_core::Settings::default(),
         }
     }

@@ -38,6 +38,7 @@ mod queue;
 mod routes;
 mod secrets;
 mod strategies;
+mod streams;
 mod subscriptions;
 mod tasks;
 mod versions;
@@ -225,7 +226,10 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/deployments/{id}/resume", progress::control(Control::Resume))
         .route("/ekiden/v1/deployments/{id}/promote", progress::control(Control::Promote))
         .route("/ekiden/v1/strategies/{*rest}", any(strategies::member))
-        .route("/ekiden/v1/volumes/{id}", any(volumes::delete))
+        .route("/ekiden/v1/volumes/{id}", any(volumes::member))
+        .route("/ekiden/v1/volumes/{id}/protection", any(copies::volume_protection))
+        .route("/ekiden/v1/volumes/{id}/import", any(streams::import))
+        .route("/ekiden/v1/volumes/{id}/export", any(streams::export))
         .route("/ekiden/v1/volumes/{id}/wipe", any(volumes::wipe))
         .route("/ekiden/v1/volumes/{id}/accept", any(volumes::accept))
         .route("/ekiden/v1/volumes/{id}/verify", any(copies::verify))

@@ -11,6 +11,7 @@ use coordination::{Election, Leadership, Session};
 use driver::{Fenced, leader};
 use host::clock::Clock;
 use marathon_core::{Command, Framework, Marathon, Start, records};
+use model::formats::{self, Format};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::info;
@@ -61,7 +62,11 @@ impl leader::Candidate for Candidate {
         // The records are loaded in one call for each folder. They cannot change between the calls, because only
         // the leader (this process) writes them.
         let loaded = records::FOLDERS.map(|it| self.session.load(it));
-        Ok(Marathon::recover(start, loaded.iter().flat_map(|records| records.iter()))?)
+        let mut core = Marathon::recover(start, loaded.iter().flat_map(|records| records.iter()))?;
+        if self.is_rehearsal() {
+            core.rehearse(true);
+        }
+        Ok(core)
     }
 
     async fn lead(&self, core: Marathon, leadership: &Leadership) {
@@ -94,10 +99,17 @@ impl Candidate {
         }
     }
 
-    /// Tells the core if the cluster's feature level allows descriptions on disks, and returns whether it does.
-    async fn enable_disks(&self, core: &driver::Handle<Marathon>) -> bool {
-        let command = Command::DisksEnabled { generation: self.session.generation() };
-        self.session.require(model::formats::DISKS).is_ok() && core.send(command).await.is_ok()
+    /// Tells the core of those `awaited` formats that the cluster's feature level allows by now.
+    async fn enable(&self, core: &driver::Handle<Marathon>, awaited: &mut Vec<(Format, Command)>) {
+        for (_, command) in
+            Vec::from_iter(awaited.extract_if(.., |(it, _)| self.session.require(*it).is_ok()))
+        {
+            let _stopped = core.send(command).await;
+        }
+    }
+
+    fn is_rehearsal(&self) -> bool {
+        self.config.offsite.as_ref().is_some_and(web::offsite::Offsite::is_rehearsal)
     }
 
     async fn run_core(&self, core: Marathon, leadership: &Leadership) {
@@ -114,7 +126,18 @@ impl Candidate {
             calls_of_jobs,
             probes,
         };
-        let tap = self.events.tap();
+        let (mut tap, was_rehearsal) = (self.events.tap(), core.is_rehearsal());
+        let confirmed = async {
+            if was_rehearsal {
+                while self.is_rehearsal() {
+                    tokio::time::sleep(LEVEL_POLL).await;
+                    // The webhooks still belong to the old cluster.
+                    while tap.try_recv().is_ok() {}
+                }
+                let _stopped = handle.send(Command::RehearsalEnded).await;
+            }
+            webhooks::run(&self.config, tap, handle.subscribe(), leadership.lease()).await;
+        };
         self.metrics.elected(self.clock.now());
         let scheduler = |framework, calls| Scheduler {
             framework,
@@ -141,11 +164,16 @@ impl Candidate {
         );
         let abdicated = self.abdication.notified();
         // Records from a backup must be doubted before anything acts on them.
-        let mut is_enabled = self.enable_disks(&handle).await;
+        let generation = self.session.generation();
+        let mut awaited = vec![
+            (formats::DISKS, Command::DisksEnabled { generation }),
+            (formats::NAMES, Command::NamesEnabled),
+        ];
+        self.enable(&handle, &mut awaited).await;
         let enabling = async {
-            while !is_enabled {
+            while !awaited.is_empty() {
                 tokio::time::sleep(LEVEL_POLL).await;
-                is_enabled = self.enable_disks(&handle).await;
+                self.enable(&handle, &mut awaited).await;
             }
             std::future::pending().await
         };
@@ -163,7 +191,7 @@ impl Candidate {
             () = enabling => {}
             () = Box::pin(scheduler(Framework::Apps, outgoing).run()) => {}
             () = Box::pin(scheduler(Framework::Jobs, outgoing_of_jobs).run()) => {}
-            () = webhooks::run(&self.config, tap, handle.subscribe(), leadership.lease()) => {}
+            () = confirmed => {}
             () = prober::run(probe_orders, self.config.core.max_concurrent_probes, handle.clone()) => {}
         }
         // Wait for the driver to stop. Otherwise it could still be replying to clients after this node has regained

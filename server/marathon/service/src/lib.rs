@@ -90,11 +90,20 @@ pub fn start(
 
 /// The volumes that the records place on `agent`. Every master can read these, whichever leads Marathon.
 pub fn recorded_volumes(session: &Session, agent: &model::AgentId) -> Vec<model::VolumeId> {
+    recorded_sets(session).volumes_on(agent)
+}
+
+/// The off-site repositories of volumes, as any master can read them.
+pub fn offsite_repositories(session: &Session) -> std::collections::BTreeSet<String> {
+    recorded_sets(session).offsite_repositories().cloned().collect()
+}
+
+fn recorded_sets(session: &Session) -> volumes_core::Records {
     let mut records = volumes_core::Records::default();
     for (path, value) in session.load(volumes_core::Records::SETS).iter() {
         let _reported_by_the_leader = records.add(path, value);
     }
-    records.volumes_on(agent)
+    records
 }
 
 #[cfg(test)]

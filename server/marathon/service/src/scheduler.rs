@@ -136,8 +136,9 @@ impl Scheduler {
         let (core, calls) = (self.core.clone(), &mut self.calls);
         let lease = core.lease().clone();
         let (state, seal) = (core.clone(), self.config.seal.as_ref());
+        let offsite = self.config.offsite.as_ref();
         let encode = move |call: &mut Call, framework: &v1::FrameworkInfo| {
-            secrets::add_keys(call, seal);
+            secrets::add_keys(call, seal, offsite);
             let mut message = call_to_v1(call, framework);
             secrets::fill_in(&mut message, seal, &state.snapshot());
             message

@@ -12,6 +12,7 @@ use model::copying::Order;
 use net::certificate::seal::{Purpose, Seal};
 use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
+use web::offsite::Offsite;
 
 /// The content of a secret's document. It has no `Debug`, so that it cannot be logged.
 #[derive(Serialize, Deserialize)]
@@ -39,11 +40,17 @@ pub(super) fn password_of(seal: &Seal, repository: &str) -> String {
     seal.password(&format!("repository {repository}"))
 }
 
+/// What admits to a repository or a stream at an agent.
+pub(super) fn token_of(seal: &Seal, repository: &str) -> String {
+    seal.password(&format!("token {repository}"))
+}
+
 /// Adds to each job the keys that it needs. Without a cluster secret there are none, and the agent says so.
-pub(super) fn add_keys(call: &mut Call, seal: Option<&Seal>) {
+pub(super) fn add_keys(call: &mut Call, seal: Option<&Seal>, offsite: Option<&Offsite>) {
     let (Call::Volumes { request, .. }, Some(seal)) = (call, seal) else { return };
     for job in &mut request.jobs {
-        job.keys.token = seal.password(&format!("token {}", job.repository));
+        job.keys.token = token_of(seal, &job.repository);
+        job.keys.offsite = offsite.filter(|_| job.order.goes_offsite()).and_then(Offsite::remote);
         if !matches!(job.order, Order::Hold | Order::Discard) {
             job.keys.password = password_of(seal, &job.repository);
         }

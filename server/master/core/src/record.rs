@@ -140,6 +140,12 @@ impl Record {
     }
 }
 
+/// What becomes of a record when all machines are lost at `now`, if it has to change.
+pub fn without_machines(path: &str, value: &[u8], now: Timestamp) -> Option<RecordWrite> {
+    let Record::Agent(agent) = Record::read(path, value).ok()? else { return None };
+    Some(AgentRecord { admission: Admission::Gone(now), ..*agent }.put())
+}
+
 impl AgentRecord {
     /// The path of an agent's record.
     pub fn path(id: &AgentId) -> String {

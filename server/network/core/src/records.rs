@@ -51,6 +51,12 @@ impl Path {
     }
 }
 
+/// What becomes of a record when all machines are lost, if it is one of the network and has to change.
+pub fn without_machines(path: &str) -> Option<RecordWrite> {
+    matches!(Path::parse(path)?, Path::Socket(_) | Path::Subnet(_))
+        .then(|| RecordWrite::delete(path))
+}
+
 /// The decoded records.
 #[derive(Debug, Default)]
 pub struct Records {

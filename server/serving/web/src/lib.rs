@@ -22,6 +22,7 @@ pub mod libprocess;
 pub mod listen;
 pub mod machines;
 mod names;
+pub mod offsite;
 pub mod operator;
 mod origin;
 pub mod query;

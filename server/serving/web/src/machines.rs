@@ -42,6 +42,11 @@ use crate::ApiError;
 use crate::auth::Redacted;
 use crate::writer::Writer;
 
+/// The writes that empty the register, and so end every token and every node's secret.
+pub fn forget_all(state: &coordination::StateMachine) -> impl Iterator<Item = RecordWrite> {
+    state.platform().under(PREFIX).map(|(path, _)| RecordWrite::delete(path))
+}
+
 /// What this master contributes.
 #[derive(Debug, Clone)]
 pub struct Config {

@@ -186,7 +186,7 @@ fn request(state: &Snapshot, random: &mut Random) -> Option<Command> {
     // No client waits for this id, so the reply is dropped.
     let (request, app) = (RequestId(u64::MAX), AppId::parse(APP).ok()?);
     let draw = random.below(100);
-    if !state.volumes.protections.contains_key(&app) || draw < 3 {
+    if !state.volumes.protections.contains_key(&volumes_core::Owner::from(&app)) || draw < 3 {
         let protection = Protection {
             every_seconds: Some(10),
             restore_on_loss: random.percent(80),

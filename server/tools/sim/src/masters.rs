@@ -149,7 +149,7 @@ impl Masters {
         self.wipe(host);
         let file = self.folder(host).with_extension("backup");
         std::fs::write(&file, backup).expect("the folder is writable");
-        block_on(coordination::restore(&file, &self.hosts[host].config))
+        block_on(coordination::restore(&file, &self.hosts[host].config, |_| Vec::new()))
             .expect("the backup is whole");
         (1..steps).for_each(|_| self.recover(host));
         (self.terms, self.log_matching, self.leases) = Default::default();

@@ -1,4 +1,5 @@
-//! A run in which an operator makes ordinary mistakes with a database, in any order and among crashes.
+//! A run in which an operator makes ordinary mistakes with a database, in any order and among crashes. The seed
+//! decides whether each instance has its own volume, or all mount a named one.
 //!
 //! `invariants::data` checks the two rules throughout. In the end all disks are back, and every instance must run, or say
 //! why it waits for a person.
@@ -66,7 +67,7 @@ pub fn run_with_operator(seed: u64, options: Options) -> Result<(Report, Deeds),
 impl Operator {
     fn new(seed: u64, options: Options) -> Self {
         let mut world = World::unplanned(Random::new(seed), 1, options);
-        world.check.data = Some(Data::default());
+        world.check.data.insert(Data::default()).is_named = seed % 4 >= 2;
         world.nodes.push(Node::default());
         world
             .machines
@@ -119,9 +120,9 @@ impl Operator {
         };
         for set in state.volumes.all() {
             self.world.trace.note(self.world.now, || {
-                let VolumeSet { app, volumes, host, descent, disk, .. } = &**set;
+                let VolumeSet { owner, volumes, host, descent, disk, .. } = &**set;
                 format!(
-                    "set: {app} {} {host} {:?} {descent:?} {disk:?}",
+                    "set: {owner} {} {host} {:?} {descent:?} {disk:?}",
                     volumes[0].id,
                     state.volumes.state_of(set)
                 )
@@ -170,10 +171,16 @@ impl Operator {
         let needs_person =
             |set: &VolumeSet| set.doubt() == Some(Doubt::Superseded) || is_deleted(set);
         let mut all = state.instances.values().flat_map(|it| it.values());
+        let named = state.volumes.all().find(|it| it.is_held() && it.owner.is_name());
         let stuck = all.find(|it| {
             it.condition != Condition::Running
-                && !state.volumes_of(it).is_some_and(|it| needs_person(it))
+                && !state.volumes_of(it).or(named).is_some_and(|it| needs_person(it))
         })?;
-        Some(format!("{} is {:?} with {:?}", stuck.id, stuck.condition, state.volumes_of(stuck)))
+        Some(format!(
+            "{} is {:?} with {:?}",
+            stuck.id,
+            stuck.condition,
+            state.volumes_of(stuck).or(named)
+        ))
     }
 }

@@ -221,6 +221,7 @@ pub(crate) fn heavy_materials(workspace: &Workspace) -> Result<()> {
     if cfg!(target_arch = "x86_64") {
         kernel::ensure(workspace)?;
     }
+    install_client(workspace, "rclone")?;
     install_frameworks(workspace)
 }
 

@@ -8,16 +8,16 @@ pub struct Attachment {
     pub task: Presence,
 }
 
-/// Whether an instance has a task.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Whether an instance has a task. Of several tasks on one agent, the greatest speaks for all.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Presence {
     /// It has none.
     Absent,
     /// The task is starting or being killed.
     Changing,
-    Running,
     /// The task's agent does not answer.
     Unreachable,
+    Running,
 }
 
 impl Attachment {

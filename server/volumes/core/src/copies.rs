@@ -13,12 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use model::copying::{Place, Stamp};
-use model::{AgentId, AppId, InstanceId, Timestamp};
+use model::{AgentId, InstanceId, Timestamp};
 use serde::{Deserialize, Serialize};
 use wire::volumes::Activity;
 
 pub use self::protection::check_protection;
 pub use self::thinning::Unwanted;
+use crate::Owner;
 
 /// The part of a set that concerns copies.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -37,6 +38,10 @@ pub struct Copies {
     /// The series that `series` replaces as soon as it has a snapshot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former: Option<Series>,
+    /// This volume's parts of the snapshots from before its set was split. The other parts' sets name the same
+    /// repositories, so nothing is added there or thinned out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inherited: Option<Series>,
 }
 
 /// The snapshots of one instance's data. They go along when that is moved or restored.
@@ -173,12 +178,16 @@ pub enum Lease {
 /// The data of a set on its way into a new one.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Transfer {
-    /// Also the name of a move's repository.
+    /// Also the name of a move's repository, and of an import's stream.
     pub id: String,
     pub since: Timestamp,
     pub purpose: Purpose,
-    /// The app that gets the new set.
-    pub app: AppId,
+    /// What gets the new set.
+    #[serde(rename = "app")]
+    pub owner: Owner,
+    /// The labels of all sets that are transferred together; empty if this one goes alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub convoy: Vec<InstanceId>,
     /// The agent that has been asked for.
     pub host: Option<String>,
     /// The label of the new set, and its agent's name.
@@ -199,6 +208,8 @@ pub enum Purpose {
     Rescue { snapshot: i64 },
     /// An app gets a snapshot, and the source stays as it is.
     Copy { snapshot: i64 },
+    /// A tar stream takes the place of the data.
+    Import,
 }
 
 /// How far a transfer is. [`Purpose::phase_after`] has the order.
@@ -216,6 +227,8 @@ pub enum Phase {
     SendRest,
     /// The new agent fills the new volumes.
     Fill,
+    /// All is done, and the rest of the convoy is awaited.
+    Ready,
 }
 
 impl Purpose {
@@ -223,7 +236,7 @@ impl Purpose {
         use Phase::{Fetch, Fill, Open, Send, SendRest, Stop};
         match self {
             Self::Move => &[Open, Send, Fetch, Stop, SendRest, Fill],
-            Self::Restore { .. } | Self::Rescue { .. } => &[Fill, Stop],
+            Self::Restore { .. } | Self::Rescue { .. } | Self::Import => &[Fill, Stop],
             Self::Copy { .. } => &[Fill],
         }
     }
@@ -239,7 +252,7 @@ impl Purpose {
 
     pub(crate) const fn snapshot(self) -> Option<i64> {
         match self {
-            Self::Move => None,
+            Self::Move | Self::Import => None,
             Self::Restore { snapshot, .. }
             | Self::Rescue { snapshot }
             | Self::Copy { snapshot } => Some(snapshot),
@@ -271,6 +284,8 @@ impl Copies {
     /// Whether the instance must not be launched.
     pub(crate) fn is_halted(&self) -> bool {
         self.transfer.as_ref().is_some_and(|it| match it.purpose {
+            _ if it.phase == Phase::Ready => true,
+            Purpose::Import => true,
             Purpose::Move => matches!(it.phase, Phase::Stop | Phase::SendRest | Phase::Fill),
             Purpose::Restore { .. } => it.phase == Phase::Stop,
             Purpose::Rescue { .. } | Purpose::Copy { .. } => false,
@@ -279,9 +294,20 @@ impl Copies {
 
     /// The snapshot with this id, or else the one from which the present data descends.
     pub(crate) fn snapshot(&self, id: Option<i64>) -> Option<&Taken> {
-        let series = self.series.as_ref()?;
-        let base = series.taken.iter().find(|it| Some(it.wish.id) == id.or(series.base));
-        base.or(series.taken.last().filter(|_| id.is_none()))
+        self.find(id).map(|(_, it)| it)
+    }
+
+    /// The same with its series.
+    pub(crate) fn find(&self, id: Option<i64>) -> Option<(&Series, &Taken)> {
+        self.all_series().find_map(|series| {
+            let base = series.taken.iter().find(|it| Some(it.wish.id) == id.or(series.base));
+            Some((series, base.or(series.taken.last().filter(|_| id.is_none()))?))
+        })
+    }
+
+    /// Newest first.
+    pub fn all_series(&self) -> impl Iterator<Item = &Series> {
+        self.series.iter().chain(&self.inherited)
     }
 }
 

@@ -5,11 +5,11 @@
 use std::sync::Arc;
 
 use model::copying::Stamp;
-use model::{AgentId, AppId, FrameworkId, InstanceId, Role, Timestamp, VolumeId};
+use model::{AgentId, FrameworkId, InstanceId, Role, Timestamp, VolumeId};
 use serde::{Deserialize, Serialize};
 use wire::volumes::{Doubt, Protection, Reason};
 
-use crate::{Lifecycle, VolumeSet};
+use crate::{Lifecycle, Owner, VolumeSet};
 
 /// The sets that have taken each other's place, by a move, a restore or a gift, are one line. The highest generation of a
 /// line is the one to run on.
@@ -68,7 +68,8 @@ impl Disk {
 pub(crate) struct Description {
     pub(crate) framework: Option<FrameworkId>,
     pub(crate) label: InstanceId,
-    pub(crate) app: AppId,
+    #[serde(rename = "app")]
+    pub(crate) owner: Owner,
     pub(crate) role: Role,
     /// Each volume with its name.
     pub(crate) volumes: Vec<(VolumeId, String)>,

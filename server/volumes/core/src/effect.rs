@@ -16,10 +16,8 @@ pub enum Effect {
     WantOffers,
     /// The sets of this app have changed, so its instances may have to.
     Changed(AppId),
-    /// Other apps may now start on the volumes of this app.
-    Lendable(AppId),
-    /// Kill the tasks on this agent that borrow the volumes of this app.
-    EvictBorrowers(AppId, AgentId),
+    /// Kill the tasks of this user on this agent.
+    Evict(AppId, AgentId),
     /// Kill the task of this instance, which goes on waiting for its set.
     Stop(InstanceId),
     /// End this instance.

@@ -1,40 +1,93 @@
 //! The volumes as readers see them.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
-use imbl::OrdMap;
-use matching::Loan;
-use model::{AppId, InstanceId, Scalar};
+use imbl::{OrdMap, OrdSet};
+use matching::RejectReason;
+use matching::offer::Offer;
+use model::{AgentId, AppId, InstanceId, PathId, Scalar, VolumePath};
 use run_spec::RunSpec;
 use wire::volumes::{NEVER_MS, Protection, State};
 
 use crate::copies::Observation;
-use crate::{Attachment, Lifecycle, VolumeSet};
+use crate::{Attachment, Lifecycle, NewVolume, Owner, User, VolumeSet};
 
 /// All volumes. A copy is cheap, because the maps are shared.
 #[derive(Debug, Clone, Default)]
 pub struct Inventory {
-    /// By the app and the instance that have a set, or had it last.
-    pub sets: OrdMap<AppId, OrdMap<InstanceId, Arc<VolumeSet>>>,
-    /// The protection of each app that does not have the default. It lasts as long as the app's volumes do.
-    pub protections: OrdMap<AppId, Protection>,
+    /// By the owner and the instance that have a set, or had it last.
+    pub sets: OrdMap<Owner, OrdMap<InstanceId, Arc<VolumeSet>>>,
+    /// The protection of each owner that does not have the default. It lasts as long as the owner's volumes do.
+    pub protections: OrdMap<Owner, Protection>,
     /// What an app gets with its first volume.
     pub default_protection: Protection,
     /// By instance. Kept in memory only.
     pub attachments: OrdMap<InstanceId, Attachment>,
     /// What the leader has seen of sets, by their labels. Kept in memory only.
     pub observations: OrdMap<InstanceId, Observation>,
+    /// The named volumes that a person wants made or grown, until that has happened.
+    pub requested: OrdMap<VolumePath, NewVolume>,
+    /// The apps for which `volume:APP/NAME` means the named volume NAME.
+    pub(crate) aliases: OrdSet<AppId>,
+    /// From here on, all is kept in memory only.
+    pub users: OrdMap<AppId, Arc<User>>,
+    /// The users with a mount of each name, whichever app it names besides.
+    pub(crate) by_name: OrdMap<VolumePath, OrdSet<AppId>>,
+    /// The apps whose upgrade waits for room beside their data: what the agent has, and why that will not do.
+    pub cramped: OrdMap<AppId, (Arc<Offer>, Vec<RejectReason>)>,
+    /// The latest export of each set, by its label.
+    pub exports: OrdMap<InstanceId, Export>,
+    /// `host:port` of the agents that can import and export.
+    pub addresses: OrdMap<AgentId, String>,
+    /// Whether the off-site repository may only be read.
+    pub(crate) is_rehearsal: bool,
+}
+
+/// A clone of a volume that a client wants to download.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Export {
+    /// Its name at the agent.
+    pub stream: String,
+    pub(crate) volume: model::VolumeId,
+    /// `None` while it is being made.
+    pub outcome: Option<Result<(), String>>,
 }
 
 impl Inventory {
-    /// The sets that `app` has or had last.
-    pub fn of(&self, app: &AppId) -> impl Iterator<Item = &Arc<VolumeSet>> + use<'_> {
-        self.sets.get(app).into_iter().flat_map(OrdMap::values)
+    /// What a deployer of the places that `shows` accepts may see. The other maps are only ever looked up for a set.
+    #[must_use]
+    pub fn limited_to(&self, shows: impl Fn(&PathId) -> bool) -> Self {
+        fn select<K: Ord + Clone, V: Clone>(
+            all: &OrdMap<K, V>,
+            shows: impl Fn(&K) -> bool,
+        ) -> OrdMap<K, V> {
+            all.iter()
+                .filter(|(key, _)| shows(key))
+                .map(|(key, it)| (key.clone(), it.clone()))
+                .collect()
+        }
+        Self {
+            sets: select(&self.sets, |it| shows(it.place())),
+            protections: select(&self.protections, |it| shows(it.place())),
+            requested: select(&self.requested, |it| shows(it.group())),
+            by_name: select(&self.by_name, |it| shows(it.group())),
+            users: select(&self.users, &shows),
+            ..self.clone()
+        }
+    }
+
+    /// The sets that `owner` has or had last.
+    pub fn of<O: Into<Owner>>(
+        &self,
+        owner: O,
+    ) -> impl Iterator<Item = &Arc<VolumeSet>> + use<'_, O> {
+        self.sets.get(&owner.into()).into_iter().flat_map(OrdMap::values)
     }
 
     /// The set of an instance of `app`.
     pub fn of_instance(&self, app: &AppId, instance: &InstanceId) -> Option<&Arc<VolumeSet>> {
-        self.sets.get(app)?.get(instance)
+        self.sets.get(&Owner::from(app))?.get(instance)
     }
 
     /// All sets, in the order of their apps.
@@ -44,23 +97,24 @@ impl Inventory {
 
     /// The sets that `app` holds for instances which have been stopped and have ended.
     pub fn suspended(&self, app: &AppId) -> impl Iterator<Item = &Arc<VolumeSet>> + use<'_> {
-        self.of(app).filter(|it| it.is_held() && self.attachment(it).is_none())
+        self.of(Owner::from(app)).filter(|it| it.is_held() && self.attachment(it).is_none())
     }
 
-    /// The set in which the only instance of `lender` is, or to which it would come back.
-    pub fn lent_by(&self, lender: &AppId) -> Option<&Arc<VolumeSet>> {
-        let held = self.of(lender).filter(|it| it.is_held());
-        held.min_by_key(|it| (!self.attachment(it).is_some_and(|it| it.is_wanted), it.order()))
+    /// The set of a named volume; or that in which the only instance of an app is, or to which it would come back.
+    pub fn held_by(&self, owner: impl Into<Owner>) -> Option<&Arc<VolumeSet>> {
+        let is_wanted =
+            |it: &VolumeSet| self.attachments.get(&it.instance).is_some_and(|it| it.is_wanted);
+        let held = self.of(owner.into()).filter(|it| it.is_held());
+        held.min_by_key(|it| {
+            (Reverse(it.owner.path().map(|_| it.descent.generation)), !is_wanted(it), it.order())
+        })
     }
 
-    /// The volumes that other apps may borrow from `lender` now.
-    pub fn loan_of(&self, lender: &AppId) -> Option<Loan> {
-        let set = self.lent_by(lender).filter(|it| it.can_lend())?;
-        Some(Loan { agent: set.agent.clone(), volumes: set.volumes.clone() })
-    }
-
-    /// The set that has the volume with this uuid.
+    /// The set that has the volume with this uuid. A path stands for the present set of that named volume.
     pub fn with_uuid(&self, uuid: &str) -> Option<&Arc<VolumeSet>> {
+        if let Ok(path) = VolumePath::parse(uuid) {
+            return self.held_by(&path);
+        }
         self.all().find(|it| it.volumes.iter().any(|volume| volume.uuid() == uuid))
     }
 
@@ -75,15 +129,19 @@ impl Inventory {
         self.of(spec.id()).filter(|it| it.is_held()).count() < spec.instances().max(1) as usize
     }
 
-    /// The instance of a set, unless that has been stopped and has ended.
+    /// The instance of a set, unless that has been stopped and has ended; or all users of a named volume as one.
     pub fn attachment(&self, set: &VolumeSet) -> Option<Attachment> {
-        self.attachments.get(&set.instance).copied()
+        match set.owner {
+            Owner::App(_) => self.attachments.get(&set.instance).copied(),
+            Owner::Name(_) => self.attachment_of_users(set),
+        }
     }
 
     /// What the volumes of a set are doing.
     pub fn state_of(&self, set: &VolumeSet) -> State {
         match (set.lifecycle, self.attachment(set)) {
             (Lifecycle::Incoming, _) => State::Waiting,
+            (Lifecycle::Held, None) if set.owner.is_name() && !set.is_confirmed => State::Waiting,
             (Lifecycle::Held, None) => State::Suspended,
             (Lifecycle::Held, Some(it)) if it.waits_for_launch() || it.is_unreachable() => {
                 State::Waiting

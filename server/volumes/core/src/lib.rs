@@ -3,10 +3,11 @@
 //! | word | meaning |
 //! |---|---|
 //! | volume | a folder on one agent, whose disk is reserved |
-//! | set | the volumes that one task mounts; they stay and move together |
-//! | attachment | the instance that uses a set, or waits to |
+//! | set | a named volume, or all volumes of one instance in Marathon's own form |
+//! | user | an app, a pod or a job that mounts volumes by name; the volumes of one user are *linked*, and stay together |
+//! | attachment | the instance or the users that have a set mounted, or wait to |
 //! | snapshot | the content of a set at one moment, in a restic repository |
-//! | transfer | a move or a restore; it fills a new set |
+//! | transfer | a move, a restore or an import; it fills a new set. Those of linked volumes form a *convoy* |
 //! | line | the sets that have taken each other's place; each has a higher *generation* than the one before |
 //!
 //! The core runs inside Marathon's and writes into the same log entries. It knows nothing of Marathon: it is told of
@@ -20,19 +21,26 @@ pub mod copies;
 mod disk;
 mod effect;
 mod inventory;
+mod owner;
 mod records;
 mod request;
 mod reservation;
+mod rules;
 mod set;
+mod users;
 mod volumes;
 
 pub use attachment::{Attachment, Presence};
 pub use disk::{Descent, Disk, Dissent, Fault};
 pub use effect::Effect;
-pub use inventory::Inventory;
+pub use inventory::{Export, Inventory};
 pub use matching::LocalVolume;
-pub use records::Records;
-pub use request::{CopyChange, CopyRefusal, Refusal, Restore, VolumeChange, VolumeRefusal};
+pub use owner::Owner;
+pub use records::{Records, without_machines};
+pub use request::{
+    CopyChange, CopyRefusal, NewVolume, Refusal, Restore, VolumeChange, VolumeRefusal,
+};
 pub use reservation::{ROLE, is_role, role_within};
 pub use set::{Lifecycle, VolumeSet, has_disk_without};
-pub use volumes::{Prepared, Settings, Volumes};
+pub use users::User;
+pub use volumes::{Prepared, Seat, Settings, Volumes};

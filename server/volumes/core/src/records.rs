@@ -1,15 +1,17 @@
 //! What is stored: the sets, the protections of apps, and the repositories that agents have yet to delete.
 
 use std::fmt;
+use std::sync::Arc;
 
-use imbl::OrdMap;
-use model::{AgentId, AppId, InstanceId, RecordWrite, VolumeId};
+use imbl::{OrdMap, OrdSet};
+use model::copying::Place;
+use model::{AgentId, AppId, InstanceId, RecordWrite, VolumeId, VolumePath};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
 
-use crate::VolumeSet;
 use crate::copies::Discard;
+use crate::{NewVolume, Owner, VolumeSet};
 
 const PREFIX: &str = "/marathon-extensions";
 
@@ -26,7 +28,9 @@ enum Stored<T> {
 pub(crate) enum Path {
     /// By its label, so that giving it to another app is one write.
     Set(InstanceId),
-    Protection(AppId),
+    Protection(Owner),
+    Request(VolumePath),
+    Alias(AppId),
     DefaultProtection,
     /// The era in which the agents have last been heard.
     Era,
@@ -36,11 +40,13 @@ pub(crate) enum Path {
 impl Path {
     fn parse(path: &str) -> Option<Self> {
         let parts: Vec<&str> = path.strip_prefix(PREFIX)?.split('/').skip(1).collect();
+        let app = |text: &str| AppId::parse(&format!("/{}", text.replace('_', "/"))).ok();
         Some(match *parts.as_slice() {
             ["residences", label] => Self::Set(InstanceId::named(label)?),
-            ["protections", app] => {
-                Self::Protection(AppId::parse(&format!("/{}", app.replace('_', "/"))).ok()?)
-            }
+            ["protections", id] => Self::Protection(Owner::App(app(id)?)),
+            ["volumes", "protections", path] => Self::Protection(Owner::Name(decode(path)?)),
+            ["volumes", "requests", path] => Self::Request(decode(path)?),
+            ["volumes", "aliases", id] => Self::Alias(app(id)?),
             ["volumes", "default-protection"] => Self::DefaultProtection,
             ["volumes", "era"] => Self::Era,
             ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
@@ -69,7 +75,14 @@ impl fmt::Display for Path {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Set(label) => write!(f, "{}/{label}", Records::SETS),
-            Self::Protection(app) => write!(f, "{PREFIX}/protections/{}", app.safe_path()),
+            Self::Protection(Owner::App(app)) => {
+                write!(f, "{PREFIX}/protections/{}", app.safe_path())
+            }
+            Self::Protection(Owner::Name(path)) => {
+                write!(f, "{PREFIX}/volumes/protections/{}", encode(path))
+            }
+            Self::Request(path) => write!(f, "{PREFIX}/volumes/requests/{}", encode(path)),
+            Self::Alias(app) => write!(f, "{PREFIX}/volumes/aliases/{}", app.safe_path()),
             Self::DefaultProtection => write!(f, "{PREFIX}/volumes/default-protection"),
             Self::Era => write!(f, "{PREFIX}/volumes/era"),
             Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
@@ -81,8 +94,27 @@ pub(crate) fn put_set(set: &VolumeSet) -> RecordWrite {
     Path::Set(set.label.clone()).put_json(set)
 }
 
-pub(crate) fn put_protection(app: &AppId, protection: &Protection) -> RecordWrite {
-    Path::Protection(app.clone()).put_json(protection)
+/// Names may have characters that the paths of records may not.
+fn encode(path: &VolumePath) -> String {
+    path.to_string().bytes().map(|it| format!("{it:02x}")).collect()
+}
+
+fn decode(text: &str) -> Option<VolumePath> {
+    let byte = |at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
+    let bytes = (0..text.len()).step_by(2).map(byte).collect::<Option<_>>()?;
+    VolumePath::parse(&String::from_utf8(bytes).ok()?).ok()
+}
+
+pub(crate) fn put_request(path: &VolumePath, wanted: &NewVolume) -> RecordWrite {
+    Path::Request(path.clone()).put_json(wanted)
+}
+
+pub(crate) fn put_alias(app: &AppId) -> RecordWrite {
+    Path::Alias(app.clone()).put(())
+}
+
+pub(crate) fn put_protection(owner: &Owner, protection: &Protection) -> RecordWrite {
+    Path::Protection(owner.clone()).put_json(protection)
 }
 
 pub(crate) fn put_default_protection(protection: &Protection) -> RecordWrite {
@@ -101,7 +133,9 @@ pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) 
 #[derive(Debug, Default)]
 pub struct Records {
     pub(crate) sets: Vec<VolumeSet>,
-    pub(crate) protections: OrdMap<AppId, Protection>,
+    pub(crate) protections: OrdMap<Owner, Protection>,
+    pub(crate) requested: OrdMap<VolumePath, NewVolume>,
+    pub(crate) aliases: OrdSet<AppId>,
     pub(crate) default_protection: Protection,
     pub(crate) era: u64,
     pub(crate) discards: Vec<(AgentId, String, Discard)>,
@@ -117,6 +151,16 @@ impl Records {
         sets.flat_map(|it| &it.volumes).map(|it| it.id.clone()).collect()
     }
 
+    /// The repositories that have off-site snapshots.
+    pub fn offsite_repositories(&self) -> impl Iterator<Item = &String> {
+        // A backup goes on with the former series for as long as there is one.
+        let all = self
+            .sets
+            .iter()
+            .filter_map(|it| it.copies.former.as_ref().or(it.copies.series.as_ref()));
+        all.filter(|it| it.is_offsite()).map(|it| &it.id)
+    }
+
     /// Adds a record, if it is one of volumes.
     ///
     /// # Errors
@@ -124,7 +168,9 @@ impl Records {
     pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), Error> {
         match Path::parse(path) {
             Some(Path::Set(_)) => self.sets.push(read_json(value)?),
-            Some(Path::Protection(app)) => drop(self.protections.insert(app, read_json(value)?)),
+            Some(Path::Protection(of)) => drop(self.protections.insert(of, read_json(value)?)),
+            Some(Path::Request(path)) => drop(self.requested.insert(path, read_json(value)?)),
+            Some(Path::Alias(app)) => drop(self.aliases.insert(app)),
             Some(Path::Discard(agent, name)) => {
                 // Versions before 0.23.0 write only the time, and read no further.
                 let (until, known_parts) =
@@ -137,6 +183,28 @@ impl Records {
         }
         Ok(())
     }
+}
+
+/// What becomes of a record when all machines are lost, if it is one of volumes and has to change.
+pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
+    let path = Path::parse(path)?;
+    let Path::Set(_) = path else {
+        return matches!(path, Path::Discard(..)).then(|| path.delete());
+    };
+    let mut set: VolumeSet = read_json(value).ok()?;
+    let copies = Arc::make_mut(&mut set.copies);
+    copies.is_away = true;
+    copies.problems.clear();
+    for series in
+        [&mut copies.series, &mut copies.former, &mut copies.inherited].into_iter().flatten()
+    {
+        series.holders.clear();
+        series.taken.iter_mut().for_each(|it| it.copies.retain(|(at, _)| *at == Place::Offsite));
+        series.taken.retain(|it| !it.copies.is_empty());
+    }
+    // A volume in use stays even without a snapshot, so that nothing starts empty in its place.
+    let is_of_use = set.is_held() || (set.is_described() && set.copies.snapshot(None).is_some());
+    Some(if is_of_use { put_set(&VolumeSet { is_confirmed: true, ..set }) } else { path.delete() })
 }
 
 fn read<T: DeserializeOwned>(value: &[u8]) -> postcard::Result<T> {

@@ -1,17 +1,38 @@
 //! What clients ask for, and why that is refused.
 
-use model::AppId;
+use model::{AppId, Role, VolumePath};
+use serde::{Deserialize, Serialize};
+use wire::volumes::Protection;
 
-/// What happens to the volumes of one instance.
+use crate::Owner;
+
+/// A named volume as a person wants it. It is stored as JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewVolume {
+    /// In MiB.
+    pub size: u32,
+    /// The host name of its agent, unless any will do.
+    pub host: Option<String>,
+    /// The role for which it is reserved.
+    pub role: Role,
+}
+
+/// What happens to a named volume, or to the volumes of one instance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VolumeChange {
-    /// The instance ends, and they are kept.
+    /// The named volume is made, or grows.
+    Create(NewVolume),
+    Protect(Protection),
+    /// Empty volumes take their place, and they are kept.
     Wipe,
-    /// They go from being kept to `app`, perhaps in place of its volume with the uuid `replace`.
-    Give { app: AppId, replace: Option<String> },
+    /// They go from being kept to an owner, perhaps in place of its volume with the uuid `replace`.
+    Give {
+        to: Owner,
+        replace: Option<String>,
+    },
     /// Their instance goes on with what their disk has, although newer data may have existed.
     Accept,
-    /// They are kept no longer.
+    /// They are kept no longer; or a named volume ends, and is kept.
     Delete,
     /// Something happens with their data.
     Copy(CopyChange),
@@ -33,6 +54,10 @@ pub enum CopyChange {
     Move {
         host: Option<String>,
     },
+    /// The tar stream with this name takes the place of the data.
+    Import(String),
+    /// The data is offered as the tar stream with this name.
+    Export(String),
     /// The move or restore that is under way is given up.
     Cancel,
 }
@@ -41,7 +66,8 @@ pub enum CopyChange {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Restore {
     pub snapshot: Option<i64>,
-    pub app: Option<AppId>,
+    pub to: Option<Owner>,
+    pub together: bool,
     pub host: Option<String>,
     pub machine_is_off: bool,
 }
@@ -81,13 +107,11 @@ pub enum VolumeRefusal {
     #[error("the volume is already being deleted")]
     Deleting,
     /// HTTP 409.
-    #[error(
-        "every instance of '{0}' has its own data; name the volume that makes way in `replace`"
-    )]
-    NoVacancy(AppId),
+    #[error("'{0}' has all the data that it can have; name the volume that makes way in `replace`")]
+    NoVacancy(Owner),
     /// HTTP 422.
     #[error("`replace` is '{1}', but must be the id of a volume that '{0}' has")]
-    NotOwn(AppId, String),
+    NotOwn(Owner, String),
     /// HTTP 422.
     #[error("app '{0}' must have persistent volumes that match the kept ones: {1}")]
     Unsuitable(AppId, String),
@@ -96,16 +120,55 @@ pub enum VolumeRefusal {
     Changed(AppId),
     /// HTTP 422.
     #[error(
+        "each instance of '{0}' has volumes of its own, which cannot become named ones in place; destroy the app, name its kept volumes with `ekiden volume give ID /GROUP/NAME`, and deploy again"
+    )]
+    Unnamed(AppId),
+    /// HTTP 422.
+    #[error("'{0}' would start on an empty volume beside {1}; mount that as `volume:{name}`, or deploy the compose file with `ekiden` 0.25 or later", name = .1.name())]
+    Shadowed(AppId, VolumePath),
+    /// HTTP 422.
+    #[error(
+        "'{0}' mounts the volume {1}, which does not exist; check the spelling, run `ekiden volume create {1}`, or give the mount a `persistent.size`"
+    )]
+    NoSuchName(AppId, VolumePath),
+    /// HTTP 422. The smaller volume comes first, and each has its host.
+    #[error("volumes that one task mounts must be on one agent, but {small} is on {from} and {large} on {to}; run `ekiden volume move {small} --host {to}` first", small = .0[0].0, from = .0[0].1, large = .0[1].0, to = .0[1].1)]
+    Apart(Box<[(String, String); 2]>),
+    /// HTTP 422.
+    #[error(
+        "'{0}' mounts a volume of the app '{1}', and so cannot mount others; use named volumes for all"
+    )]
+    Mixed(AppId, AppId),
+    /// HTTP 409.
+    #[error("the volume {0} is mounted by {1}; remove the mount there first")]
+    Mounted(VolumePath, String),
+    /// HTTP 409.
+    #[error(
+        "the volume {0} exists already, with {1}; it can only grow, or be moved with `ekiden volume move`"
+    )]
+    Exists(VolumePath, String),
+    /// HTTP 409.
+    #[error(
+        "the volume {0} has no agent yet; it gets one when a task needs it, or with `ekiden volume create {0}`"
+    )]
+    Unplaced(VolumePath),
+    /// HTTP 409.
+    #[error(
+        "the volume is {0} now, and only a kept one can be given; for a copy, restore a snapshot under another name"
+    )]
+    Named(VolumePath),
+    /// HTTP 422.
+    #[error(
         "app '{0}' may have only one instance, because its external volume `{1}` is not `shared`"
     )]
     OneInstance(AppId, String),
     /// HTTP 422.
     #[error(
-        "'{0}' borrows the persistent volume `{2}` of '{1}', which does not exist; check the spelling, or create that app first"
+        "'{0}' mounts the persistent volume `{2}` of '{1}', which does not exist; check the spelling, or create that app first"
     )]
     NotLent(AppId, AppId, String),
     /// HTTP 422.
-    #[error("app '{1}' may have only one instance, because '{0}' borrows its volumes")]
+    #[error("app '{1}' may have only one instance, because '{0}' mounts its volumes")]
     Lent(AppId, AppId),
     /// HTTP 422.
     #[error(
@@ -140,7 +203,9 @@ pub enum CopyRefusal {
     NotHeld,
     #[error("the volume's instance has not started yet; try again when it has")]
     NotMade,
-    #[error("the agent {0} does not answer; wait for it, or restore a snapshot elsewhere")]
+    #[error(
+        "the agent {0} does not answer; wait for it, restore a snapshot elsewhere, or wipe the volume to go on without its data"
+    )]
     Lost(String),
     #[error(
         "the agent {0} does not answer, and the instance may still be running there; make sure that the machine is off, then confirm that with `machine_is_off`"
@@ -156,8 +221,24 @@ pub enum CopyRefusal {
         "the masters were restored, and have not read the volume's repositories yet, which may have newer snapshots; try again shortly, or name a `snapshot`"
     )]
     Unlisted,
+    #[error(
+        "this cluster has been restored, and only reads the off-site repository; if the old cluster is gone, run `ekiden offsite confirm`"
+    )]
+    Rehearsal,
     #[error("the agent {0} cannot check repositories; start it with version 0.24.0 or later")]
     OldAgent(String),
+    #[error(
+        "the agent {0} cannot import or export; it must be running, with version 0.25.0 or later"
+    )]
+    NoStreams(String),
+    #[error(
+        "this is one of several volumes of an instance, which are replaced or named only together; export it, and import it into a named volume"
+    )]
+    Several,
+    #[error("another export of the volume is being prepared; try again when that has begun")]
+    Exporting,
+    #[error("{0} has to go along, because a task mounts both volumes, but: {1}")]
+    Linked(Owner, Box<Self>),
     #[error("the volume is being moved or restored; wait for that, or cancel it")]
     Busy,
     #[error("the volume is not being moved or restored")]

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use model::v1::{operations, resources_to_v1};
-use model::{FrameworkId, InstanceId, Kind, Origin, Reservation, Resources, Role, Volume};
+use model::{FrameworkId, Kind, Origin, Reservation, Resources, Role, Volume};
 use proto::mesos::DELAYS_REMOVAL_LABEL;
 use proto::mesos::v1::Resource;
 use proto::mesos::v1::offer::Operation;
@@ -42,7 +42,7 @@ pub(crate) fn reservation(
     let labels = [
         (DELAYS_REMOVAL_LABEL, framework.as_str()),
         (FRAMEWORK_LABEL, framework.as_str()),
-        (SET_LABEL, set.label.as_str()),
+        (SET_LABEL, set.reserved_as()),
     ];
     let mut labels = Vec::from(labels.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))));
     labels.sort();
@@ -57,8 +57,18 @@ pub(crate) struct Reserved {
 }
 
 impl Reserved {
-    pub(crate) fn within(offered: &Resources, label: &InstanceId) -> Self {
-        let all = offered.filter(|it| it.label(SET_LABEL) == Some(label.as_str()));
+    /// What `set` has of `offered`. A reservation that has been split has the volumes of other sets too.
+    pub(crate) fn of(offered: &Resources, set: &VolumeSet) -> Self {
+        let Self { volumes, rest } = Self::within(offered, set.reserved_as());
+        let is_own = |id| set.volumes.iter().any(|it| it.id == id);
+        Self {
+            volumes: volumes.filter(|kind| kind.volume().is_some_and(|it| is_own(it.id.clone()))),
+            rest,
+        }
+    }
+
+    pub(crate) fn within(offered: &Resources, label: &str) -> Self {
+        let all = offered.filter(|it| it.label(SET_LABEL) == Some(label));
         Self {
             volumes: all.filter(|it| it.volume().is_some()),
             rest: all.filter(|it| it.volume().is_none()),
@@ -117,7 +127,8 @@ impl Reserved {
     ) -> Option<(Vec<Operation>, Resources)> {
         let (mut all, mut resources) = (Vec::new(), room.with_reservation(Some(reservation))?);
         if resources != self.rest {
-            all.extend(self.trim().into_iter().chain([operations::reserve(listed(&resources))]));
+            all.extend(self.trim());
+            all.extend((!resources.is_empty()).then(|| operations::reserve(listed(&resources))));
         }
         for (volume, more) in volumes {
             let (present, more) = (self.volume(volume), more.with_reservation(Some(reservation))?);

@@ -1,4 +1,4 @@
-//! The volumes of one instance, with the CPUs, memory and ports that their agent has reserved beside them.
+//! A named volume; or the volumes of one instance, with the CPUs, memory and ports that are reserved beside them.
 //!
 //! A set outlives its instance. While the app is scaled down it waits, and the instance comes back to it with the same id.
 //! Once the app is destroyed or the instance wiped, its volumes are kept for a while, and can be given to an app again.
@@ -9,15 +9,16 @@ use std::sync::Arc;
 
 use matching::offer::Offer;
 use matching::{Home, LocalVolume, disks};
-use model::{
-    AgentId, AppId, Attributes, InstanceId, Kind, Quantity, Resources, Role, Scalar, Timestamp,
-};
+use model::{AgentId, Attributes, InstanceId, Kind, Quantity, Resources, Role, Scalar, Timestamp};
 use run_spec::RunSpec;
 use serde::{Deserialize, Serialize};
 use wire::volumes::Reason;
 
 use crate::copies::Copies;
-use crate::{Descent, Disk, ROLE};
+use crate::{Descent, Disk, Owner, ROLE};
+
+/// In the label of a part of a set that has been split, this stands between the label of the whole and a number.
+pub(crate) const PART: char = '~';
 
 fn plain_role() -> Role {
     Role::from(ROLE)
@@ -32,11 +33,12 @@ fn is_plain(role: &Role) -> bool {
 pub struct VolumeSet {
     /// The instance for which it was reserved. The reservation carries this for good.
     pub label: InstanceId,
-    /// The app that has it, or had it last.
-    pub app: AppId,
-    /// The instance of that app.
+    /// What has it, or had it last.
+    #[serde(rename = "app")]
+    pub owner: Owner,
+    /// The instance of that app. For a named volume, no such instance exists.
     pub instance: InstanceId,
-    /// The number of the latest run in it.
+    /// The number of the latest run in it; 0 for a named volume that has never been used.
     pub incarnation: u64,
     /// The agent. It follows the volumes if they are offered under a new id.
     pub agent: AgentId,
@@ -82,10 +84,10 @@ pub enum Lifecycle {
 
 impl VolumeSet {
     /// One on the agent of `offer` that has nothing yet.
-    pub(crate) fn new(app: AppId, instance: InstanceId, offer: &Offer, wall: Timestamp) -> Self {
+    pub(crate) fn new(owner: Owner, instance: InstanceId, offer: &Offer, wall: Timestamp) -> Self {
         Self {
             label: instance.clone(),
-            app,
+            owner,
             instance,
             incarnation: 1,
             agent: offer.agent.clone(),
@@ -111,9 +113,14 @@ impl VolumeSet {
         self.lifecycle == Lifecycle::Held
     }
 
-    /// Whether tasks of other apps may start on its volumes.
-    pub(crate) fn can_lend(&self) -> bool {
+    /// Whether users may start on its volumes, as far as its record says.
+    pub(crate) fn is_mountable(&self) -> bool {
         self.is_held() && self.is_confirmed && !self.copies.is_halted() && self.doubt().is_none()
+    }
+
+    /// The label that its reservation carries. The parts of a set that has been split share that.
+    pub(crate) fn reserved_as(&self) -> &str {
+        self.label.as_str().split(PART).next().unwrap_or_default()
     }
 
     /// What decides whether its instance fits again.
@@ -139,6 +146,16 @@ impl VolumeSet {
     /// The size of all its volumes.
     pub fn size(&self) -> Scalar {
         self.volumes.iter().map(|it| it.size).fold(Scalar::ZERO, Scalar::saturating_add)
+    }
+
+    /// The same in whole MiB.
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "the cast saturates"
+    )]
+    pub fn whole_size(&self) -> u32 {
+        self.size().to_f64().ceil() as u32
     }
 
     /// What is reserved beside the volumes, as if it were not.

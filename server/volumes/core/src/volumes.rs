@@ -1,12 +1,16 @@
 //! The state machine: its state, and the commands that tell it about its surroundings.
 
+mod conversion;
 mod copying;
+mod creation;
 mod findings;
 mod hearing;
 mod inspections;
 mod launches;
 mod lifecycle;
+mod mounting;
 mod requests;
+mod room;
 mod succession;
 mod upkeep;
 
@@ -16,12 +20,16 @@ use std::time::Duration;
 
 use matching::entropy::Entropy;
 use matching::offer::Offer;
-use model::{AgentId, AppId, FrameworkId, InstanceId, Instant, RecordWrite, Role, Timestamp};
+use model::{
+    AgentId, AppId, FrameworkId, InstanceId, Instant, RecordWrite, Role, TaskId, Timestamp,
+    VolumePath,
+};
 use run_spec::VersionedRunSpec;
 use runtime::{Deadlines, Now};
 
 pub use self::launches::Prepared;
-use crate::{Attachment, Effect, Inventory, Records, VolumeSet, role_within};
+pub use self::room::Seat;
+use crate::{Attachment, Effect, Inventory, Owner, Records, VolumeSet, role_within};
 
 /// What the flags decide.
 #[derive(Debug, Clone)]
@@ -53,6 +61,8 @@ enum Timer {
     Inspection(AgentId),
     /// The hearing may be over.
     Hearing,
+    /// A named volume may make do with agents that it has declined.
+    Placing(VolumePath),
 }
 
 /// The state machine. Its public methods are its commands.
@@ -73,8 +83,15 @@ pub struct Volumes {
     /// The era in which the agents have last been heard.
     heard_era: u64,
     inspections: inspections::Inspections,
-    /// The apps that may not hold the newest of their sets.
-    unsettled: BTreeSet<AppId>,
+    /// The owners that may not hold the newest of their sets.
+    unsettled: BTreeSet<Owner>,
+    /// Whether every master knows named volumes.
+    has_names: bool,
+    creation: creation::Creation,
+    /// The tasks without an instance that are alive, with their agents.
+    strays: BTreeMap<TaskId, AgentId>,
+    /// The offer that has just come for each app that is cramped.
+    fresh_offers: BTreeMap<AppId, Offer>,
     definitions: BTreeMap<AppId, Arc<VersionedRunSpec>>,
     /// The agents that are being drained, or are due for maintenance.
     vacated: BTreeSet<AgentId>,
@@ -109,6 +126,10 @@ impl Volumes {
             heard_era: 0,
             inspections: inspections::Inspections::default(),
             unsettled: BTreeSet::new(),
+            has_names: false,
+            creation: creation::Creation::default(),
+            strays: BTreeMap::new(),
+            fresh_offers: BTreeMap::new(),
             definitions: BTreeMap::new(),
             vacated: BTreeSet::new(),
             by_label: BTreeMap::new(),
@@ -139,6 +160,8 @@ impl Volumes {
         }
         self.inventory.protections = records.protections;
         self.inventory.default_protection = records.default_protection;
+        self.creation.due.extend(records.requested.keys().cloned());
+        (self.inventory.requested, self.inventory.aliases) = (records.requested, records.aliases);
         self.heard_era = records.era;
     }
 
@@ -146,6 +169,7 @@ impl Volumes {
     pub fn subscribed(&mut self, framework: FrameworkId) {
         (self.framework, self.connected_at) = (Some(framework), self.now);
         (self.inspections.agents, self.inspections.is_complete) = Default::default();
+        self.strays.clear();
         self.resume_talks();
         self.review_hearing();
     }
@@ -198,6 +222,7 @@ impl Volumes {
                 Timer::Talk(agent) => self.talk_is_due(&agent),
                 Timer::Inspection(agent) => self.inspect_again(&agent),
                 Timer::Hearing => self.review_hearing(),
+                Timer::Placing(path) => self.widen_search(path),
             }
         }
     }
@@ -236,8 +261,38 @@ impl Volumes {
         self.effects.push(Effect::Persist(write));
     }
 
-    fn evict_borrowers(&mut self, set: &VolumeSet) {
-        self.effects.push(Effect::EvictBorrowers(set.app.clone(), set.agent.clone()));
+    /// Has the apps reviewed whose instances may have to follow a change of the sets of `owner`.
+    fn announce(&mut self, owner: &Owner) {
+        let users = self
+            .inventory
+            .users_of(owner)
+            .into_iter()
+            .filter(|(_, it)| !it.is_job)
+            .map(|(it, _)| it);
+        self.effects.extend(owner.app().into_iter().chain(users).cloned().map(Effect::Changed));
+        self.creation.due.extend(owner.path().cloned());
+    }
+
+    /// Whether `owner` could go on with the volumes of `set`.
+    fn can_take(&self, owner: &Owner, set: &VolumeSet) -> bool {
+        match owner {
+            Owner::App(app) => self.definitions.get(app).is_some_and(|it| set.can_serve(&it.spec)),
+            Owner::Name(_) => set.volumes.len() == 1,
+        }
+    }
+
+    /// Whether `owner` can take a set without giving one up.
+    fn has_vacancy(&self, owner: &Owner) -> bool {
+        match owner {
+            Owner::App(app) => {
+                self.definitions.get(app).is_some_and(|it| self.inventory.has_vacancy(&it.spec))
+            }
+            Owner::Name(path) => self.inventory.held_by(path).is_none(),
+        }
+    }
+
+    fn new_label(&mut self, owner: &Owner) -> InstanceId {
+        self.entropy.instance_id(owner.place(), self.wall)
     }
 
     fn wall_after(&self, time: Duration) -> Timestamp {

@@ -67,18 +67,26 @@ pub(crate) fn decode(backup: &Path) -> Result<Image, RestoreError> {
 }
 
 /// Restores a backup into an empty data folder, and returns the restored state. A node that is started on that folder
-/// bootstraps a new cluster from it. Blocks on disk I/O.
+/// bootstraps a new cluster from it, with the records that `amend` returns. Blocks on disk I/O.
 ///
 /// # Errors
 /// If the backup is damaged or the folder is not empty; in both cases nothing is changed. Also fails if the folder
 /// cannot be written.
-pub async fn restore(backup: &Path, config: &Config) -> Result<StateMachine, RestoreError> {
+pub async fn restore(
+    backup: &Path,
+    config: &Config,
+    amend: impl FnOnce(&StateMachine) -> Vec<RecordWrite>,
+) -> Result<StateMachine, RestoreError> {
     let old = decode(backup)?;
     let data_dir = Arc::new(DataDir::open(&config.data_dir)?);
     if !matches!(data_dir.identity(config.node), Ok(None)) {
         return Err(RestoreError::NotEmpty(config.data_dir.clone()));
     }
-    let image = continued(&old, 0, None, config);
+    let mut image = continued(&old, 0, None, config);
+    let (term, time) = (image.applied.map_or(0, |id| id.leader_id.term), image.state.time());
+    for command in amend(&old.state).into_iter().flat_map(cluster_write) {
+        image.state.apply(term, &Entry { time, command });
+    }
     // This makes the first start invite the masters of the list.
     data_dir.set_newcomer(&Newcomer::new(config, None))?;
     found(image, config, &data_dir).await?;

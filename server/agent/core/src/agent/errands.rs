@@ -35,6 +35,8 @@ pub(super) struct Errands {
     requests: BTreeMap<FrameworkId, Request>,
     all: BTreeMap<ErrandId, Tracked>,
     last_id: u64,
+    /// The volumes that have been cloned along with another, each with the id of the snapshot.
+    cloned: BTreeMap<VolumeId, i64>,
     /// The frameworks for which an inspection runs. One at a time, so that notes are written in order.
     inspecting: BTreeSet<FrameworkId>,
 }
@@ -165,16 +167,22 @@ impl Agent {
             |id| self.folder_of(id).cloned().ok_or(format!("the agent has no volume `{id}`"));
         let is_name = !job.repository.is_empty()
             && job.repository.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-');
-        let (folders, status) = match job.volumes.iter().map(folder).collect() {
+        let (with, is_cloned) = if let Order::Take { with, snapshot, .. } = &job.order {
+            (&with[..], job.volumes.iter().all(|it| self.errands.cloned.get(it) == Some(snapshot)))
+        } else {
+            (&[][..], false)
+        };
+        let (folders, status) = match job.volumes.iter().chain(with).map(folder).collect() {
             Ok(folders) if is_name => (folders, Status::Running(None)),
             Ok(_) => {
                 (Vec::new(), Status::Ended(Err("the repository has no valid name".to_owned())))
             }
             Err(problem) => (Vec::new(), Status::Ended(Err(problem))),
         };
+        self.errands.cloned.retain(|id, _| !is_cloned || !job.volumes.contains(id));
         self.errands.last_id += 1;
         let (id, framework) = (ErrandId(self.errands.last_id), Some(framework.clone()));
-        let errand = Arc::new(Errand { id, job: job.clone(), folders });
+        let errand = Arc::new(Errand { id, job: job.clone(), folders, is_cloned });
         let tracked = Tracked {
             errand,
             framework,
@@ -194,10 +202,11 @@ impl Agent {
         for errand in waiting.map(|it| Arc::clone(&it.errand)).collect::<Vec<_>>() {
             let is_idle = self.users_of(&errand.folders).next().is_none();
             let is_ready = match errand.job.order {
-                Order::AwaitIdle | Order::Fill { .. } | Order::Send { after: Some(_), .. } => {
-                    is_idle
-                }
-                Order::Take { .. } => self.are_all_running(&errand.folders),
+                Order::AwaitIdle
+                | Order::Import
+                | Order::Fill { .. }
+                | Order::Send { after: Some(_), .. } => is_idle,
+                Order::Take { .. } | Order::Export { .. } => self.are_all_running(&errand.folders),
                 Order::Hold
                 | Order::Discard
                 | Order::Thin { .. }
@@ -234,7 +243,13 @@ impl Agent {
             News::Pausing => effects.push(it.disturb()),
             News::Resumed { had_users: false } if it.expects_users => effects.push(it.fail(UNSEEN)),
             News::Resumed { .. } => it.status = Status::Running(None),
-            News::Ended(result) => it.status = Status::Ended(result),
+            News::Ended(result) => {
+                if let (Order::Take { with, snapshot, .. }, Ok(_)) = (&it.errand.job.order, &result)
+                {
+                    self.errands.cloned.extend(with.iter().map(|it| (it.clone(), *snapshot)));
+                }
+                it.status = Status::Ended(result);
+            }
         }
         let framework = it.framework.clone();
         if framework.is_some() || it.is_running {
@@ -247,7 +262,7 @@ impl Agent {
     /// Whether an errand needs one of the folders to stay unused.
     pub(super) fn is_transferring(&self, folders: &[Folder]) -> bool {
         let is_exclusive = |order: &Order| {
-            matches!(order, Order::Fill { .. } | Order::Send { after: Some(_), .. })
+            matches!(order, Order::Import | Order::Fill { .. } | Order::Send { after: Some(_), .. })
         };
         self.errands
             .all

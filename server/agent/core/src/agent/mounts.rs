@@ -7,9 +7,10 @@
 
 use std::collections::BTreeMap;
 
-use model::docker::BORROWED;
+use model::docker::{SOLE_WRITER_LABEL, VOLUME_PREFIX};
+use model::identity::{app_of, instance_of};
 use model::v1::resources_from_v1;
-use model::{Instant, TaskState, VolumeId};
+use model::{Instant, TaskId, TaskState, VolumeId};
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{Resource, TaskInfo};
 
@@ -33,12 +34,19 @@ impl Agent {
         let exclusive = self.folders_of(resources.iter().filter(|it| it.shared.is_none()));
         let parent_of = |name| self.executors.get(name)?.parent.as_ref();
         let is_sibling = |other| parent_of(name).is_some_and(|it| parent_of(other) == Some(it));
-        for folder in &exclusive {
+        let is_rival = |other, folder| {
+            if lent.contains(folder) {
+                self.may_precede(other, name)
+            } else {
+                !self.is_borrower(other)
+            }
+        };
+        for folder in exclusive.iter().chain(&lent) {
             if let Some((other, _)) = self.holdings.mounts.iter().find(|(other, all)| {
                 *other != name
                     && all.contains(folder)
                     && !is_sibling(*other)
-                    && !self.is_borrower(other)
+                    && is_rival(*other, folder)
             }) {
                 let text = format!(
                     "Container {other} has not ended yet, and may be using the task's persistent volume; launch the task again afterwards"
@@ -72,7 +80,7 @@ impl Agent {
     pub(super) fn lend(&self, program: &mut TaskInfo) -> Result<Vec<Folder>, Unrunnable> {
         let mut folders = Vec::new();
         for volume in program.container.iter_mut().flat_map(|it| &mut it.volumes) {
-            let Some(id) = volume.host_path().strip_prefix(BORROWED) else { continue };
+            let Some(id) = volume.host_path().strip_prefix(VOLUME_PREFIX) else { continue };
             let unknown = || Unrunnable::Unsupported(format!("this agent has no volume `{id}`"));
             let folder =
                 VolumeId::named(id).and_then(|it| self.folder_of(&it)).ok_or_else(unknown)?;
@@ -82,9 +90,24 @@ impl Agent {
         Ok(folders)
     }
 
+    /// Whether `name` is meant to be the only task of its app, and `other` may be an earlier one.
+    fn may_precede(&self, other: &ContainerName, name: &ContainerName) -> bool {
+        let mut labels = self
+            .own_task(name)
+            .into_iter()
+            .flat_map(|it| &it.info.labels)
+            .flat_map(|it| &it.labels);
+        let app = |name| {
+            app_of(&instance_of(&TaskId::named(&self.own_task(name)?.info.task_id.value)?)?.0)
+        };
+        labels.any(|it| it.key == SOLE_WRITER_LABEL)
+            && app(other).is_none_or(|it| Some(it) == app(name))
+    }
+
     fn is_borrower(&self, name: &ContainerName) -> bool {
         let container = self.own_task(name).and_then(|it| it.info.container.as_ref());
-        container.is_some_and(|it| it.volumes.iter().any(|it| it.host_path().starts_with(BORROWED)))
+        container
+            .is_some_and(|it| it.volumes.iter().any(|it| it.host_path().starts_with(VOLUME_PREFIX)))
     }
 
     /// Whether a container has all the volumes among `resources`.

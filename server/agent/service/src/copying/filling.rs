@@ -70,13 +70,13 @@ impl Work<'_> {
     }
 }
 
-fn has_content(volume: &Path) -> Result<bool> {
+pub(super) fn has_content(volume: &Path) -> Result<bool> {
     crate::volumes::require(volume)?;
     Ok(fs::read_dir(volume)?.next().is_some())
 }
 
 /// Syncs what has been fetched, and makes it the volume. Syncing a first copy too leaves less for the downtime.
-fn settle(incoming: &Path, volume: Option<&std::path::PathBuf>) -> Result<()> {
+pub(super) fn settle(incoming: &Path, volume: Option<&std::path::PathBuf>) -> Result<()> {
     rustix::fs::syncfs(File::open(incoming)?)?;
     let Some(volume) = volume else { return Ok(()) };
     let entries = fs::read_dir(incoming)?.collect::<Result<Vec<_>, _>>()?;

@@ -18,7 +18,7 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use model::copying::Job;
+use model::copying::{Job, TOKEN};
 use net::client;
 use net::tls::{self, Role};
 use subtle::ConstantTimeEq as _;
@@ -27,8 +27,6 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 use web::auth::REPOSITORIES;
-
-use super::repositories::TOKEN;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// For a request with a file of 16 MiB, and between two pieces of a response.

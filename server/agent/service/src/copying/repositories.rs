@@ -18,7 +18,7 @@ use host::durable;
 use host::private::CLOSED;
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, RANGE};
 use http::{Method, StatusCode};
-use model::copying::is_among;
+use model::copying::{STREAM, TOKEN, is_among};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
@@ -26,10 +26,9 @@ use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _, AsyncWriteExt as _};
 use tokio_util::io::ReaderStream;
 use walkdir::WalkDir;
 
+use super::streams::Streams;
 use super::{blocking, check_room, remove_all};
 
-/// The header with a repository's token.
-pub(super) const TOKEN: &str = "ekiden-repository-token";
 pub(super) const UNKNOWN: &str =
     "it does not hold this repository, or the cluster secret has changed";
 const TOKEN_FILE: &str = "token";
@@ -42,12 +41,16 @@ const MAX_FILE: usize = 256 << 20;
 #[derive(Debug)]
 pub(crate) struct Repositories {
     root: PathBuf,
+    pub(super) streams: Streams,
 }
 
 impl Repositories {
     /// Clears away what an earlier process has left unfinished.
     pub(crate) fn open(work_dir: &Path) -> Self {
-        let this = Self { root: work_dir.join(agent_core::holdings::VOLUMES).join("repositories") };
+        let this = Self {
+            root: work_dir.join(agent_core::holdings::VOLUMES).join("repositories"),
+            streams: Streams::default(),
+        };
         this.entries().for_each(|it| drop(fs::remove_dir_all(it.join(UPLOADS))));
         this
     }
@@ -96,6 +99,9 @@ impl Repositories {
     /// Answers a request for `path`, which begins with the name of a repository.
     pub(crate) async fn answer(&self, path: &str, request: Request) -> Response {
         let (name, rest) = path.split_once('/').unwrap_or((path, ""));
+        if rest == STREAM {
+            return self.streams.answer(name, request).await;
+        }
         if !request.headers().get(TOKEN).is_some_and(|it| self.admits(name, it.as_bytes())) {
             return (StatusCode::FORBIDDEN, UNKNOWN).into_response();
         }

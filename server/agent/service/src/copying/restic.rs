@@ -1,7 +1,5 @@
 //! Runs restic on one repository. The oldest version that will do is 0.14, which Debian 12 has.
 
-mod output;
-
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -9,12 +7,13 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use containerizer::Warden;
-use host::settings_file;
-use model::copying::{Job, Place, Stored, is_among};
+use host::restic::{
+    Reader, check_location, check_remote, complaint, follow, read_variables, search_path,
+};
+use model::copying::{Job, Place, Remote, Stored, is_among};
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 
-use self::output::{Reader, complaint, follow};
 use super::gateway::Gateway;
 use super::unchanged::Changes;
 
@@ -26,10 +25,7 @@ const LONGEST: Duration = Duration::from_secs(86_400);
 const INCOMPLETE: i32 = 3;
 /// Its exit status if the repository does not exist.
 const NO_REPOSITORY: i32 = 10;
-const MAX_COMPLAINT_CHARS: usize = 400;
 const MAX_FORGOTTEN: usize = 5_000;
-const KINDS: [&str; 8] = ["sftp", "rest", "s3", "swift", "b2", "azure", "gs", "rclone"];
-const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// How snapshots are copied.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,44 +68,14 @@ impl Offsite {
     /// # Errors
     /// If restic could not use these settings. The message quotes nothing of them.
     pub fn check(&self) -> Result<()> {
-        let has_kind = self.location.split_once(':').is_some_and(|(kind, _)| KINDS.contains(&kind));
-        ensure!(
-            self.location.starts_with('/') || has_kind,
-            "--snapshot_repository must be an absolute path, or begin with one of {}:",
-            KINDS.join(":, ")
-        );
-        ensure!(!self.location.contains('\n'), "--snapshot_repository must be a single line");
+        check_location("--snapshot_repository", &self.location)?;
         self.variables().map(drop).context("--snapshot_environment")
     }
 
     /// Reads the variables. That happens for every use, so credentials can be replaced without a restart.
     fn variables(&self) -> Result<Vec<(String, String)>> {
         let Some(path) = &self.environment else { return Ok(Vec::new()) };
-        let text = settings_file::read(path)
-            .with_context(|| format!("could not read {}", path.display()))?;
-        let lines = text
-            .lines()
-            .map(str::trim)
-            .zip(1..)
-            .filter(|(it, _)| !it.is_empty() && !it.starts_with('#'));
-        let assignment = |(line, number): (&str, u32)| {
-            let pair = line.strip_prefix("export ").unwrap_or(line).split_once('=');
-            let pair = pair.filter(|_| !line.contains(char::REPLACEMENT_CHARACTER));
-            let (name, value) = pair.with_context(|| {
-                format!("line {number} of {} must be NAME=VALUE, in UTF-8", path.display())
-            })?;
-            let value = value.trim();
-            let quoted =
-                ['"', '\''].into_iter().find_map(|it| value.strip_prefix(it)?.strip_suffix(it));
-            Ok((name.trim().to_owned(), quoted.unwrap_or(value).to_owned()))
-        };
-        let variables: Vec<_> = lines.map(assignment).collect::<Result<_>>()?;
-        ensure!(
-            !variables.is_empty(),
-            "{} is empty; write lines like NAME=VALUE into it",
-            path.display()
-        );
-        Ok(variables)
+        read_variables(path)
     }
 }
 
@@ -183,13 +149,17 @@ impl<'a> Restic<'a> {
                 })
             }
             Place::Offsite => {
-                let offsite =
-                    run.config.offsite.as_ref().context(
-                        "the agent has no --snapshot_repository; give every agent the same",
-                    )?;
-                let location =
-                    format!("{}/{}", offsite.location.trim_end_matches('/'), run.job.repository);
-                Ok(Self { run, location, variables: offsite.variables()?, gateway: None })
+                let remote = match (&run.config.offsite, &run.job.keys.offsite) {
+                    (Some(own), _) => {
+                        Remote { location: own.location.clone(), variables: own.variables()? }
+                    }
+                    (None, Some(sent)) => check_remote(sent).map(|()| sent.clone())?,
+                    (None, None) => bail!(
+                        "the cluster has no off-site repository, and the agent has no --snapshot_repository; run `ekiden offsite set`"
+                    ),
+                };
+                let location = remote.of(&run.job.repository);
+                Ok(Self { run, location, variables: remote.variables, gateway: None })
             }
         }
     }
@@ -395,20 +365,8 @@ impl<'a> Restic<'a> {
 
     /// Viewers read these messages, and a location may contain a password.
     fn redact(&self, text: &str) -> String {
-        let login = self.location.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
-        let password = login
-            .and_then(|(login, _)| login.split_once(':'))
-            .map(|(_, it)| it)
-            .filter(|it| !it.is_empty());
-        let text = password.map_or_else(|| text.to_owned(), |it| text.replace(it, "***"));
-        text.chars().take(MAX_COMPLAINT_CHARS).collect()
+        host::restic::redact(&self.location, text)
     }
-}
-
-/// The agent's own folders come first. A relative one is left out, since restic starts among the files of a volume.
-fn search_path() -> String {
-    let own = std::env::var("PATH").unwrap_or_default();
-    Vec::from_iter(own.split(':').filter(|it| it.starts_with('/')).chain([PATH])).join(":")
 }
 
 #[cfg(test)]

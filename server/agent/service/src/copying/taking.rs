@@ -16,6 +16,8 @@ use super::{Work, blocking};
 /// A live pass that took longer has left much to do, so another comes before the pause.
 const SHORT_PASS: Duration = Duration::from_secs(1);
 const MAX_LIVE_PASSES: usize = 3;
+/// How long a clone that was made along with another waits for its own errand.
+const TURN: Duration = Duration::from_secs(3_600);
 
 impl Work<'_> {
     pub(super) async fn take(
@@ -26,6 +28,28 @@ impl Work<'_> {
         next_in: u32,
     ) -> Result<Outcome> {
         self.copier.config.check()?;
+        let earlier =
+            self.workshops.first().and_then(|it| it.memory.pause).filter(|_| self.errand.is_cloned);
+        let paused = match earlier {
+            Some(pause) => Ok(pause),
+            None => self.clone_at_one_moment(max_pause).await,
+        };
+        let mut copies = Vec::new();
+        for (at, place) in to.iter().enumerate().filter(|_| paused.is_ok()) {
+            let stored = self.upload(place, tags, (at, to.len())).await;
+            copies.push((place.clone(), stored.map_err(|error| format!("{error:#}"))));
+        }
+        for (at, workshop) in self.workshops.iter_mut().enumerate() {
+            let least = if at < self.errand.job.volumes.len() { Duration::ZERO } else { TURN };
+            workshop.memory.needed_until =
+                Some(Instant::now() + least.max(Duration::from_secs(next_in.into()) * 2));
+        }
+        Ok(Outcome::Copied { pause_ms: paused?.as_millis().try_into()?, copies })
+    }
+
+    /// Brings the clones of all volumes up to date, and returns how long their users were paused for that.
+    pub(super) async fn clone_at_one_moment(&mut self, max_pause: u32) -> Result<Duration> {
+        self.workshops.iter_mut().for_each(|it| it.memory.pause = None);
         for _ in 0..MAX_LIVE_PASSES {
             let began = Instant::now();
             if let Err(error) = self.clone_all(None).await {
@@ -38,17 +62,10 @@ impl Work<'_> {
                 break;
             }
         }
-        let paused = self.clone_paused(Duration::from_secs(max_pause.into())).await;
-        let mut copies = Vec::new();
-        for (at, place) in to.iter().enumerate().filter(|_| paused.is_ok()) {
-            let stored = self.upload(place, tags, (at, to.len())).await;
-            copies.push((place.clone(), stored.map_err(|error| format!("{error:#}"))));
-        }
-        for workshop in &mut self.workshops {
-            workshop.memory.needed_until =
-                Some(Instant::now() + Duration::from_secs(next_in.into()) * 2);
-        }
-        Ok(Outcome::Copied { pause_ms: paused?.as_millis().try_into()?, copies })
+        let _alone = self.copier.pausing.lock().await;
+        let pause = self.clone_paused(Duration::from_secs(max_pause.into())).await?;
+        self.workshops.iter_mut().for_each(|it| it.memory.pause = Some(pause));
+        Ok(pause)
     }
 
     /// Makes the final pass over all volumes in one pause, and returns how long that was.
@@ -98,8 +115,8 @@ impl Work<'_> {
         (turn, turns): (usize, usize),
     ) -> Result<Stored> {
         let (restic, mut stored) = (self.restic(place).await?, Stored::default());
-        let count = self.workshops.len();
-        for (at, workshop) in self.workshops.iter().enumerate() {
+        let count = self.errand.job.volumes.len();
+        for (at, workshop) in self.workshops.iter().take(count).enumerate() {
             let backup = Backup {
                 folder: &workshop.clones().join(&workshop.name),
                 options: &Vec::from_iter(tags.iter().map(String::as_str)),

@@ -28,6 +28,10 @@ pub(crate) struct Workshops {
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     pub(super) mirror: Mirror,
+    /// The pause in which the clone was completed, while it shows that moment.
+    pub(super) pause: Option<Duration>,
+    /// Each export that is offered or under way has a reference to this.
+    pub(super) exports: Arc<()>,
     /// The first copy of a move that has been sent from here, and when its reading began.
     pub(super) sent: Option<(String, FileTime)>,
     /// The part of a snapshot that `incoming` holds, whole.
@@ -59,15 +63,21 @@ impl Workshop {
         self.path.join("repository")
     }
 
+    pub(super) fn exports(&self) -> PathBuf {
+        self.path.join("exports")
+    }
+
     pub(super) fn cache(&self) -> PathBuf {
         self.path.join("cache")
     }
 
     /// Frees the space of the clone and of what has been fetched.
     pub(super) async fn sweep(&mut self) {
-        *self.memory =
-            Memory { sent: self.memory.sent.take(), is_swept: true, ..Memory::default() };
-        let folders = [self.clones(), self.incoming()];
+        let (sent, exports) = (self.memory.sent.take(), std::mem::take(&mut self.memory.exports));
+        let is_swept = Arc::strong_count(&exports) == 1;
+        *self.memory = Memory { sent, exports, is_swept, ..Memory::default() };
+        let folders =
+            [self.clones(), self.incoming()].into_iter().chain(is_swept.then(|| self.exports()));
         if let Err(error) = blocking(|| folders.into_iter().try_for_each(remove_all)).await {
             warn!("{error:#}");
         }

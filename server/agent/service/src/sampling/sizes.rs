@@ -34,7 +34,10 @@ impl Sizes {
             sandboxes.map(|path| (path.to_owned(), self.0.remove(path).unwrap_or_default()));
         self.0 = counts.collect();
         let share = (FILES_PER_ROUND / self.0.len().max(1)).max(MIN_FILES);
-        for (sandbox, count) in &mut self.0 {
+        let unused: usize = self.0.iter_mut().map(|(sandbox, it)| it.advance(sandbox, share)).sum();
+        let large = Vec::from_iter(self.0.iter_mut().filter(|(_, it)| it.under_way.is_some()));
+        let share = unused / large.len().max(1);
+        for (sandbox, count) in large {
             count.advance(sandbox, share);
         }
     }
@@ -46,17 +49,19 @@ impl Sizes {
 }
 
 impl Count {
-    fn advance(&mut self, sandbox: &str, files: usize) {
+    /// Returns how many of `files` it has not needed.
+    fn advance(&mut self, sandbox: &str, files: usize) -> usize {
         let walk = || WalkDir::new(sandbox).same_file_system(true).max_open(OPEN_FOLDERS);
         let (rest, bytes) = self.under_way.get_or_insert_with(|| (walk().into_iter(), 0));
-        for _ in 0..files {
+        for done in 0..files {
             let Some(entry) = rest.next() else {
                 self.complete = self.under_way.take().map(|(_, bytes)| bytes);
-                return;
+                return files - done;
             };
             // The task may remove a file at any time.
             *bytes += entry.and_then(|it| it.metadata()).map_or(0, |it| it.blocks() * BLOCK);
         }
+        0
     }
 }
 
@@ -68,7 +73,7 @@ mod tests {
     fn a_sandbox_with_many_files_takes_rounds_and_holds_up_no_other() {
         let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let [many, few] = folders.each_ref().map(|it| it.path().to_str().unwrap());
-        for number in 0..FILES_PER_ROUND * 3 / 4 {
+        for number in 0..FILES_PER_ROUND * 3 / 2 {
             std::fs::write(format!("{many}/{number}"), "").unwrap();
         }
         std::fs::write(format!("{many}/data"), vec![7; 2 << 20]).unwrap();

@@ -72,6 +72,9 @@ pub struct Findings {
     pub repositories: Vec<String>,
     /// Where it serves those.
     pub place: Place,
+    /// Compat: agents before 0.25.0 cannot read a request with an import or an export.
+    #[serde(default)]
+    pub has_streams: bool,
 }
 
 /// One volume as its agent finds it.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
-use compose::{Kind, Project};
+use compose::Project;
 use model::PathId;
 use model::docker::DEFAULTS_LABEL;
 use serde_json::Value;
@@ -41,9 +41,7 @@ pub(super) async fn check(
 ) -> Result<()> {
     let (group, jobs) = (&project.group, api.jobs_within(&project.group).await?);
     let mut is_known = apps.is_empty();
-    for compose::Member { id, kind, .. } in
-        project.members.iter().filter(|it| it.kind != Kind::Holder)
-    {
+    for compose::Member { id, kind, .. } in &project.members {
         let was_app = apps.contains_key(id.name().unwrap_or_default());
         let was_job = jobs.iter().any(|it| it.id == id.as_str());
         if kind.is_job() && was_app {

@@ -32,7 +32,11 @@ fn console_with(core: &Core, change: impl FnOnce(&mut Copies, Timestamp)) -> Rou
 fn console_with_set(core: &Core, change: impl FnOnce(&mut VolumeSet, Timestamp)) -> Router {
     let mut state = (*core.snapshot().unwrap()).clone();
     let wall = state.wall(core.now());
-    let homes = state.volumes.sets.get_mut(&AppId::parse("/db").unwrap()).unwrap();
+    let homes = state
+        .volumes
+        .sets
+        .get_mut(&volumes_core::Owner::App(AppId::parse("/db").unwrap()))
+        .unwrap();
     let instance = homes.keys().next().unwrap().clone();
     let home = Arc::make_mut(homes.get_mut(&instance).unwrap());
     change(home, wall);
@@ -131,7 +135,10 @@ fn an_app_that_moves_on_drain_is_not_stranded_by_one() {
         fate.course()
     };
     assert_eq!(course(&state, Leaving::Drained), Course::Stranded);
-    state.volumes.protections.insert(AppId::parse("/db").unwrap(), protection);
+    state
+        .volumes
+        .protections
+        .insert(volumes_core::Owner::App(AppId::parse("/db").unwrap()), protection);
     assert_eq!(course(&state, Leaving::Drained), Course::Gap);
     assert_eq!(course(&state, Leaving::Lost), Course::Stranded);
 }

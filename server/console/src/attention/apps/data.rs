@@ -31,7 +31,7 @@ impl Diagnosis<'_> {
         reason = "the casts saturate"
     )]
     pub(crate) fn full_volume(&self, app: &App, measured: &VolumeUse) -> Option<Concern> {
-        let homes = self.snapshot.volumes.of(app.definition.spec.id()).filter(|it| it.is_held());
+        let homes = self.homes(app).into_iter().map(|(it, _)| it);
         let all = homes.flat_map(|home| home.volumes.iter().map(move |it| (home, it)));
         let all = all.filter_map(|(home, it)| {
             Some(((100.0 * measured.of(it)? / it.size.to_f64()) as u32, home, it))

@@ -3,14 +3,22 @@
 use marathon_core::snapshot::App;
 use volumes_core::{Lifecycle, VolumeSet};
 use wire::attention::{Cause, Concern, Fix, Severity, Subject};
-use wire::volumes::{Doubt, Reason, State};
+use wire::volumes::{Copies, Doubt, Reason, State};
 
 use super::{Diagnosis, subject};
 use crate::attention::millis;
 
 impl Diagnosis<'_> {
     pub(super) fn doubted_volume(&self, app: &App) -> Option<Concern> {
-        let doubted = self.homes(app).into_iter().filter_map(|(set, copies)| {
+        self.doubted_among(&subject(app), &self.homes(app))
+    }
+
+    pub(super) fn doubted_among(
+        &self,
+        subject: &Subject,
+        homes: &[(&VolumeSet, Copies)],
+    ) -> Option<Concern> {
+        let doubted = homes.iter().filter_map(|(set, copies)| {
             let doubt = copies.doubt.filter(|_| copies.transfer.is_none())?;
             let severity = match (doubt, self.snapshot.volumes.state_of(set)) {
                 (Doubt::Unheard, State::InUse | State::Suspended) => Severity::Notice,
@@ -23,20 +31,9 @@ impl Diagnosis<'_> {
             let mut fixes = vec![Fix::SeeVolumes { schedule: None, host: host.clone() }];
             fixes.extend(restorable.map(|volume| Fix::Restore { volume }));
             let cause = Cause::VolumeDoubted { host, doubt };
-            Some(Concern { fixes, ..Concern::new(severity, subject(app), cause) })
+            Some(Concern { fixes, ..Concern::new(severity, subject.clone(), cause) })
         });
         doubted.min_by_key(|it| it.severity)
-    }
-
-    /// With a schedule, a missing snapshot is overdue instead.
-    pub(super) fn uncopied(&self, app: &App) -> Option<Concern> {
-        let (set, _) = self.homes(app).into_iter().find(|(set, it)| {
-            let is_usable = set.is_confirmed && !it.is_lost && it.doubt.is_none();
-            is_usable && it.snapshots == 0 && !it.is_taking && it.protection.every_seconds.is_none()
-        })?;
-        let fixes = vec![Fix::SeeVolumes { schedule: uuid(set), host: set.host.to_string() }];
-        let cause = Cause::SnapshotOverdue { is_unscheduled: true, snapshot_ms: None };
-        Some(Concern { fixes, ..Concern::new(Severity::Notice, subject(app), cause) })
     }
 
     /// The app of such a set may not exist.
@@ -51,8 +48,9 @@ impl Diagnosis<'_> {
             }
             _ => return None,
         };
-        let absent = || Subject::App { id: set.app.to_string(), running: 0, wanted: 0 };
-        let subject = self.snapshot.apps.get(&set.app).map_or_else(absent, |it| subject(it));
+        let app = self.snapshot.volumes.shown_under(&set.owner);
+        let absent = || Subject::App { id: app.to_string(), running: 0, wanted: 0 };
+        let subject = self.snapshot.apps.get(app).map_or_else(absent, |it| subject(it));
         let fixes = Vec::from_iter(since.map(|_| Fix::SeeKeptVolumes { host: host.clone() }));
         let snapshot_ms = set.copies.forked_at.map(i64::unsigned_abs);
         let cause = Cause::VolumeLeftOver { host, volume, snapshot_ms };
@@ -62,6 +60,18 @@ impl Diagnosis<'_> {
             ..Concern::new(Severity::Warning, subject, cause)
         })
     }
+}
+
+/// With a schedule, a missing snapshot is overdue instead.
+pub(super) fn uncopied(subject: &Subject, homes: &[(&VolumeSet, Copies)]) -> Option<Concern> {
+    let (set, _) = homes.iter().find(|(set, it)| {
+        let is_usable =
+            set.is_confirmed && set.incarnation > 0 && !it.is_lost && it.doubt.is_none();
+        is_usable && it.snapshots == 0 && !it.is_taking && it.protection.every_seconds.is_none()
+    })?;
+    let fixes = vec![Fix::SeeVolumes { schedule: uuid(set), host: set.host.to_string() }];
+    let cause = Cause::SnapshotOverdue { is_unscheduled: true, snapshot_ms: None };
+    Some(Concern { fixes, ..Concern::new(Severity::Notice, subject.clone(), cause) })
 }
 
 fn uuid(set: &VolumeSet) -> Option<String> {

@@ -11,8 +11,6 @@ use crate::{Problem, Result};
 pub enum Kind {
     #[default]
     App,
-    /// An app that only has the volumes of others.
-    Holder,
     /// A job that runs once for each definition.
     Once,
     /// A job with a schedule.

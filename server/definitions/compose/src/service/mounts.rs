@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use model::docker::VOLUME_PREFIX;
 use serde_json::{Value, json};
 
 use super::{Reader, slug};
@@ -18,15 +19,6 @@ const CLUTTER: [&str; 5] = [".DS_Store", ".gitignore", ".gitkeep", ".keep", "Thu
 /// Whoever mounts these means the machine that the container is on.
 const OF_MACHINE: [&str; 7] =
     ["/dev", "/etc/localtime", "/etc/timezone", "/proc", "/run", "/sys", "/var/run"];
-
-/// A persistent volume in a container.
-#[derive(Debug)]
-pub(crate) struct Mount {
-    pub(crate) name: String,
-    pub(crate) size: u32,
-    /// Its entry in the definition, but for the `hostPath`.
-    pub(crate) json: Value,
-}
 
 /// One item of `volumes`.
 struct Item<'a> {
@@ -53,7 +45,7 @@ impl<'a> Reader<'a, '_> {
         for item @ Item { node, source, target, .. } in by_target.values() {
             match item.kind {
                 "volume" if source.is_empty() => {
-                    self.persistent(item, format!("{}.{}", self.service.id, slug(target)), SIZE)
+                    self.persistent(item, &format!("{}.{}", self.service.id, slug(target)), SIZE)
                 }
                 "volume" => self.named(item)?,
                 "bind" if !source.is_empty() => self.bind(item)?,
@@ -109,8 +101,11 @@ impl<'a> Reader<'a, '_> {
         })
     }
 
-    fn persistent(&mut self, item: &Item<'_>, name: String, size: u32) {
-        self.service.mounts.push(Mount { name, size, json: item.json() });
+    fn persistent(&mut self, item: &Item<'_>, name: &str, size: u32) {
+        let mut mount = item.json();
+        (mount["hostPath"], mount["persistent"]) =
+            ((VOLUME_PREFIX.to_owned() + name).into(), json!({"size": size}));
+        self.service.mounts.push(mount);
     }
 
     fn named(&mut self, item: &Item<'_>) -> Result<()> {
@@ -129,7 +124,7 @@ impl<'a> Reader<'a, '_> {
         if driver == "local" && options.is_empty() && !is_external {
             self.persistent(
                 item,
-                name,
+                &name,
                 volume.read("x-ekiden.size", Node::mebibytes)?.unwrap_or(SIZE),
             );
             return Ok(());
@@ -213,7 +208,7 @@ impl<'a> Reader<'a, '_> {
             Entry::Missing | Entry::Folder(_) => {
                 self.persistent(
                     item,
-                    format!("folder.{}", tidied(relative).replace('/', ".")),
+                    &format!("folder.{}", tidied(relative).replace('/', ".")),
                     SIZE,
                 );
                 Some(Problem::BecomesVolume(source.into()))

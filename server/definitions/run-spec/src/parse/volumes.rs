@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use model::PathId;
-use model::docker::BORROWED;
+use model::docker::VOLUME_PREFIX;
+use model::{PathId, VolumePath};
 use wire::marathon::{ExternalVolume, PersistentVolume, PostedApp, PostedContainer, PostedVolume};
 
 use super::container::is_docker;
 use super::is_blank;
 use crate::{
-    Borrowed, Constraint, Disk, External, Message, Operator, Pattern, Persistent, RunSpec, Storage,
+    Constraint, Disk, External, Message, Mount, Operator, Pattern, Persistent, RunSpec, Storage,
     UnreachableStrategy, Violations, Volume,
 };
 
@@ -40,14 +40,15 @@ fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
     let is_writable = given.mode.as_deref().is_none_or(|mode| mode.eq_ignore_ascii_case("RW"));
     let storage = match (&given.host_path, &given.persistent, &given.external, &given.secret) {
         (_, None, None, Some(_)) => return None, // It is parsed with the secrets.
-        (Some(path), None, None, None) => {
+        (Some(path), demand, None, None) if demand.is_none() || path.starts_with(VOLUME_PREFIX) => {
             check_path("/hostPath", path, errors);
             let error = format!(
                 "Both host_path '{path}' and container_path '{container_path}' of a volume are relative"
             );
-            errors.forbid(!path.starts_with('/') && !container_path.starts_with('/'), "/", error);
-            match path.strip_prefix(BORROWED) {
-                Some(rest) => Storage::Borrowed(borrowed(rest, errors)),
+            let is_in_sandbox = !path.starts_with('/') && !path.starts_with(VOLUME_PREFIX);
+            errors.forbid(is_in_sandbox && !container_path.starts_with('/'), "/", error);
+            match path.strip_prefix(VOLUME_PREFIX) {
+                Some(rest) => Storage::Named(mount(rest, demand.as_ref(), errors)),
                 None => Storage::Host(path.clone()),
             }
         }
@@ -67,14 +68,30 @@ fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
     Some(Volume { container_path, storage, is_writable })
 }
 
-fn borrowed(text: &str, errors: &mut Violations) -> Borrowed {
-    let (app, name) = text.split_once('/').unwrap_or_default();
-    let is_app = PathId::parse(app).is_ok_and(|it| it.name() == Some(app));
+fn mount(text: &str, demand: Option<&PersistentVolume>, errors: &mut Violations) -> Mount {
+    let (app, name) = text.split_once('/').map_or((None, text), |(app, name)| (Some(app), name));
+    let is_app = app.is_none_or(|app| PathId::parse(app).is_ok_and(|it| it.name() == Some(app)));
     let error = format!(
-        "must be `{BORROWED}APP/NAME`, with an app of the same group and one of its persistent volumes"
+        "must be `{VOLUME_PREFIX}NAME` for a volume of the same group, or `{VOLUME_PREFIX}APP/NAME` for a persistent volume of one of its apps"
     );
     errors.forbid(!is_app || name.is_empty() || name.contains('/'), "/hostPath", error);
-    Borrowed { app: app.to_owned(), name: name.to_owned() }
+    let error = "is up to the app that has the volume; remove it here";
+    errors.forbid(app.is_some() && demand.is_some(), "/persistent", error);
+    let demand = demand.map(|it| persistent(it, errors));
+    Mount { name: name.to_owned(), app: app.map(str::to_owned), demand }
+}
+
+/// Checks the mounts of a whole app or pod.
+pub(crate) fn check_mounts(spec: &RunSpec, field: &str, errors: &mut Violations) {
+    let error = "volumes for each instance cannot be combined with named ones; mount them all as `volume:NAME`";
+    errors.forbid(spec.has_mounts() && spec.is_resident(), field, error);
+    let names = BTreeSet::from_iter(spec.mounts().filter(|it| it.app.is_none()).map(|it| &it.name));
+    let error = format!("may have {MAX_PERSISTENT} named volumes, got {}", names.len());
+    errors.forbid(names.len() > MAX_PERSISTENT, field, error);
+    let group = spec.id().parent().unwrap_or_else(PathId::root);
+    if let Some(invalid) = names.iter().find_map(|it| VolumePath::new(group.clone(), it).err()) {
+        errors.add(field, invalid.to_string());
+    }
 }
 
 fn check_path(field: &str, text: &str, errors: &mut Violations) {
@@ -190,9 +207,7 @@ pub(super) fn check(spec: &RunSpec, posted: &PostedApp, errors: &mut Violations)
         "/container/volumes",
         "all external volumes of an app must have the same `dvdi/driver`",
     );
-    let lenders = BTreeSet::from_iter(spec.borrowed_volumes().map(|it| &it.app));
-    let error = "all persistent volumes of a task must belong to one app; give them to one, and borrow them all";
-    errors.forbid(lenders.len() + usize::from(spec.is_resident()) > 1, "/container/volumes", error);
+    check_mounts(spec, "/container/volumes", errors);
     if !spec.is_resident() {
         // Compat: beside persistent volumes, it has no effect in the original either.
         let has_residency = posted.residency.as_ref().is_some_and(|it| !is_blank(it));

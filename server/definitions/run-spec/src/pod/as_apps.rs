@@ -72,8 +72,11 @@ pub(super) fn whole(pod: &Pod) -> Result<RunSpec, InvalidDefinition> {
         let parts = [it.field_name, it.operator].map(Option::unwrap_or_default);
         parts.into_iter().chain(it.value).collect()
     });
-    let persistent =
-        || (0..).zip(pod.volumes.iter().flatten()).filter(|(_, it)| it.persistent.is_some());
+    let persistent = || {
+        (0..)
+            .zip(pod.volumes.iter().flatten())
+            .filter(|(_, it)| it.persistent.is_some() && it.host.is_none())
+    };
     let volumes = persistent().map(|(_, it)| PostedVolume {
         container_path: it.name.clone(),
         persistent: it.persistent.clone(),
@@ -223,6 +226,7 @@ fn volume((mount, volume): (&PodVolumeMount, &PodVolume)) -> Option<PostedVolume
     (volume.host.is_some() || volume.secret.is_some()).then(|| PostedVolume {
         container_path: mount.mount_path.clone(),
         host_path: volume.host.clone(),
+        persistent: volume.persistent.clone(),
         mode: Some(if is_writable { "RW" } else { "RO" }.to_owned()),
         secret: volume.secret.clone().map(Into::into),
         ..PostedVolume::default()

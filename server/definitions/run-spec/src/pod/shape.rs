@@ -37,7 +37,8 @@ pub(super) fn check(pod: &Pod) -> Result<(), InvalidDefinition> {
     for (index, volume) in pod.volumes.iter().flatten().enumerate() {
         let PodVolume { name, host, persistent, secret } = volume;
         check_name(&mut errors, &format!("/volumes({index})"), name.as_deref());
-        let kinds = [host.is_some(), persistent.is_some(), secret.is_some()];
+        let is_named = host.as_ref().is_some_and(|it| it.starts_with(model::docker::VOLUME_PREFIX));
+        let kinds = [host.is_some(), persistent.is_some() && !is_named, secret.is_some()];
         let error = "must have at most one of `host`, `persistent` and `secret`";
         errors.forbid(count(kinds) > 1, format!("/volumes({index})"), error);
     }

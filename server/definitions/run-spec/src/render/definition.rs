@@ -198,8 +198,9 @@ fn volume(volume: &crate::Volume) -> Volume {
     };
     match &volume.storage {
         Storage::Host(path) => Volume { host_path: path.clone(), ..plain },
-        Storage::Borrowed(it) => Volume {
-            host_path: format!("{}{}/{}", model::docker::BORROWED, it.app, it.name),
+        Storage::Named(it) => Volume {
+            host_path: it.host_path(),
+            persistent: it.demand.as_ref().map(persistent),
             ..plain
         },
         Storage::Persistent(it) => Volume { persistent: Some(persistent(it)), ..plain },

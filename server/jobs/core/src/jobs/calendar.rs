@@ -30,7 +30,7 @@ impl Jobs {
                 job.schedules_in_force().filter_map(|(it, cursor)| it.next_after(cursor)).min();
             job.next_due
         });
-        match next.flatten() {
+        match next.flatten().filter(|_| !self.state.is_held) {
             Some(at) => self.calendar.arm(at, id.clone()),
             None => self.calendar.disarm(id),
         }

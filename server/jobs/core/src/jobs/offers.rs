@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use matching::offer::Offer;
 use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
-use matching::{Loan, Placement, RejectReason, Spread};
-use model::{AppId, FrameworkId, Resources, Role, copying, identity};
+use matching::{Mounted, Placement, RejectReason, Spread};
+use model::{FrameworkId, Resources, Role, copying, identity};
 use proto::mesos::v1;
 use task_info::{Launch, task_info};
 
@@ -29,8 +29,8 @@ pub struct Surroundings {
     pub env_vars_prefix: Arc<str>,
     /// How long before its maintenance an agent gets no more tasks.
     pub maintenance_lead: Option<Duration>,
-    /// The volumes of the [awaited lenders](Jobs::awaited_lenders).
-    pub loans: BTreeMap<AppId, Loan>,
+    /// The named volumes of the [waiting](Jobs::waiting) jobs, as far as a run may start on them.
+    pub mounted: BTreeMap<JobId, Mounted>,
 }
 
 struct Launching<'a> {
@@ -60,8 +60,8 @@ impl Queue for Launching<'_> {
         if task.spec.is_attached() && self.around.keeper.is_none() {
             return Some(Err(vec![RejectReason::NoClusterNetwork]));
         }
-        if let Some(lender) = task.spec.lender()
-            && !self.around.loans.get(&lender).is_some_and(|it| it.serves(&task.spec, &offer.agent))
+        if task.spec.has_mounts()
+            && self.around.mounted.get(id).is_none_or(|it| it.agent != offer.agent)
         {
             return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
         }
@@ -108,10 +108,18 @@ impl Jobs {
         }
     }
 
-    /// The apps whose volumes a run may need with the next offers.
-    pub fn awaited_lenders(&self) -> impl Iterator<Item = AppId> {
-        let ids = self.turns.values().flat_map(|it| &it.apps).chain(&self.touched);
-        ids.filter_map(|id| self.job(id)?.definition.spec().lender())
+    /// The jobs of which a run may start with the next offers.
+    pub fn waiting(&self) -> impl Iterator<Item = Arc<Job>> {
+        self.turns
+            .values()
+            .flat_map(|it| &it.apps)
+            .chain(&self.touched)
+            .filter_map(|id| self.job(id))
+    }
+
+    /// Offers that were declined may be of use now.
+    pub fn revive(&mut self) {
+        self.subscription.grown.extend(self.turns.keys().cloned());
     }
 
     pub(super) fn is_busy(&self, role: &Role) -> bool {
@@ -122,7 +130,9 @@ impl Jobs {
         for turns in self.turns.values_mut() {
             turns.apps.remove(id);
         }
-        if let Some(job) = self.job(id).filter(|it| next_waiting(it).is_some()) {
+        if let Some(job) =
+            self.job(id).filter(|it| next_waiting(it).is_some() && !self.state.is_held)
+        {
             self.turns
                 .entry(job.definition.spec().role().clone())
                 .or_default()
@@ -166,7 +176,7 @@ impl Jobs {
             resources: placement.used.clone(),
             env_vars_prefix: Arc::clone(&around.env_vars_prefix),
             has_enforced_role: false,
-            loan: job.definition.spec().lender().and_then(|it| around.loans.get(&it)).cloned(),
+            mounted: around.mounted.get(job.id()).cloned(),
         })?;
         task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());
         if attempt.is_attached {

@@ -24,7 +24,7 @@ pub(super) struct Subscription {
     /// Each with whether its offers are suppressed. There are none while we are not subscribed.
     roles: BTreeMap<Role, bool>,
     /// The roles that have a new use for offers.
-    grown: BTreeSet<Role>,
+    pub(super) grown: BTreeSet<Role>,
     pub(super) is_up_to_date: bool,
     unconfirmed: BTreeMap<TaskId, Option<AgentId>>,
     pause: Duration,

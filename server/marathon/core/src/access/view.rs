@@ -40,14 +40,7 @@ impl Scope {
             strategies: self.select(&state.strategies),
             versions: self.select(&state.versions),
             instances: self.select(&state.instances),
-            volumes: volumes_core::Inventory {
-                sets: self.select(&state.volumes.sets),
-                protections: self.select(&state.volumes.protections),
-                default_protection: state.volumes.default_protection,
-                // These are only ever looked up for a set.
-                attachments: state.volumes.attachments.clone(),
-                observations: state.volumes.observations.clone(),
-            },
+            volumes: state.volumes.limited_to(|id| self.contains(id)),
             deployments: deployments.collect(),
             locks: self.select(&state.locks),
             queue: self.select(&state.queue),
@@ -60,6 +53,7 @@ impl Scope {
             // Its apps are only ever looked up by those above.
             network: state.network.clone(),
             jobs: jobs_core::Snapshot {
+                is_held: state.jobs.is_held,
                 framework: state.jobs.framework.clone(),
                 jobs: self.select(&state.jobs.jobs),
             },

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 use model::{AppId, PathId, Timestamp};
+use volumes_core::Inventory;
 
 use super::Edit;
 use crate::change::{Kind, Transition};
@@ -45,6 +46,7 @@ pub(crate) struct InheritedUpgrade {
 /// The copy of the tree that is being edited.
 struct Draft {
     tree: Tree,
+    volumes: Inventory,
     version: Timestamp,
     /// Service ports that are unused both before and after the edit.
     free_ports: OrdSet<u16>,
@@ -61,7 +63,7 @@ impl Edit {
     ) -> Result<Planned, Refusal> {
         let old = &state.tree;
         self.check_depth(old)?;
-        let mut draft = self.apply(old, version)?;
+        let mut draft = self.apply(old, &state.volumes, version)?;
         let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).collect();
         let intents = ids.into_iter().filter_map(|app| {
             let (original, target) = (old.get(app).cloned(), draft.tree.get(app).cloned());
@@ -165,12 +167,18 @@ impl Edit {
         unfinished
     }
 
-    fn apply(&self, old: &Tree, version: Timestamp) -> Result<Draft, Refusal> {
+    fn apply(&self, old: &Tree, volumes: &Inventory, version: Timestamp) -> Result<Draft, Refusal> {
         let mut free_ports = old.free_ports().clone();
         for port in self.apps.iter().filter_map(AppChange::spec).flat_map(RunSpec::service_ports) {
             free_ports.remove(&port);
         }
-        let mut draft = Draft { tree: old.clone(), version, free_ports, groups: BTreeSet::new() };
+        let mut draft = Draft {
+            tree: old.clone(),
+            volumes: volumes.clone(),
+            version,
+            free_ports,
+            groups: BTreeSet::new(),
+        };
         // Deletions go first, so that an app can replace a group with the same id, and vice versa.
         let (deletions, others): (Vec<_>, Vec<_>) =
             self.apps.iter().partition(|change| matches!(change, AppChange::Delete(_)));
@@ -253,7 +261,9 @@ impl Draft {
     fn with_ports(&self, spec: &RunSpec, old: Option<&RunSpec>) -> Result<RunSpec, Refusal> {
         let range = self.tree.port_range();
         let (min, max) = (*range.start(), *range.end());
-        spec.clone()
+        self.volumes
+            .converted(spec)
+            .unwrap_or_else(|| spec.clone())
             .with_service_ports(old, self.free_ports.iter().copied(), range)
             .map_err(|_| Refusal::ServicePortsExhausted { min, max })
     }

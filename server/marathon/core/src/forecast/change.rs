@@ -68,9 +68,7 @@ fn play(
     let mut changes: Vec<_> =
         specs.iter().map(|it| Change::begin(state, it, old, &mut trial)).collect();
     let takers = match specs {
-        [only]
-            if !only.is_on_every_agent() && !state.volumes.of(only.id()).any(|it| it.is_held()) =>
-        {
+        [only] if !only.is_on_every_agent() && state.volumes.data_of(only.id()).is_empty() => {
             Some(trial.takers(only.id()))
         }
         _ => None,
@@ -96,8 +94,12 @@ fn play(
             takers.len() + outlook.landings.iter().filter(|it| !takers.contains(&it.agent)).count()
         };
         let takers = takers.as_ref().map(others);
-        let is_down =
-            is_upgrade && needed > 0 && instances.values().all(|it| it.waits_for_launch());
+        // An instance with volumes stops only once its successor fits.
+        let is_spared = target.spec.is_resident() || target.spec.has_mounts();
+        let is_down = is_upgrade
+            && !is_spared
+            && needed > 0
+            && instances.values().all(|it| it.waits_for_launch());
         Some(Fit { outlook, is_upgrade, is_down, is_blocked_by_old: false, takers })
     };
     Ok(changes.into_iter().filter_map(fit).collect())
@@ -126,6 +128,7 @@ impl Change {
             Some(original) => original.updated(spec.clone(), version),
             None => VersionedRunSpec::new(spec.clone(), version),
         });
+        state.volumes.sets_named_in(spec).iter().for_each(|it| trial.pin(app, &it.agent));
         if spec.is_resident() {
             return Self::of_residents(state, target, trial);
         }
@@ -192,9 +195,8 @@ impl Change {
             running(*it).is_none_or(|it| it.version < target.info.last_config_change_at)
         });
         let is_upgrade = homes.iter().any(|it| running(*it).is_some());
-        let placed = trial.begin_resident(state, &target, &homes);
+        let running = trial.begin_resident(state, &target, &homes);
         trial.schedule(app, new);
-        let running = placed.max(rollout::minimum(&target));
         Self::in_place(target, homes.len() + new, is_upgrade, running)
     }
 

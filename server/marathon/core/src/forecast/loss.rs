@@ -88,7 +88,7 @@ fn play(
             continue;
         }
         let staying = all.iter().filter(|it| !leaves(it) && it.is_ready()).count();
-        let waits_for_return = definition.spec.lender().is_some()
+        let waits_for_return = definition.spec.has_mounts()
             || (leaving == Leaving::Lost || definition.spec.is_resident())
                 && definition.spec.unreachable_strategy() == UnreachableStrategy::Disabled;
         for (definition, count) in replacements(state, definition, &all, &there) {

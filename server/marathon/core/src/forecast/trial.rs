@@ -36,6 +36,8 @@ struct Waiting {
     turns: Turns,
     entropy: Entropy,
     pool: Pool,
+    /// The agent of each app whose named volumes have one, or have got one in this trial.
+    pins: BTreeMap<AppId, AgentId>,
 }
 
 /// Instances with one definition.
@@ -68,10 +70,15 @@ impl Queue for Waiting {
         let batches = self.batches.get_mut(app)?;
         let Batch { definition, spread, waiting, placed } =
             batches.iter_mut().find(|batch| batch.waiting > 0)?;
+        if self.pins.get(app).is_some_and(|it| *it != offer.agent) {
+            return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
+        }
         let placement =
             matching::place(definition, offer, &self.pool.cap(left), spread, &mut self.entropy);
         let outcome = placement.map(|placement| {
             spread.add(definition, &offer.host, &offer.attributes);
+            self.pins
+                .extend(definition.spec.has_mounts().then(|| (app.clone(), offer.agent.clone())));
             (*waiting, *placed) = (*waiting - 1, *placed + 1);
             let taken = placement.taken();
             self.pool.take(&taken);
@@ -98,11 +105,22 @@ impl Trial {
             positions: open.iter().map(|offer| offer.agent.clone()).zip(0..).collect(),
             // The master offers what is left again, so the limit for one offer does not apply.
             pass: Pass::new(open, room.attempts, usize::MAX),
-            waiting: Waiting { batches: BTreeMap::new(), turns: Turns::default(), entropy, pool },
+            waiting: Waiting {
+                batches: BTreeMap::new(),
+                turns: Turns::default(),
+                entropy,
+                pool,
+                pins: BTreeMap::new(),
+            },
             closed: closed.map(|offer| &offer.agent).chain(gone).cloned().collect(),
             cramped: Vec::new(),
             wall: room.wall,
         }
+    }
+
+    /// Lets `app` start only on `agent`.
+    pub(super) fn pin(&mut self, app: &AppId, agent: &AgentId) {
+        self.waiting.pins.insert(app.clone(), agent.clone());
     }
 
     /// Whether the instance has to leave its agent.

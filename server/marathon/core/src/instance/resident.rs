@@ -27,7 +27,7 @@ impl Instance {
         };
         Self {
             id: set.instance.clone(),
-            app: set.app.clone(),
+            app: set.owner.place().clone(),
             version: set.created_at,
             goal: Goal::Decommissioned,
             condition: Condition::Killed,
@@ -43,7 +43,12 @@ impl Instance {
 
     /// What the core of volumes knows of this instance; `None` if it has no volumes.
     pub(crate) fn attachment(&self) -> Option<Attachment> {
-        let task = if self.condition.is_unreachable() {
+        self.is_resident()
+            .then(|| Attachment { is_wanted: self.goal == Goal::Running, task: self.presence() })
+    }
+
+    pub(crate) fn presence(&self) -> Presence {
+        if self.condition.is_unreachable() {
             Presence::Unreachable
         } else if self.condition == Condition::Running {
             Presence::Running
@@ -51,8 +56,7 @@ impl Instance {
             Presence::Changing
         } else {
             Presence::Absent
-        };
-        self.is_resident().then(|| Attachment { is_wanted: self.goal == Goal::Running, task })
+        }
     }
 }
 
@@ -64,7 +68,7 @@ impl Snapshot {
 
     /// The instance of a set, unless that has been stopped and has ended.
     pub(crate) fn owner_of(&self, set: &VolumeSet) -> Option<&Arc<Instance>> {
-        self.instances.get(&set.app)?.get(&set.instance)
+        self.instances.get(set.owner.app()?)?.get(&set.instance)
     }
 
     /// Compat: the API lists suspended instances too, with their last tasks. Clients wipe them by those.

@@ -73,6 +73,7 @@ struct ReconcilerInput {
     is_available: bool,
     is_running: bool,
     is_active: bool,
+    is_unreachable: bool,
     waits: bool,
 }
 
@@ -87,6 +88,7 @@ impl ReconcilerInput {
             is_available: instance.is_available(),
             is_running: instance.condition == Condition::Running,
             is_active: instance.condition.is_active(),
+            is_unreachable: instance.condition.is_unreachable(),
             waits: instance.waits_for_launch(),
         }
     }
@@ -388,8 +390,8 @@ impl Marathon {
         let Some(instances) = self.state.instances.get(app) else { return BTreeSet::new() };
         let waiting = self.launches.waiting(app).filter_map(|id| instances.get(id));
         // While there is one such role, the first instance speaks for all.
-        let is_uniform =
-            self.volumes.roles().len() <= 1 || !self.state.volumes.sets.contains_key(app);
+        let is_uniform = self.volumes.roles().len() <= 1
+            || !self.state.volumes.sets.contains_key(&volumes_core::Owner::from(app));
         let homes = waiting
             .take(if is_uniform { 1 } else { usize::MAX })
             .filter_map(|it| self.state.volumes_of(it));

@@ -14,6 +14,7 @@ impl Marathon {
         self.jobs = Jobs::new(stored, seed, self.clocks());
         self.state.jobs = self.jobs.snapshot().clone();
         self.state.jobs.jobs.clone().keys().for_each(|id| self.copy_dependencies(id));
+        self.state.jobs.jobs.clone().keys().for_each(|id| self.review_mounts(id));
         self.state.deployments.clone().keys().for_each(|id| self.review_gate(id));
     }
 
@@ -43,10 +44,14 @@ impl Marathon {
                     keeper: self.state.framework.clone(),
                     env_vars_prefix: self.settings.env_vars_prefix.clone(),
                     maintenance_lead: self.settings.maintenance_lead,
-                    loans: self
+                    mounted: self
                         .jobs
-                        .awaited_lenders()
-                        .filter_map(|it| Some((it.clone(), self.state.volumes.loan_of(&it)?)))
+                        .waiting()
+                        .filter_map(|job| {
+                            let spec = job.definition.spec();
+                            let agent = &self.state.volumes.sets_named_in(spec).first()?.agent;
+                            Some((job.id().clone(), self.volumes.mounted_for(spec, agent)?))
+                        })
                         .collect(),
                 };
                 self.jobs.offered(offers, &around);
@@ -88,6 +93,7 @@ impl Marathon {
                 jobs_core::Effect::Call(call) => self.effects.push(Effect::JobsCall(call.into())),
                 jobs_core::Effect::Changed(id) => {
                     self.copy_dependencies(&id);
+                    self.review_mounts(&id);
                     self.review_network_of(&id);
                     self.review_gates_with(&id);
                 }

@@ -49,7 +49,11 @@ impl Queue for Launching<'_> {
     fn place(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
         self.core.launches.waiting(app).next()?;
         let mut reasons = vec![RejectReason::NoCorrespondingReservationFound];
-        let own = self.core.volumes.awaited_in(&offer.agent, left).filter(|it| it.app == *app);
+        let own = self
+            .core
+            .volumes
+            .awaited_in(&offer.agent, left)
+            .filter(|it| it.owner.app() == Some(app));
         for set in own.cloned().collect::<Vec<_>>() {
             let resident = Arc::clone(self.core.state.owner_of(&set)?);
             let definition = self.core.definition_for(&resident)?;
@@ -67,13 +71,20 @@ impl Queue for Launching<'_> {
         if definition.spec.is_resident() && core.volumes.awaits_data(app) {
             return Some(Err(reasons));
         }
-        if let Some(lender) = definition.spec.lender() {
-            if !core
-                .state
-                .volumes
-                .loan_of(&lender)
-                .is_some_and(|it| it.serves(&definition.spec, &offer.agent))
-            {
+        if definition.spec.has_mounts() {
+            if core.volumes.mounted_for(&definition.spec, &offer.agent).is_none() {
+                // A volume gets no agent on which its user does not fit, and that is the reason to show.
+                if core.state.volumes.sets_named_in(&definition.spec).is_empty() {
+                    reasons = matching::place(
+                        &definition,
+                        offer,
+                        left,
+                        &Spread::new(&definition),
+                        &mut core.entropy,
+                    )
+                    .err()
+                    .unwrap_or(reasons);
+                }
                 return Some(Err(reasons));
             }
         } else if core.avoids(offer) {
@@ -112,6 +123,9 @@ impl Launching<'_> {
         offer: &Offer,
         placement: Placement,
     ) -> Outcome {
+        if self.core.is_rehearsal() && definition.spec.external_volumes().next().is_some() {
+            return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
+        }
         if definition.spec.is_on_every_agent() {
             self.core.fill_vacancy(&instance.app, &offer.agent);
         }
@@ -163,7 +177,8 @@ impl Marathon {
             Vec::from_iter(
                 self.volumes
                     .awaited_in(&offer.agent, &offer.resources)
-                    .map(|it| it.app.clone())
+                    .filter_map(|it| it.owner.app().cloned())
+                    .chain(self.volumes.awaiting(&offer.agent))
                     .chain(self.missing_on(&offer.agent).cloned()),
             )
         };
@@ -262,7 +277,7 @@ impl Marathon {
             resources,
             env_vars_prefix: Arc::clone(&self.settings.env_vars_prefix),
             has_enforced_role: self.state.tree.enforced_role(&instance.app).is_some(),
-            loan: definition.spec.lender().and_then(|it| self.state.volumes.loan_of(&it)),
+            mounted: self.volumes.mounted_for(&definition.spec, &offer.agent),
         };
         self.watch_launch(&instance);
         self.backoffs.alive(&instance.app, self.now);

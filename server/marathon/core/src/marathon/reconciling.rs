@@ -19,7 +19,8 @@ impl Marathon {
         }
         if let Some(deployment) = self.state.deployment_of(app).cloned() {
             let Some(intent) = deployment.plan.intent_of(app) else { return };
-            let next = self.next_in_deployment(&deployment, intent);
+            let mut next = self.next_in_deployment(&deployment, intent);
+            intent.target.iter().for_each(|it| self.spare(it, &mut next));
             if next.is_done {
                 self.finish_action(app);
             }
@@ -30,6 +31,7 @@ impl Marathon {
                 intent.target.as_deref(),
             );
         }
+        self.volumes.stop_sparing(app);
         let definition = self.state.tree.get(app).cloned();
         if definition.as_ref().is_some_and(|definition| self.advance_move(definition)) {
             return;

@@ -93,7 +93,6 @@ impl Marathon {
             moves: Default::default(),
             vacating: Default::default(),
             following: Default::default(),
-            lenders: BTreeMap::new(),
             volumes,
             network,
             jobs: Jobs::new(

@@ -82,7 +82,7 @@ impl Marathon {
     /// Deletes what is left of a removed app. Its versions are kept as long as a change record refers to the app.
     pub(super) fn forget_app(&mut self, app: &AppId) {
         self.store_strategy(app, Default::default());
-        self.with_volumes(|it| it.forget_app(app));
+        self.with_volumes(|it| it.forget_owner(&app.into()));
         if self.state.changes.values().any(|change| change.apps.contains_key(app)) {
             return;
         }

@@ -68,6 +68,10 @@ impl Marathon {
     fn foreign_update(&mut self, update: &StatusUpdate) {
         self.note_stray(&update.task, update.agent.as_ref());
         let condition = condition_of(update);
+        let is_alive = !condition.is_terminal() && !condition.is_unreachable();
+        self.with_volumes(|it| {
+            it.note_stray(&update.task, update.agent.as_ref().filter(|_| is_alive))
+        });
         if condition.is_terminal() {
             let instance = update.instance().map(|(instance, _)| instance);
             let unknown = instance.filter(|instance| self.instance(instance).is_none());

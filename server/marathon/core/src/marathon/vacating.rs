@@ -58,12 +58,12 @@ impl Vacating {
 
 impl Marathon {
     /// Whether the instance has to leave its agent. Unreachable instances follow the unreachable strategy instead,
-    /// and residents and borrowers stay with their data.
+    /// and those with volumes stay with their data.
     pub(super) fn displaces(&self, instance: &Instance) -> bool {
         !instance.condition.is_unreachable()
             && !instance.is_resident()
             && occupied_agent(instance).is_some_and(|agent| self.vacating.includes(agent))
-            && !self.is_borrower(&instance.app)
+            && !self.is_user(&instance.app)
     }
 
     pub(super) fn inverse_offers(&mut self, offers: Vec<InverseOffer>) {
@@ -183,7 +183,7 @@ impl Marathon {
         if !self.vacating.concerns(app) {
             return;
         }
-        let moving = self.state.volumes.of(app).filter(|it| it.copies.is_moving());
+        let moving = self.state.volumes.data_of(app).into_iter().filter(|it| it.copies.is_moving());
         let running = self.state.instances_of(app).filter_map(|it| occupied_agent(it));
         let occupied: BTreeSet<&AgentId> = running.chain(moving.map(|it| &it.agent)).collect();
         let mut has_left = false;

@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use model::identity::app_of;
 use model::{AppId, InstanceId, TaskId, Timestamp};
 use volumes_core::{Effect, VolumeSet, Volumes};
 
@@ -33,10 +32,12 @@ impl Marathon {
             Effect::Persist(write) => self.persist(write),
             Effect::PersistAhead(write) => self.persist_ahead(write),
             Effect::Tell(agent, request) => self.call(Call::Volumes { agent, request }),
-            Effect::WantOffers => self.subscription.wants_offers = true,
+            Effect::WantOffers => {
+                self.subscription.wants_offers = true;
+                self.jobs.revive();
+            }
             Effect::Changed(app) => self.pending.touch(&app),
-            Effect::Lendable(app) => self.invite_borrowers(&app),
-            Effect::EvictBorrowers(app, agent) => self.evict_borrowers(&app, &agent),
+            Effect::Evict(app, agent) => self.evict(&app, &agent),
             Effect::Stop(instance) => self.stop_for_transfer(&instance),
             Effect::Decommission(instance) => self.decommission(&instance),
             Effect::Heard => self.reconcile_tasks(),
@@ -45,6 +46,18 @@ impl Marathon {
                 withheld.into_values().for_each(|call| self.call(call));
             }
         }
+    }
+
+    /// A rehearsal keeps away from what the old cluster may still use: the off-site repository, external volumes, and
+    /// whatever jobs work on. It has to begin before the first command.
+    pub fn rehearse(&mut self, is_on: bool) {
+        self.jobs.set_held(is_on);
+        self.with_volumes(|it| it.rehearse(is_on));
+    }
+
+    /// See [`Self::rehearse`].
+    pub fn is_rehearsal(&self) -> bool {
+        self.jobs.snapshot().is_held
     }
 
     fn stop_for_transfer(&mut self, id: &InstanceId) {
@@ -60,8 +73,13 @@ impl Marathon {
     /// Holds back the acknowledgement of a task's end while its data moves. Until then the master does not call the agent
     /// drained, and so nobody switches it off.
     pub(super) fn acknowledge_end(&mut self, instance: &InstanceId, task: TaskId, call: Call) {
-        let set = app_of(instance).and_then(|app| self.state.volumes.of_instance(&app, instance));
-        match set.filter(|it| it.copies.is_moving()).map(|it| it.label.clone()) {
+        match self
+            .volumes
+            .sets_of(instance)
+            .iter()
+            .find(|it| it.copies.is_moving())
+            .map(|it| it.label.clone())
+        {
             Some(label) => {
                 drop(self.vacating.withheld.entry(label).or_default().insert(task, call))
             }
@@ -115,7 +133,12 @@ impl Marathon {
     pub(super) fn prefer_suspended(&mut self, app: &AppId) {
         let Tally { residents, all, .. } = self.tallies.get(app).copied().unwrap_or_default();
         if residents == all
-            || self.state.volumes.sets.get(app).is_none_or(|it| it.len() == residents as usize)
+            || self
+                .state
+                .volumes
+                .sets
+                .get(&volumes_core::Owner::from(app))
+                .is_none_or(|it| it.len() == residents as usize)
         {
             return;
         }

@@ -33,7 +33,7 @@ pub(crate) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
 /// are spread as evenly as possible.
 ///
 /// Compat: scaling down considers no other constraint.
-pub(super) fn choose<'a>(
+pub(crate) fn choose<'a>(
     mut instances: Vec<&'a Instance>,
     definition: &VersionedRunSpec,
     surplus: usize,

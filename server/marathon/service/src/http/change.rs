@@ -101,7 +101,9 @@ impl Api {
         {
             return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
         }
-        let format = if app.needs_sharing() {
+        let format = if app.needs_names() {
+            formats::NAMES
+        } else if app.needs_sharing() {
             formats::SHARING
         } else if app.has_additions() {
             formats::ADDITIONS

@@ -2,6 +2,7 @@
 //!
 //! These take a while. The answer 202 says that one has begun, and the list of volumes shows how it goes on.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Json;
@@ -10,11 +11,11 @@ use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::command::{AppChange, Caller, CopyChange, Restore, VolumeChange};
 use marathon_core::effect::{CopyRefusal, Refusal, VolumeRefusal};
-use marathon_core::run_spec::InvalidDefinition;
+use marathon_core::run_spec::{Disk, InvalidDefinition, Mount, Persistent};
 use marathon_core::{Command, Snapshot};
-use model::{AppId, formats};
-use volumes_core::VolumeSet;
+use model::{AppId, VolumePath, formats};
 use volumes_core::copies::check_protection;
+use volumes_core::{Owner, VolumeSet};
 use web::audit::{Note, note};
 use web::query::Query;
 use wire::volumes::{self, Key, Move, Protection, Snapshots};
@@ -22,7 +23,7 @@ use wire::volumes::{self, Key, Move, Protection, Snapshots};
 use super::change::caller;
 use super::error::ApiError;
 use super::member::{change_id, find_app_or_pod};
-use super::volumes::{perform, require};
+use super::volumes::{perform, receiver, require};
 use super::{Api, body};
 use crate::secrets::password_of;
 
@@ -62,12 +63,79 @@ pub(super) async fn verify(api: Api, Path(id): Path<String>, method: Method) -> 
 pub(super) async fn restore(api: Api, Path(id): Path<String>, request: Request) -> Answer {
     require(request.method(), &Method::POST)?;
     let caller = caller(request.extensions(), request.uri());
-    let volumes::Restore { snapshot, app, host, machine_is_off } =
+    let volumes::Restore { snapshot, app, to, together, host, machine_is_off } =
         body::json_or_default(request).await?;
-    let app = app.as_deref().map(change_id).transpose()?;
-    let restore = Restore { snapshot, app, host: checked(host)?, machine_is_off };
-    create_app(&api, &id, &restore, caller).await?;
+    let mut restore =
+        Restore { snapshot, to: None, together, host: checked(host)?, machine_is_off };
+    match (app.as_deref().map(change_id).transpose()?, to) {
+        (Some(_), Some(_)) => {
+            Err(InvalidDefinition::rule("/to", "does not go with `app`; leave one out"))?
+        }
+        (None, to) => restore.to = to.map(|it| api.volume_path(&it)).transpose()?.map(Owner::Name),
+        (Some(app), None) => {
+            let state = api.snapshot().await?;
+            let set = find_set(&state, &id)?;
+            if set.owner.is_name() && !state.apps.contains_key(&app) {
+                return copy_user(&api, &set, &app, &restore, caller).await;
+            }
+            restore.to = Some(receiver(&state, &id, &app).unwrap_or(Owner::App(app)));
+            if set.owner.is_name() && restore.to.as_ref() == Some(&set.owner) {
+                Err(InvalidDefinition::rule(
+                    "/app",
+                    "mounts this very volume; leave it out to restore in place",
+                ))?;
+            }
+            create_app(&api, &id, &restore, caller).await?;
+        }
+    }
     begin(&api, id, CopyChange::Restore(restore)).await
+}
+
+/// Creates `app` as a copy of the app that writes to `set`, and restores each of its volumes as `APP.NAME`.
+async fn copy_user(
+    api: &Api,
+    set: &VolumeSet,
+    app: &AppId,
+    restore: &Restore,
+    caller: Caller,
+) -> Answer {
+    let state = api.snapshot().await?;
+    let no_app = || {
+        ApiError::unprocessable(format!(
+            "no app mounts {}, so there is none to copy; name a volume in `to`",
+            set.owner
+        ))
+    };
+    let source =
+        &state.apps.get(state.volumes.shown_under(&set.owner)).ok_or_else(no_app)?.definition.spec;
+    let (mut restores, mut mounts) = (Vec::new(), BTreeMap::new());
+    for other in state.volumes.sets_named_in(source) {
+        let Some(volume) = other.volumes.first() else { continue };
+        let path = api.volume_path(&format!("{app}.{}", volume.name))?;
+        let restore = Restore { to: Some(Owner::from(&path)), ..restore.clone() };
+        state.volumes.plan_restore(other, &restore).map_err(Refusal::from)?;
+        if state.volumes.has_name(&path) {
+            return Err(ApiError::unprocessable(format!(
+                "the volume {path} exists already; remove it, or choose another `app`"
+            )));
+        }
+        let demand =
+            Persistent { size: other.whole_size(), disk: Disk::Root, constraints: Vec::new() };
+        mounts.insert(
+            &volume.name,
+            Mount { name: path.name().to_owned(), app: None, demand: Some(demand) },
+        );
+        restores.push((volume.uuid().to_owned(), restore));
+    }
+    let copy = source.copy_as(app, &state.tree.default_role(app))?;
+    let copy =
+        copy.with_mounts(|it| mounts.get(&it.name).unwrap_or(it).clone()).ok_or_else(no_app)?;
+    api.check_copying()?;
+    api.deploy(AppChange::Create(copy), false, caller).await?;
+    for (volume, restore) in restores {
+        begin(api, volume, CopyChange::Restore(restore)).await?;
+    }
+    Ok(StatusCode::ACCEPTED.into_response())
 }
 
 /// Creates the app of a restore as a copy of the volume's own, unless it exists or the restore would be refused.
@@ -78,18 +146,21 @@ async fn create_app(
     caller: Caller,
 ) -> Result<(), ApiError> {
     let state = api.snapshot().await?;
-    let Some(app) = restore.app.as_ref().filter(|it| !state.apps.contains_key(*it)) else {
+    let Some(app) =
+        restore.to.as_ref().and_then(Owner::app).filter(|it| !state.apps.contains_key(*it))
+    else {
         return Ok(());
     };
     let home = find_set(&state, volume)?;
     api.check_id(app)?;
     api.check_copying()?;
     state.volumes.plan_restore(&home, restore).map_err(Refusal::from)?;
-    let mut earlier = state.versions.get(&home.app).into_iter().flat_map(|it| it.values().rev());
+    let mut earlier =
+        state.versions.get(home.owner.place()).into_iter().flat_map(|it| it.values().rev());
     let source = earlier.find(|it| home.suits(&it.spec)).ok_or_else(|| {
         ApiError::unprocessable(format!(
             "there is no definition of '{}' left to copy; create '{app}' first, with 0 instances",
-            home.app
+            home.owner
         ))
     })?;
     api.deploy(
@@ -118,9 +189,9 @@ pub(super) async fn cancel(api: Api, Path(id): Path<String>, method: Method) -> 
 pub(super) async fn key(api: Api, Path(id): Path<String>, method: Method) -> Answer {
     require(&method, &Method::POST)?;
     let home = find_set(&*api.snapshot().await?, &id)?;
-    note(Note::new("EXPORT_SNAPSHOT_KEY").with_subject(&id).with_subject(&home.app));
+    note(Note::new("EXPORT_SNAPSHOT_KEY").with_subject(&id).with_subject(&home.owner));
     let repository =
-        home.copies.series.as_ref().ok_or(Refusal::Copy(CopyRefusal::NoSnapshots))?.id.clone();
+        home.copies.all_series().next().ok_or(Refusal::Copy(CopyRefusal::NoSnapshots))?.id.clone();
     let key = Key { password: password_of(api.seal()?, &repository), repository };
     Ok(([(header::CACHE_CONTROL, "no-store")], Json(key)).into_response())
 }
@@ -129,8 +200,10 @@ pub(super) async fn key(api: Api, Path(id): Path<String>, method: Method) -> Ans
 pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Request) -> Answer {
     if matches!(*request.method(), Method::GET | Method::HEAD) {
         let state = api.snapshot().await?;
-        let app = find_app_or_pod(&state, &id)?.definition.spec.id();
-        return Ok(Json(state.volumes.protection_of(app)).into_response());
+        let spec = &find_app_or_pod(&state, &id)?.definition.spec;
+        let named = state.volumes.named_in(spec).into_iter().find(Owner::is_name);
+        return Ok(Json(state.volumes.protection_of(named.unwrap_or_else(|| spec.id().into())))
+            .into_response());
     }
     let app = change_id(&id)?;
     if app.is_root() {
@@ -147,7 +220,26 @@ pub(super) async fn default_protection(api: Api, request: Request) -> Answer {
     protect(&api, AppId::root(), request).await
 }
 
-async fn protect(api: &Api, app: AppId, request: Request) -> Answer {
+/// `/ekiden/v1/volumes/{id}/protection`, likewise.
+pub(super) async fn volume_protection(
+    api: Api,
+    Path(id): Path<String>,
+    request: Request,
+) -> Answer {
+    if matches!(*request.method(), Method::GET | Method::HEAD) {
+        let state = api.snapshot().await?;
+        let owner = match VolumePath::parse(&id) {
+            Ok(path) if state.volumes.has_name(&path) => Owner::Name(path),
+            Ok(_) | Err(_) => find_set(&state, &id)?.owner.clone(),
+        };
+        return Ok(Json(state.volumes.protection_of(owner)).into_response());
+    }
+    let protection = wanted_protection(&api, request).await?;
+    perform(&api, id, VolumeChange::Protect(protection)).await?;
+    Ok(Json(protection).into_response())
+}
+
+async fn wanted_protection(api: &Api, request: Request) -> Result<Protection, ApiError> {
     let protection = match *request.method() {
         Method::PUT => body::object(request).await?,
         Method::DELETE => Protection::default(),
@@ -157,7 +249,15 @@ async fn protect(api: &Api, app: AppId, request: Request) -> Answer {
     if protection != Protection::default() {
         api.check_copying()?;
     }
-    if app.is_root() || protection.restore_after_seconds.or(protection.max_loss_seconds).is_some() {
+    if protection.restore_after_seconds.or(protection.max_loss_seconds).is_some() {
+        api.check_disks()?;
+    }
+    Ok(protection)
+}
+
+async fn protect(api: &Api, app: AppId, request: Request) -> Answer {
+    let protection = wanted_protection(api, request).await?;
+    if app.is_root() {
         api.check_disks()?;
     }
     api.perform(Box::new(move |request| Command::SetProtection { request, app, protection }))
@@ -165,13 +265,13 @@ async fn protect(api: &Api, app: AppId, request: Request) -> Answer {
     Ok(Json(protection).into_response())
 }
 
-async fn begin(api: &Api, volume: String, change: CopyChange) -> Answer {
+pub(super) async fn begin(api: &Api, volume: String, change: CopyChange) -> Answer {
     api.check_copying()?;
     perform(api, volume, VolumeChange::Copy(change)).await?;
     Ok(StatusCode::ACCEPTED.into_response())
 }
 
-fn find_set(state: &Snapshot, volume: &str) -> Result<Arc<VolumeSet>, Refusal> {
+pub(super) fn find_set(state: &Snapshot, volume: &str) -> Result<Arc<VolumeSet>, Refusal> {
     Ok(state
         .volumes
         .with_uuid(volume)
@@ -179,7 +279,7 @@ fn find_set(state: &Snapshot, volume: &str) -> Result<Arc<VolumeSet>, Refusal> {
         .ok_or_else(|| VolumeRefusal::Unknown(volume.to_owned()))?)
 }
 
-fn checked(host: Option<String>) -> Result<Option<String>, InvalidDefinition> {
+pub(super) fn checked(host: Option<String>) -> Result<Option<String>, InvalidDefinition> {
     let is_name = |it: &str| {
         (1..=MAX_HOST_BYTES).contains(&it.len())
             && !it.contains(|c: char| c.is_whitespace() || c.is_control())

@@ -148,7 +148,15 @@ impl From<effect::Refusal> for ApiError {
             | R::NothingToPromote(_)
             | R::SecretInUse(..)
             | R::Volume(
-                V::Held(_) | V::Stopping | V::NothingToAccept | V::Deleting | V::NoVacancy(_),
+                V::Held(_)
+                | V::Mounted(..)
+                | V::Exists(..)
+                | V::Unplaced(_)
+                | V::Named(_)
+                | V::Stopping
+                | V::NothingToAccept
+                | V::Deleting
+                | V::NoVacancy(_),
             )
             | R::DocumentChanged(_) => Self::new(StatusCode::CONFLICT, message),
             R::AppUnknown(_)
@@ -187,6 +195,11 @@ impl From<effect::Refusal> for ApiError {
                 V::Changed(_)
                 | V::OneInstance(..)
                 | V::NotLent(..)
+                | V::Unnamed(_)
+                | V::Shadowed(..)
+                | V::NoSuchName(..)
+                | V::Apart(_)
+                | V::Mixed(..)
                 | V::Lent(..)
                 | V::NameTaken(..),
             )

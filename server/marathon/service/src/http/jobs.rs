@@ -32,8 +32,12 @@ impl Api {
         if let jobs_core::Request::Put { definition, .. } = request
             && definition.spec().needs_sharing()
         {
-            (self.require)(formats::SHARING)
-                .map_err(|it| ApiError::unprocessable(it.to_string()))?;
+            (self.require)(if definition.spec().needs_names() {
+                formats::NAMES
+            } else {
+                formats::SHARING
+            })
+            .map_err(|it| ApiError::unprocessable(it.to_string()))?;
         }
         Ok(())
     }

@@ -1,21 +1,34 @@
-//! Wipes, gives and deletes persistent volumes. The console lists them, since it can ask the master how full they are.
+//! Creates, wipes, gives and deletes persistent volumes. The console lists them, since it can ask the master how full they are.
 
 use axum::extract::{Path, Request};
 use axum::http::{Method, StatusCode};
-use marathon_core::Command;
 use marathon_core::command::VolumeChange;
-use wire::volumes::Give;
+use marathon_core::run_spec::InvalidDefinition;
+use marathon_core::{Command, Snapshot};
+use model::{AppId, VolumePath, formats};
+use volumes_core::{NewVolume, Owner, role_within};
+use wire::volumes::{Create, Give};
 
+use super::copies::checked;
 use super::error::ApiError;
 use super::member::change_id;
 use super::{Api, body};
 
 type Answer = Result<StatusCode, ApiError>;
 
-/// `DELETE /ekiden/v1/volumes/{id}`.
-pub(super) async fn delete(api: Api, Path(id): Path<String>, method: Method) -> Answer {
-    require(&method, &Method::DELETE)?;
-    perform(&api, id, VolumeChange::Delete).await
+/// `PUT` and `DELETE /ekiden/v1/volumes/{id}`.
+pub(super) async fn member(api: Api, Path(id): Path<String>, request: Request) -> Answer {
+    if request.method() == Method::DELETE {
+        return perform(&api, id, VolumeChange::Delete).await;
+    }
+    require(request.method(), &Method::PUT)?;
+    let (path, Create { size, host }) = (api.volume_path(&id)?, body::object(request).await?);
+    if size == 0 {
+        return Err(InvalidDefinition::rule("/size", "must be at least 1 MiB").into());
+    }
+    let role = role_within(&api.snapshot().await?.tree.role_in(path.group()));
+    perform(&api, id, VolumeChange::Create(NewVolume { size, host: checked(host)?, role })).await?;
+    Ok(StatusCode::ACCEPTED)
 }
 
 /// `POST /ekiden/v1/volumes/{id}/wipe`.
@@ -34,7 +47,50 @@ pub(super) async fn accept(api: Api, Path(id): Path<String>, method: Method) -> 
 pub(super) async fn give(api: Api, Path(id): Path<String>, request: Request) -> Answer {
     require(request.method(), &Method::POST)?;
     let Give { app, replace } = body::json(request).await?;
-    perform(&api, id, VolumeChange::Give { app: change_id(&app)?, replace }).await
+    let state = api.snapshot().await?;
+    let replaced = replace.as_ref().and_then(|it| state.volumes.with_uuid(it));
+    let named =
+        replaced.map(|it| it.owner.clone()).filter(|it| it.is_name() && it.to_string() == app);
+    let to = match named.or_else(|| receiver(&state, &id, &AppId::parse(&app).ok()?)) {
+        Some(owner) => owner,
+        // A misspelt app must not become the name of a volume.
+        None if VolumePath::parse(&app).is_ok_and(|it| is_meant(&state, &id, &it)) => {
+            Owner::Name(api.volume_path(&app)?)
+        }
+        None => Owner::App(change_id(&app)?),
+    };
+    perform(&api, id, VolumeChange::Give { to, replace }).await
+}
+
+fn is_meant(state: &Snapshot, volume: &str, path: &VolumePath) -> bool {
+    let set = state.volumes.with_uuid(volume);
+    state.volumes.has_name(path)
+        || set.is_some_and(|it| {
+            it.owner.is_name() || it.volumes.iter().any(|it| it.name == path.name())
+        })
+}
+
+/// What gets the data of `volume` that is meant for `app`: the app itself, or the named volume that it has in that place.
+pub(super) fn receiver(state: &Snapshot, volume: &str, app: &AppId) -> Option<Owner> {
+    let spec = &state.apps.get(app)?.definition.spec;
+    let named = Vec::from_iter(state.volumes.named_in(spec).into_iter().filter(Owner::is_name));
+    let all = &state.volumes.with_uuid(volume)?.volumes;
+    let name = &all.iter().find(|it| it.uuid() == volume).or(all.first())?.name;
+    let namesake =
+        named.iter().find(|it| named.len() == 1 || it.path().is_some_and(|it| it.name() == name));
+    namesake.cloned().or_else(|| spec.is_resident().then(|| app.into()))
+}
+
+impl Api {
+    pub(super) fn check_names(&self) -> Result<(), ApiError> {
+        (self.require)(formats::NAMES).map_err(|error| ApiError::unprocessable(error.to_string()))
+    }
+
+    /// Reads a path that a request may make a volume of.
+    pub(super) fn volume_path(&self, text: &str) -> Result<VolumePath, ApiError> {
+        self.check_names()?;
+        VolumePath::parse(text).map_err(|error| ApiError::unprocessable(error.to_string()))
+    }
 }
 
 pub(super) fn require(method: &Method, wanted: &Method) -> Result<(), ApiError> {

@@ -126,7 +126,7 @@ impl Forwarder {
         self: &Arc<Self>,
         leader: Remote,
         head: &Parts,
-        body: &Bytes,
+        body: impl FnOnce() -> Body,
         deadline: Instant,
     ) -> Attempt {
         let endpoint = match self.election {
@@ -148,7 +148,7 @@ impl Forwarder {
             sleep(if is_read { Duration::ZERO } else { FORMER_LEADER_TIMEOUT }).await;
         };
         let response = tokio::select! {
-            response = client::send(stream, Request::from_parts(head, body.clone())) => response.ok(),
+            response = client::send_streamed(stream, Request::from_parts(head, body())) => response.ok(),
             () = abandoned => None,
         };
         match response {
@@ -162,6 +162,17 @@ impl Forwarder {
                 "the leader was lost during the change; check whether the change was stored before you try again",
             )),
         }
+    }
+
+    /// Forwards a body that is too large to hold, and so can be sent only once.
+    async fn upload(self: &Arc<Self>, head: &Parts, body: Body) -> Response {
+        if let Some(leader) = self.remote().filter(|_| head.extensions.get::<Relayed>().is_none())
+            && let Attempt::Answered(response) =
+                self.attempt(leader, head, || body, Instant::now() + LEADER_WAIT).await
+        {
+            return response;
+        }
+        error(StatusCode::SERVICE_UNAVAILABLE, "the leader is changing; try again")
     }
 
     fn pass_back(self: &Arc<Self>, mut response: Response, leader: Remote) -> Response {
@@ -225,6 +236,9 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
         return forwarder.handle_locally(request, next).await;
     }
     let (head, body) = request.into_parts();
+    if head.uri.path().starts_with(wire::volumes::PATH) && head.uri.path().ends_with("/import") {
+        return Box::pin(forwarder.upload(&head, body)).await;
+    }
     let body = match web::read(body, MAX_BODY).await {
         Ok(body) => body,
         Err(problem) => return error(problem.status(), &problem.to_string()),
@@ -237,7 +251,7 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
     while !forwarder.handles_locally() && Instant::now() < deadline {
         if let Some(leader) = forwarder.remote()
             && let Attempt::Answered(response) =
-                forwarder.attempt(leader, &head, &body, deadline).await
+                forwarder.attempt(leader, &head, || Bytes::clone(&body).into(), deadline).await
         {
             return response;
         }

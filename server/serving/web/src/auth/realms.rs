@@ -164,7 +164,8 @@ impl Rules {
 pub fn is_administration(method: &Method, path: &str) -> bool {
     let of_accounts =
         [users::PATH, accounts::USERS_PAGE, accounts::CONSOLE_PATH, accounts::FORMS_PREFIX];
-    let of_machines = [machines::PATH, machines::TOKENS_PATH, machines::FORM_PATH];
+    let of_machines =
+        [machines::PATH, machines::TOKENS_PATH, machines::FORM_PATH, wire::offsite::PATH];
     of_accounts.iter().chain(&of_machines).any(|prefix| path.starts_with(prefix))
         || (path.starts_with(members::PATH) && !method.is_safe())
         || [BACKUP_PATH, audit::PATH, audit::PAGE_PATH, audit::CONSOLE_PATH]

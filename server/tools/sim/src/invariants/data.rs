@@ -24,6 +24,8 @@ pub(crate) struct Data {
     latest: BTreeMap<usize, usize>,
     /// On how many empty volumes a person has let each app start.
     pub(crate) may_start_empty: BTreeMap<AppId, u32>,
+    /// Whether all apps mount one named volume. That number then stands under the root group.
+    pub(crate) is_named: bool,
     /// The folders that a person has chosen, directly or by asking for a snapshot.
     pub(crate) chosen: BTreeSet<String>,
     /// The folders that a person has destroyed or wiped.
@@ -35,6 +37,12 @@ pub(crate) struct Data {
 }
 
 impl Data {
+    pub(crate) fn empty_starts(&mut self, app: &AppId) -> &mut u32 {
+        self.may_start_empty
+            .entry(if self.is_named { AppId::root() } else { app.clone() })
+            .or_default()
+    }
+
     pub(crate) fn stored(&mut self, folder: &str, part: &str, is_move: bool) {
         self.parts
             .extend(self.folders.get(folder).map(|it| (part.to_owned(), (it.clone(), is_move))));
@@ -69,7 +77,7 @@ impl World {
         content.insert(run);
         data.runs.push(folder.clone());
         self.trace.note(self.now, || format!("data: {app} runs on {folder} with {content:?}"));
-        let allowed = data.may_start_empty.entry(app.clone()).or_default();
+        let allowed = data.empty_starts(&app);
         if is_empty && !is_chosen && std::mem::replace(allowed, allowed.saturating_sub(1)) == 0 {
             return self.fail("own data", format!("{app} starts on the empty {folder}"));
         }

@@ -41,6 +41,7 @@ impl World {
             }
             _ if self.machines[machine].disk.hides(&folder) => Err("no such folder".to_owned()),
             Order::List { at, .. } => Ok(self.list(&errand.job.repository, at)),
+            Order::Import | Order::Export { .. } => Err("this agent has no streams".to_owned()),
             Order::Hold => Ok(Outcome::Held(Place::Agent(machine.to_string()))),
             Order::Discard
             | Order::Thin { .. }

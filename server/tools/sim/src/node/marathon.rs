@@ -55,7 +55,7 @@ impl World {
         let published = core.snapshot();
         let mut driver = Driver::new(core, Vec::new());
         let generation = self.masters.session(node).map_or(0, |it| it.generation());
-        driver.pipeline.push([Command::DisksEnabled { generation }]);
+        driver.pipeline.push([Command::DisksEnabled { generation }, Command::NamesEnabled]);
         self.nodes[node].marathon =
             Some(LeadingMarathon { leadership, driver, schedulers: Vec::new(), published });
         if self.nodes[node].candidacy(Election::Marathon).holds_lease() {

@@ -20,20 +20,21 @@ impl Operator {
             let create = self.creation("/db")?;
             return self.change_apps(vec![create], "deploy");
         };
-        let held = Vec::from_iter(state.volumes.of(&app).filter(|it| it.is_held()).cloned());
+        let is_named = self.data().is_named;
+        let is_own = |it: &VolumeSet| it.is_held() && (is_named || it.owner.app() == Some(&app));
+        let held = Vec::from_iter(state.volumes.all().filter(|it| is_own(it)).cloned());
         let draw = self.random.below(100);
         if let 0..15 = draw {
             let instances = self.random.pick(&[0, 1, 1, 2])?;
-            let new = (instances as usize).saturating_sub(held.len());
-            *self.data().may_start_empty.entry(app.clone()).or_default() +=
-                u32::try_from(new).ok()?;
+            let new = if is_named { 0 } else { (instances as usize).saturating_sub(held.len()) };
+            *self.data().empty_starts(&app) += u32::try_from(new).ok()?;
             return self.change_apps(vec![AppChange::Scale { app, instances }], "scale");
         }
         let set = self.random.pick(&held)?;
         match draw {
             _ if held.iter().any(|it| it.copies.transfer.is_some()) => None,
             15..25 => {
-                held.iter().for_each(|it| self.give_up(it));
+                held.iter().filter(|_| !is_named).for_each(|it| self.give_up(it));
                 let other = if app.as_str() == "/db" { "/pg" } else { "/db" };
                 let mut changes = vec![AppChange::Delete(app)];
                 changes.extend((draw < 20).then(|| self.creation(other)).flatten());
@@ -41,7 +42,7 @@ impl Operator {
             }
             25..29 => {
                 self.give_up(&set);
-                *self.data().may_start_empty.entry(app).or_default() += 1;
+                *self.data().empty_starts(&app) += 1;
                 self.change_volume(&set, VolumeChange::Wipe, "wipe")
             }
             // With two instances, both might get copies of the same data, and the check could not tell whose is whose.
@@ -51,7 +52,11 @@ impl Operator {
                 ))?;
                 self.choose(kept);
                 let replace = Some(set.volumes[0].uuid().to_owned());
-                self.change_volume(kept, VolumeChange::Give { app, replace }, "give")
+                self.change_volume(
+                    kept,
+                    VolumeChange::Give { to: set.owner.clone(), replace },
+                    "give",
+                )
             }
             37..55 if set.doubt() == Some(Doubt::Superseded) => {
                 self.choose(&set);
@@ -77,8 +82,15 @@ impl Operator {
     }
 
     fn creation(&mut self, id: &str) -> Option<AppChange> {
-        *self.data().may_start_empty.entry(AppId::parse(id).ok()?).or_default() += 1;
-        let volume = json!({"containerPath": "data", "persistent": {"size": 10}});
+        let (data, mut volume) =
+            (self.data(), json!({"containerPath": "data", "persistent": {"size": 10}}));
+        if data.is_named {
+            (volume["containerPath"], volume["hostPath"], volume["mode"]) =
+                (json!("/data"), json!("volume:data"), json!("RW"));
+        }
+        if !data.is_named || data.may_start_empty.is_empty() {
+            *data.empty_starts(&AppId::parse(id).ok()?) += 1;
+        }
         let posted = json!({"id": id, "cpus": 0.2, "mem": 32, "maxLaunchDelaySeconds": 5,
             "container": {"docker": {"image": "db"}, "volumes": [volume]}});
         Some(AppChange::Create(RunSpec::parse(serde_json::from_value(posted).ok()?).ok()?))

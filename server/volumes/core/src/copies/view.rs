@@ -1,19 +1,19 @@
 //! The copies of a set as clients see them.
 
+use model::Timestamp;
 use model::copying::Place;
-use model::{AppId, Timestamp};
 use wire::volumes::{self, Activity, Problem, Protection, Step};
 
 use super::{Lease, Phase, Purpose, Reading, Taken, Transfer};
-use crate::{Attachment, Inventory, VolumeSet};
+use crate::{Attachment, Inventory, Owner, VolumeSet};
 
 /// How much later than its time a snapshot may be there.
 const SLACK_MS: i64 = 60_000;
 
 impl Inventory {
-    /// The protection of `app`, which may be the default.
-    pub fn protection_of(&self, app: &AppId) -> Protection {
-        self.protections.get(app).copied().unwrap_or_default()
+    /// The protection of `owner`, which may be the default.
+    pub fn protection_of(&self, owner: impl Into<Owner>) -> Protection {
+        self.protections.get(&owner.into()).copied().unwrap_or_default()
     }
 
     /// Whether the agent of a set does not answer.
@@ -34,20 +34,22 @@ impl Inventory {
         };
         let transfer = |it: &Transfer| volumes::Transfer {
             snapshot: it.purpose.snapshot(),
-            app: it.app.to_string(),
+            app: it.owner.to_string(),
             host: it.target.as_ref().map(|(_, host)| host.to_string()).or_else(|| it.host.clone()),
+            is_import: it.purpose == Purpose::Import,
             step: step_of(it),
             percent: seen.percent,
             since_ms: it.since.as_millis(),
         };
         volumes::Copies {
-            protection: self.protection_of(&set.app),
-            snapshots: copies.series.as_ref().map_or(0, |it| it.taken.len()),
+            protection: self.protection_of(&set.owner),
+            snapshots: copies.all_series().map(|it| it.taken.len()).sum(),
             latest: self.restorable(set, None).map(|it| set.show(it)),
             is_taking: copies
                 .series
                 .as_ref()
                 .is_some_and(|it| it.wanted.is_some() || it.queued.is_some()),
+            is_listing: copies.series.as_ref().is_some_and(|it| it.awaits_listing),
             doubt: set.doubt(),
             is_checking: copies
                 .series
@@ -68,14 +70,22 @@ impl Inventory {
         set.copies.snapshot(id).filter(|it| !self.is_lost(set) || set.is_elsewhere(it))
     }
 
+    /// Whether a set gets no snapshots, since those would go off site or thin out the ones that are there.
+    pub(crate) fn only_reads(&self, set: &VolumeSet) -> bool {
+        self.is_rehearsal
+            && (self.protection_of(&set.owner).offsite
+                || set.copies.all_series().any(crate::copies::Series::is_offsite))
+    }
+
     fn is_overdue(&self, set: &VolumeSet, now: i64) -> bool {
-        let every = self.protection_of(&set.app).every_seconds.filter(|_| set.is_held());
+        let every = self.protection_of(&set.owner).every_seconds.filter(|_| set.is_held());
         let Some((series, every)) = set.copies.series.as_ref().zip(every) else { return false };
         let newest = series.taken.last().map_or(series.since.as_millis(), |it| it.wish.id);
         // A schedule that is new, or an instance that is back, gets the time for one attempt.
         let has_just_begun = series.wanted.as_ref().is_some_and(|it| now - it.id < SLACK_MS)
             && !set.copies.problems.contains_key(&Activity::Snapshot);
         self.attachment(set).is_some()
+            && !self.only_reads(set)
             && !has_just_begun
             && now - newest > 2_000 * i64::from(every) + SLACK_MS
     }
@@ -85,8 +95,7 @@ impl VolumeSet {
     /// Newest first.
     pub fn snapshots(&self) -> Vec<volumes::Snapshot> {
         self.copies
-            .series
-            .iter()
+            .all_series()
             .flat_map(|it| it.taken.iter().rev())
             .map(|it| self.show(it))
             .collect()
@@ -100,7 +109,8 @@ impl VolumeSet {
 
     fn show(&self, taken: &Taken) -> volumes::Snapshot {
         let is_at = |place: &Place| taken.copies.iter().any(|(at, _)| at == place);
-        let holders = self.copies.series.iter().flat_map(|it| &it.holders);
+        let holders =
+            self.copies.find(Some(taken.wish.id)).into_iter().flat_map(|(it, _)| &it.holders);
         volumes::Snapshot {
             id: taken.wish.id,
             is_manual: taken.wish.is_manual,
@@ -119,6 +129,7 @@ impl VolumeSet {
 fn step_of(transfer: &Transfer) -> Step {
     match transfer.phase {
         _ if transfer.target.is_none() => Step::Placing,
+        Phase::Ready => Step::Finishing,
         Phase::Stop => Step::Stopping,
         Phase::SendRest | Phase::Fill if transfer.purpose == Purpose::Move => Step::Finishing,
         Phase::Open | Phase::Send | Phase::Fetch | Phase::SendRest | Phase::Fill => Step::Copying,

@@ -2,12 +2,14 @@
 //! agents have reported, takes one step, and says which job is wanted now. So a new leader simply goes on.
 
 mod checks;
+mod convoys;
 mod holders;
 mod leases;
 mod listing;
 mod placing;
 mod requests;
 mod snapshots;
+mod streams;
 mod talks;
 mod transfers;
 
@@ -22,7 +24,7 @@ use wire::volumes::{Activity, Reason};
 
 use crate::copies::{Copies, Lease, Observation, Purpose};
 use crate::volumes::Timer;
-use crate::{Attachment, Effect, VolumeSet, Volumes};
+use crate::{Attachment, Effect, Owner, VolumeSet, Volumes};
 
 /// A job fails once its agent has been silent for so long.
 const JOB_PATIENCE: Duration = Duration::from_secs(30);
@@ -34,8 +36,8 @@ pub(super) struct Copying {
     /// The sets that are to be tended.
     due: BTreeSet<InstanceId>,
     cases: BTreeMap<InstanceId, Case>,
-    /// The source of each transfer, and the app that it is for.
-    transfers: BTreeMap<InstanceId, AppId>,
+    /// The source of each transfer, and the owner that it is for.
+    transfers: BTreeMap<InstanceId, Owner>,
     talks: talks::Talks,
     peers: holders::Peers,
     /// For each repository, where inspections have found it since a restore of the masters.
@@ -67,7 +69,7 @@ impl Copying {
             self.case(label).is_moving = true;
         }
         match set.and_then(|it| it.copies.transfer.as_ref()) {
-            Some(transfer) => self.transfers.insert(label.clone(), transfer.app.clone()),
+            Some(transfer) => self.transfers.insert(label.clone(), transfer.owner.clone()),
             None => self.transfers.remove(label),
         };
     }
@@ -76,9 +78,9 @@ impl Copying {
         self.due.insert(label);
     }
 
-    /// Whether data is on its way to `app`.
-    fn is_awaited_by(&self, app: &AppId) -> bool {
-        self.transfers.values().any(|it| it == app)
+    /// Whether data is on its way to `owner`.
+    fn is_awaited_by(&self, owner: &Owner) -> bool {
+        self.transfers.values().any(|it| it == owner)
     }
 
     fn case(&mut self, label: &InstanceId) -> &mut Case {
@@ -89,29 +91,57 @@ impl Copying {
 impl Volumes {
     /// Runs after an app has been reconciled.
     pub fn review_copies(&mut self, app: &AppId) {
-        let is_protected = self.inventory.protections.contains_key(app);
+        let mounted =
+            self.inventory.used_by(app).into_iter().filter_map(|it| self.inventory.held_by(it));
+        self.copying.due.extend(
+            mounted
+                .filter(|it| {
+                    self.vacated.contains(&it.agent) || self.copying.cases.contains_key(&it.label)
+                })
+                .map(|it| it.label.clone()),
+        );
+        self.review_copies_of(&app.into());
+    }
+
+    fn review_copies_of(&mut self, owner: &Owner) {
+        let is_protected = self.inventory.protections.contains_key(owner);
         let is_concerned = |it: &&Arc<VolumeSet>| {
             is_protected
                 || self.vacated.contains(&it.agent)
                 || !it.copies.is_empty()
                 || self.copying.cases.contains_key(&it.label)
         };
-        let own = self.inventory.of(app).filter(is_concerned).map(|it| &it.label);
+        let own = self.inventory.of(owner).filter(is_concerned).map(|it| &it.label);
         let sources =
-            self.copying.transfers.iter().filter(|(_, it)| *it == app).map(|(label, _)| label);
+            self.copying.transfers.iter().filter(|(_, it)| *it == owner).map(|(label, _)| label);
         let labels: Vec<_> = own.chain(sources).cloned().collect();
         self.copying.due.extend(labels);
     }
 
-    /// Takes a step with one set whose copies need that. Returns whether there was one.
+    /// Takes a step with one set or one name that needs that. Returns whether there was one.
     pub fn tend_next(&mut self) -> bool {
         self.copying.due.pop_first().inspect(|label| self.tend(label)).is_some()
+            || self.creation.due.pop_first().inspect(|path| self.review_name(path)).is_some()
     }
 
     /// Whether an instance may have been paused for a snapshot after `time`.
     pub fn was_paused_since(&self, instance: &InstanceId, time: Instant) -> bool {
-        let case = self.set_of(instance).and_then(|it| self.copying.cases.get(&it.label));
-        case.and_then(|it| it.paused_until).is_some_and(|it| it >= time)
+        // The job of one volume may pause the users of all that are linked with it.
+        let own = self.sets_of(instance);
+        let linked = own.first().map(|it| self.inventory.neighbours(it)).unwrap_or_default();
+        own.iter().chain(&linked).any(|it| {
+            self.copying.cases.get(&it.label).is_some_and(|it| it.paused_until >= Some(time))
+        })
+    }
+
+    /// The sets that an instance has or mounts.
+    pub fn sets_of(&self, instance: &InstanceId) -> Vec<Arc<VolumeSet>> {
+        let app = model::identity::app_of(instance).filter(|_| !self.inventory.users.is_empty());
+        let owners = app.iter().flat_map(|it| self.inventory.used_by(it));
+        owners
+            .filter_map(|it| self.inventory.held_by(it).cloned())
+            .chain(self.set_of(instance))
+            .collect()
     }
 
     fn tend(&mut self, label: &InstanceId) {
@@ -127,6 +157,16 @@ impl Volumes {
         case.agents.extend(is_watched.map(|it| it.agent.clone()));
         let (wanted, concerned) = (case.job.clone(), case.agents.clone());
         self.update_talks(label, &agents, &concerned, job != wanted);
+        if job.is_some()
+            && job != wanted
+            && let Some(set) = &set
+        {
+            // They may have waited for this job.
+            self.inventory
+                .neighbours(set)
+                .iter()
+                .for_each(|it| self.copying.wake(it.label.clone()));
+        }
         self.observe_copies(label, set.as_deref());
         self.review_gate(label);
         let is_moving = set.as_ref().is_some_and(|it| it.copies.is_moving());
@@ -134,6 +174,7 @@ impl Volumes {
             self.effects.push(Effect::MoveEnded(label.clone()));
         }
         if set.is_none_or(|it| it.copies.is_empty())
+            && concerned.is_empty()
             && !self.inventory.observations.contains_key(label)
         {
             self.copying.cases.remove(label);
@@ -149,6 +190,7 @@ impl Volumes {
             // What was asked for first comes first.
             _ if set.copies.is_busy() => self.advance_series(set),
             Some(transfer) => self.advance_transfer(set, transfer),
+            None if self.advance_export(set) => {}
             None if self.begin_due_listing(set) || set.doubt().is_some() => {}
             None if self.begin_due_transfer(set) || self.begin_due_check(set) => {}
             None => self.begin_due_snapshot(set),
@@ -159,6 +201,8 @@ impl Volumes {
     fn is_watched(&self, set: &VolumeSet) -> bool {
         set.copies.lease != Lease::Off
             || set.copies.transfer.is_some()
+            // No task may be there to show that the machine is lost.
+            || (set.is_held() && (set.owner.is_name() || set.disk.is_unheard) && self.is_out_of_reach(set))
             || (set.copies.series.is_some()
                 && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch))
     }
@@ -259,14 +303,17 @@ impl Volumes {
         });
     }
 
-    /// Whether data is being restored for `app` or may yet be found. The app gets no empty volumes meanwhile.
-    pub fn awaits_data(&self, app: &AppId) -> bool {
-        let sources = self.copying.transfers.iter().filter(|(_, it)| *it == app);
+    /// Whether data is being restored for `owner` or may yet be found. It gets no empty volumes meanwhile.
+    pub fn awaits_data(&self, owner: impl Into<Owner>) -> bool {
+        let owner = &owner.into();
+        let sources = self.copying.transfers.iter().filter(|(_, it)| *it == owner);
         let mut transfers =
             sources.filter_map(|(label, _)| self.by_label.get(label)?.copies.transfer.as_ref());
+        // Until its description has been read, a named volume is known only by its group.
         let mut found = self
             .inventory
-            .of(app)
+            .of(owner)
+            .chain(self.inventory.of(owner.place()))
             .filter(|it| it.disk.is_unheard && it.reason() == Some(Reason::Found));
         self.is_hearing()
             || found.any(|it| {
@@ -278,7 +325,11 @@ impl Volumes {
     /// The apps whose data is leaving an agent, each with that agent.
     pub fn moving(&self) -> impl Iterator<Item = (&AppId, &AgentId)> {
         let sources = self.copying.transfers.keys().filter_map(|it| self.by_label.get(it));
-        sources.filter(|it| it.copies.is_moving()).map(|it| (&it.app, &it.agent))
+        sources.filter(|it| it.copies.is_moving()).flat_map(|set| {
+            let users =
+                self.inventory.users_of(&set.owner).into_iter().filter(|(_, it)| !it.is_job);
+            users.map(|(it, _)| it).chain(set.owner.app()).map(|it| (it, &set.agent))
+        })
     }
 }
 

@@ -32,7 +32,8 @@ impl Volumes {
             let Some(set) = self.set(label).filter(|it| it.is_described()) else { continue };
             if set.agent != *agent {
                 self.seen_elsewhere(&set, agent, &found);
-            } else if asked.contains(label) {
+            } else if asked.contains(label) || (is_new_name(&set) && oldest(&set, &found).is_some())
+            {
                 self.check_disk(&set, &found);
             }
         }
@@ -48,19 +49,19 @@ impl Volumes {
 
     /// Makes a record for a set that has none. The next inspection fills it in.
     fn discover(&mut self, agent: &AgentId, description: Description, found: &Found<'_>) {
-        let Description { label, app, role, volumes, created_at, .. } = description;
+        let Description { label, owner, role, volumes, created_at, .. } = description;
         let volume = |(id, name): (VolumeId, String)| {
             let disk = found.get(&id);
             let size = disk.map_or(Scalar::ZERO, |it| it.size);
             LocalVolume { source: disk.and_then(|it| it.source.clone()), id, name, size }
         };
         let host = self.host_of(agent);
-        tracing::warn!("{host} has volumes of {app} that the masters had no record of");
-        let instance = self.entropy.instance_id(&app, self.wall);
+        tracing::warn!("{host} has volumes of {owner} that the masters had no record of");
+        let instance = self.new_label(&owner);
         self.store(VolumeSet {
             instance,
             label,
-            app,
+            owner,
             incarnation: 1,
             agent: agent.clone(),
             host,
@@ -108,8 +109,13 @@ impl Volumes {
         self.effects.extend(
             (before.disk != set.disk && before.disk.is_unheard).then_some(Effect::WantOffers),
         );
-        let newest =
-            before.volumes.iter().filter_map(|it| found.get(&it.id)).max_by_key(|it| it.revision());
+        // The disk may know that the set has been split. Its first part then speaks for it.
+        let is_own = |it: &OnDisk| description_of(it).is_some_and(|it| it.label == before.label);
+        let newest = before
+            .volumes
+            .iter()
+            .filter_map(|it| found.get(&it.id))
+            .max_by_key(|it| (is_own(it), it.revision()));
         match newest.and_then(|it| Some((it.revision(), description_of(it)?))) {
             Some((revision, description)) if is_news(before, revision, &description) => {
                 set.disk.revision = revision;
@@ -122,7 +128,8 @@ impl Volumes {
     /// Takes over a description that is newer than the record.
     fn learn(&mut self, mut set: VolumeSet, description: Description) {
         let Description {
-            app,
+            label,
+            owner,
             volumes,
             incarnation,
             descent,
@@ -136,28 +143,35 @@ impl Volumes {
         if set.is_held() {
             // A gift may have put it into another line. Two held sets in one line would leave an instance without data.
             let line = descent.line.as_ref().unwrap_or(&set.label);
-            let is_taken = self.inventory.of(&app).any(|it| it.is_held() && it.line() == line);
-            let is_same = app == set.app && (line == set.line() || !is_taken);
+            let is_taken = self.inventory.of(&owner).any(|it| it.is_held() && it.line() == line);
+            let is_same = owner == set.owner && (line == set.line() || !is_taken);
             let reason = if is_same { given_up } else { Some(Reason::Replaced) };
             set.disk.dissent = reason.map(Dissent::Superseded);
             set.descent = if is_same { descent } else { set.descent };
         } else {
             set.disk.dissent = given_up.is_none().then_some(Dissent::Claimed);
             set.lifecycle = self.kept(given_up.unwrap_or(Reason::Found));
+            if owner.is_name() && label.as_str().starts_with(set.label.as_str()) {
+                // The other parts of a split set have been discovered under labels of their own.
+                if label != set.label {
+                    return self.forget(&set.label);
+                }
+                set.volumes.retain(|it| volumes.iter().any(|(id, _)| *id == it.id));
+            }
             for (id, name) in volumes {
                 set.volumes
                     .iter_mut()
                     .filter(|it| it.id == id)
                     .for_each(|it| it.name.clone_from(&name));
             }
-            if set.app != app {
-                set.instance = self.entropy.instance_id(&app, self.wall);
+            if set.owner != owner {
+                set.instance = self.new_label(&owner);
             }
-            (set.app, set.descent) = (app.clone(), descent);
+            (set.owner, set.descent) = (owner.clone(), descent);
         }
-        let is_current = given_up.is_none() && app == set.app;
-        if is_current && self.inventory.protection_of(&app) == Protection::default() {
-            self.store_protection(&app, protection);
+        let is_current = given_up.is_none() && owner == set.owner;
+        if is_current && self.inventory.protection_of(&owner) == Protection::default() {
+            self.store_protection(&owner, protection);
         }
         // A superseded set keeps its snapshots for its successor.
         let is_known = set.copies.series.as_ref().map(|it| &it.id) == repository.as_ref();
@@ -166,7 +180,7 @@ impl Volumes {
             Arc::make_mut(&mut set.copies).series = series;
         }
         self.doubt_snapshots(&mut set, protection.offsite);
-        self.unsettled.insert(set.app.clone());
+        self.unsettled.insert(set.owner.clone());
         self.store_unrevised(set);
     }
 
@@ -215,6 +229,11 @@ impl Volumes {
     }
 }
 
+/// Whether a set is a named volume that only its agent's word makes usable.
+pub(super) fn is_new_name(set: &VolumeSet) -> bool {
+    set.owner.is_name() && set.is_held() && !set.is_confirmed
+}
+
 fn description_of(volume: &OnDisk) -> Option<Description> {
     serde_json::from_str(&volume.note.as_ref()?.content).ok()
 }
@@ -227,6 +246,6 @@ fn oldest(set: &VolumeSet, found: &Found<'_>) -> Option<Stamp> {
 
 /// Whoever has given up a set before it was heard did not know that another app had got it since.
 fn is_news(set: &VolumeSet, revision: Stamp, description: &Description) -> bool {
-    let is_of_another = description.given_up.is_none() && description.app != set.app;
+    let is_of_another = description.given_up.is_none() && description.owner != set.owner;
     revision > set.disk.revision || (set.disk.is_unheard && !set.is_held() && is_of_another)
 }

@@ -36,6 +36,13 @@ impl Volumes {
         self.review_hearing();
     }
 
+    /// Begins or ends the time in which the off-site repository may only be read.
+    pub fn rehearse(&mut self, is_on: bool) {
+        self.inventory.is_rehearsal = is_on;
+        self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+        self.effects.push(Effect::WantOffers);
+    }
+
     /// Whether the masters have been restored, and the agents are still being asked what they have.
     pub fn is_hearing(&self) -> bool {
         self.era.is_some_and(|it| it != self.heard_era)
@@ -73,6 +80,7 @@ impl Volumes {
         self.unsettled.extend(self.inventory.sets.keys().cloned());
         self.settle_successions();
         self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+        self.announce_convertible();
         self.effects.extend([Effect::Heard, Effect::WantOffers]);
     }
 }

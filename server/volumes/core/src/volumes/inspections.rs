@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::copying::{Findings, Inspection, Note, NoteWrite, Stamp};
+use model::copying::{Findings, Inspection, Note, NoteWrite, Place, Stamp};
 use model::{AgentId, InstanceId, Instant};
 
 use super::Timer;
+use super::findings::is_new_name;
 use crate::disk::Description;
 use crate::{Attachment, Effect, VolumeSet, Volumes};
 
@@ -18,6 +19,8 @@ use crate::{Attachment, Effect, VolumeSet, Volumes};
 const INTERVAL: Duration = Duration::from_secs(30);
 /// The same while an operator may be mending one.
 const SHORT_INTERVAL: Duration = Duration::from_secs(2);
+/// The same while it makes a named volume.
+const NEW_INTERVAL: Duration = Duration::from_millis(200);
 /// What each set adds to the time between two renewals of a description, so that the masters' writes stay few.
 const RENEWAL_PER_SET: Duration = Duration::from_millis(300);
 /// How long a launch waits for an agent that does not have the set, or that is too old to answer.
@@ -32,7 +35,7 @@ pub(super) struct Inspections {
     /// The labels of the sets that each agent has, or has a twin of.
     labels: BTreeMap<AgentId, BTreeSet<InstanceId>>,
     /// The sets whose waiting instances may not start yet.
-    gated: BTreeSet<InstanceId>,
+    pub(super) gated: BTreeSet<InstanceId>,
 }
 
 #[derive(Debug, Default)]
@@ -84,10 +87,16 @@ impl Volumes {
                     self.inspections.agents.entry(agent.clone()).or_default().host = host;
                     self.greet(&agent);
                 }
-                None => drop(self.inspections.agents.remove(&agent)),
+                None => {
+                    self.inspections.agents.remove(&agent);
+                    self.inventory.addresses.remove(&agent);
+                    self.sets_on(&agent).iter().for_each(|it| self.copying.wake(it.label.clone()));
+                }
             }
         }
-        self.inspections.is_complete = is_complete;
+        if !std::mem::replace(&mut self.inspections.is_complete, is_complete) && is_complete {
+            self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+        }
     }
 
     /// Inspects an agent that has appeared, if it may have anything. A mere change of leader asks only those with volumes.
@@ -163,7 +172,7 @@ impl Volumes {
         Description {
             framework: self.framework.clone(),
             label: set.label.clone(),
-            app: set.app.clone(),
+            owner: set.owner.clone(),
             role: set.role.clone(),
             volumes: set.volumes.iter().map(|it| (it.id.clone(), it.name.clone())).collect(),
             created_at: set.created_at,
@@ -171,7 +180,7 @@ impl Volumes {
             descent: set.descent.clone(),
             given_up: set.reason(),
             repository: set.copies.series.as_ref().map(|it| it.id.clone()),
-            protection: self.inventory.protection_of(&set.app),
+            protection: self.inventory.protection_of(&set.owner),
         }
     }
 
@@ -180,7 +189,8 @@ impl Volumes {
         let old = self.by_label.get(&set.label);
         // A caller's copy may be from before the last change.
         set.disk.revision = set.disk.revision.max(old.map_or(Stamp::ZERO, |it| it.disk.revision));
-        let is_decision = old.is_some_and(|it| (&it.app, it.reason()) != (&set.app, set.reason()));
+        let is_decision =
+            old.is_some_and(|it| (&it.owner, it.reason()) != (&set.owner, set.reason()));
         set.disk.dissent.take_if(|_| is_decision);
         let has_changed = set.disk.revision == Stamp::ZERO
             || old.is_none_or(|it| {
@@ -214,6 +224,12 @@ impl Volumes {
             return;
         };
         known.is_able = Some(is_able);
+        match &findings {
+            Some(Findings { has_streams: true, place: Place::Agent(address), .. }) => {
+                self.inventory.addresses.insert(agent.clone(), address.clone())
+            }
+            Some(_) | None => self.inventory.addresses.remove(agent),
+        };
         match findings {
             Some(findings) => self.believe(agent, &asked, &findings),
             None => asked.iter().for_each(|it| self.trust_record(it)),
@@ -224,7 +240,17 @@ impl Volumes {
             .iter()
             .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
         if !sets.is_empty() {
-            let interval = if is_troubled { SHORT_INTERVAL } else { INTERVAL };
+            let is_making = sets.iter().any(|it| is_new_name(it));
+            if is_making && !is_able {
+                self.survey();
+            }
+            let interval = if is_making && is_able {
+                NEW_INTERVAL
+            } else if is_troubled {
+                SHORT_INTERVAL
+            } else {
+                INTERVAL
+            };
             self.timers.arm_by(self.now + interval, Timer::Inspection(agent.clone()));
         }
         let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
@@ -245,13 +271,11 @@ impl Volumes {
 
     /// Asks for offers again when a set that has declined them becomes ready.
     pub(super) fn review_gate(&mut self, label: &InstanceId) {
-        let waits = |it: &VolumeSet| {
-            self.inventory.attachment(it).is_some_and(Attachment::waits_for_launch)
-        };
-        if self.set(label).is_some_and(|it| waits(&it) && !self.is_ready(&it)) {
+        let awaited = self.set(label).filter(|it| self.inventory.is_awaited(it));
+        if awaited.as_ref().is_some_and(|it| !self.is_ready(it)) {
             self.inspections.gated.insert(label.clone());
             self.timers.arm_by(self.now + PATIENCE, Timer::Copies(label.clone()));
-        } else if self.inspections.gated.remove(label) {
+        } else if self.inspections.gated.remove(label) && awaited.is_some() {
             self.effects.push(Effect::WantOffers);
         }
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use matching::Placement;
 use matching::RejectReason;
 use matching::offer::Offer;
-use model::{AgentId, InstanceId, Resources, Scalar, VolumeId};
+use model::{AgentId, InstanceId, Reservation, Resources, Scalar, VolumeId};
 use proto::mesos::v1::offer::Operation;
 use run_spec::{RunSpec, VersionedRunSpec};
 
@@ -33,8 +33,10 @@ impl Volumes {
         offered: &Resources,
     ) -> impl Iterator<Item = &Arc<VolumeSet>> {
         offered.volumes().filter_map(move |(kind, volume)| {
-            let set = self.by_label.get(&InstanceId::named(kind.label(SET_LABEL)?)?)?;
-            let is_awaited = set.volumes.first()?.id == volume.id
+            let set = self
+                .reserved_as(kind.label(SET_LABEL)?)
+                .find(|it| it.volumes.first().is_some_and(|it| it.id == volume.id))?;
+            let is_awaited = !set.owner.is_name()
                 && set.agent == *agent
                 && self.is_ready(set)
                 && !set.copies.is_halted()
@@ -52,7 +54,7 @@ impl Volumes {
         offer: &Offer,
         left: &Resources,
     ) -> Option<Result<Placement, Vec<RejectReason>>> {
-        let reserved = Some(Reserved::within(left, &set.label));
+        let reserved = Some(Reserved::of(left, set));
         let Reserved { volumes, rest } = reserved.filter(|it| it.has_all(&set.volumes))?;
         let others = left.checked_sub(&volumes)?.checked_sub(&rest)?;
         let room = others.checked_add(&rest.with_reservation(None)?)?;
@@ -67,18 +69,28 @@ impl Volumes {
         offer: &Offer,
         placement: &Placement,
     ) -> Option<Prepared> {
-        self.protect_by_default(spec.id());
+        self.protect_by_default(&spec.id().into());
         let before = match self.inventory.of_instance(spec.id(), instance) {
             Some(set) => VolumeSet::clone(set),
             None => VolumeSet {
                 turn: self.turn,
-                ..VolumeSet::new(spec.id().clone(), instance.clone(), offer, self.wall)
+                ..VolumeSet::new(spec.id().into(), instance.clone(), offer, self.wall)
             },
         };
         let (set, operations, resources) = self.reserve(before, spec, offer, placement)?;
         let volumes = set.volumes.clone();
         self.store(VolumeSet { incarnation, ..set });
         Some(Prepared { volumes, operations, resources })
+    }
+
+    pub(super) fn reservation_of(
+        &self,
+        set: &VolumeSet,
+        reserved: &Reserved,
+    ) -> Option<Arc<Reservation>> {
+        let new =
+            || Some(reservation(self.framework.as_ref()?, self.settings.principal.clone(), set));
+        reserved.reservation().cloned().or_else(new)
     }
 
     /// Returns a set as `placement` makes it, the operations that do that, and the resources of its task.
@@ -103,11 +115,8 @@ impl Volumes {
             LocalVolume { size: volume.size.saturating_add(more.disk()), ..volume }
         });
         let volumes: Vec<_> = volumes.collect();
-        let reserved = Reserved::within(&offer.resources, &before.label);
-        let reservation = match reserved.reservation() {
-            Some(made) => Arc::clone(made),
-            None => reservation(self.framework.as_ref()?, self.settings.principal.clone(), &before),
-        };
+        let reserved = Reserved::of(&offer.resources, &before);
+        let reservation = self.reservation_of(&before, &reserved)?;
         let (operations, resources) = reserved.reserve(
             &reservation,
             &placement.used,

@@ -10,7 +10,7 @@ use wire::volumes::Reason;
 
 use super::{Timer, Volumes};
 use crate::records::{self, Path};
-use crate::{Effect, Lifecycle, Presence, VolumeSet};
+use crate::{Effect, Lifecycle, Owner, Presence, VolumeSet};
 
 /// How long a deletion waits for its agent. Volumes that turn up later count as found.
 const DELETION_TIMEOUT: Duration = Duration::from_secs(30 * 86_400);
@@ -22,6 +22,15 @@ impl Volumes {
         self.by_label.get(label).cloned()
     }
 
+    /// The sets of the reservation with this label.
+    pub(super) fn reserved_as<'a>(
+        &'a self,
+        label: &str,
+    ) -> impl Iterator<Item = &'a Arc<VolumeSet>> {
+        let later = InstanceId::named(label).into_iter().flat_map(|it| self.by_label.range(it..));
+        later.map(|(_, it)| it).take_while(move |it| it.reserved_as() == label)
+    }
+
     pub(super) fn set_of(&self, instance: &InstanceId) -> Option<Arc<VolumeSet>> {
         self.inventory.of_instance(&model::identity::app_of(instance)?, instance).cloned()
     }
@@ -31,12 +40,17 @@ impl Volumes {
         if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
             *until = self.wall_after(RESPITE.min(self.settings.keep_volumes_for)).max(*until);
         }
+        self.unsettled.extend(set.owner.is_name().then(|| set.owner.clone()));
         self.list(set);
     }
 
     pub(super) fn list(&mut self, set: VolumeSet) {
         let (label, set) = (set.label.clone(), Arc::new(set));
         self.roles.insert(set.role.clone());
+        if let Some(old) = self.set(&label).filter(|it| it.is_held() && it.agent != set.agent) {
+            // Nobody will ever report the end of their tasks.
+            self.evict_users(&old);
+        }
         let old = self.unlist(&label);
         self.inspections.index(&set, true);
         let outline = |it: &VolumeSet| {
@@ -45,9 +59,16 @@ impl Volumes {
         if set.is_described() && old.as_deref().map(outline) != Some(outline(&set)) {
             self.inspect(&set.agent, Some(&label));
         }
-        if set.can_lend() && !old.as_ref().is_some_and(|it| it.can_lend() && it.agent == set.agent)
+        if set.is_mountable()
+            && !old.as_ref().is_some_and(|it| it.is_mountable() && it.agent == set.agent)
         {
-            self.effects.push(Effect::Lendable(set.app.clone()));
+            self.inspections
+                .gated
+                .extend((!self.inventory.users.is_empty()).then(|| label.clone()));
+        }
+        self.creation.due.extend(set.owner.path().cloned());
+        if let Some(app) = set.owner.app().filter(|it| self.is_convertible(it)) {
+            self.effects.push(Effect::Changed(app.clone()));
         }
         if old.is_none_or(|old| old.lifecycle != set.lifecycle) {
             // From here on, a jump of the wall clock deletes nothing early.
@@ -61,10 +82,10 @@ impl Volumes {
                     self.timers.arm(self.now + Duration::from_millis(left), timer);
                 }
             }
-            if !set.is_held() {
-                self.reviewed.remove(&set.app);
+            if let Some(app) = set.owner.app().filter(|_| !set.is_held()) {
+                self.reviewed.remove(app);
             }
-            self.effects.push(Effect::Changed(set.app.clone()));
+            self.announce(&set.owner);
         }
         if !set.is_confirmed {
             self.await_reservation(&label);
@@ -74,11 +95,12 @@ impl Volumes {
             self.by_label.insert(label, set);
             return;
         }
-        if !set.is_confirmed {
+        // No launch shields a new named volume from an offer that is older than its reservation.
+        if !(set.is_confirmed || (set.owner.is_name() && set.is_held())) {
             self.doubtful.insert(label.clone());
         }
         self.turn = self.turn.max(set.turn);
-        let of_app = self.inventory.sets.entry(set.app.clone()).or_default();
+        let of_app = self.inventory.sets.entry(set.owner.clone()).or_default();
         of_app.insert(set.instance.clone(), Arc::clone(&set));
         self.by_label.insert(label, set);
     }
@@ -108,14 +130,14 @@ impl Volumes {
     /// Whether a kept set may be the only place of some writes after all, because it or its successor is out of sight.
     fn may_be_needed(&self, set: &VolumeSet) -> bool {
         let mut line =
-            self.inventory.of(&set.app).filter(|it| it.is_held() && it.line() == set.line());
+            self.inventory.of(&set.owner).filter(|it| it.is_held() && it.line() == set.line());
         set.copies.is_away
             || set.disk.is_unheard
             || self.is_hearing()
             || line.any(|it| it.doubt().is_some() || self.is_out_of_reach(it))
     }
 
-    fn is_out_of_reach(&self, set: &VolumeSet) -> bool {
+    pub(super) fn is_out_of_reach(&self, set: &VolumeSet) -> bool {
         self.inventory.is_lost(set)
             || (self.inspections.is_complete && !self.inspections.agents.contains_key(&set.agent))
     }
@@ -126,7 +148,11 @@ impl Volumes {
         self.timers.disarm(&Timer::Expiry(label.clone()));
         self.decommission(&set.instance);
         self.copying.note(label, None);
-        self.effects.push(Effect::Changed(set.app.clone()));
+        self.inventory.exports.remove(label);
+        self.announce(&set.owner);
+        if set.owner.path().is_some_and(|it| !self.inventory.has_name(it)) {
+            self.forget_owner(&set.owner);
+        }
         self.persist(Path::Set(label.clone()).delete());
     }
 
@@ -134,13 +160,13 @@ impl Volumes {
         let set = self.by_label.remove(label)?;
         self.inspections.index(&set, false);
         self.doubtful.remove(label);
-        let Some(of_app) = self.inventory.sets.get_mut(&set.app) else {
+        let Some(of_app) = self.inventory.sets.get_mut(&set.owner) else {
             return Some(set);
         };
         of_app.remove(&set.instance);
         if of_app.is_empty() {
-            self.inventory.sets.remove(&set.app);
-            self.reviewed.remove(&set.app);
+            self.inventory.sets.remove(&set.owner);
+            set.owner.app().map(|it| self.reviewed.remove(it));
         }
         Some(set)
     }
@@ -168,7 +194,8 @@ impl Volumes {
     ///
     /// A rollback tells destructions apart by the time from `destroyed_at`, so that must not depend on which leader gets here.
     pub fn review(&mut self, app: &AppId, destroyed_at: &dyn Fn() -> Option<Timestamp>) {
-        let Some(all) = self.inventory.sets.get(app).cloned() else { return };
+        self.convert(app);
+        let Some(all) = self.inventory.sets.get(&Owner::from(app)).cloned() else { return };
         let definition = self.definitions.get(app).cloned();
         let version = definition.as_ref().map(|it| it.version);
         if self.reviewed.insert(app.clone(), version) == Some(version) {
@@ -182,7 +209,7 @@ impl Volumes {
             }
         }
         if all.values().any(|it| it.disk.dissent.is_some()) {
-            self.unsettled.insert(app.clone());
+            self.unsettled.insert(app.into());
             self.settle_successions();
         }
     }
@@ -194,7 +221,7 @@ impl Volumes {
 
     fn keep_since(&mut self, set: &VolumeSet, reason: Reason, since: Timestamp) {
         if set.is_held() {
-            self.evict_borrowers(set);
+            self.evict_users(set);
         }
         let until = self.wall_after(self.settings.keep_volumes_for);
         let end = if reason.expires() {

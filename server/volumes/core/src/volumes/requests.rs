@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use model::copying::Stamp;
-use model::{AppId, InstanceId, Scalar, Timestamp};
+use model::{InstanceId, Scalar, Timestamp, VolumePath};
 use run_spec::RunSpec;
 use wire::volumes::{Doubt, Reason};
 
 use crate::{
-    Descent, Disk, Effect, Lifecycle, LocalVolume, Refusal, VolumeChange, VolumeRefusal, VolumeSet,
-    Volumes, records,
+    CopyRefusal, Descent, Disk, Effect, Lifecycle, LocalVolume, NewVolume, Owner, Refusal,
+    VolumeChange, VolumeRefusal, VolumeSet, Volumes, records,
 };
 
 impl Volumes {
@@ -18,35 +18,76 @@ impl Volumes {
     /// # Errors
     /// If that is refused; nothing has changed then.
     pub fn change(&mut self, uuid: &str, change: VolumeChange) -> Result<(), Refusal> {
-        let set = self.inventory.with_uuid(uuid).cloned();
-        let set = set.ok_or_else(|| VolumeRefusal::Unknown(uuid.to_owned()))?;
+        let (unknown, path) =
+            (|| VolumeRefusal::Unknown(uuid.to_owned()), VolumePath::parse(uuid).ok());
+        let Some(set) = self.inventory.with_uuid(uuid).cloned() else {
+            return self.change_unplaced(&path.ok_or_else(unknown)?, change);
+        };
         match (change, set.lifecycle) {
-            (_, Lifecycle::Incoming) => Err(VolumeRefusal::Unknown(uuid.to_owned()))?,
-            (VolumeChange::Copy(change), _) => self.change_copy(&set, change)?,
+            (_, Lifecycle::Incoming) => Err(unknown())?,
+            (VolumeChange::Create(wanted), _) => {
+                self.request(&path.ok_or_else(unknown)?, wanted)?
+            }
+            (VolumeChange::Protect(protection), _) => self.protect_owner(&set.owner, protection),
+            (VolumeChange::Copy(change), _) => self.change_copy(&set, uuid, change)?,
             (VolumeChange::Accept, _) => self.accept(&set)?,
+            (VolumeChange::Wipe, Lifecycle::Held) if let Some(path) = set.owner.path() => {
+                let (size, role) = (set.whole_size(), set.role.clone());
+                self.store_request(path, Some(NewVolume { size, host: None, role }));
+                self.keep(&set, Reason::Wiped);
+            }
             (VolumeChange::Wipe, _) => self.wipe(&set.instance),
+            (VolumeChange::Delete, Lifecycle::Held) if let Some(path) = set.owner.path() => {
+                self.withdraw(path)?;
+                self.keep(&set, Reason::Destroyed);
+            }
             // A repeated request completes what a failover has interrupted.
-            (VolumeChange::Give { app, replace: Some(other) }, Lifecycle::Held)
-                if app == set.app =>
+            (VolumeChange::Give { to, replace: Some(other) }, Lifecycle::Held)
+                if to == set.owner =>
             {
                 let other = self
                     .inventory
                     .with_uuid(&other)
-                    .filter(|it| it.app == app && it.label != set.label);
-                let other = other.cloned().ok_or(VolumeRefusal::Held(app))?;
+                    .filter(|it| it.owner == to && it.label != set.label);
+                let other = other.cloned().ok_or_else(|| held(&to))?;
                 if other.is_held() {
                     self.keep(&other, Reason::Replaced);
                 }
             }
-            (_, Lifecycle::Held) => Err(VolumeRefusal::Held(set.app.clone()))?,
+            (_, Lifecycle::Held) => Err(held(&set.owner))?,
             (VolumeChange::Delete, _) => self.delete(&set),
             (VolumeChange::Give { .. }, Lifecycle::Deleting { .. }) => {
                 Err(VolumeRefusal::Deleting)?
             }
-            (VolumeChange::Give { app, replace }, Lifecycle::Kept { .. }) => {
-                self.give(&set, app, replace)?
+            (VolumeChange::Give { to, replace }, Lifecycle::Kept { .. }) => {
+                self.give(set, uuid, to, replace)?
             }
         }
+        Ok(())
+    }
+
+    fn change_unplaced(&mut self, path: &VolumePath, change: VolumeChange) -> Result<(), Refusal> {
+        match change {
+            VolumeChange::Create(wanted) => self.request(path, wanted)?,
+            _ if !self.inventory.has_name(path) => Err(VolumeRefusal::Unknown(path.to_string()))?,
+            VolumeChange::Protect(protection) => self.protect_owner(&path.into(), protection),
+            VolumeChange::Delete => self.withdraw(path)?,
+            VolumeChange::Wipe
+            | VolumeChange::Give { .. }
+            | VolumeChange::Accept
+            | VolumeChange::Copy(_) => Err(VolumeRefusal::Unplaced(path.clone()))?,
+        }
+        Ok(())
+    }
+
+    /// Sees to it that nothing makes a named volume again.
+    fn withdraw(&mut self, path: &VolumePath) -> Result<(), VolumeRefusal> {
+        let users =
+            Vec::from_iter(self.inventory.users_of(&path.into()).iter().map(|(it, _)| it.as_str()));
+        if !users.is_empty() {
+            return Err(VolumeRefusal::Mounted(path.clone(), users.join(", ")));
+        }
+        self.store_request(path, None);
         Ok(())
     }
 
@@ -78,14 +119,14 @@ impl Volumes {
     fn descent_of_gift(
         &self,
         kept: &VolumeSet,
-        (app, instance): (&AppId, &InstanceId),
+        (owner, instance): (&Owner, &InstanceId),
         replaced: Option<&VolumeSet>,
     ) -> Descent {
         let mut descent = self.successor_of(replaced.unwrap_or(kept));
         // The set's own snapshots must not look like those of a later one.
         descent.generation = descent.generation.max(self.successor_of(kept).generation);
-        let goes_on = *app == kept.app
-            && !self.inventory.of(app).any(|it| it.is_held() && it.line() == kept.line());
+        let goes_on = *owner == kept.owner
+            && !self.inventory.of(owner).any(|it| it.is_held() && it.line() == kept.line());
         if replaced.is_none() && !goes_on {
             descent.line = Some(instance.clone());
         }
@@ -94,36 +135,59 @@ impl Volumes {
 
     fn give(
         &mut self,
-        kept: &VolumeSet,
-        app: AppId,
+        mut kept: Arc<VolumeSet>,
+        uuid: &str,
+        owner: Owner,
         replace: Option<String>,
     ) -> Result<(), Refusal> {
-        let spec =
-            &self.definitions.get(&app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
-        let volumes = renamed(kept, spec)?;
-        if self.inventory.attachment(kept).is_some() {
+        let volumes = match &owner {
+            Owner::App(app) => renamed(
+                &kept,
+                &self.definitions.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec,
+            )?,
+            Owner::Name(path) => {
+                let chosen = kept.volumes.iter().filter(|it| it.uuid() == uuid);
+                chosen
+                    .map(|it| LocalVolume { name: path.name().to_owned(), ..it.clone() })
+                    .collect()
+            }
+        };
+        if self.inventory.attachment(&kept).is_some() {
             return Err(VolumeRefusal::Stopping.into());
         }
         let replaced = match replace {
             Some(uuid) => {
                 let found =
-                    self.inventory.with_uuid(&uuid).filter(|it| it.app == app && it.is_held());
-                Some(Arc::clone(found.ok_or_else(|| VolumeRefusal::NotOwn(app.clone(), uuid))?))
+                    self.inventory.with_uuid(&uuid).filter(|it| it.owner == owner && it.is_held());
+                Some(Arc::clone(found.ok_or_else(|| VolumeRefusal::NotOwn(owner.clone(), uuid))?))
             }
-            None if self.inventory.has_vacancy(spec) => None,
-            None => return Err(VolumeRefusal::NoVacancy(app).into()),
+            None if self.has_vacancy(&owner) => None,
+            None => return Err(VolumeRefusal::NoVacancy(owner).into()),
         };
+        if volumes.len() < kept.volumes.len() {
+            self.split(&kept);
+            kept = Arc::clone(
+                self.inventory
+                    .with_uuid(uuid)
+                    .filter(|it| it.volumes.len() == 1)
+                    .ok_or(CopyRefusal::Several)?,
+            );
+        }
+        let kept = &*kept;
+        if owner.is_name() && !self.inventory.protections.contains_key(&owner) {
+            self.store_protection(&owner, self.inventory.protection_of(&kept.owner));
+        }
         let suspended = replaced.as_ref().filter(|it| self.inventory.attachment(it).is_none());
         let VolumeSet { turn, was_running, created_at, .. } = match suspended {
             Some(suspended) => VolumeSet::clone(suspended),
             None => VolumeSet { turn: self.turn, ..replaced.as_deref().unwrap_or(kept).clone() },
         };
-        let instance = self.entropy.instance_id(&app, self.wall);
+        let instance = self.new_label(&owner);
         tracing::info!("giving the volumes of {} on {} to {instance}", kept.instance, kept.host);
-        let descent = self.descent_of_gift(kept, (&app, &instance), replaced.as_deref());
+        let descent = self.descent_of_gift(kept, (&owner, &instance), replaced.as_deref());
         // In this order, a failover in between cannot leave the app with neither.
         self.store(VolumeSet {
-            app,
+            owner,
             instance,
             volumes,
             descent,
@@ -163,6 +227,13 @@ impl Volumes {
             self.effects.push(Effect::PersistAhead(records::put_set(&held)));
             self.list(held);
         }
+    }
+}
+
+fn held(owner: &Owner) -> VolumeRefusal {
+    match owner.clone() {
+        Owner::App(app) => VolumeRefusal::Held(app),
+        Owner::Name(path) => VolumeRefusal::Named(path),
     }
 }
 

@@ -2,16 +2,15 @@
 
 use std::sync::Arc;
 
-use model::AppId;
 use wire::volumes::Reason;
 
 use crate::copies::{Copies, Series};
-use crate::{Descent, Dissent, Lifecycle, VolumeSet, Volumes};
+use crate::{Descent, Dissent, Lifecycle, Owner, VolumeSet, Volumes};
 
 impl Volumes {
     /// The descent of a set that takes the place of `replaced`.
     pub(super) fn successor_of(&self, replaced: &VolumeSet) -> Descent {
-        let line = self.inventory.of(&replaced.app).filter(|it| it.line() == replaced.line());
+        let line = self.inventory.of(&replaced.owner).filter(|it| it.line() == replaced.line());
         let listed = replaced.copies.series.as_ref().map(|it| it.generation);
         let highest = line.map(|it| it.descent.generation).chain(listed).max().unwrap_or_default();
         Descent {
@@ -25,16 +24,18 @@ impl Volumes {
     pub(super) fn settle_successions(&mut self) {
         while self.era.is_some()
             && !self.is_hearing()
-            && let Some(app) = self.unsettled.pop_first()
+            && let Some(owner) = self.unsettled.pop_first()
         {
-            while self.follow_line(&app) || self.settle_claim(&app) || self.undo_destruction(&app) {
-            }
+            while self.follow_line(&owner)
+                || self.settle_claim(&owner)
+                || self.undo_destruction(&owner)
+            {}
         }
     }
 
     /// Replaces or marks one held set that is not the last of its line. Returns whether there was one.
-    fn follow_line(&mut self, app: &AppId) -> bool {
-        let all = Vec::from_iter(self.inventory.of(app).cloned());
+    fn follow_line(&mut self, owner: &Owner) -> bool {
+        let all = Vec::from_iter(self.inventory.of(owner).cloned());
         for held in all.iter().filter(|it| it.is_held() && it.copies.transfer.is_none()) {
             let later = all.iter().filter(|it| {
                 it.line() == held.line() && it.descent.generation > held.descent.generation
@@ -59,8 +60,8 @@ impl Volumes {
     }
 
     /// Finds the place of one set that had belonged to `app`. One without a place waits for a deployment or a person.
-    fn settle_claim(&mut self, app: &AppId) -> bool {
-        let mut all = Vec::from_iter(self.inventory.of(app).cloned());
+    fn settle_claim(&mut self, owner: &Owner) -> bool {
+        let mut all = Vec::from_iter(self.inventory.of(owner).cloned());
         all.sort_by_key(|it| it.created_at);
         // An app that was wiped, or destroyed and created again, has gone on in a new line.
         let has_ended = |held: &&Arc<VolumeSet>| {
@@ -69,8 +70,7 @@ impl Volumes {
             held.is_held()
                 && matches!(last, Some(Reason::Wiped | Reason::Destroyed | Reason::Found))
         };
-        let has_vacancy =
-            self.definitions.get(app).is_some_and(|it| self.inventory.has_vacancy(&it.spec));
+        let has_vacancy = self.has_vacancy(owner);
         for claimed in all.iter().filter(|it| is_claimed(it)) {
             let mut line = all.iter().filter(|it| it.line() == claimed.line());
             let ended = all.iter().find(has_ended);
@@ -90,13 +90,13 @@ impl Volumes {
     }
 
     /// The restore has brought back an app that was destroyed since, and so it gets its data back as in a rollback.
-    fn undo_destruction(&mut self, app: &AppId) -> bool {
+    fn undo_destruction(&mut self, owner: &Owner) -> bool {
         let destroyed = Some(Dissent::Superseded(Reason::Destroyed));
-        let found = self.inventory.of(app).find(|it| it.disk.dissent == destroyed).cloned();
+        let found = self.inventory.of(owner).find(|it| it.disk.dissent == destroyed).cloned();
         let Some(mut set) = found.map(Arc::unwrap_or_clone) else { return false };
         let is_last = self
             .inventory
-            .of(app)
+            .of(owner)
             .all(|it| it.line() != set.line() || it.descent.generation <= set.descent.generation);
         set.disk.dissent = (!is_last).then_some(Dissent::Superseded(Reason::Lost));
         self.store(set);
@@ -104,12 +104,16 @@ impl Volumes {
     }
 
     fn can_serve(&self, set: &VolumeSet) -> bool {
-        !set.disk.is_unheard && self.definitions.get(&set.app).is_some_and(|it| set.suits(&it.spec))
+        !set.disk.is_unheard
+            && set
+                .owner
+                .app()
+                .is_none_or(|app| self.definitions.get(app).is_some_and(|it| set.suits(&it.spec)))
     }
 
     fn instate(&mut self, kept: &VolumeSet, replaced: Option<&Arc<VolumeSet>>) {
-        tracing::info!("{} goes on with the volumes that were found on {}", kept.app, kept.host);
-        let instance = self.entropy.instance_id(&kept.app, self.wall);
+        tracing::info!("{} goes on with the volumes that were found on {}", kept.owner, kept.host);
+        let instance = self.new_label(&kept.owner);
         let mut set =
             VolumeSet { instance, lifecycle: Lifecycle::Held, turn: self.turn, ..kept.clone() };
         if let Some(suspended) = replaced.filter(|it| self.inventory.attachment(it).is_none()) {
@@ -120,6 +124,9 @@ impl Volumes {
             let is_offsite = kept.copies.series.iter().any(Series::is_offsite);
             Arc::make_mut(&mut set.copies).series = Some(known.clone());
             self.doubt_snapshots(&mut set, is_offsite);
+        }
+        if let Some(inherited) = replaced.and_then(|it| it.copies.inherited.clone()) {
+            Arc::make_mut(&mut set.copies).inherited = Some(inherited);
         }
         // In this order, a failover in between cannot leave the app with neither.
         self.store(set);

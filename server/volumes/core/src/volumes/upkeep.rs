@@ -10,13 +10,13 @@ use std::time::Duration;
 use matching::offer::Offer;
 use model::copying::Stamp;
 use model::identity::app_of;
-use model::{Conversion, InstanceId, OfferId, Role, Scalar};
+use model::{Conversion, InstanceId, Kind, OfferId, Role, Scalar};
 use proto::mesos::v1::offer::Operation;
 use wire::volumes::Reason;
 
 use crate::reservation::{FRAMEWORK_LABEL, Reserved, SET_LABEL};
 use crate::volumes::Timer;
-use crate::{Attachment, Disk, Effect, Lifecycle, Presence, ROLE, VolumeSet, Volumes};
+use crate::{Attachment, Disk, Effect, Lifecycle, Owner, Presence, ROLE, VolumeSet, Volumes};
 
 /// How long offers are taken to see what is reserved. The periodic reconciliation catches what that misses.
 const SURVEY: Duration = Duration::from_secs(20);
@@ -35,9 +35,11 @@ impl Volumes {
         self.effects.push(Effect::WantOffers);
     }
 
-    /// Whether offers are wanted just to see what is reserved.
-    pub const fn is_surveying(&self) -> bool {
+    /// Whether offers are wanted although no instance may be waiting.
+    pub fn is_surveying(&self) -> bool {
         self.surveys_until.is_some()
+            || !self.creation.searches.is_empty()
+            || !self.inventory.cramped.is_empty()
     }
 
     /// Looks at the offers of `roles` too, in which there may be reservations without a record.
@@ -76,7 +78,10 @@ impl Volumes {
         let Some(set) = self.by_label.get(label).filter(is_new) else {
             return;
         };
-        if self.is_connected() && !self.has_task(set) && !set.disk.is_unheard {
+        if self.is_connected()
+            && (set.owner.is_name() || !self.has_task(set))
+            && !set.disk.is_unheard
+        {
             tracing::warn!(
                 "{} has not offered the new volumes of {}; giving them up",
                 set.host,
@@ -104,8 +109,10 @@ impl Volumes {
         if role.as_str() == ROLE {
             self.note_peers(offers);
         }
+        self.place_names(role, offers, &mut operations);
         for offer in offers {
             let more = self.place_transfers(offer);
+            self.show_to_cramped(offer);
             operations.entry(offer.id.clone()).or_default().extend(more);
         }
         operations
@@ -115,8 +122,7 @@ impl Volumes {
     fn keep_up(&mut self, offers: &mut [Offer]) -> BTreeMap<OfferId, Vec<Operation>> {
         let (mut all, mut seen) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
         for offer in offers.iter_mut() {
-            let labels =
-                offer.resources.kinds().filter_map(|it| InstanceId::named(it.label(SET_LABEL)?));
+            let labels = offer.resources.kinds().filter_map(|it| self.label_of(it));
             for label in labels.collect::<BTreeSet<_>>() {
                 for operation in self.compare(&label, offer) {
                     let converted = Conversion::of(&operation)
@@ -140,11 +146,24 @@ impl Volumes {
         all
     }
 
-    fn compare(&mut self, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
-        let reserved = Reserved::within(&offer.resources, label);
-        let Some(mut set) = self.by_label.get(label).map(|it| VolumeSet::clone(it)) else {
-            return self.adopt(label, offer, &reserved);
+    /// The label of the set that `kind` is reserved for, which may have no record.
+    fn label_of(&self, kind: &Kind) -> Option<InstanceId> {
+        let label = kind.label(SET_LABEL)?;
+        let has = |set: &&Arc<VolumeSet>| {
+            kind.volume().is_none_or(|volume| set.volumes.iter().any(|it| it.id == volume.id))
         };
+        match self.reserved_as(label).find(has) {
+            Some(set) => Some(set.label.clone()),
+            // Only its description says which part of a split set it is.
+            None => InstanceId::named(label).filter(|_| self.reserved_as(label).next().is_none()),
+        }
+    }
+
+    fn compare(&mut self, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
+        let Some(mut set) = self.by_label.get(label).map(|it| VolumeSet::clone(it)) else {
+            return self.adopt(label, offer, &Reserved::within(&offer.resources, label.as_str()));
+        };
+        let reserved = Reserved::of(&offer.resources, &set);
         if set.agent != offer.agent && set.is_described() && set.disk.written != Stamp::ZERO {
             // Only the disk can tell whether it is the set's own or an older copy.
             self.inspect(&offer.agent, None);
@@ -153,12 +172,13 @@ impl Volumes {
             return if runs { reserved.trim() } else { Vec::new() };
         }
         let is_lost = self.inventory.attachment(&set).is_some_and(Attachment::is_unreachable);
-        if is_lost && set.agent != offer.agent && reserved.has_all(&set.volumes) {
+        let is_name = set.owner.is_name();
+        if is_lost && !is_name && set.agent != offer.agent && reserved.has_all(&set.volumes) {
             // The machine is back under a new id, so nobody will ever report the end of the old task.
             self.decommission(&set.instance);
             return Vec::new();
         }
-        if self.has_task(&set) {
+        if self.has_task(&set) && !is_name {
             return Vec::new();
         }
         if reserved.has_all(&set.volumes) {
@@ -166,7 +186,9 @@ impl Volumes {
             (set.agent, set.host) = (offer.agent.clone(), Arc::clone(&offer.host));
             set.attributes = Arc::clone(&offer.attributes);
             // The master offers new volumes before their agent has them, which it may never do.
-            set.is_confirmed |= set.lifecycle != Lifecycle::Incoming;
+            let is_inspected =
+                is_name && set.is_held() && self.inspections.is_able(&set.agent) != Some(false);
+            set.is_confirmed |= set.lifecycle != Lifecycle::Incoming && !is_inspected;
             if reserved.rest.is_empty() {
                 set.footprint = [Scalar::ZERO; 3];
             }
@@ -181,6 +203,7 @@ impl Volumes {
             }
         }
         let operations = match (set.lifecycle, self.inventory.attachment(&set)) {
+            (Lifecycle::Held, _) if is_name => reserved.trim(),
             (Lifecycle::Incoming | Lifecycle::Held, _) | (_, Some(_)) => Vec::new(),
             (Lifecycle::Kept { .. }, None) => {
                 (set.footprint, set.ports) = ([Scalar::ZERO; 3], Vec::new());
@@ -206,7 +229,7 @@ impl Volumes {
         let Some(app) = app_of(label).filter(|_| is_own) else { return Vec::new() };
         if !reserved.volumes.is_empty() {
             let disk = Disk { is_unheard: self.era.is_some(), ..Disk::default() };
-            let empty = VolumeSet::new(app, label.clone(), offer, self.wall);
+            let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, self.wall);
             self.keep(
                 &VolumeSet { volumes: reserved.described(), is_confirmed: true, disk, ..empty },
                 Reason::Found,

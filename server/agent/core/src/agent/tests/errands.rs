@@ -29,6 +29,7 @@ fn volumes() -> Vec<VolumeId> {
 
 fn take() -> Order {
     Order::Take {
+        with: Vec::new(),
         to: vec![Place::Offsite],
         snapshot: 1,
         max_pause_seconds: 1,

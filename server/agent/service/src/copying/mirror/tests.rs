@@ -88,6 +88,9 @@ fn a_link_that_restic_would_change_is_refused_by_its_name() {
     let sent = each_file(&File::open(disk.volume()).unwrap(), 0, &|_, _| Ok(()));
     for problem in [cloned, sent].map(|it| format!("{:#}", it.unwrap_err())) {
         assert!(problem.contains("odd`") && problem.contains("not UTF-8"), "{problem}");
+        let is_short = problem.matches("odd`").count() == 1
+            && !problem.contains(disk.root.path().to_str().unwrap());
+        assert!(is_short, "{problem}");
     }
 }
 

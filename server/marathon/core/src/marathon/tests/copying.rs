@@ -95,6 +95,8 @@ impl World {
                 | Order::Discard
                 | Order::Thin { .. }
                 | Order::Fill { .. }
+                | Order::Import
+                | Order::Export { .. }
                 | Order::AwaitIdle,
                 _,
             ) => Outcome::Done,
@@ -331,7 +333,10 @@ fn another_app_waits_for_its_snapshot_and_one_with_data_gets_it_as_a_kept_volume
     let (own, copy) =
         (world.held(), db(1, json!({})).copy_as(&id("/copy"), &model::Role::any()).unwrap());
     world.create(copy).unwrap();
-    let restore = CopyChange::Restore(Restore { app: Some(id("/copy")), ..Restore::default() });
+    let restore = CopyChange::Restore(Restore {
+        to: Some(volumes_core::Owner::App(id("/copy"))),
+        ..Restore::default()
+    });
     world.errands.upset = Some((|it| matches!(it, Order::Fill { .. }), Status::Running(Some(40))));
     world.does(restore.clone());
     world.scale("/copy", 1).unwrap();

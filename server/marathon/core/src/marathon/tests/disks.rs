@@ -23,6 +23,8 @@ const KEPT_SECONDS: u64 = 600;
 pub(super) struct Disks {
     /// `None` in a cluster whose feature level is too low.
     pub(super) generation: Option<u64>,
+    pub(super) has_names: bool,
+    pub(super) is_rehearsal: bool,
     notes: BTreeMap<String, BTreeMap<VolumeId, Note>>,
     unmounted: BTreeSet<&'static str>,
 }
@@ -48,16 +50,22 @@ impl World {
         let held =
             self.copy_jobs().filter(|(of, it)| *of == agent.as_str() && it.id.contains("/hold"));
         let repositories = held.map(|(_, it)| it.repository.clone()).collect();
-        Findings { id: inspection.id, volumes, repositories, place }
+        Findings { id: inspection.id, volumes, repositories, place, has_streams: true }
     }
 
-    /// Three agents that describe their volumes, and `/db` on the first.
-    pub(super) fn described(protection: Protection) -> Self {
+    /// Three agents that describe their volumes.
+    pub(super) fn with_disks() -> Self {
         let mut world = world(3);
         (world.lists_agents, world.errands.disks.generation) = (true, Some(0));
         world.settings.keep_volumes_for = std::time::Duration::from_secs(KEPT_SECONDS);
         world.checks_capacity = false;
         world.restart();
+        world
+    }
+
+    /// The same, with `/db` on the first.
+    pub(super) fn described(protection: Protection) -> Self {
+        let mut world = Self::with_disks();
         world.roll_out(db(1, json!({})));
         world.protect(protection);
         world.wait(5);
@@ -77,14 +85,14 @@ impl World {
         self.list_agents();
     }
 
-    fn switch_on(&mut self, agent: &str) {
+    pub(super) fn switch_on(&mut self, agent: &str) {
         self.return_agent(agent);
         self.list_agents();
         self.reconcile();
         self.rest();
     }
 
-    fn fail_tasks(&mut self) {
+    pub(super) fn fail_tasks(&mut self) {
         self.live_tasks().iter().for_each(|it| self.set_state(it, TaskState::Failed));
         self.rest();
     }
@@ -177,7 +185,10 @@ fn masters_from_before_a_second_deployment_go_on_with_the_last_choice_and_keep_t
         world.rest();
         world.roll_out(db(1, json!({})));
         if is_given_back {
-            let give = VolumeChange::Give { app: id("/db"), replace: Some(world.held()) };
+            let give = VolumeChange::Give {
+                to: volumes_core::Owner::App(id("/db")),
+                replace: Some(world.held()),
+            };
             world.change_volume(&first, give);
         }
         let last = world.mounted();
@@ -361,6 +372,55 @@ fn an_app_gets_the_default_protection_with_its_first_volume_and_not_later() {
         json!({}),
     ));
     let snapshots =
-        world.core.state.volumes.all().map(|it| (it.app.as_str(), it.snapshots().len()));
+        world.core.state.volumes.all().map(|it| (it.owner.place().as_str(), it.snapshots().len()));
     assert_eq!(Vec::from_iter(snapshots), [("/db", 0), ("/db", 0), ("/new", 1)]);
+}
+
+#[test]
+fn masters_from_before_a_second_instance_never_go_on_with_its_volume() {
+    // Destroy and deploy, the same without instances, give the oldest data, scale up, scale down, move, wipe.
+    let mut bad = Vec::new();
+    for history in [
+        "DGU", "DUG", "DGUd", "DUdG", "MDGU", "DGMU", "DGUM", "DMGU", "ZGU", "ZGUd", "UDG", "UDGU",
+        "MZGU", "ZGMU", "DGUD", "DUM", "DUW", "DGUG", "DGUW", "WGU", "DGUdM",
+    ] {
+        let mut world = World::described(Protection::default());
+        let backup = world.records.clone();
+        let oldest = |world: &World, is_held: bool| {
+            let all = world
+                .core
+                .state
+                .volumes
+                .all()
+                .filter(|it| it.is_held() == is_held && it.reason() != Some(Reason::Moved));
+            all.min_by_key(|it| it.created_at).map(|it| it.volumes[0].uuid().to_owned())
+        };
+        let mut second = BTreeSet::new();
+        for step in history.chars() {
+            let first = oldest(&world, true);
+            match step {
+                'D' | 'Z' => {
+                    world.change(vec![AppChange::Delete(id("/db"))], true).unwrap();
+                    world.rest();
+                    world.roll_out(db((step == 'D').into(), json!({})));
+                }
+                'G' => drop(world.change_volume(
+                    &oldest(&world, false).unwrap(),
+                    VolumeChange::Give { to: (&id("/db")).into(), replace: first },
+                )),
+                'M' => drop(world.change_volume(&first.unwrap(), VolumeChange::Copy(MOVE))),
+                'W' => drop(world.change_volume(&first.unwrap(), VolumeChange::Wipe)),
+                'U' => {
+                    world.roll_out(db(2, json!({})));
+                    second = &world.mounted() - &BTreeSet::from_iter(first);
+                }
+                _ => world.roll_out(db(1, json!({}))),
+            }
+        }
+        world.restore_masters(&backup);
+        if !world.mounted().is_disjoint(&second) || world.mounted().is_empty() {
+            bad.push((history, world.mounted().len()));
+        }
+    }
+    assert_eq!(bad, []);
 }

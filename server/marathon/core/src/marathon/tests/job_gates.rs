@@ -17,12 +17,12 @@ use crate::effect::{Deploying, Refusal, Reply};
 const JOB: &str = "/shop/migrate";
 
 impl World {
-    fn ask_jobs(&mut self, change: Request) -> Result<(), Refusal> {
+    pub(super) fn ask_jobs(&mut self, change: Request) -> Result<(), Refusal> {
         let reply = self.send_request(|request| Command::Job { request, change });
         if let Some(Reply::Refused(refusal)) = reply { Err(refusal) } else { Ok(()) }
     }
 
-    fn put_job(&mut self, mut json: Value) -> Result<(), Refusal> {
+    pub(super) fn put_job(&mut self, mut json: Value) -> Result<(), Refusal> {
         json["task"]["cmd"] = json!("work");
         let defaults = Defaults { role: Role::any(), network: None };
         let definition = Arc::new(
@@ -33,12 +33,12 @@ impl World {
         self.ask_jobs(Request::Put { definition, expected })
     }
 
-    fn runs(&self, job: &str) -> usize {
+    pub(super) fn runs(&self, job: &str) -> usize {
         self.core.state.jobs.jobs[&id(job)].runs.len()
     }
 
     /// Launches the run that waits, and ends its task.
-    fn end_run(&mut self, job: &str, state: TaskState) {
+    pub(super) fn end_run(&mut self, job: &str, state: TaskState) {
         let subscribed = Command::Subscribed { framework: "J".into(), master: String::new() };
         for command in [subscribed, Command::Offers(self.possible_offers())] {
             self.send(Command::ForJobs(Box::new(command)));

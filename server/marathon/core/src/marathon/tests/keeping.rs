@@ -39,7 +39,10 @@ impl World {
     pub(super) fn give(&mut self, uuid: &str, app: &str, replace: Option<&str>) -> Option<Reply> {
         self.change_volume(
             uuid,
-            VolumeChange::Give { app: id(app), replace: replace.map(Into::into) },
+            VolumeChange::Give {
+                to: volumes_core::Owner::App(id(app)),
+                replace: replace.map(Into::into),
+            },
         )
     }
 
@@ -100,10 +103,13 @@ fn a_wipe_starts_afresh_even_if_the_agent_is_lost_and_can_be_undone() {
     world.return_agent("S0");
     world.rest();
     let new = world.mounted().pop_first().unwrap();
-    assert_eq!(world.give(&old, "/db", None), refused(VolumeRefusal::NoVacancy(id("/db"))));
+    assert_eq!(
+        world.give(&old, "/db", None),
+        refused(VolumeRefusal::NoVacancy(volumes_core::Owner::App(id("/db"))))
+    );
     assert_eq!(
         world.give(&old, "/db", Some(&old)),
-        refused(VolumeRefusal::NotOwn(id("/db"), old.clone()))
+        refused(VolumeRefusal::NotOwn(volumes_core::Owner::App(id("/db")), old.clone()))
     );
     assert_eq!(world.give(&old, "/db", Some(&new)), Some(Reply::Done));
     assert_eq!(
@@ -182,7 +188,7 @@ fn a_volume_that_is_newer_than_a_restored_backup_is_found_and_kept() {
         (world.why_kept(&uuid), world.reserved()[0].kinds().len()),
         (Some(Reason::Found), 1)
     );
-    let change = VolumeChange::Give { app: id("/db"), replace: None };
+    let change = VolumeChange::Give { to: volumes_core::Owner::App(id("/db")), replace: None };
     let reply = world.send_request(|request| Command::Within {
         request,
         scope: [id("/db")].into_iter().collect(),

@@ -37,7 +37,7 @@ fn borrowers_stay_with_their_data_and_move_with_it() {
         assert_eq!((agents[0] != "S0", &agents[..]), (moves, &[agents[0]; 3][..]));
         let lent = world.calls.iter().rev().find_map(|call| {
             let Call::Accept { launches, .. } = call else { return None };
-            launches.iter().find_map(|it| it.loan.as_ref())
+            launches.iter().find_map(|it| it.mounted.as_ref())
         });
         assert_eq!(lent.unwrap().volumes[0].uuid(), world.held());
     }

@@ -255,12 +255,12 @@ fn resources_and_size_can_change_in_place_as_forecast() {
     };
     assert_eq!(
         [4, 5].map(|cpus| world.fit(&larger(cpus))).map(|it| (it.outlook.placed(), it.is_down)),
-        [(1, false), (0, true)]
+        [(1, false), (0, false)]
     );
     world.roll_out(larger(5));
     assert_eq!(
         (world.live_tasks().len(), world.reserved()[0].disk()),
-        (0, Scalar::from_units(100))
+        (1, Scalar::from_units(100))
     );
     world.roll_out(larger(4));
     let reserved = world.reserved().remove(0);

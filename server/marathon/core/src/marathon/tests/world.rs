@@ -227,9 +227,15 @@ impl World {
         let seed = u128::from(self.now.as_nanos()) + self.crashes as u128 * 7;
         let stored = self.records.iter().map(|(path, value)| (path.as_str(), value));
         self.core = Marathon::recover(start(self.now, seed, &self.settings), stored).unwrap();
+        if self.errands.disks.is_rehearsal {
+            self.core.rehearse(true);
+        }
         self.wakes_at = None;
         if let Some(generation) = self.errands.disks.generation {
             self.send(Command::DisksEnabled { generation });
+            if self.errands.disks.has_names {
+                self.send(Command::NamesEnabled);
+            }
         }
         self.send(Command::Tick);
         self.subscribe();

@@ -43,6 +43,7 @@ pub(super) async fn document() -> Value {
         ]
         .contains(&&**path)
             && !path.starts_with(wire::consumers::PATH)
+            && !path.starts_with(wire::offsite::PATH)
     });
     document
 }

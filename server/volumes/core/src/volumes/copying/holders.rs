@@ -64,7 +64,7 @@ impl Volumes {
 
     /// Takes a step towards the right holders. Returns whether they are as good as they get.
     pub(super) fn has_holders(&mut self, set: &VolumeSet, series: &Series) -> bool {
-        let wanted = self.inventory.protection_of(&set.app).copies as usize;
+        let wanted = self.inventory.protection_of(&set.owner).copies as usize;
         let (mut holders, mut serving, wall) = (series.holders.clone(), 0, self.wall.as_millis());
         for holder in holders.iter_mut().filter(|it| it.duty != Duty::Retired) {
             let is_failing = matches!(holder.duty, Duty::Active { failing_since: Some(at) } if wall - at.as_millis() > MAX_FAILURE_MS);
@@ -171,12 +171,13 @@ impl Volumes {
 
     /// Has all repositories of a set deleted, except the one off-site.
     pub(in crate::volumes) fn discard_snapshots(&mut self, set: &mut VolumeSet) {
-        let series = Arc::make_mut(&mut set.copies).series.take();
-        // After a restore of the masters, two sets of a line may name the same repositories.
-        let others = self.inventory.of(&set.app).filter(|it| it.label != set.label);
-        let named = Vec::from_iter(others.filter_map(|it| Some(&it.copies.series.as_ref()?.id)));
-        if let Some(series) = series.filter(|it| !named.contains(&&it.id)) {
-            series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id, None));
+        let copies = Arc::make_mut(&mut set.copies);
+        for series in [copies.series.take(), copies.inherited.take()].into_iter().flatten() {
+            // The parts of a split set name the same repositories, and after a restore of the masters so may two of a line.
+            let others = self.by_label.values().filter(|it| it.label != set.label);
+            if others.flat_map(|it| it.copies.all_series()).all(|it| it.id != series.id) {
+                series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id, None));
+            }
         }
     }
 }

@@ -25,7 +25,9 @@ impl Volumes {
     }
 
     pub(super) fn wants_lease(&self, set: &VolumeSet) -> bool {
-        set.is_held() && set.is_confirmed && self.inventory.protection_of(&set.app).restore_on_loss
+        set.is_held()
+            && set.is_confirmed
+            && self.inventory.protection_of(&set.owner).restore_on_loss
     }
 
     /// Whether the agent would refuse a launch only because it has restarted, and has not got the lease again yet.

@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_secs(1);
 impl Volumes {
     /// Has every place listed in which `set` may have snapshots.
     pub(in crate::volumes) fn doubt_snapshots(&self, set: &mut VolumeSet, is_offsite: bool) {
-        let is_offsite = is_offsite || self.inventory.protection_of(&set.app).offsite;
+        let is_offsite = is_offsite || self.inventory.protection_of(&set.owner).offsite;
         let Some(series) = &mut Arc::make_mut(&mut set.copies).series else { return };
         let offsite = (is_offsite || series.is_offsite()).then_some(Place::Offsite);
         series.unlisted =
@@ -84,7 +84,10 @@ impl Volumes {
                 Ok(listed) => adopt(&mut series, &place, listed),
                 Err(why) if place == Place::Offsite => problem = Some(why),
                 Err(why) => {
-                    tracing::warn!("could not list the snapshots of {} in {place}: {why}", set.app)
+                    tracing::warn!(
+                        "could not list the snapshots of {} in {place}: {why}",
+                        set.owner
+                    )
                 }
             }
         }

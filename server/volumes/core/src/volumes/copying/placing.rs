@@ -5,17 +5,20 @@ use std::time::Duration;
 use matching::RejectReason;
 use matching::offer::Offer;
 use matching::{Placement, Spread};
-use model::InstanceId;
+use model::{AppId, InstanceId};
 use proto::mesos::v1::offer::Operation;
 use run_spec::VersionedRunSpec;
 
 use crate::copies::{Purpose, Transfer};
-use crate::{Lifecycle, VolumeSet, Volumes, role_within};
+use crate::{Lifecycle, Owner, VolumeSet, Volumes, role_within};
 
 /// How long a transfer looks for an agent.
 const SEARCH: Duration = Duration::from_secs(15);
 /// For how long a transfer that may go anywhere passes over an agent at which one has failed.
 const DISGRACE: Duration = Duration::from_secs(15);
+
+/// A new set with the operations that make it, or why an offer will not do.
+pub(super) type Reserved = Result<(VolumeSet, Vec<Operation>), Vec<RejectReason>>;
 
 impl Volumes {
     pub(super) fn await_place(&mut self, set: &VolumeSet, transfer: &Transfer) {
@@ -25,6 +28,9 @@ impl Volumes {
         let reasons: Vec<_> =
             self.copying.case(&set.label).rejections.iter().map(|it| it.name()).collect();
         let problem = match (&transfer.host, reasons.join(", ")) {
+            (Some(host), reasons) if reasons.is_empty() && **host == *set.host => format!(
+                "its agent {host} has offered nothing; if that machine is down, try again once `ekiden volume list` shows it as lost"
+            ),
             (Some(host), reasons) if reasons.is_empty() => {
                 format!(
                     "no agent named `{host}` has offered anything; check the name, and that the agent is active"
@@ -60,47 +66,67 @@ impl Volumes {
             .transfer
             .as_ref()
             .filter(|it| it.target.is_none() && !set.copies.is_busy())?;
-        let definition = self
-            .definitions
-            .get(&transfer.app)
-            .filter(|it| role_within(it.spec.role()) == offer.role)
-            .cloned()?;
         let is_in_place =
             offer.agent == set.agent && !matches!(transfer.purpose, Purpose::Copy { .. });
         let is_candidate = match &transfer.host {
             Some(host) => *host == *offer.host,
+            // A person has just asked for this, and may have only one agent left.
+            None if matches!(transfer.purpose, Purpose::Restore { .. } | Purpose::Copy { .. }) => {
+                !is_in_place
+            }
             None => {
                 !is_in_place
                     && !self.copying.peers.has_failed_within(&offer.agent, self.now, DISGRACE)
             }
         };
-        let placement = match is_candidate
-            .then(|| self.fit_transfer(set, transfer, &definition, offer, is_in_place))?
-        {
-            Ok(placement) => placement,
-            Err(reasons) => {
-                self.copying.case(&set.label).rejections.extend(reasons);
-                return None;
+        let reserved = match &transfer.owner {
+            Owner::App(app) if is_candidate => {
+                self.reserve_for_app(set, transfer, app, offer, is_in_place)?
             }
+            Owner::Name(path) if is_candidate && offer.role == set.role => {
+                self.reserve_for_name(set, transfer, path, offer)?
+            }
+            Owner::App(_) | Owner::Name(_) => return None,
         };
-        let (app, wall) = (transfer.app.clone(), self.wall);
-        let label = self.entropy.instance_id(&app, wall);
-        let empty = VolumeSet {
-            lifecycle: Lifecycle::Incoming,
-            ..VolumeSet::new(app, label.clone(), offer, wall)
+        let (target, operations) = reserved
+            .map_err(|reasons| self.copying.case(&set.label).rejections.extend(reasons))
+            .ok()?;
+        // In this order, a failover in between leaves no set that nothing refers to.
+        let transfer = Transfer {
+            target: Some((target.label.clone(), offer.host.clone())),
+            ..transfer.clone()
         };
+        self.change_copies(set, |it| it.transfer = Some(transfer));
+        self.store(VolumeSet { lifecycle: Lifecycle::Incoming, ..target });
+        Some(operations)
+    }
+
+    fn reserve_for_app(
+        &mut self,
+        set: &VolumeSet,
+        transfer: &Transfer,
+        app: &AppId,
+        offer: &mut Offer,
+        is_in_place: bool,
+    ) -> Option<Reserved> {
+        let definition = self
+            .definitions
+            .get(app)
+            .filter(|it| role_within(it.spec.role()) == offer.role)
+            .cloned()?;
+        let placement = match self.fit_transfer(set, transfer, &definition, offer, is_in_place) {
+            Ok(placement) => placement,
+            Err(reasons) => return Some(Err(reasons)),
+        };
+        let empty = VolumeSet::new(app.into(), self.new_label(&transfer.owner), offer, self.wall);
         let (mut target, operations, _) =
             self.reserve(empty, &definition.spec, offer, &placement)?;
         if is_in_place {
             // It takes over the rest when the old set gives that back, and so keeps its address.
             (target.footprint, target.ports) = (Default::default(), set.ports.clone());
         }
-        // In this order, a failover in between leaves no set that nothing refers to.
-        let transfer = Transfer { target: Some((label, offer.host.clone())), ..transfer.clone() };
-        self.change_copies(set, |it| it.transfer = Some(transfer));
-        self.store(target);
         offer.resources = placement.left;
-        Some(operations)
+        Some(Ok((target, operations)))
     }
 
     fn fit_transfer(
@@ -125,12 +151,13 @@ impl Volumes {
                 .filter(|own| own.id == transfer.id || own.target.is_some());
             own.is_some_and(|it| !matches!(it.purpose, Purpose::Copy { .. }))
         };
-        let staying = self.inventory.of(&transfer.app).filter(|it| it.is_held() && !is_leaving(it));
+        let staying =
+            self.inventory.of(&transfer.owner).filter(|it| it.is_held() && !is_leaving(it));
         let others = self
             .copying
             .transfers
             .iter()
-            .filter(|(label, app)| **app == transfer.app && **label != set.label);
+            .filter(|(label, app)| **app == transfer.owner && **label != set.label);
         let coming = others.filter_map(|(label, _)| {
             self.by_label
                 .get(&self.by_label.get(label)?.copies.transfer.as_ref()?.target.as_ref()?.0)

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use model::AppId;
 use wire::volumes::Protection;
 
-use crate::copies::{Lease, Purpose, Reading};
+use super::convoys::Member;
+use crate::copies::{Lease, Purpose, Reading, Transfer};
 use crate::records::{self, Path};
 use crate::{
-    CopyChange, CopyRefusal, Effect, Inventory, Refusal, Restore, VolumeRefusal, VolumeSet, Volumes,
+    CopyChange, CopyRefusal, Inventory, Owner, Refusal, Restore, VolumeRefusal, VolumeSet, Volumes,
 };
 
 impl Volumes {
@@ -23,50 +24,72 @@ impl Volumes {
             return Ok(());
         }
         let spec = &self.definitions.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
-        if !spec.is_resident() && protection != Protection::default() {
+        let mut owners = self.inventory.named_in(spec);
+        owners.retain(Owner::is_name);
+        if owners.is_empty() && !spec.is_resident() && protection != Protection::default() {
             return Err(CopyRefusal::NoVolumes(app.clone()).into());
         }
-        self.store_protection(app, protection);
-        let held = Vec::from_iter(self.inventory.of(app).filter(|it| it.is_held()).cloned());
-        held.into_iter().for_each(|it| self.describe_anew(Arc::unwrap_or_clone(it)));
-        self.effects.push(Effect::Changed(app.clone()));
+        owners.extend(owners.is_empty().then(|| app.into()));
+        owners.iter().for_each(|it| self.protect_owner(it, protection));
         Ok(())
     }
 
-    /// Drops the protection of a destroyed app, unless a rollback could still bring its data back.
-    pub fn forget_app(&mut self, app: &AppId) {
-        if !self.inventory.sets.contains_key(app) {
-            self.store_protection(app, Protection::default());
+    pub(in crate::volumes) fn protect_owner(&mut self, owner: &Owner, protection: Protection) {
+        self.store_protection(owner, protection);
+        for set in Vec::from_iter(self.inventory.of(owner).filter(|it| it.is_held()).cloned()) {
+            self.copying.wake(set.label.clone());
+            self.describe_anew(Arc::unwrap_or_clone(set));
+        }
+        self.announce(owner);
+    }
+
+    /// Drops the protection of a destroyed app or a deleted name, unless its data could still come back.
+    pub fn forget_owner(&mut self, owner: &Owner) {
+        if !self.inventory.sets.contains_key(owner) {
+            self.store_protection(owner, Protection::default());
         }
     }
 
-    /// Runs before a launch. An app that holds volumes already may have been left unprotected on purpose.
-    pub(in crate::volumes) fn protect_by_default(&mut self, app: &AppId) {
-        if !self.inventory.protections.contains_key(app)
-            && !self.inventory.of(app).any(|it| it.is_held())
+    /// Runs before volumes are made. An owner that holds some already may have been left unprotected on purpose.
+    ///
+    /// A rescue needs all volumes of a task, so a further one is protected like the others.
+    pub(in crate::volumes) fn protect_by_default(&mut self, owner: &Owner) {
+        if !self.inventory.protections.contains_key(owner)
+            && self.inventory.held_by(owner).is_none()
         {
-            self.store_protection(app, self.inventory.default_protection);
+            let linked = self
+                .inventory
+                .linked_sets(owner)
+                .iter()
+                .find_map(|it| self.inventory.protections.get(&it.owner).copied());
+            self.store_protection(owner, linked.unwrap_or(self.inventory.default_protection));
         }
     }
 
-    pub(in crate::volumes) fn store_protection(&mut self, app: &AppId, protection: Protection) {
+    pub(in crate::volumes) fn store_protection(&mut self, owner: &Owner, protection: Protection) {
         if protection != Protection::default() {
-            self.persist(records::put_protection(app, &protection));
-            self.inventory.protections.insert(app.clone(), protection);
-        } else if self.inventory.protections.remove(app).is_some() {
-            self.persist(Path::Protection(app.clone()).delete());
+            self.persist(records::put_protection(owner, &protection));
+            self.inventory.protections.insert(owner.clone(), protection);
+        } else if self.inventory.protections.remove(owner).is_some() {
+            self.persist(Path::Protection(owner.clone()).delete());
         }
     }
 
     pub(in crate::volumes) fn change_copy(
         &mut self,
         set: &VolumeSet,
+        uuid: &str,
         change: CopyChange,
     ) -> Result<(), Refusal> {
         match change {
+            CopyChange::Snapshot { .. } | CopyChange::Renew { .. }
+                if self.inventory.only_reads(set) =>
+            {
+                Err(CopyRefusal::Rehearsal)?
+            }
             CopyChange::Snapshot { user } => {
                 self.inventory.check_usable(set)?;
-                self.wish(set, true, user);
+                self.wish_together(set, true, user.as_deref());
             }
             CopyChange::Renew { user } => {
                 self.inventory.check_usable(set)?;
@@ -76,7 +99,7 @@ impl Volumes {
                 let mut renewed = set.clone();
                 let copies = Arc::make_mut(&mut renewed.copies);
                 copies.former = copies.series.take();
-                self.wish(&renewed, true, user);
+                self.wish(&renewed, self.wall.as_millis(), true, user);
             }
             CopyChange::Verify => self.verify(set)?,
             CopyChange::Move { host } => {
@@ -84,18 +107,21 @@ impl Volumes {
                 if host.as_deref() == Some(&set.host) {
                     return Err(CopyRefusal::SameHost(set.host.to_string()).into());
                 }
-                self.begin_transfer(set, Purpose::Move, set.app.clone(), host);
+                self.begin_convoy(set, Purpose::Move, &self.inventory.moving_with(set)?, host);
             }
             CopyChange::Restore(restore) => self.restore_snapshot(set, restore)?,
+            CopyChange::Import(stream) => self.import(set, stream)?,
+            CopyChange::Export(stream) => self.export(set, uuid, stream)?,
             CopyChange::Cancel => {
                 match set.copies.transfer.as_ref().ok_or(CopyRefusal::NoTransfer)?.purpose {
                     Purpose::Rescue { .. } => Err(CopyRefusal::Automatic("restore_on_loss"))?,
                     Purpose::Move if self.needs_move(set) => {
                         Err(CopyRefusal::Automatic("move_on_drain"))?
                     }
-                    Purpose::Move | Purpose::Restore { .. } | Purpose::Copy { .. } => {
-                        self.abandon(set, None)
-                    }
+                    Purpose::Move
+                    | Purpose::Restore { .. }
+                    | Purpose::Copy { .. }
+                    | Purpose::Import => self.abandon(set, None),
                 }
             }
         }
@@ -117,19 +143,35 @@ impl Volumes {
 
     fn restore_snapshot(&mut self, set: &VolumeSet, restore: Restore) -> Result<(), Refusal> {
         let purpose = self.inventory.plan_restore(set, &restore)?;
-        let app = restore.app.unwrap_or_else(|| set.app.clone());
-        let spec =
-            &self.definitions.get(&app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
-        if !set.can_serve(spec) {
-            let names: Vec<_> = set.volumes.iter().map(|it| format!("`{}`", it.name)).collect();
-            return Err(VolumeRefusal::Unsuitable(app, names.join(", ")).into());
+        let owner = restore.to.clone().unwrap_or_else(|| set.owner.clone());
+        match &owner {
+            _ if self.can_take(&owner, set) => {}
+            Owner::Name(_) => Err(CopyRefusal::Several)?,
+            Owner::App(app) if !self.definitions.contains_key(app) => {
+                Err(Refusal::AppUnknown(app.clone()))?
+            }
+            Owner::App(app) => {
+                let names: Vec<_> = set.volumes.iter().map(|it| format!("`{}`", it.name)).collect();
+                Err(VolumeRefusal::Unsuitable(app.clone(), names.join(", ")))?;
+            }
         }
-        let stays = matches!(purpose, Purpose::Restore { .. }) && !self.inventory.is_lost(set);
+        let others = if let Purpose::Restore { snapshot, .. } = purpose {
+            Some(self.inventory.restored_with(set, snapshot, &restore)?)
+        } else {
+            None
+        };
+        // A copy under a name stays near too, so that it can be mounted beside the original or beside other copies.
+        let stays = (others.is_some() || owner.is_name()) && !self.inventory.is_lost(set);
         let host = restore.host.or_else(|| stays.then(|| set.host.to_string()));
         // A person's choice goes before a rescue.
-        self.abandon(set, None);
-        if let Some(set) = self.set(&set.label) {
-            self.begin_transfer(&set, purpose, app, host);
+        for label in others.iter().flatten().map(|(it, _)| &it.label).chain([&set.label]) {
+            self.set(label).iter().for_each(|it| self.abandon(it, None));
+        }
+        if let Some(others) = others {
+            self.begin_convoy(set, purpose, &others, host);
+        } else {
+            let transfer = Transfer { owner, ..self.new_transfer(set, purpose, host) };
+            self.begin_transfer(set, transfer);
         }
         Ok(())
     }
@@ -157,8 +199,8 @@ impl Inventory {
         {
             return Err(CopyRefusal::Busy);
         }
-        match &restore.app {
-            Some(app) if *app != set.app || !set.is_held() => Ok(Purpose::Copy { snapshot }),
+        match &restore.to {
+            Some(to) if *to != set.owner || !set.is_held() => Ok(Purpose::Copy { snapshot }),
             None if !set.is_held() => Err(CopyRefusal::NeedsApp),
             _ if self.is_lost(set) && set.copies.lease != Lease::On && !restore.machine_is_off => {
                 Err(CopyRefusal::MayBeRunning(set.host.to_string()))
@@ -169,8 +211,48 @@ impl Inventory {
         }
     }
 
+    /// The linked volumes that go along with a move of `set`.
+    pub(super) fn moving_with(&self, set: &VolumeSet) -> Result<Vec<Member>, CopyRefusal> {
+        let member = |it: Arc<VolumeSet>| match self.check_usable(&it) {
+            Ok(()) => Ok((it, Purpose::Move)),
+            Err(refusal) => Err(CopyRefusal::Linked(it.owner.clone(), refusal.into())),
+        };
+        self.neighbours(set).into_iter().map(member).collect()
+    }
+
+    /// The linked volumes that a restore of `set` to `snapshot` concerns.
+    fn restored_with(
+        &self,
+        set: &VolumeSet,
+        snapshot: i64,
+        restore: &Restore,
+    ) -> Result<Vec<Member>, CopyRefusal> {
+        let (is_lost, leaves) =
+            (self.is_lost(set), restore.host.as_ref().is_some_and(|it| **it != *set.host));
+        let mut members = Vec::new();
+        for other in self.neighbours(set) {
+            let same = other.copies.snapshot(Some(snapshot)).map(|_| snapshot);
+            let wanted = Restore {
+                snapshot: same.filter(|_| restore.together || restore.snapshot.is_some()),
+                to: None,
+                ..restore.clone()
+            };
+            let purpose = match self.plan_restore(&other, &wanted) {
+                // It stays behind, and its users wait until a person decides.
+                Err(CopyRefusal::NoSnapshots) if is_lost => continue,
+                planned if is_lost || (restore.together && same.is_some()) => planned,
+                _ if leaves => self.check_usable(&other).map(|()| Purpose::Move),
+                _ => continue,
+            };
+            let purpose =
+                purpose.map_err(|it| CopyRefusal::Linked(other.owner.clone(), it.into()))?;
+            members.push((other, purpose));
+        }
+        Ok(members)
+    }
+
     /// Checks that the agent of a set can be asked to read it.
-    fn check_usable(&self, set: &VolumeSet) -> Result<(), CopyRefusal> {
+    pub(super) fn check_usable(&self, set: &VolumeSet) -> Result<(), CopyRefusal> {
         match &set.copies.transfer {
             _ if !set.is_held() => Err(CopyRefusal::NotHeld),
             _ if !set.is_confirmed => Err(CopyRefusal::NotMade),

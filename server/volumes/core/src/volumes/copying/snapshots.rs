@@ -1,11 +1,13 @@
 //! Takes the snapshots of a set, by its app's schedule or by hand, and thins out the old ones.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::copying::{Order, Outcome, Place, Stored, Tags};
 use wire::volumes::Activity;
 
 use crate::copies::{Duty, Reading, Series, Taken, Wish, thinning};
+use crate::volumes::Timer;
 use crate::{VolumeSet, Volumes};
 
 /// The longest wait after a scheduled snapshot has failed.
@@ -13,23 +15,51 @@ const RETRY: Duration = Duration::from_secs(300);
 /// Pruning reads the whole index, so frequent schedules do it only for so many snapshots at a time.
 const PRUNED_TOGETHER: u32 = 8;
 const FREQUENT_SECONDS: u32 = 1_800;
+/// How often a snapshot looks whether one of a linked volume has ended without a job.
+const TURN_POLL: Duration = Duration::from_secs(5);
 
 impl Volumes {
     pub(super) fn begin_due_snapshot(&mut self, set: &VolumeSet) {
-        let is_usable = set.is_held() && set.is_confirmed && !self.inventory.is_lost(set);
+        let is_usable = set.is_held()
+            && set.is_confirmed
+            && !self.inventory.is_lost(set)
+            && !self.inventory.only_reads(set);
         if let Some(queued) = set.copies.series.as_ref().and_then(|it| it.queued.as_ref()) {
-            return self.wish(set, true, queued.user.clone());
+            return self.wish(set, queued.id, true, queued.user.clone());
         }
         let Some(wait) = self.next_snapshot_after(set).filter(|_| is_usable) else { return };
         let last = set.copies.series.as_ref().map(|it| it.last_id);
-        if last.is_none_or(|it| self.has_waited(&set.label, it, wait)) {
-            self.wish(set, false, None);
+        if last.is_none_or(|it| self.has_waited(&set.label, it, wait))
+            && self.in_step_with(set).iter().all(|it| !it.copies.is_busy())
+        {
+            self.wish_together(set, false, None);
         }
+    }
+
+    /// The linked volumes with the same schedule. A database may have its log on one and its tables on another, so their
+    /// snapshots have to show the same moment.
+    fn in_step_with(&self, set: &VolumeSet) -> Vec<Arc<VolumeSet>> {
+        let every = |it: &VolumeSet| self.inventory.protection_of(&it.owner).every_seconds;
+        let mut all = self.inventory.neighbours(set);
+        all.retain(|it| {
+            every(it) == every(set)
+                && self.inventory.check_usable(it).is_ok()
+                && !self.inventory.only_reads(it)
+        });
+        all
+    }
+
+    pub(super) fn wish_together(&mut self, set: &VolumeSet, is_manual: bool, user: Option<&str>) {
+        let others = self.in_step_with(set);
+        let all = || others.iter().map(|it| &**it).chain([set]);
+        let earliest = all().flat_map(|it| &it.copies.series).map(|it| it.last_id + 1);
+        let id = earliest.fold(self.wall.as_millis(), i64::max);
+        all().for_each(|it| self.wish(it, id, is_manual, user.map(str::to_owned)));
     }
 
     /// How long after the last attempt another is due, if ever.
     fn next_snapshot_after(&self, set: &VolumeSet) -> Option<Duration> {
-        let every = self.inventory.protection_of(&set.app).every_seconds;
+        let every = self.inventory.protection_of(&set.owner).every_seconds;
         let every = every.map(|it| Duration::from_secs(it.into()));
         let Some(series) = &set.copies.series else { return every };
         let is_exposed = set.copies.snapshot(None).is_some_and(|it| !set.is_elsewhere(it));
@@ -45,7 +75,7 @@ impl Volumes {
         }
     }
 
-    pub(super) fn wish(&mut self, set: &VolumeSet, is_manual: bool, user: Option<String>) {
+    pub(super) fn wish(&mut self, set: &VolumeSet, id: i64, is_manual: bool, user: Option<String>) {
         let (wall, known) = (self.wall, set.copies.series.clone());
         let mut series = known.unwrap_or_else(|| Series {
             id: self.entropy.random_uuid(),
@@ -53,8 +83,7 @@ impl Volumes {
             ..Series::default()
         });
         let after_run = self.inventory.attachment(set).is_none().then_some(set.incarnation);
-        let wish =
-            Wish { id: wall.as_millis().max(series.last_id + 1), is_manual, user, after_run };
+        let wish = Wish { id: id.max(series.last_id + 1), is_manual, user, after_run };
         if series.wanted.is_some() || series.reading.is_some() {
             // The snapshot under way may lack what was written just before this request.
             series.queued = Some(wish);
@@ -92,6 +121,11 @@ impl Volumes {
             });
         }
         match &series.wanted {
+            _ if self.inventory.only_reads(set) && series.reading.is_none() => {
+                self.change_series(set, |it| {
+                    (it.wanted, it.queued, it.is_pruning) = Default::default()
+                });
+            }
             _ if series.is_pruning => self.prune(set, series),
             Some(wish) => self.take(set, series, wish),
             None => self.check(set, series),
@@ -101,17 +135,28 @@ impl Volumes {
     /// Where new snapshots go.
     fn places(&self, set: &VolumeSet, series: &Series) -> Vec<Place> {
         let active = series.holders.iter().filter(|it| matches!(it.duty, Duty::Active { .. }));
-        let offsite = self.inventory.protection_of(&set.app).offsite.then_some(Place::Offsite);
+        let offsite = self.inventory.protection_of(&set.owner).offsite.then_some(Place::Offsite);
         active.filter_map(|it| it.place.clone()).chain(offsite).collect()
     }
 
     fn take(&mut self, set: &VolumeSet, series: &Series, wish: &Wish) {
         let id = format!("{}/take-{}", series.id, wish.id);
         let has_begun = self.copying.talks.status(&set.agent, &id).is_some();
-        if !has_begun && !self.has_holders(set, series) {
+        // Linked volumes take turns, the oldest wish first: the end of one pause would end the other too.
+        let (others, turn) = (self.inventory.neighbours(set), (wish.id, &set.label));
+        let wished = |it: &VolumeSet| {
+            it.copies
+                .series
+                .as_ref()
+                .map(|it| [&it.wanted, &it.queued].map(|it| Some(it.as_ref()?.id)))
+                .unwrap_or_default()
+        };
+        let is_first = |it: &Arc<VolumeSet>| wished(it)[0].is_some_and(|id| (id, &it.label) < turn);
+        if !has_begun && (!self.has_holders(set, series) || others.iter().any(is_first)) {
+            self.timers.arm_by(self.now + TURN_POLL, Timer::Copies(set.label.clone()));
             return;
         }
-        let (protection, to) = (self.inventory.protection_of(&set.app), self.places(set, series));
+        let (protection, to) = (self.inventory.protection_of(&set.owner), self.places(set, series));
         let (max_pause_seconds, next_in_seconds) =
             (protection.max_pause_seconds, protection.every_seconds.unwrap_or(0));
         let result = if to.is_empty() {
@@ -119,12 +164,20 @@ impl Volumes {
                 .to_owned())
         } else {
             let tags = Tags {
-                app: set.app.to_string(),
+                app: set.owner.to_string(),
                 generation: set.descent.generation,
                 is_manual: wish.is_manual,
             };
-            let order =
-                Order::Take { to, snapshot: wish.id, max_pause_seconds, next_in_seconds, tags };
+            let with = others.iter().filter(|it| wished(it).contains(&Some(wish.id)));
+            let with = with.flat_map(|it| &it.volumes).map(|it| it.id.clone()).collect();
+            let order = Order::Take {
+                to,
+                snapshot: wish.id,
+                max_pause_seconds,
+                next_in_seconds,
+                tags,
+                with,
+            };
             let job = super::job(id, &series.id, Some(set), order);
             let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else {
                 return;
@@ -160,7 +213,7 @@ impl Volumes {
         mut taken: Taken,
         copies: Vec<(Place, Result<Stored, String>)>,
     ) -> Option<String> {
-        let (protection, mut problems) = (self.inventory.protection_of(&set.app), Vec::new());
+        let (protection, mut problems) = (self.inventory.protection_of(&set.owner), Vec::new());
         let holders = copies.iter().filter(|(place, _)| *place != Place::Offsite).count();
         if holders < protection.copies as usize {
             problems.push(format!("{} copies are wanted, but only {holders} other agents can hold one; add agents, or lower `copies`", protection.copies));

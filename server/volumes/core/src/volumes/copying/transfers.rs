@@ -8,7 +8,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::AppId;
 use model::copying::{Order, Outcome};
 use wire::volumes::{Activity, Reason};
 
@@ -21,23 +20,33 @@ pub(super) const RETRY: Duration = Duration::from_secs(10);
 impl Volumes {
     /// Begins the move or the restore that the app's protection calls for. Returns whether it has.
     pub(super) fn begin_due_transfer(&mut self, set: &VolumeSet) -> bool {
-        let snapshot = self
-            .inventory
-            .restorable(set, None)
-            .map(|it| it.wish.id)
-            .filter(|it| self.needs_rescue(set) && self.may_rescue(set, *it));
-        let purpose = match snapshot {
-            Some(snapshot) => Purpose::Rescue { snapshot },
+        let purpose = match self.due_rescue(set) {
+            Some(rescue) => rescue,
             // One at a time, so that a replicated database keeps its quorum.
-            None if self.needs_move(set) && !self.copying.is_awaited_by(&set.app) => Purpose::Move,
+            None if self.needs_move(set) && !self.copying.is_awaited_by(&set.owner) => {
+                Purpose::Move
+            }
             None => return false,
         };
         let failed_at = set.copies.problems.get(&purpose.activity()).map(|(at, _)| at.as_millis());
         let is_due = failed_at.is_none_or(|at| self.has_waited(&set.label, at, RETRY));
-        if is_due {
-            self.begin_transfer(set, purpose, set.app.clone(), None);
-        }
-        is_due
+        let others = if purpose == Purpose::Move {
+            self.inventory.moving_with(set).ok()
+        } else {
+            let idle = self
+                .inventory
+                .neighbours(set)
+                .into_iter()
+                .filter(|it| it.copies.transfer.is_none() && it.doubt().is_none());
+            Some(idle.filter_map(|it| self.due_rescue(&it).map(|purpose| (it, purpose))).collect())
+        };
+        others.filter(|_| is_due).inspect(|it| self.begin_convoy(set, purpose, it, None)).is_some()
+    }
+
+    fn due_rescue(&self, set: &VolumeSet) -> Option<Purpose> {
+        let snapshot = self.inventory.restorable(set, None)?.wish.id;
+        (self.needs_rescue(set) && self.may_rescue(set, snapshot))
+            .then_some(Purpose::Rescue { snapshot })
     }
 
     pub(super) fn is_in_the_way(&self, set: &VolumeSet) -> bool {
@@ -47,7 +56,7 @@ impl Volumes {
     }
 
     pub(super) fn needs_move(&self, set: &VolumeSet) -> bool {
-        self.inventory.protection_of(&set.app).move_on_drain
+        self.inventory.protection_of(&set.owner).move_on_drain
             && set.is_confirmed
             && self.is_in_the_way(set)
     }
@@ -63,7 +72,7 @@ impl Volumes {
     /// Whether the machine has been waited for long enough, and `snapshot` lacks few enough writes.
     fn may_rescue(&self, set: &VolumeSet, snapshot: i64) -> bool {
         let (protection, silence) =
-            (self.inventory.protection_of(&set.app), self.silence_of(&set.agent));
+            (self.inventory.protection_of(&set.owner), self.silence_of(&set.agent));
         let age = Duration::from_millis(self.wall.as_millis().abs_diff(snapshot));
         let seconds = |it: u32| Duration::from_secs(it.into());
         protection.restore_after_seconds.is_none_or(|it| silence >= seconds(it))
@@ -72,28 +81,44 @@ impl Volumes {
                 .is_none_or(|it| age.saturating_sub(silence) <= seconds(it))
     }
 
-    pub(super) fn begin_transfer(
+    /// A transfer for the set's own owner.
+    pub(super) fn new_transfer(
         &mut self,
         set: &VolumeSet,
         purpose: Purpose,
-        app: AppId,
         host: Option<String>,
-    ) {
-        tracing::info!(
-            "transferring the volumes of {} on {} to {app}: {purpose:?}",
-            set.instance,
-            set.host
-        );
+    ) -> Transfer {
         let taken = purpose.snapshot().and_then(|id| set.copies.snapshot(Some(id)));
         let from = taken.map(|it| it.copies.clone()).unwrap_or_default();
         let (id, since, phase) = (self.entropy.random_uuid(), self.wall, purpose.first_phase());
-        let transfer = Transfer { id, since, purpose, app, host, target: None, phase, from };
+        Transfer {
+            id,
+            since,
+            purpose,
+            owner: set.owner.clone(),
+            convoy: Vec::new(),
+            host,
+            target: None,
+            phase,
+            from,
+        }
+    }
+
+    pub(super) fn begin_transfer(&mut self, set: &VolumeSet, transfer: Transfer) {
+        tracing::info!(
+            "transferring the volumes of {} on {} to {}: {:?}",
+            set.instance,
+            set.host,
+            transfer.owner,
+            transfer.purpose
+        );
         self.change_copies(set, |it| it.transfer = Some(transfer));
     }
 
     pub(super) fn advance_transfer(&mut self, set: &VolumeSet, transfer: &Transfer) {
         let target = transfer.target.as_ref().map(|(label, _)| self.set(label));
         match target {
+            Some(Some(target)) if target.label == set.label => self.fill_unused(set, transfer),
             Some(Some(target))
                 if matches!(target.lifecycle, Lifecycle::Held | Lifecycle::Kept { .. }) =>
             {
@@ -101,6 +126,7 @@ impl Volumes {
             }
             _ if self.is_pointless(set, transfer) => self.abandon(set, None),
             None => self.await_place(set, transfer),
+            Some(Some(_)) if self.is_ahead(transfer) => {}
             Some(Some(target)) if target.lifecycle == Lifecycle::Incoming => {
                 match self.work(set, transfer, &target) {
                     None => {}
@@ -114,12 +140,20 @@ impl Volumes {
     }
 
     fn is_pointless(&self, set: &VolumeSet, transfer: &Transfer) -> bool {
-        let has_app = self.definitions.get(&transfer.app).is_some_and(|it| set.can_serve(&it.spec));
-        !has_app
+        !self.can_take(&transfer.owner, set)
+            || self.leaves_any_behind(transfer)
             || match transfer.purpose {
-                Purpose::Move | Purpose::Restore { .. } => !set.is_held(),
-                Purpose::Rescue { .. } => !self.needs_rescue(set),
-                Purpose::Copy { .. } => set.copies.series.is_none(),
+                // The commit of a companion changes what the users wait for.
+                Purpose::Rescue { .. }
+                    if transfer.phase != Phase::Ready || self.is_ahead(transfer) =>
+                {
+                    !self.needs_rescue(set)
+                }
+                Purpose::Move
+                | Purpose::Restore { .. }
+                | Purpose::Rescue { .. }
+                | Purpose::Import => !set.is_held(),
+                Purpose::Copy { snapshot } => set.copies.snapshot(Some(snapshot)).is_none(),
             }
     }
 
@@ -141,6 +175,8 @@ impl Volumes {
             Phase::Send => (set, send(false)?),
             Phase::SendRest => (set, send(true)?),
             Phase::Fetch => (target, Order::Fill { from, is_final: false }),
+            Phase::Ready => return Some(Ok(Outcome::Done)),
+            Phase::Fill if transfer.purpose == Purpose::Import => (target, Order::Import),
             Phase::Fill => (target, Order::Fill { from, is_final: true }),
             Phase::Stop if self.has_surely_ended(set, transfer.purpose) => {
                 return Some(Ok(Outcome::Done));
@@ -152,7 +188,8 @@ impl Volumes {
             }
             Phase::Stop => (set, Order::AwaitIdle),
         };
-        let series = set.copies.series.as_ref().filter(|_| transfer.purpose != Purpose::Move);
+        let series =
+            transfer.purpose.snapshot().and_then(|id| set.copies.find(Some(id))).map(|(it, _)| it);
         let id = format!("{}/{:?}", transfer.id, transfer.phase);
         let job = super::job(id.clone(), series.map_or(&transfer.id, |it| &it.id), Some(of), order);
         let result = self.pursue(&set.label, (&of.agent, &of.host), job);
@@ -176,14 +213,14 @@ impl Volumes {
             // The agent may not even know the volumes any more.
             Purpose::Restore { .. } if set.disk.fault.is_some() && !self.has_task(set) => true,
             Purpose::Restore { .. } | Purpose::Rescue { .. } => has_expired,
-            Purpose::Move | Purpose::Copy { .. } => false,
+            Purpose::Move | Purpose::Copy { .. } | Purpose::Import => false,
         }
     }
 
     /// Kills the task of a set, and returns whether its end has to be awaited.
     fn stop_users(&mut self, set: &VolumeSet) -> bool {
         // The agent says when these have ended.
-        self.evict_borrowers(set);
+        self.evict_users(set);
         let is_live =
             self.inventory.attachment(set).is_some_and(|it| it.has_task() && !it.is_unreachable());
         self.effects.extend(is_live.then(|| Effect::Stop(set.instance.clone())));
@@ -207,7 +244,10 @@ impl Volumes {
                     .collect();
             }
         }
-        let Some(phase) = transfer.purpose.phase_after(transfer.phase) else {
+        self.companions(&transfer).iter().for_each(|(it, _)| self.copying.wake(it.label.clone()));
+        let last =
+            (!transfer.convoy.is_empty() && transfer.phase != Phase::Ready).then_some(Phase::Ready);
+        let Some(phase) = transfer.purpose.phase_after(transfer.phase).or(last) else {
             self.hand_over(set, &transfer, target);
             return self.retire(set, &transfer);
         };
@@ -222,6 +262,9 @@ impl Volumes {
             target.host,
             set.instance
         );
+        if !matches!(transfer.purpose, Purpose::Copy { .. }) {
+            self.evict_users(set);
+        }
         let held = VolumeSet {
             lifecycle: Lifecycle::Held,
             is_confirmed: true,
@@ -229,10 +272,7 @@ impl Volumes {
             ..target.clone()
         };
         if matches!(transfer.purpose, Purpose::Copy { .. }) {
-            let has_vacancy = self
-                .definitions
-                .get(&transfer.app)
-                .is_some_and(|it| self.inventory.has_vacancy(&it.spec));
+            let has_vacancy = self.has_vacancy(&transfer.owner);
             return if has_vacancy { self.store(held) } else { self.keep(&held, Reason::Restored) };
         }
         let series = set.copies.series.clone().map(|it| Series {
@@ -240,7 +280,11 @@ impl Volumes {
             complete_up_to: None,
             ..it
         });
-        let copies = Arc::new(Copies { series, ..Copies::default() });
+        let copies = Arc::new(Copies {
+            series,
+            inherited: set.copies.inherited.clone(),
+            ..Copies::default()
+        });
         let suspended = self.inventory.attachment(set).is_none().then_some(set);
         let VolumeSet { turn, was_running, .. } = *suspended.unwrap_or(&held);
         let (descent, created_at) = (self.successor_of(set), set.created_at);
@@ -253,7 +297,10 @@ impl Volumes {
             Purpose::Copy { .. } => {
                 return self.conclude(set, Activity::Restore, None, |it| it.transfer = None);
             }
+            // Its machine belongs to the cluster from which this one was restored. If the disk turns up, it describes itself.
+            Purpose::Restore { .. } if set.copies.is_away => return self.forget(&set.label),
             Purpose::Move => Reason::Moved,
+            Purpose::Import => Reason::Replaced,
             Purpose::Restore { .. }
                 if !self.inventory.is_lost(set) && !self.is_fenced(&set.agent) =>
             {
@@ -273,12 +320,28 @@ impl Volumes {
     /// Ends a transfer that has not been committed. Its volumes have never been used, so they go at once.
     pub(super) fn abandon(&mut self, set: &VolumeSet, problem: Option<String>) {
         let Some(transfer) = &set.copies.transfer else { return };
-        if let Some(target) = transfer.target.as_ref().and_then(|(label, _)| self.set(label)) {
-            self.delete(&target);
+        for (other, its) in self.companions(transfer) {
+            self.abandon_one(
+                &other,
+                &its,
+                problem.as_ref().map(|it| format!("{}: {it}", set.owner)),
+            );
         }
-        self.conclude(set, transfer.purpose.activity(), problem, |it| it.transfer = None);
+        self.abandon_one(set, transfer, problem);
+    }
+
+    fn abandon_one(&mut self, set: &VolumeSet, transfer: &Transfer, problem: Option<String>) {
+        let mut set = set.clone();
+        match transfer.target.as_ref().and_then(|(label, _)| self.set(label)) {
+            // The agent may have filled it in this moment.
+            Some(target) if target.label == set.label => set.incarnation += 1,
+            Some(target) if target.is_described() => return,
+            Some(target) => self.delete(&target),
+            None => {}
+        }
+        self.conclude(&set, transfer.purpose.activity(), problem, |it| it.transfer = None);
         // Offers have been declined while the instance was halted, or while its app awaited the data.
         self.survey();
-        self.effects.push(Effect::Changed(set.app.clone()));
+        self.announce(&set.owner);
     }
 }

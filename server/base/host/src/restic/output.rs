@@ -11,9 +11,13 @@ use tokio::time::{Instant, timeout_at};
 const RETRYING: Duration = Duration::from_secs(15);
 
 /// Takes a line of output, and returns whether that shows progress.
-pub(super) type Reader<'a> = &'a mut (dyn FnMut(&str) -> bool + Send);
+pub type Reader<'a> = &'a mut (dyn FnMut(&str) -> bool + Send);
 
-pub(super) async fn follow(
+/// Passes each line to `read`.
+///
+/// # Errors
+/// If none shows progress for `patience`.
+pub async fn follow(
     output: impl AsyncRead + Unpin,
     patience: Duration,
     read: Reader<'_>,
@@ -33,8 +37,9 @@ pub(super) async fn follow(
 
 /// The line that says best what went wrong: the first about a file, or else the fatal one, or else the last.
 ///
-/// Fails, with restic's reason, once a request has been repeated for too long.
-pub(super) async fn complaint(errors: impl AsyncRead + Unpin) -> Result<String> {
+/// # Errors
+/// With restic's reason, once a request has been repeated for too long.
+pub async fn complaint(errors: impl AsyncRead + Unpin) -> Result<String> {
     let (mut lines, mut best, mut is_settled) =
         (BufReader::new(errors).split(b'\n'), String::new(), false);
     let mut failing = BTreeMap::new();

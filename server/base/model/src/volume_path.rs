@@ -1,0 +1,89 @@
+//! The name of a volume that belongs to a group, such as `/shop/data`.
+
+use std::fmt;
+use std::sync::Arc;
+
+use crate::PathId;
+
+/// With two `#` and a uuid, a path makes a file name.
+const MAX_BYTES: usize = 255 - 2 - 36;
+
+/// A group and a name. Volumes do not share their names with apps, and may be spelt as in a compose file.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct VolumePath {
+    group: PathId,
+    name: Arc<str>,
+}
+
+/// Why a text is not a [`VolumePath`].
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{text:?} cannot name a volume: {rule}")]
+pub struct InvalidVolumePath {
+    text: String,
+    rule: &'static str,
+}
+
+impl VolumePath {
+    /// # Errors
+    /// If `name` could not be part of a file name.
+    pub fn new(group: PathId, name: &str) -> Result<Self, InvalidVolumePath> {
+        let rule = if matches!(name, "" | "." | "..") || name.trim() != name {
+            "the name must not be empty, `.` or `..`, nor begin or end with a space"
+        } else if name.contains(|c: char| c.is_control() || "/#:\\".contains(c)) {
+            "the name must not contain `/`, `#`, `:`, `\\` or a control character"
+        } else if group.as_str().len() + name.len() > MAX_BYTES {
+            "group and name together may have 217 bytes"
+        } else {
+            return Ok(Self { group, name: name.into() });
+        };
+        Err(InvalidVolumePath { text: name.chars().take(MAX_BYTES).collect(), rule })
+    }
+
+    /// # Errors
+    /// Unless `text` is the absolute id of a group, and a name.
+    pub fn parse(text: &str) -> Result<Self, InvalidVolumePath> {
+        let parts = text.rsplit_once('/').filter(|_| text.starts_with('/'));
+        match parts
+            .and_then(|(group, name)| Some((PathId::parse(&format!("{group}/")).ok()?, name)))
+        {
+            Some((group, name)) => Self::new(group, name),
+            None => Err(InvalidVolumePath {
+                text: text.chars().take(MAX_BYTES).collect(),
+                rule: "write the id of a group and a name, such as `/shop/data`",
+            }),
+        }
+    }
+
+    /// The group whose apps, pods and jobs may mount the volume.
+    pub const fn group(&self) -> &PathId {
+        &self.group
+    }
+
+    /// What they call it.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+}
+
+impl fmt::Display for VolumePath {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.group.as_str().trim_end_matches('/'), self.name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_is_shown_as_it_was_written_or_refused() {
+        for text in ["/data", "/shop/DB_data", "/a/b/folder.我的 文件"] {
+            assert_eq!(VolumePath::parse(text).unwrap().to_string(), text);
+        }
+        for text in
+            ["data", "/", "/shop/", "/shop/..", "/Shop/a", "/a#b", "/a\n", &format!("/{:0217}", 0)]
+        {
+            assert!(VolumePath::parse(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Mounts of volumes that a definition only names.
+
+use model::docker::{HOLDER_IMAGE, VOLUME_PREFIX};
+use model::{AppId, PathId, VolumePath};
+
+use crate::{Body, Disk, Persistent, RunSpec, Storage, Volume};
+
+/// A volume of the definition's own group.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Mount {
+    pub name: String,
+    /// The last part of the id of the app that has the volume, if it is written `volume:APP/NAME`.
+    pub app: Option<String>,
+    /// With this, the volume is created if it does not exist, and grows if it is smaller.
+    pub demand: Option<Persistent>,
+}
+
+impl Mount {
+    pub(crate) fn host_path(&self) -> String {
+        let app = self.app.as_ref().map(|it| format!("{it}/")).unwrap_or_default();
+        format!("{VOLUME_PREFIX}{app}{}", self.name)
+    }
+
+    /// The volume of the group that it names in a definition of `user`.
+    pub fn path(&self, user: &AppId) -> Option<VolumePath> {
+        VolumePath::new(user.parent()?, &self.name).ok()
+    }
+
+    /// The app that it names in a definition of `user`.
+    pub fn app(&self, user: &AppId) -> Option<AppId> {
+        PathId::resolve(self.app.as_ref()?, &user.parent()?).ok()
+    }
+}
+
+impl RunSpec {
+    /// The volumes that it mounts by name.
+    pub fn mounts(&self) -> impl Iterator<Item = &Mount> + Clone {
+        self.volumes().filter_map(|it| {
+            if let Storage::Named(mount) = &it.storage { Some(mount) } else { None }
+        })
+    }
+
+    /// Whether it runs where the volumes are that it names.
+    pub fn has_mounts(&self) -> bool {
+        self.mounts().next().is_some()
+    }
+
+    /// Whether it mounts the volume `name` of its group.
+    pub fn mounts_by_name(&self, name: &str) -> bool {
+        self.mounts().any(|it| it.app.is_none() && it.name == name)
+    }
+
+    /// Whether it needs the format [`model::formats::NAMES`].
+    pub fn needs_names(&self) -> bool {
+        self.mounts().any(|it| it.app.is_none() || self.is_pod())
+    }
+
+    /// Compat: before 0.25.0, a compose file could become an app that did nothing but have volumes.
+    pub fn is_volume_holder(&self) -> bool {
+        self.has_docker_defaults()
+            && !self.is_pod()
+            && self.workload().image().is_some_and(|it| it.image == HOLDER_IMAGE)
+    }
+
+    /// Compat: before 0.25.0, one app of a compose project had its volumes. Returns such a definition with mounts in
+    /// their place, and `None` for any other.
+    pub fn with_named_volumes(&self) -> Option<Self> {
+        let group = self.id().parent().filter(|it| !it.is_root())?;
+        let is_from_compose = self.is_resident()
+            && self.has_docker_defaults()
+            && self.instances() <= 1
+            && (self.is_volume_holder()
+                || self.workloads().iter().all(|it| it.kill_grace_period.is_some()))
+            && self.persistent_volumes().all(|(name, it)| {
+                it.disk == Disk::Root && VolumePath::new(group.clone(), name).is_ok()
+            });
+        let mut converted = is_from_compose.then(|| self.clone())?;
+        let volumes = converted.volumes_of_app()?;
+        volumes.retain(|it| !matches!(it.storage, Storage::Persistent(_)));
+        for (name, demand) in self.persistent_volumes() {
+            let mount = Mount { name: name.to_owned(), app: None, demand: Some(demand.clone()) };
+            for alias in
+                volumes.iter_mut().filter(|it| it.storage == Storage::Host(name.to_owned()))
+            {
+                alias.storage = Storage::Named(mount.clone());
+            }
+        }
+        Some(converted)
+    }
+
+    /// The same app with other volumes in place of those that it names; `None` for a pod.
+    pub fn with_mounts(mut self, replace: impl Fn(&Mount) -> Mount) -> Option<Self> {
+        for volume in self.volumes_of_app()? {
+            if let Storage::Named(mount) = &mut volume.storage {
+                *mount = replace(mount);
+            }
+        }
+        Some(self)
+    }
+
+    fn volumes_of_app(&mut self) -> Option<&mut Vec<Volume>> {
+        let Body::App { workload, .. } = &mut self.body else { return None };
+        Some(&mut workload.container.as_mut()?.volumes)
+    }
+}

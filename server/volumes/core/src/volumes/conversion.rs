@@ -1,0 +1,162 @@
+//! Turns the volumes of an instance into named ones, in place. Compose projects from before 0.25.0 need that.
+//!
+//! **Invariant:** a failover may come between any two writes. The alias is written first and the set's own record last,
+//! and the labels of the parts follow from that of the whole, so the next leader repeats the same steps.
+
+use std::sync::Arc;
+
+use model::copying::Stamp;
+use model::{AppId, InstanceId, VolumePath};
+use wire::volumes::Reason;
+
+use crate::copies::{Copies, Series};
+use crate::records::{self, Path};
+use crate::set::PART;
+use crate::{Disk, Effect, Owner, VolumeSet, Volumes};
+
+impl Volumes {
+    /// Every master knows [`model::formats::NAMES`].
+    pub fn enable_names(&mut self) {
+        self.has_names = true;
+        self.announce_convertible();
+    }
+
+    pub(super) fn announce_convertible(&mut self) {
+        let apps = self.definitions.keys().filter(|it| self.is_convertible(it)).cloned();
+        self.effects.extend(Vec::from_iter(apps.map(Effect::Changed)));
+    }
+
+    pub(super) fn is_convertible(&self, app: &AppId) -> bool {
+        self.has_names
+            && self.definitions.get(app).is_some_and(|it| it.spec.with_named_volumes().is_some())
+    }
+
+    pub(super) fn store_alias(&mut self, app: &AppId) {
+        if self.inventory.aliases.insert(app.clone()).is_none() {
+            self.persist(records::put_alias(app));
+        }
+    }
+
+    /// Gives the volumes of `app` names, if it is from a compose file and nothing is in the way.
+    pub(super) fn convert(&mut self, app: &AppId) {
+        let Some(definition) = self.definitions.get(app).filter(|it| it.spec.is_resident()) else {
+            return;
+        };
+        if definition.spec.with_named_volumes().is_none() {
+            // Another kind of app may have got the id of one that was converted.
+            if self.inventory.aliases.remove(app).is_some() {
+                self.persist(Path::Alias(app.clone()).delete());
+            }
+            return;
+        }
+        let mut paths = definition
+            .spec
+            .persistent_volumes()
+            .filter_map(|(name, _)| VolumePath::new(app.parent()?, name).ok());
+        let held = Vec::from_iter(self.inventory.of(app).filter(|it| it.is_held()).cloned());
+        let is_free = paths.all(|it| self.is_free_for(&it, held.first()));
+        drop(paths);
+        let is_calm = |it: &Arc<VolumeSet>| {
+            it.is_confirmed
+                && !it.disk.is_unheard
+                && it.copies.transfer.is_none()
+                && (it.volumes.len() == 1 || !it.copies.is_busy())
+        };
+        if self.has_names
+            && is_free
+            && held.len() <= 1
+            && held.iter().all(is_calm)
+            && !self.awaits_data(app)
+        {
+            self.store_alias(app);
+            held.iter().for_each(|it| self.split(it));
+        }
+    }
+
+    /// A copy of an app has volumes with the same names. The oldest gets them, and the others stay as they are.
+    fn is_free_for(&self, path: &VolumePath, own: Option<&Arc<VolumeSet>>) -> bool {
+        let is_rival = |it: &Arc<VolumeSet>| {
+            it.is_held()
+                && it.volume(path.name()).is_some()
+                && own.is_none_or(|own| (it.created_at, &it.label) < (own.created_at, &own.label))
+                && it.owner.app().is_some_and(|app| {
+                    app.parent().as_ref() == Some(path.group()) && self.is_convertible(app)
+                })
+        };
+        match self.inventory.held_by(path) {
+            // Masters from a backup learn from the disks that they have converted the app before.
+            Some(named) => own.is_some_and(|it| {
+                it.disk.dissent.is_some() || named.line().as_str().starts_with(it.line().as_str())
+            }),
+            None => !self.inventory.all().any(is_rival),
+        }
+    }
+
+    /// Makes each volume of an app's set a set of its own, under its name in the app's group.
+    pub(super) fn split(&mut self, whole: &VolumeSet) {
+        let protection = self.inventory.protection_of(&whole.owner);
+        for mut part in parts_of(whole).into_iter().rev() {
+            if part.label != whole.label && self.by_label.contains_key(&part.label) {
+                continue;
+            }
+            tracing::info!(
+                "a volume of {} on {} is {} from now on",
+                whole.owner,
+                whole.host,
+                part.owner
+            );
+            part.instance = self.new_label(&part.owner);
+            if part.is_held() && !self.has_vacancy(&part.owner) {
+                part.lifecycle = self.kept(Reason::Lost);
+            } else if part.is_held() {
+                self.store_protection(&part.owner, protection);
+            }
+            if whole.disk.dissent.is_some() {
+                // The disk knows more than the record, and has to be heard again under the new name.
+                part.disk =
+                    Disk { is_unheard: true, revision: Stamp::ZERO, dissent: None, ..part.disk };
+                self.store_unrevised(part);
+            } else {
+                self.store(part);
+            }
+        }
+        self.survey();
+    }
+}
+
+/// The first keeps the label of the whole.
+fn parts_of(whole: &VolumeSet) -> Vec<VolumeSet> {
+    let mut volumes = whole.volumes.clone();
+    volumes.sort_by(|a, b| a.name.cmp(&b.name));
+    let part = |(at, volume): (usize, crate::LocalVolume)| {
+        let numbered = |it: &InstanceId| {
+            if at == 0 { it.clone() } else { InstanceId::generate(format_args!("{it}{PART}{at}")) }
+        };
+        let owner = Owner::Name(VolumePath::new(whole.owner.app()?.parent()?, &volume.name).ok()?);
+        let mut part = VolumeSet {
+            label: numbered(&whole.label),
+            owner,
+            volumes: vec![volume],
+            ..whole.clone()
+        };
+        part.descent.line = whole.descent.line.as_ref().map(numbered);
+        if whole.volumes.len() > 1 {
+            let inherited = whole.copies.series.clone().map(|it| only_part(it, at));
+            part.copies = Arc::new(Copies {
+                series: None,
+                former: None,
+                inherited,
+                ..Copies::clone(&whole.copies)
+            });
+        }
+        Some(part)
+    };
+    volumes.into_iter().enumerate().map(part).collect::<Option<_>>().unwrap_or_default()
+}
+
+fn only_part(mut series: Series, at: usize) -> Series {
+    for (_, parts) in series.taken.iter_mut().flat_map(|it| &mut it.copies) {
+        *parts = Vec::from_iter(parts.get(at).cloned());
+    }
+    series
+}

@@ -1,0 +1,131 @@
+//! Follows the users of volumes, and says when a task of one may start.
+//!
+//! **Invariant:** no user starts while a transfer has halted one of its volumes, and those that run are killed then. The
+//! agent copies the rest only after every container with the volume has ended, so no write is left behind.
+
+use std::sync::Arc;
+
+use matching::Mounted;
+use model::identity::{app_of, instance_of};
+use model::{AgentId, AppId, Scalar, TaskId};
+use run_spec::RunSpec;
+
+use crate::{Effect, Presence, User, VolumeSet, Volumes};
+
+impl Volumes {
+    /// An app or a job is like this now. It may have no mounts any more.
+    pub fn note_user(&mut self, id: &AppId, user: User) {
+        let old = self.inventory.users.get(id).cloned().unwrap_or_default();
+        if *old == user {
+            return;
+        }
+        for mount in user.mounts() {
+            let is_named_there = |app: &AppId| {
+                self.definitions.get(app).is_some_and(|it| it.spec.mounts_by_name(&mount.name))
+            };
+            if let Some(app) = mount.app(id).filter(is_named_there) {
+                self.store_alias(&app);
+            }
+        }
+        let mut owners = self.inventory.used_by(id);
+        owners.extend(user.mounts().filter_map(|it| self.inventory.owner_of(id, it)));
+        let sets = owners.iter().filter_map(|it| self.inventory.held_by(it).cloned());
+        let sets = Vec::from_iter(sets.map(|it| (self.has_task(&it), it)));
+        let is_new_wait =
+            user.waiting > old.waiting || (user.waiting > 0 && user.definition != old.definition);
+        let has_lost_task = user.tasks.len() < old.tasks.len();
+        self.index_user(id, &old, user);
+        self.creation.due.extend(owners.iter().filter_map(|it| it.path().cloned()));
+        for (had_task, set) in sets {
+            self.copying.wake(set.label.clone());
+            if is_new_wait {
+                self.inspect(&set.agent, Some(&set.label));
+            }
+            if has_lost_task && self.inventory.is_awaited(&set) {
+                self.effects.push(Effect::WantOffers);
+            }
+            if has_lost_task && set.owner.is_name() && set.footprint != [Scalar::ZERO; 3] {
+                // What was reserved for the task from before the conversion can be given back.
+                self.survey();
+            }
+            if !had_task && self.has_task(&set) {
+                self.store(VolumeSet {
+                    incarnation: set.incarnation + 1,
+                    ..VolumeSet::clone(&set)
+                });
+            }
+        }
+    }
+
+    fn index_user(&mut self, id: &AppId, old: &User, new: User) {
+        let by_name = &mut self.inventory.by_name;
+        for path in old.mounts().filter_map(|it| it.path(id)) {
+            if by_name.get_mut(&path).is_some_and(|it| it.remove(id).is_some() && it.is_empty()) {
+                by_name.remove(&path);
+            }
+        }
+        for path in new.mounts().filter_map(|it| it.path(id)) {
+            by_name.entry(path).or_default().insert(id.clone());
+        }
+        if new.mounts().next().is_some() {
+            self.inventory.users.insert(id.clone(), Arc::new(new));
+        } else {
+            self.inventory.users.remove(id);
+        }
+    }
+
+    /// A task without an instance is alive on `agent`, or no longer. Nobody knows which volumes of its group it has.
+    pub fn note_stray(&mut self, task: &TaskId, agent: Option<&AgentId>) {
+        if let Some(agent) = agent {
+            self.strays.insert(task.clone(), agent.clone());
+        } else if self.strays.remove(task).is_some_and(|it| !self.awaiting(&it).is_empty()) {
+            self.effects.push(Effect::WantOffers);
+        }
+    }
+
+    /// The volumes that `spec` names, if a task may start on them on `agent` now.
+    pub fn mounted_for(&self, spec: &RunSpec, agent: &AgentId) -> Option<Mounted> {
+        let volume = |mount| {
+            let set = self.inventory.held_by(self.inventory.owner_of(spec.id(), mount)?)?;
+            let is_usable = set.agent == *agent
+                && set.is_mountable()
+                && self.is_ready(set)
+                && !self.has_predecessor(spec, set);
+            set.volume(&mount.name).filter(|_| is_usable).cloned()
+        };
+        let volumes: Vec<_> = spec.mounts().map(volume).collect::<Option<_>>()?;
+        (!volumes.is_empty()).then(|| Mounted { agent: agent.clone(), volumes })
+    }
+
+    /// Whether a task is still ending that a new one of `spec` may be meant to replace. Two databases on one folder would
+    /// damage it.
+    fn has_predecessor(&self, spec: &RunSpec, set: &VolumeSet) -> bool {
+        let is_in_the_way = |(id, user): &(&AppId, &Arc<User>)| {
+            let alive = user.tasks_on(&set.agent).filter(|it| *it != Presence::Unreachable).count();
+            alive > 0
+                && user.definition.as_ref().is_none_or(|it| {
+                    *id == spec.id()
+                        && !user.is_job
+                        && alive >= it.spec.instances().max(spec.instances()) as usize
+                })
+        };
+        let group_of = |task| app_of(&instance_of(task)?.0)?.parent();
+        self.inventory.users_of(&set.owner).iter().any(is_in_the_way)
+            || self
+                .strays
+                .iter()
+                .any(|(task, agent)| *agent == set.agent && group_of(task) == spec.id().parent())
+    }
+
+    /// The users that wait to start on `agent`, and can start nowhere else.
+    pub fn awaiting(&self, agent: &AgentId) -> Vec<AppId> {
+        let users = self.users_on(agent).into_iter();
+        users.filter(|(_, it)| it.waiting > 0).map(|(id, _)| id).collect()
+    }
+
+    pub(super) fn evict_users(&mut self, set: &VolumeSet) {
+        let users = self.inventory.users_of(&set.owner).into_iter();
+        let there = users.filter(|(_, it)| !it.is_job && it.tasks_on(&set.agent).next().is_some());
+        self.effects.extend(there.map(|(id, _)| Effect::Evict(id.clone(), set.agent.clone())));
+    }
+}

@@ -1,0 +1,190 @@
+//! Whether tasks fit beside their volumes. Only the disk of a named volume is reserved, so this is asked before a volume
+//! goes to an agent, and before a running instance makes way for one that needs more.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use matching::offer::Offer;
+use matching::{Home, RejectReason, Spread};
+use model::{AgentId, AppId, InstanceId, OfferId, Resources};
+use run_spec::VersionedRunSpec;
+
+use crate::reservation::SET_LABEL;
+use crate::{Effect, Lifecycle, Owner, User, Volumes};
+
+/// A running instance, and what it would leave to its successor.
+#[derive(Debug, Clone)]
+pub struct Seat {
+    pub instance: InstanceId,
+    pub agent: AgentId,
+    pub resources: Resources,
+}
+
+/// Who has to fit beside a volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Need {
+    /// Every instance of every user.
+    All,
+    /// One instance of each user that needs the volume now.
+    Least,
+}
+
+type Users = BTreeMap<AppId, Arc<User>>;
+
+impl Volumes {
+    /// The users of the volumes that are on `agent`, or on their way there.
+    pub(super) fn users_on(&self, agent: &AgentId) -> Users {
+        if self.inventory.users.is_empty() {
+            return Users::new();
+        }
+        let sets = self.sets_on(agent);
+        let there = sets.iter().filter(|it| {
+            it.agent == *agent && matches!(it.lifecycle, Lifecycle::Held | Lifecycle::Incoming)
+        });
+        self.users_of_all(there.map(|it| &it.owner))
+    }
+
+    fn users_of_all<'a>(&self, owners: impl Iterator<Item = &'a Owner>) -> Users {
+        owners
+            .flat_map(|it| self.inventory.users_of(it))
+            .map(|(id, it)| (id.clone(), Arc::clone(it)))
+            .collect()
+    }
+
+    /// Checks that the users of `owners` fit into `left` of `offer`, after those that are bound to its agent already.
+    pub(super) fn fit_users(
+        &mut self,
+        owners: &BTreeSet<Owner>,
+        offer: &Offer,
+        left: &Resources,
+        need: Need,
+    ) -> Result<(), Vec<RejectReason>> {
+        let (own, mut others) = (self.users_of_all(owners.iter()), self.users_on(&offer.agent));
+        others.retain(|id, _| need == Need::All && !own.contains_key(id));
+        let mut left = left.filter(|it| it.label(SET_LABEL).is_none());
+        for (id, user) in others.iter().chain(&own) {
+            let Some(definition) = user.definition.as_ref().filter(|it| it.spec.has_mounts())
+            else {
+                continue;
+            };
+            if own.contains_key(id)
+                && !matching::belongs_on(&definition.spec, &offer.host, &offer.attributes)
+            {
+                return Err(vec![RejectReason::UnfulfilledConstraint]);
+            }
+            let wanted = match need {
+                Need::All if !user.is_job => definition.spec.instances() as usize,
+                Need::All | Need::Least => usize::from(user.is_active()),
+            };
+            for _ in user.tasks_on(&offer.agent).count()..wanted {
+                match matching::place(
+                    definition,
+                    offer,
+                    &left,
+                    &Spread::new(definition),
+                    &mut self.entropy,
+                ) {
+                    Ok(placement) => left = placement.left,
+                    Err(reasons) if own.contains_key(id) => return Err(reasons),
+                    Err(_) => break,
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns those of `seats` that have to keep running, because `target` is not known to fit in their place. Their app is
+    /// reviewed again with the next offer of their agent.
+    pub fn spare(&mut self, target: &VersionedRunSpec, seats: Vec<Seat>) -> BTreeSet<InstanceId> {
+        let app = target.spec.id();
+        let (mut fresh, known) =
+            (self.fresh_offers.remove(app), self.inventory.cramped.remove(app));
+        let is_unplaced = self
+            .inventory
+            .named_in(&target.spec)
+            .iter()
+            .any(|it| self.inventory.held_by(it).is_none());
+        let (has_news, mut spared) = (fresh.is_some(), BTreeSet::new());
+        for seat in seats {
+            if is_unplaced {
+                spared.insert(seat.instance);
+            } else if let Some(lack) = self.lack_at(target, &seat, &mut fresh) {
+                spared.insert(seat.instance);
+                self.inventory.cramped.entry(app.clone()).or_insert(lack);
+            }
+        }
+        if let Some(lack) = self.inventory.cramped.get_mut(app) {
+            let known = known.filter(|(it, _)| it.agent == lack.0.agent);
+            self.effects.extend((!has_news || known.is_none()).then_some(Effect::WantOffers));
+            if let Some(known) = known.filter(|_| !has_news) {
+                // The last real offer explains more than the seat alone.
+                *lack = known;
+            }
+        }
+        spared
+    }
+
+    /// The upgrade of `app` waits no longer.
+    pub fn stop_sparing(&mut self, app: &AppId) {
+        self.inventory.cramped.remove(app);
+        self.fresh_offers.remove(app);
+    }
+
+    /// Takes from `fresh` what the successor needs beyond its seat, or else says what is missing.
+    fn lack_at(
+        &mut self,
+        target: &VersionedRunSpec,
+        seat: &Seat,
+        fresh: &mut Option<Offer>,
+    ) -> Option<(Arc<Offer>, Vec<RejectReason>)> {
+        let named = || self.inventory.sets_named_in(&target.spec).first().map(|it| Arc::clone(it));
+        let set = self.set_of(&seat.instance).or_else(named)?;
+        let mut nothing = Offer {
+            id: OfferId::named(seat.agent.as_str())?,
+            agent: set.agent.clone(),
+            host: Arc::clone(&set.host),
+            attributes: Arc::clone(&set.attributes),
+            role: set.role.clone(),
+            resources: Resources::new(),
+            unavailability: None,
+        };
+        let offer = fresh.as_mut().filter(|it| it.agent == set.agent).unwrap_or(&mut nothing);
+        let mut resources = offer.resources.filter(|it| it.label(SET_LABEL).is_none());
+        if seat.agent == set.agent {
+            resources = resources.reported_with(&seat.resources);
+        }
+        match matching::place_at_home(
+            target,
+            offer,
+            &resources,
+            Home { ports: &[], ..set.home() },
+            &mut self.entropy,
+        ) {
+            Ok(placement) => offer.resources = placement.left,
+            // A seat does not say for which role its resources are reserved.
+            Err(reasons) if reasons.contains(&RejectReason::UnfulfilledRole) => {}
+            Err(reasons) => {
+                // Readers compare this with the whole size of an instance's volumes.
+                let own =
+                    Resources::new().with_scalar("disk", set.size().min(target.spec.volume_size()));
+                return Some((
+                    Arc::new(Offer { resources: resources.reported_with(&own), ..offer.clone() }),
+                    reasons,
+                ));
+            }
+        }
+        None
+    }
+
+    pub(super) fn show_to_cramped(&mut self, offer: &Offer) {
+        for (app, _) in self
+            .inventory
+            .cramped
+            .iter()
+            .filter(|(_, (it, _))| (&it.agent, &it.role) == (&offer.agent, &offer.role))
+        {
+            self.fresh_offers.insert(app.clone(), offer.clone());
+            self.effects.push(Effect::Changed(app.clone()));
+        }
+    }
+}
