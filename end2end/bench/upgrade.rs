@@ -11,10 +11,22 @@ const WRITES: usize = 100;
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let earlier = crate::earlier_program()
         .context("EKIDEN_EARLIER_PROGRAM is not set; run `cargo xtask upgrade-test REV|PROGRAM`")?;
+    let project = if Box::pin(end2end::upgrade::project::from(&earlier)).await? {
+        "the same containers, volumes and files"
+    } else {
+        "not tried, since the earlier version has none"
+    };
     let writes = Box::pin(end2end::upgrade::from(&earlier, WRITES)).await?;
-    Ok(vec![Row {
-        what: "rolling upgrade of three masters and an agent".to_owned(),
-        ours: format!("all {writes} acknowledged writes kept, equal states, the same tasks"),
-        floor: String::new(),
-    }])
+    Ok(vec![
+        Row {
+            what: "rolling upgrade of three masters and an agent".to_owned(),
+            ours: format!("all {writes} acknowledged writes kept, equal states, the same tasks"),
+            floor: String::new(),
+        },
+        Row {
+            what: "upgrade under a compose project with shared volumes".to_owned(),
+            ours: project.to_owned(),
+            floor: String::new(),
+        },
+    ])
 }

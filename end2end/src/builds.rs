@@ -30,13 +30,19 @@ pub struct Installed {
 }
 
 impl Installed {
-    /// Installs the earlier build.
-    pub fn earlier() -> Result<Self> {
+    /// Installs `program`.
+    pub fn of(program: &Path) -> Result<Self> {
         let installed =
             Self { later: cluster::program()?, folder: TempDir::with_prefix("ekiden-program-")? };
-        let path = installed.path();
         // `fs::copy` keeps the file's mode.
-        fs::copy(&installed.later, &path).context("could not copy the program")?;
+        fs::copy(program, installed.path()).context("could not copy the program")?;
+        Ok(installed)
+    }
+
+    /// Installs the earlier build.
+    pub fn earlier() -> Result<Self> {
+        let installed = Self::of(&cluster::program()?)?;
+        let path = installed.path();
         let mut sed = Command::new("sed");
         sed.env("LC_ALL", "C").args(["--regexp-extended", "--in-place", PATCH_SCRIPT]).arg(&path);
         ensure!(sed.status().context("could not start `sed`")?.success(), "`sed` failed");

@@ -148,6 +148,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "copies": residents::describe_copies(cluster).await?,
         "machines": machines::describe(cluster).await?,
         "names": names::describe(cluster).await?,
+        "offsite": additions::describe_offsite(cluster).await?,
         "additions": additions::describe(cluster).await?,
         "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
@@ -217,6 +218,7 @@ pub async fn make(name: &str) -> Result<()> {
     pods::create(&cluster, "in-log").await?;
     names::create(&cluster, "in-log").await?;
     additions::create(&cluster, "in-log").await?;
+    additions::create_offsite(&cluster).await?;
     jobs::create(&cluster, "in-log").await?;
     machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;

@@ -3,6 +3,8 @@
 //! After every step, writes are paused and backups from all masters are compared. Each master encodes its backup from
 //! its own state, so identical backups show that both versions derived the same state from the log.
 
+pub mod project;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -1,4 +1,4 @@
-//! Config files, an app for every agent and a borrowed volume in a data folder.
+//! Config files, an app for every agent and volumes that are mounted by name in a data folder.
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -23,7 +23,14 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
         "borrower",
         json!({"containerPath": "/data", "hostPath": format!("volume:{name}-lender/data"), "mode": "RW"}),
     );
-    send("PUT", &cluster.marathon("/v2/apps"), &json!([app, lender, borrower]))
+    let path = format!("/added/{name}_data");
+    cluster.manage(&["volume", "create", &path, "--size=1"]).await?;
+    cluster.manage(&["volume", "protect", &path, "--move_on_drain"]).await?;
+    let user = with(
+        "user",
+        json!({"containerPath": "/data", "hostPath": format!("volume:{name}_data"), "mode": "RW"}),
+    );
+    send("PUT", &cluster.marathon("/v2/apps"), &json!([app, lender, borrower, user]))
         .await?
         .expect(200)
         .map(drop)
@@ -32,4 +39,18 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
 /// Null for a folder without such apps.
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
     Ok(get(&cluster.marathon("/ekiden/v1/definitions/added")).await?.json()?["apps"].take())
+}
+
+/// The repository is gone afterwards, so clusters from this folder write nothing there.
+pub(super) async fn create_offsite(cluster: &Cluster) -> Result<()> {
+    let place = tempfile::tempdir()?;
+    cluster
+        .manage(&["offsite", "set", &place.path().to_string_lossy(), "--every=1days"])
+        .await
+        .map(drop)
+}
+
+/// Null for a folder without a repository.
+pub(super) async fn describe_offsite(cluster: &Cluster) -> Result<Value> {
+    Ok(get(&cluster.master(wire::offsite::PATH)).await?.json()?["repository"].take())
 }

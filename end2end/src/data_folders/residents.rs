@@ -67,7 +67,9 @@ pub(super) async fn describe_copies(cluster: &Cluster) -> Result<Value> {
     // The cluster has been recovered once, so its first start looks for the off-site repository, which is not in the folder.
     let stored = |volume: &Value| {
         let mut copies = volume["copies"].as_object().cloned().unwrap_or_default();
-        copies.retain(|name, _| !["doubt", "is_checking", "checked_ms"].contains(&name.as_str()));
+        copies.retain(|name, _| {
+            !["doubt", "is_checking", "is_listing", "checked_ms"].contains(&name.as_str())
+        });
         copies
             .get_mut("problems")
             .and_then(Value::as_array_mut)

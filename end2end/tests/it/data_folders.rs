@@ -38,6 +38,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
         "machines",
         "names",
         "additions",
+        "offsite",
         "jobs",
     ]
     .into_iter()

@@ -70,7 +70,7 @@ async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Res
     for network in ["bridge", "host"] {
         browser.choose(&hook("field-dockerNetwork"), network).await?;
         let buttons = hooks(browser, "dialog [id^=add-]").await?;
-        ensure!(buttons.len() == 11, "the lists are {buttons:?}");
+        ensure!(buttons.len() == 12, "the lists are {buttons:?}");
         for button in buttons.into_iter().filter(|button| seen.insert(button.clone())) {
             browser.click(&hook(&button)).await?;
         }

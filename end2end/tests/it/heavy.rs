@@ -1,7 +1,9 @@
 //! Journeys with other people's programs that take too long to install or to run in CI. `cargo xtask test --all` runs them.
 
+mod disaster;
 mod java_drivers;
 mod libprocess;
+mod new_restic;
 mod packages;
 mod spark;
 mod toil;

@@ -40,6 +40,7 @@ mod logs;
 mod master_killed;
 mod masters;
 mod names;
+mod offsite;
 mod operations;
 mod other_machine;
 mod overview;

@@ -1,0 +1,133 @@
+//! The commands of the manual's page on the loss of everything, with PostgreSQL and an S3 server.
+
+use anyhow::{Context as _, Result, ensure};
+use end2end::clients;
+use end2end::engine_hosts::{EngineHost, TIMEOUT};
+use end2end::hosts::{Host, Switch, join_line};
+use end2end::waiting::until;
+
+const PAGE: &str = include_str!("../../../../server/docs/disaster.md");
+/// `client` notes each commit that it is told of, on a volume that has no snapshot.
+const PROJECT: &str = r#"
+name: shop
+x-client: &client
+  image: ekiden-test-postgres
+  environment: {PGHOST: db, PGPASSWORD: "${DB_PASSWORD:?}"}
+services:
+  db:
+    image: ekiden-test-postgres
+    environment: {POSTGRES_PASSWORD: "${DB_PASSWORD:?}"}
+    volumes: ["data:/var/lib/postgresql/data"]
+  client:
+    <<: *client
+    user: root
+    volumes: ["notes:/notes"]
+    command: sh -c 'while :; do n=$$(psql -qAtc "create table if not exists t (n serial); insert into t default values returning n") && echo $$n >> /notes/n; sleep 0.05; done'
+  count: {<<: *client, command: 'psql -Atc "select count(*) from t"', x-ekiden: {schedule: "@yearly"}}
+volumes: {data: {}, notes: {}}
+"#;
+
+fn blocks(language: &str) -> Vec<String> {
+    let all = PAGE.split("```").filter_map(|it| it.strip_prefix(language)?.strip_prefix('\n'));
+    all.map(|it| it.replace("https://s3.example.com", "http://192.0.2.9:9000")).collect()
+}
+
+/// A machine that runs `init` with this recovery key, and a second that joins it.
+async fn site(
+    switch: &Switch,
+    first: u8,
+    init: &str,
+    key: &str,
+) -> Result<([EngineHost; 2], String)> {
+    let machine = async |last| {
+        let it = EngineHost::start(switch, last).await?;
+        it.engine.copy_image("ekiden-test-postgres").await?;
+        it.host
+            .write("etc/mesos-slave/docker_socket", &it.engine.socket().display().to_string())?;
+        anyhow::Ok(it)
+    };
+    let (mut one, mut two) = tokio::try_join!(machine(first), machine(first + 1))?;
+    one.host.set_steady()?;
+    one.host.write("s3.env", &blocks("ini").concat())?;
+    one.host.write("recovery.key", key)?;
+    let printed = one.host.set_up(&format!("{} --ip 192.0.2.{first}", init.trim())).await?;
+    eventually(&one.host, "ekiden app list").await?;
+    two.host.set_up(join_line(&printed, false)?).await?;
+    eventually(&one.host, &format!("ekiden agents list | grep -F 192.0.2.{}", first + 1)).await?;
+    Ok(([one, two], printed))
+}
+
+async fn eventually(host: &Host, line: &str) -> Result<String> {
+    until(line, TIMEOUT, async || host.run(line).await).await
+}
+
+/// Waits until the client has been told of more than `least` commits, and returns their number.
+async fn acknowledged(host: &Host, least: u64) -> Result<u64> {
+    let line = format!(
+        "n=$(ekiden exec shop/client -- cat /notes/n | wc -l); [ $n -gt {least} ]; echo $n"
+    );
+    Ok(eventually(host, &line).await?.trim().parse()?)
+}
+
+#[tokio::test]
+async fn postgresql_comes_back_on_new_machines_with_every_commit_of_its_last_snapshot() -> Result<()>
+{
+    tokio::task::spawn_blocking(xtask::images::make_postgres).await??;
+    let [prepare, init, restore, confirm] = &blocks("sh")[..] else {
+        anyhow::bail!("the page has other commands")
+    };
+    let switch = Switch::start().await?;
+    let storage = switch.host(9).await?;
+    storage.run("mkdir -p s3/backups").await?;
+    let mut rclone =
+        storage.machine.command(clients::python_with("rclone").await?.with_file_name("rclone"));
+    rclone.args(["serve", "s3", "--addr=192.0.2.9:9000", "--auth-key=backups,change-me"]);
+    let _s3 = rclone.arg(storage.machine.path("s3")).kill_on_drop(true).spawn()?;
+
+    let (old, founded) = site(&switch, 1, "ekiden init", "").await?;
+    let desk = &old[0].host;
+    desk.write("compose.yaml", PROJECT)?;
+    desk.run("DB_PASSWORD=tiger ekiden deploy compose.yaml --timeout 3m").await?;
+    desk.run(prepare).await?;
+    // Only the second backup, which the first snapshot causes, knows the volume's repository.
+    eventually(&storage, "[ $(ls s3/backups/masters-*/snapshots | wc -l) = 2 ]").await?;
+    // The masters' backup does not know the last snapshot.
+    let saved = acknowledged(desk, acknowledged(desk, 0).await? + 20).await?;
+    desk.run("ekiden volume snapshot /shop/data").await?;
+    let key = desk.run("cat recovery.key").await?;
+    drop(old);
+
+    let objects = async || storage.run("find s3 -type f -printf '%p %T@\\n' | sort").await;
+    let before = objects().await?;
+    let (new, _) = site(&switch, 21, init, &key).await?;
+    let desk = &new[0].host;
+    let (is_whole, _, said) = desk.attempt(restore).await?;
+    ensure!(
+        !is_whole && said.contains("1 of 2") && said.contains("/shop/notes: it has no snapshot"),
+        "{said}"
+    );
+    let count = "ekiden exec shop/db -- psql -h localhost -Atc 'select count(*) from t'";
+    let restored: u64 = eventually(desk, count).await?.trim().parse()?;
+    ensure!(restored >= saved, "{restored} of {saved} commits are left");
+    let password = founded
+        .lines()
+        .find_map(|it| it.trim().strip_prefix("password")?.split_whitespace().next());
+    desk.run(&format!(
+        "curl -fsk -u admin:{} https://192.0.2.21:8080/v2/apps",
+        password.context("no password")?
+    ))
+    .await?;
+    desk.refuses("ekiden volume snapshot /shop/data", "only reads").await?;
+    ensure!(objects().await? == before, "the rehearsal has written to the repository");
+
+    desk.run(confirm).await?;
+    ensure!(eventually(desk, "ekiden job run /shop/count").await?.trim() == restored.to_string());
+    desk.run(
+        "ekiden volume wipe /shop/notes; ekiden offsite set s3:http://192.0.2.9:9000/backups/new --environment s3.env",
+    )
+    .await?;
+    let repository =
+        desk.run("ekiden volume key /shop/data | awk '/^repository/ { printf $2 }'").await?;
+    storage.run(&format!("ls s3/backups/new/{repository}/snapshots/*")).await?;
+    acknowledged(desk, 0).await.map(drop)
+}

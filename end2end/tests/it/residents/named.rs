@@ -1,0 +1,55 @@
+//! A project brings its data, changes its mounts, is destroyed and deployed again, and takes its data away.
+
+use anyhow::{Context as _, Result, ensure};
+use end2end::cluster::Cluster;
+
+use crate::additions::succeeds;
+use crate::command_line::shell::Shell;
+
+const STEPS: [(&str, &str); 8] = [
+("tar -c compose.yaml | head -c 600 | ekiden volume import /shop/more - || ekiden volume list /shop/more", "kept"),
+    (
+        "mkdir -p in/目录; echo old > in/目录/f; chown 70:71 in/目录/f; chmod 4640 in/目录/f; ln -s /etc in/link
+         ekiden volume import /shop/data in --size 10",
+        "/shop/data",
+    ),
+    ("ekiden deploy compose.yaml; ekiden exec shop/db -- stat -c '%u:%g %a' /data/目录/f", "70:71 640"),
+    (
+        "ekiden exec shop/db -- sh -c 'echo new >> /data/目录/f'; sed -i 's/:ro/:ro, more:\\/more/' compose.yaml
+         ekiden deploy compose.yaml; ekiden exec shop/web -- cat /data/目录/f",
+        "old\nnew",
+    ),
+    ("tar -C in -c . | head -c 1100 | ekiden volume import /shop/data - || echo refused", "refused"),
+    (
+        "ekiden app destroy --yes shop; ekiden deploy compose.yaml; ekiden exec shop/web -- cat /data/目录/f",
+        "old\nnew",
+    ),
+    (
+        "trap 'docker volume rm -f ekiden-test-$HOST' EXIT
+         ekiden volume export /shop/data --docker ekiden-test-$HOST; ekiden volume import /shop/more --docker ekiden-test-$HOST
+         ekiden volume export /shop/more out; cd out; cat 目录/f; stat -c '%u:%g %a' 目录/f; readlink link",
+        "old\nnew\n70:71 640\n/etc",
+    ),
+("echo '{id: shop/plain, cmd: sleep 1000, container: {type: MESOS, volumes: [{containerPath: v, hostPath: \"volume:data\", mode: RO}]}}' | ekiden deploy -
+         ekiden exec shop/plain -- cat v/目录/f", "old\nnew"),
+];
+const FILE: &str = "
+name: shop
+x-all: &all {image: busybox, network_mode: none, command: sleep 1000, stop_signal: SIGKILL}
+services:
+  db: {<<: *all, volumes: [data:/data]}
+  web: {<<: *all, volumes: [data:/data:ro]}
+volumes: {data: {}, more: {}}
+";
+
+#[tokio::test]
+async fn a_project_keeps_its_named_volumes_from_their_import_to_their_export() -> Result<()> {
+    let cluster = Cluster::start(2).await?;
+    let shell = Shell::new(&cluster)?;
+    succeeds(&shell, &format!("echo '{FILE}' > compose.yaml")).await?;
+    for (line, words) in STEPS {
+        let printed = succeeds(&shell, line).await.with_context(|| cluster.logs())?;
+        ensure!(printed.contains(words), "{line}\n{printed}");
+    }
+    Ok(())
+}
