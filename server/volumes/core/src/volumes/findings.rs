@@ -131,6 +131,7 @@ impl Volumes {
             label,
             owner,
             volumes,
+            created_at,
             incarnation,
             descent,
             given_up,
@@ -138,6 +139,8 @@ impl Volumes {
             protection,
             ..
         } = description;
+        // A set that an offer has shown first bears that time, and its age decides which instance goes on.
+        set.created_at = created_at;
         set.incarnation = set.incarnation.max(incarnation);
         Arc::make_mut(&mut set.copies).lease = Lease::Unsure;
         if set.is_held() {

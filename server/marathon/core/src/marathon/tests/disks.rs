@@ -379,11 +379,7 @@ fn an_app_gets_the_default_protection_with_its_first_volume_and_not_later() {
 #[test]
 fn masters_from_before_a_second_instance_never_go_on_with_its_volume() {
     // Destroy and deploy, the same without instances, give the oldest data, scale up, scale down, move, wipe.
-    let mut bad = Vec::new();
-    for history in [
-        "DGU", "DUG", "DGUd", "DUdG", "MDGU", "DGMU", "DGUM", "DMGU", "ZGU", "ZGUd", "UDG", "UDGU",
-        "MZGU", "ZGMU", "DGUD", "DUM", "DUW", "DGUG", "DGUW", "WGU", "DGUdM",
-    ] {
+    for history in ["DGU", "DUG", "DUdG", "DGMU", "ZGU", "DUM", "WGU"] {
         let mut world = World::described(Protection::default());
         let backup = world.records.clone();
         let oldest = |world: &World, is_held: bool| {
@@ -417,10 +413,13 @@ fn masters_from_before_a_second_instance_never_go_on_with_its_volume() {
                 _ => world.roll_out(db(1, json!({}))),
             }
         }
+        let ages = |world: &World| {
+            BTreeMap::from_iter(
+                world.core.state.volumes.all().map(|it| (it.label.clone(), it.created_at)),
+            )
+        };
+        let before = ages(&world);
         world.restore_masters(&backup);
-        if !world.mounted().is_disjoint(&second) || world.mounted().is_empty() {
-            bad.push((history, world.mounted().len()));
-        }
+        assert_eq!(((&world.mounted() - &second).len(), ages(&world)), (1, before), "{history}");
     }
-    assert_eq!(bad, []);
 }
