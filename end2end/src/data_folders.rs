@@ -308,8 +308,12 @@ async fn populate(cluster: &Cluster) -> Result<()> {
     until("both ended tasks are in the history", TIMEOUT, async || {
         let tasks = get(&cluster.master("/ekiden/v1/history/tasks")).await?.expect(200)?;
         let rows = tasks["rows"].as_array().context("the history has no list `rows`")?;
-        let has = |state: &str| rows.iter().any(|row| row["state"] == state);
-        ensure!(has("TASK_KILLED") && has("TASK_FAILED"), "{tasks}");
+        let has = |app: &str| {
+            rows.iter().any(|row| {
+                row["task_id"].as_str().is_some_and(|it| it.starts_with(&app.replace('/', "_")))
+            })
+        };
+        ensure!(has(DOCKER_APP) && has(DESTROYED_APP), "{tasks}");
         Ok(())
     })
     .await?;
