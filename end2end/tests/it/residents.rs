@@ -16,59 +16,6 @@ use rustix::process::Signal;
 
 const TIMEOUT: Duration = Duration::from_secs(90);
 
-async fn kill_leaders(cluster: &Cluster, database: &Database<'_>) -> Result<()> {
-    for role in ["leads_marathon", "leads_mesos"] {
-        let leader = until("a master leads", TIMEOUT, async || {
-            let members = get(&cluster.master("/ekiden/v1/members")).await?.expect(200)?;
-            (0..3).find(|at| members["members"][at][role] == true).context("none does")
-        });
-        let leader = format!("master-{}", leader.await? + 1);
-        cluster.control("kill", &leader).await?;
-        database.await_progress().await?;
-        cluster.control("start", &leader).await?;
-        cluster.settled("db", 1).await?;
-    }
-    Ok(())
-}
-
-#[tokio::test]
-async fn postgresql_loses_no_transaction_to_an_upgrade_a_reboot_or_a_failover() -> Result<()> {
-    let mut cluster = Cluster::prepare(2, &[])?;
-    cluster.set_steady_masters();
-    cluster.run().await?;
-    let database = Database::create(&cluster, 200, 1).await?;
-    let (first, address) = (cluster.app("db").await?["tasks"][0].take(), database.address().await);
-    let agent = &database.agent().await?;
-
-    let restarts_and_upgrade = async || {
-        cluster.kill_process(agent).await?;
-        cluster.control("start", agent).await?;
-        kill_leaders(&cluster, &database).await?;
-        ensure!(
-            cluster.app("db").await?["tasks"][0]["id"] == first["id"],
-            "the database has restarted"
-        );
-        database.define(300).await?.expect(200)?;
-        cluster.settled("db", 1).await.map(drop)
-    };
-    database.survives(restarts_and_upgrade).await?;
-    let reboot = async || {
-        cluster.control("kill", agent).await?;
-        for container in cluster.running(database.image).await? {
-            docker(&["kill", container.name()]).await?;
-        }
-        cluster.control("start", agent).await.map(drop)
-    };
-    database.survives(reboot).await?;
-
-    let volumes =
-        get(&cluster.marathon("/ekiden/v1/volumes")).await?.expect(200)?["volumes"].take();
-    let is_same = volumes[0]["id"] == first["localVolumes"][0]["uuid"] && volumes[1].is_null();
-    ensure!(is_same && volumes[0]["size"] == 300.0, "{volumes}");
-    ensure!(database.address().await == address, "the address has changed");
-    Ok(())
-}
-
 #[tokio::test]
 async fn postgresql_moves_with_a_drain_and_outlives_a_machine_that_is_cut_off() -> Result<()> {
     let cluster = Cluster::start(3).await?;
@@ -148,4 +95,62 @@ async fn postgresql_loses_no_commit_to_an_old_backup_or_a_reinstalled_agent() ->
     ensure!(database.volume().await?["id"] == moved, "the volume was not found again");
     ensure!(cluster.running(database.image).await?.len() == 1, "the data has two writers");
     Ok(())
+}
+
+mod heavy {
+    use super::*;
+
+    async fn kill_leaders(cluster: &Cluster, database: &Database<'_>) -> Result<()> {
+        for role in ["leads_marathon", "leads_mesos"] {
+            let leader = until("a master leads", TIMEOUT, async || {
+                let members = get(&cluster.master("/ekiden/v1/members")).await?.expect(200)?;
+                (0..3).find(|at| members["members"][at][role] == true).context("none does")
+            });
+            let leader = format!("master-{}", leader.await? + 1);
+            cluster.control("kill", &leader).await?;
+            database.await_progress().await?;
+            cluster.control("start", &leader).await?;
+            cluster.settled("db", 1).await?;
+        }
+        Ok(())
+    }
+
+    #[tokio::test]
+    async fn postgresql_loses_no_transaction_to_an_upgrade_a_reboot_or_a_failover() -> Result<()> {
+        let mut cluster = Cluster::prepare(2, &[])?;
+        cluster.set_steady_masters();
+        cluster.run().await?;
+        let database = Database::create(&cluster, 200, 1).await?;
+        let (first, address) =
+            (cluster.app("db").await?["tasks"][0].take(), database.address().await);
+        let agent = &database.agent().await?;
+
+        let restarts_and_upgrade = async || {
+            cluster.kill_process(agent).await?;
+            cluster.control("start", agent).await?;
+            kill_leaders(&cluster, &database).await?;
+            ensure!(
+                cluster.app("db").await?["tasks"][0]["id"] == first["id"],
+                "the database has restarted"
+            );
+            database.define(300).await?.expect(200)?;
+            cluster.settled("db", 1).await.map(drop)
+        };
+        database.survives(restarts_and_upgrade).await?;
+        let reboot = async || {
+            cluster.control("kill", agent).await?;
+            for container in cluster.running(database.image).await? {
+                docker(&["kill", container.name()]).await?;
+            }
+            cluster.control("start", agent).await.map(drop)
+        };
+        database.survives(reboot).await?;
+
+        let volumes =
+            get(&cluster.marathon("/ekiden/v1/volumes")).await?.expect(200)?["volumes"].take();
+        let is_same = volumes[0]["id"] == first["localVolumes"][0]["uuid"] && volumes[1].is_null();
+        ensure!(is_same && volumes[0]["size"] == 300.0, "{volumes}");
+        ensure!(database.address().await == address, "the address has changed");
+        Ok(())
+    }
 }

@@ -339,11 +339,15 @@ async fn destroy_all_apps(cluster: &Cluster, events: &Events, tasks: [&String; 5
 }
 
 #[tokio::test]
-async fn tasks_survive_an_agent_upgrade_with_sigterm() -> Result<()> {
-    upgrade_agent(End::Terminated).await
-}
-
-#[tokio::test]
 async fn tasks_survive_an_agent_upgrade_with_sigkill() -> Result<()> {
     upgrade_agent(End::Killed).await
+}
+
+mod heavy {
+    use super::*;
+
+    #[tokio::test]
+    async fn tasks_survive_an_agent_upgrade_with_sigterm() -> Result<()> {
+        upgrade_agent(End::Terminated).await
+    }
 }
