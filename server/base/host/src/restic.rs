@@ -52,7 +52,7 @@ pub fn check_remote(Remote { location, variables }: &Remote) -> Result<()> {
     let has_options = match location.split_once(':') {
         Some(("rclone", rest)) => !rest.split(':').next().is_some_and(is_plain),
         Some(("sftp", rest)) => {
-            rest.contains("@-") || !is_plain(rest.trim_start_matches(['/', '[']))
+            rest.contains("@-") || !is_plain(rest.trim_start_matches(['/', '[', ':']))
         }
         _ => false,
     };
