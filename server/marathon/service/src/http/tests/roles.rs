@@ -48,7 +48,6 @@ async fn every_described_operation_respects_every_role() {
 
                 let reserved = ["logging", "eventSubscriptions", "certificate", "balancers"];
                 let is_reserved = reserved.iter().any(|word| template.contains(word))
-                    || template == "/ekiden/v1/volumes/{volume}"
                     || template == "/ekiden/v1/volumes/{volume}/key"
                     || (matches!(&**template, "/v2/leader" | "/ekiden/v1/default-protection")
                         && method != "GET");
@@ -70,6 +69,17 @@ async fn every_described_operation_respects_every_role() {
                 }
             }
         }
+    }
+}
+
+#[tokio::test]
+async fn a_deployer_manages_only_the_named_volumes_of_its_groups() {
+    let (api, path) = (routes().await, "/ekiden/v1/volumes/%2Fshop%2Fdata");
+    let [own, other] = ["/shop", "/other"].map(|it| with_role(&api, deployer(it)));
+    for (method, body, status) in [("PUT", json!({"size": 1}), 202), ("DELETE", Value::Null, 204)] {
+        let request = format!("{method} {path}");
+        expect(&other, &request, body.clone(), 403).await;
+        expect(&own, &request, body, status).await;
     }
 }
 
