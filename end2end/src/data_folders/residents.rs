@@ -65,6 +65,7 @@ pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
 pub(super) async fn describe_copies(cluster: &Cluster) -> Result<Value> {
     let all = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?;
     // The cluster has been recovered once, so its first start looks for the off-site repository, which is not in the folder.
+    // Its daily check is due too.
     let stored = |volume: &Value| {
         let mut copies = volume["copies"].as_object().cloned().unwrap_or_default();
         copies.retain(|name, _| {
@@ -74,7 +75,7 @@ pub(super) async fn describe_copies(cluster: &Cluster) -> Result<Value> {
             .get_mut("problems")
             .and_then(Value::as_array_mut)
             .into_iter()
-            .for_each(|all| all.retain(|it| it["of"] != "listing"));
+            .for_each(|all| all.retain(|it| it["of"] != "listing" && it["of"] != "check"));
         Value::Object(copies)
     };
     Ok(all["volumes"].as_array().into_iter().flatten().map(stored).collect())
