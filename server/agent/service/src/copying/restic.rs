@@ -21,6 +21,7 @@ use super::unchanged::Changes;
 const STALL: Duration = Duration::from_secs(1_800);
 /// The limit for the commands that report no progress.
 const LONGEST: Duration = Duration::from_secs(86_400);
+const PROBING: Probing = Probing { every: Duration::from_secs(30), limit: Duration::from_secs(60) };
 /// restic's exit status if a snapshot lacks files that could not be read.
 const INCOMPLETE: i32 = 3;
 /// Its exit status if the repository does not exist.
@@ -93,7 +94,20 @@ pub(super) struct Restic<'a> {
     run: Run<'a>,
     location: String,
     variables: Vec<(String, String)>,
-    gateway: Option<Gateway>,
+    reach: Reach,
+}
+
+/// How restic gets to a repository, which decides how an outage is noticed.
+enum Reach {
+    Through(Gateway),
+    Directly(Probing),
+}
+
+/// How often a repository is asked for a small file during a long run, and how soon it has to answer.
+#[derive(Clone, Copy)]
+struct Probing {
+    every: Duration,
+    limit: Duration,
 }
 
 /// A folder to store.
@@ -145,7 +159,7 @@ impl<'a> Restic<'a> {
                     run,
                     location: gateway.location.clone(),
                     variables: Vec::new(),
-                    gateway: Some(gateway),
+                    reach: Reach::Through(gateway),
                 })
             }
             Place::Offsite => {
@@ -159,7 +173,12 @@ impl<'a> Restic<'a> {
                     ),
                 };
                 let location = remote.of(&run.job.repository);
-                Ok(Self { run, location, variables: remote.variables, gateway: None })
+                Ok(Self {
+                    run,
+                    location,
+                    variables: remote.variables,
+                    reach: Reach::Directly(PROBING),
+                })
             }
         }
     }
@@ -318,15 +337,8 @@ impl<'a> Restic<'a> {
         .await
     }
 
-    /// Returns only once restic has ended.
-    async fn execute(
-        &self,
-        arguments: &[&OsStr],
-        folder: &Path,
-        patience: Duration,
-        read: Reader<'_>,
-    ) -> Result<()> {
-        let Run { config, warden, job, cache, cancel } = &self.run;
+    async fn start(&self, arguments: &[&OsStr], folder: &Path) -> Result<tokio::process::Child> {
+        let Run { config, warden, job, cache, .. } = &self.run;
         let mut command = warden.dependent(&config.restic).await?;
         command.args(cache.is_none().then_some("--no-cache"));
         command.args(arguments).current_dir(folder).stderr(Stdio::piped());
@@ -335,19 +347,46 @@ impl<'a> Restic<'a> {
         command
             .envs(cache.iter().map(|it| ("RESTIC_CACHE_DIR", it)))
             .env("RESTIC_PROGRESS_FPS", "1");
-        let mut process = command.spawn().context("could not start restic")?;
+        command.spawn().context("could not start restic")
+    }
+
+    /// Ends once the repository does not answer. restic says nothing while it waits for a server that hangs.
+    async fn silence(&self, Probing { every, limit }: Probing) -> String {
+        let arguments = ["cat", "--no-lock", "config"].map(OsStr::new);
+        loop {
+            tokio::time::sleep(every).await;
+            if let Ok(probe) = self.start(&arguments, Path::new("/")).await
+                && tokio::time::timeout(limit, probe.wait_with_output()).await.is_err()
+            {
+                return format!(
+                    "the repository has not answered for {} s; check its server and the network",
+                    limit.as_secs()
+                );
+            }
+        }
+    }
+
+    /// Returns only once restic has ended.
+    async fn execute(
+        &self,
+        arguments: &[&OsStr],
+        folder: &Path,
+        patience: Duration,
+        read: Reader<'_>,
+    ) -> Result<()> {
+        let mut process = self.start(arguments, folder).await?;
         let (output, errors) =
             process.stdout.take().zip(process.stderr.take()).context("no pipes")?;
         let broken = async {
-            match &self.gateway {
-                Some(gateway) => gateway.broken().await,
-                None => std::future::pending().await,
+            match &self.reach {
+                Reach::Through(gateway) => gateway.broken().await,
+                Reach::Directly(probing) => Box::pin(self.silence(*probing)).await,
             }
         };
         let ended = tokio::select! {
             ended = async { tokio::try_join!(follow(output, patience, read), complaint(errors)) } => ended,
             problem = broken => Err(anyhow!(problem)),
-            () = cancel.cancelled() => Err(anyhow!("cancelled")),
+            () = self.run.cancel.cancelled() => Err(anyhow!("cancelled")),
         };
         if ended.is_err() {
             process.kill().await?;
@@ -390,12 +429,13 @@ mod tests {
         assert!(problem.starts_with("line 2 ") && !problem.contains("hush"), "{problem}");
     }
 
-    #[tokio::test]
-    async fn thinning_deletes_only_the_snapshots_that_it_names() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name| folder.path().join(name);
-        let offsite =
-            Offsite { location: path("offsite").display().to_string(), environment: None };
+    async fn with_repository(
+        location: String,
+        probing: Probing,
+        work: impl AsyncFnOnce(Restic<'_>),
+    ) {
+        let (folder, offsite) =
+            (tempfile::tempdir().unwrap(), Offsite { location, environment: None });
         let config = SnapshotConfig { restic: "restic".into(), offsite: Some(offsite) };
         let job = Job {
             id: "thin".to_owned(),
@@ -405,20 +445,45 @@ mod tests {
             known_parts: None,
             keys: Keys { password: "sesame".to_owned(), ..Keys::default() },
         };
-        let (warden, cancel) = (Warden::open(path("warden"), &[]), CancellationToken::new());
+        let (warden, cancel) =
+            (Warden::open(folder.path().join("warden"), &[]), CancellationToken::new());
         let run = Run { config: &config, warden: &warden, job: &job, cache: None, cancel };
-        let (restic, mut stored) =
-            (Restic::open(run, &Place::Offsite).await.unwrap(), Stored::default());
-        std::fs::create_dir_all(path("volume/data")).unwrap();
-        for tag in ["1", "2"] {
-            let backup =
-                Backup { folder: &path("volume"), options: &["--tag", tag], is_live: false };
-            restic.back_up(&backup, &mut stored, &|_| {}).await.unwrap();
-        }
-        let (unknown, thinned) = stored.parts.split_at(1);
-        restic.thin(thinned).await.unwrap();
-        let left = std::fs::read_dir(path("offsite/db/snapshots")).unwrap();
-        let left = Vec::from_iter(left.map(|it| it.unwrap().file_name().into_string().unwrap()));
-        assert!(matches!(&left[..], [id] if is_among(id, unknown)), "{left:?}");
+        let restic = Restic::open(run, &Place::Offsite).await.unwrap();
+        Box::pin(work(Restic { reach: Reach::Directly(probing), ..restic })).await;
+    }
+
+    #[tokio::test]
+    async fn a_server_that_accepts_connections_and_never_answers_is_given_up() {
+        let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let location = format!("rest:http://{}/", server.local_addr().unwrap());
+        let probing = Probing { every: Duration::ZERO, limit: Duration::from_secs(1) };
+        with_repository(location, probing, async |restic| {
+            let problem = restic.thin(&[]).await.unwrap_err().to_string();
+            assert!(problem.starts_with("the repository has not answered for 1 s"), "{problem}");
+        })
+        .await;
+    }
+
+    #[tokio::test]
+    async fn thinning_deletes_only_the_snapshots_that_it_names() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, mut stored) = (|name| folder.path().join(name), Stored::default());
+        // A repository that answers is not disturbed by being asked.
+        let probing = Probing { every: Duration::from_secs(1), ..PROBING };
+        with_repository(path("offsite").display().to_string(), probing, async |restic| {
+            std::fs::create_dir_all(path("volume/data")).unwrap();
+            for tag in ["1", "2"] {
+                let backup =
+                    Backup { folder: &path("volume"), options: &["--tag", tag], is_live: false };
+                restic.back_up(&backup, &mut stored, &|_| {}).await.unwrap();
+            }
+            let (unknown, thinned) = stored.parts.split_at(1);
+            restic.thin(thinned).await.unwrap();
+            let left = std::fs::read_dir(path("offsite/db/snapshots")).unwrap();
+            let left =
+                Vec::from_iter(left.map(|it| it.unwrap().file_name().into_string().unwrap()));
+            assert!(matches!(&left[..], [id] if is_among(id, unknown)), "{left:?}");
+        })
+        .await;
     }
 }
