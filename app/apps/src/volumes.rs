@@ -49,7 +49,11 @@ fn content(live: Live<VolumeList>) -> AnyView {
     let (chosen, lost) = (live.pick(|it| it.chosen.clone()), live.pick(|it| it.lost.clone()));
     let chosen_id = live.pick(|it| it.chosen.as_ref().map(|it| it.id.clone()));
     let (copy, modal) = (CopyWords::here(), Modal::here());
-    let word = |name: &str| say::state(Boot::here().lang, name).to_owned();
+    // That filter also finds the named volumes that nothing mounts.
+    let word = |name: &str| match name {
+        "suspended" => VolumeWords::here().idle.to_owned(),
+        name => say::state(Boot::here().lang, name).to_owned(),
+    };
     let head =
         move |column, label| view! { <SortHead links=links column=column label=label default=""/> };
     let none = move || {

@@ -74,7 +74,8 @@ const MODE: Column = column("mode", &["mode"], Kind::Choice(&["RW", "RO"]), "RW"
 const NAMED: &[Column] = &[
     required("name", &["hostPath"], Kind::Name),
     column("size", &["persistent", "size"], whole(1, MAX_COUNT), ""),
-    required("containerPath", &["containerPath"], Kind::AbsolutePath),
+    // A command has the volume at a relative path, in its sandbox.
+    required("containerPath", &["containerPath"], Kind::Text),
     MODE,
 ];
 const PERSISTENT: &[Column] = &[

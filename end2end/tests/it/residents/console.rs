@@ -1,4 +1,4 @@
-//! A command's volume from the form through a restore and a move to its deletion, and an external volume.
+//! A command's volume from the form through a restore and a move to its deletion, a named volume, and an external one.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use end2end::axe;
 use end2end::browser::{Browser, BrowserProfile, hook, row};
 use end2end::cluster::Cluster;
 use end2end::containers::docker;
-use end2end::curl::{get, send};
+use end2end::curl::{delete, get, send};
 use end2end::waiting::until;
 use serde_json::json;
 
@@ -36,15 +36,20 @@ async fn volume_in_use(cluster: &Cluster) -> Result<(String, PathBuf)> {
     Ok((text("uuid")?.to_owned(), volumes.join(text("persistenceId")?).canonicalize()?))
 }
 
+/// Fills in an app with the volume `data` in one of the form's lists.
+async fn fill_form(browser: &Browser, app: &str, list: &str) -> Result<()> {
+    for (field, text) in [("#appId", app), ("#cpus", "0.1"), ("#cmd", COMMAND)] {
+        browser.paste(field, text).await?;
+    }
+    browser.click(&hook(&format!("add-{list}"))).await?;
+    browser.type_into(&hook(&format!("field-{list}.0.name")), "data").await?;
+    browser.type_into(&hook(&format!("field-{list}.0.size")), "20").await
+}
+
 async fn create_and_grow(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps")).await?;
     browser.click(&hook("btn-create-app")).await?;
-    for (field, text) in [("#appId", "/notes"), ("#cpus", "0.1"), ("#cmd", COMMAND)] {
-        browser.paste(field, text).await?;
-    }
-    browser.click(&hook("add-localVolumes")).await?;
-    browser.type_into(&hook("field-localVolumes.0.name"), "data").await?;
-    browser.type_into(&hook("field-localVolumes.0.size"), "20").await?;
+    fill_form(browser, "/notes", "localVolumes").await?;
     browser.keep_screenshot("volume-in-form").await?;
     browser.click(&hook("btn-submit-app")).await?;
     let (_, folder) = volume_in_use(cluster).await?;
@@ -137,12 +142,15 @@ async fn destroy_give_and_delete(
     browser.type_into(&hook("dialog-input"), "notes").await?;
     browser.click(&hook("dialog-confirm")).await?;
     browser.gone(&hook("dialog"), TIMEOUT).await?;
+    browser.click(&hook("btn-create-app")).await?;
+    fill_form(browser, "/renamed", "localVolumes").await?;
+    browser.text(&hook("kept-data"), |text| text.contains("data of /notes is kept")).await?;
+    browser.follow(&hook("kept-data")).await?;
     let volumes = json!([{"containerPath": "data", "persistent": {"size": 40}}]);
     let heir = json!({"cmd": COMMAND, "cpus": 0.1, "instances": 0, "container": {"type": "MESOS", "volumes": volumes}});
     send("PUT", &cluster.marathon("/v2/apps/heir"), &heir).await?.expect(201)?;
     cluster.idle().await?;
 
-    browser.click(&hook("nav-volumes")).await?;
     browser
         .text(&row(id), |text| text.contains("Application destroyed; deleted in 7 days"))
         .await?;
@@ -171,6 +179,36 @@ async fn destroy_give_and_delete(
     .await
 }
 
+async fn create_grow_mount_and_delete_by_name(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    let confirm = async |dialog, fields: &[(&str, &str)], words: &str| {
+        browser.click(&hook(dialog)).await?;
+        for (field, text) in fields {
+            browser.paste(field, text).await?;
+        }
+        browser.click(&hook("dialog-confirm")).await?;
+        browser.gone(&hook("dialog"), TIMEOUT).await?;
+        browser.text(&hook("table-volumes"), |text| text.contains(words)).await.map(drop)
+    };
+    let page = cluster.marathon("/ui/volumes?q=shop");
+    browser.go(&page).await?;
+    confirm("new-volume", &[("#field-path", "/shop/data"), ("#field-size", "30")], "Not in use")
+        .await?;
+    confirm("create-volume", &[("#field-size", "50")], "50 MiB").await?;
+
+    browser.go(&cluster.marathon("/ui/apps?modal=new-app")).await?;
+    fill_form(browser, "/shop/notes", "namedVolumes").await?;
+    browser.paste(&hook("field-namedVolumes.0.containerPath"), "data").await?;
+    browser.paste("#mem", "900000").await?;
+    browser.long_text("body", "Its data is on").await?;
+    browser.paste("#mem", "64").await?;
+    browser.click(&hook("btn-submit-app")).await?;
+    cluster.settled("shop/notes", 1).await?;
+    browser.click(&hook("nav-volumes")).await?;
+    browser.text(&hook("table-volumes"), |text| text.contains("/shop/notes")).await?;
+    delete(&cluster.marathon("/v2/apps/shop/notes")).await?.expect(200)?;
+    confirm("remove-volume", &[], "Deleted").await
+}
+
 /// With these options, Docker's own driver provides a folder of the machine.
 async fn use_external(cluster: &Cluster) -> Result<()> {
     let (folder, name) = (tempfile::tempdir()?, format!("ekiden-{}", cluster.id()?));
@@ -195,6 +233,7 @@ async fn a_volume_is_created_grown_restored_moved_kept_given_and_deleted_in_the_
         create_and_grow(&cluster, browser).await?;
         let (id, folder) = protect_restore_and_move(&cluster, browser).await?;
         destroy_give_and_delete(&cluster, browser, &id, folder).await?;
+        Box::pin(create_grow_mount_and_delete_by_name(&cluster, browser)).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
         Ok(())

@@ -273,8 +273,9 @@ impl Listed for Volume {
         let share = |it: &Self| it.used.unwrap_or_default() / it.size;
         match column {
             "name" => self.name.cmp(&other.name),
-            "app" => (&self.app, &self.instance, &self.name).cmp(&(
+            "app" => (&self.app, &self.path, &self.instance, &self.name).cmp(&(
                 &other.app,
+                &other.path,
                 &other.instance,
                 &other.name,
             )),
