@@ -1,5 +1,7 @@
 //! The masters' off-site backup, a rehearsal beside the running cluster, and its end. `heavy::disaster` adds volumes and S3.
 
+use std::net::TcpListener;
+
 use anyhow::{Result, ensure};
 use end2end::engine_hosts::TIMEOUT;
 use end2end::hosts::Switch;
@@ -21,7 +23,17 @@ async fn a_restored_cluster_only_rehearses_while_the_old_one_makes_backups() -> 
     let (status, _) =
         old.machine.curl("https://192.0.2.1:5050/ekiden/v1/offsite", &["--insecure"]).await?;
     ensure!(status == "401", "{status}");
+    old.run("echo 'long enough' | ekiden user add vic --role viewer").await?;
+    for command in ["show", "backup", "confirm", "off", "set /dev/null/x"] {
+        let line =
+            format!("EKIDEN_USER=vic EKIDEN_PASSWORD='long enough' ekiden offsite {command}");
+        old.refuses(&line, "operator").await?;
+    }
 
+    let webhook = new.machine.visit().map(|_inside| TcpListener::bind("127.0.0.1:9000"))??;
+    webhook.set_nonblocking(true)?;
+    new.write("etc/marathon/conf/http_endpoints", "http://127.0.0.1:9000/")?;
+    let event = "echo \"{id: web, cmd: x$$, instances: 0}\" | ekiden deploy -";
     let init = |key: &str| {
         format!("EKIDEN_RECOVERY_KEY={key} ekiden init --no-agent --ip 192.0.2.2 --from {place}")
     };
@@ -31,11 +43,18 @@ async fn a_restored_cluster_only_rehearses_while_the_old_one_makes_backups() -> 
         new.refuses("ekiden job run /mail", "runs no job").await
     })
     .await?;
+    new.run(event).await?;
     new.refuses("ekiden offsite backup", "only reads").await?;
     ensure!(new.attempt("ekiden status").await?.1.contains("only rehearses"));
     old.run("ekiden offsite backup").await?;
     new.refuses("ekiden offsite confirm", "may still run").await?;
+    ensure!(webhook.accept().is_err(), "the rehearsal has called a webhook");
     new.run("ekiden offsite confirm --force; ekiden offsite backup").await?;
+    until("the webhook is called", TIMEOUT, async || {
+        new.run(event).await?;
+        Ok(webhook.accept()?)
+    })
+    .await?;
 
     drop(safe);
     new.refuses("ekiden offsite backup", "has failed").await?;

@@ -6,8 +6,8 @@ use end2end::cluster::Cluster;
 use crate::additions::succeeds;
 use crate::command_line::shell::Shell;
 
-const STEPS: [(&str, &str); 8] = [
-("tar -c compose.yaml | head -c 600 | ekiden volume import /shop/more - || ekiden volume list /shop/more", "kept"),
+const STEPS: [(&str, &str); 9] = [
+    ("tar -c compose.yaml | head -c 600 | ekiden volume import /shop/more - || ekiden volume list /shop/more", "kept"),
     (
         "mkdir -p in/目录; echo old > in/目录/f; chown 70:71 in/目录/f; chmod 4640 in/目录/f; ln -s /etc in/link
          ekiden volume import /shop/data in --size 10",
@@ -30,7 +30,11 @@ const STEPS: [(&str, &str); 8] = [
          ekiden volume export /shop/more out; cd out; cat 目录/f; stat -c '%u:%g %a' 目录/f; readlink link",
         "old\nnew\n70:71 640\n/etc",
     ),
-("echo '{id: shop/plain, cmd: sleep 1000, container: {type: MESOS, volumes: [{containerPath: v, hostPath: \"volume:data\", mode: RO}]}}' | ekiden deploy -
+    (
+        "sed 's/SIGKILL/&, mem_limit: 900g, mem_reservation: 900g/' compose.yaml > big.yaml; ekiden deploy --dry-run big.yaml",
+        "/shop/db would not fit beside its volumes",
+    ),
+    ("echo '{id: shop/plain, cmd: sleep 1000, container: {type: MESOS, volumes: [{containerPath: v, hostPath: \"volume:data\", mode: RO}]}}' | ekiden deploy -
          ekiden exec shop/plain -- cat v/目录/f", "old\nnew"),
 ];
 const FILE: &str = "
@@ -51,5 +55,15 @@ async fn a_project_keeps_its_named_volumes_from_their_import_to_their_export() -
         let printed = succeeds(&shell, line).await.with_context(|| cluster.logs())?;
         ensure!(printed.contains(words), "{line}\n{printed}");
     }
-    Ok(())
+    shows_progress(&shell).await
+}
+
+/// The stream halts half way, until a key is pressed.
+async fn shows_progress(shell: &Shell) -> Result<()> {
+    let line = "head -c 3M /dev/urandom > big; tar -cf big.tar big
+        { head -c 1600K; read < /dev/tty; cat; } < big.tar | EKIDEN_URL=http://$HOST:8080 ekiden volume import /shop/big - --size 10";
+    shell.open("import", line).await?;
+    shell.shows("import", r"\d s  1\.\d MiB").await?;
+    shell.tmux("send-keys -t import: Enter").await?;
+    shell.shows("import", r"(?s)Imported 3\.0 MiB.*status 0").await.map(drop)
 }

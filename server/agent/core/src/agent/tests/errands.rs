@@ -39,7 +39,7 @@ fn take() -> Order {
 }
 
 impl Harness {
-    fn with_resident() -> Self {
+    pub(super) fn with_resident() -> Self {
         let mut settings = settings();
         settings.description.info.resources =
             resources_to_v1(&Resources::parse("disk:100").unwrap(), None);

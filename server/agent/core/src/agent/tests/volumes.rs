@@ -156,6 +156,36 @@ fn a_volume_never_gets_a_second_writer_even_under_a_new_agent_id() {
 }
 
 #[test]
+fn the_only_instance_of_an_app_shares_a_named_volume_with_others_but_not_with_its_predecessor() {
+    let mut harness = Harness::with_resident();
+    for (instance, is_sole, is_refused) in [
+        ("db.instance-1", true, false),
+        ("cron.instance-1", true, false),
+        ("web.instance-1", false, false),
+        ("web.instance-2", false, false),
+        ("db.instance-2", true, true),
+    ] {
+        let mut task = nginx_task(&format!("{instance}._app.1"), 31_000);
+        let mut mount = v1::Volume {
+            container_path: "/srv".into(),
+            host_path: Some("volume:one".into()),
+            ..Default::default()
+        };
+        mount.set_mode(v1::volume::Mode::Rw);
+        task.container.as_mut().unwrap().volumes.push(mount);
+        let label =
+            v1::Label { key: model::docker::SOLE_WRITER_LABEL.into(), value: Some("true".into()) };
+        task.labels = is_sole.then(|| v1::Labels { labels: vec![label] });
+        let effects = harness.run_info(task);
+        if is_refused {
+            assert!(update(&effects).status.message().contains("has not ended"));
+        } else {
+            assert_eq!(launch(&effects).spec.volumes[0].target, "/srv", "{instance}");
+        }
+    }
+}
+
+#[test]
 fn a_container_that_the_engine_may_still_start_keeps_its_volume() {
     let mut harness = Harness::with_volume();
     let name = begun(&harness.run_on(nginx_task("a", 31_000), volume())).name;
