@@ -41,7 +41,8 @@ pub(crate) async fn warn_of_local_volumes(client: &Client) {
     }
 }
 
-/// Takes a snapshot of each volume that goes off site, since a new location has none.
+/// Takes a snapshot of each volume that goes off site, since a new location has none. Marathon does so too, but the
+/// operator has to know the outcome before giving up the old location.
 pub(crate) async fn fill_new_location(client: &Client) -> Result<()> {
     let (all, mut instances) = (list(client, None).await?, BTreeSet::new());
     let is_concerned =

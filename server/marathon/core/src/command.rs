@@ -118,6 +118,8 @@ pub enum Command {
     NamesEnabled,
     /// An operator has confirmed that the cluster which this one continues is gone.
     RehearsalEnded,
+    /// The off-site repository has got another location.
+    OffsiteMoved,
     /// A new reading of the wall clock.
     WallClockRead(Timestamp),
 }

@@ -189,6 +189,7 @@ impl Marathon {
                 }
             }
             Command::NamesEnabled => self.with_volumes(Volumes::enable_names),
+            Command::OffsiteMoved => self.with_volumes(Volumes::offsite_moved),
             Command::RehearsalEnded => self.rehearse(false),
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
         }

@@ -112,6 +112,19 @@ impl Candidate {
         self.config.offsite.as_ref().is_some_and(web::offsite::Offsite::is_rehearsal)
     }
 
+    /// Tells the core of each new location of the off-site repository. Never returns.
+    async fn follow_offsite(&self, core: &driver::Handle<Marathon>) {
+        let location = || Some(self.config.offsite.as_ref()?.remote()?.location);
+        let mut known = location();
+        loop {
+            tokio::time::sleep(LEVEL_POLL).await;
+            if let Some(new) = location().filter(|it| known.as_ref() != Some(it)) {
+                known = Some(new);
+                let _stopped = core.send(Command::OffsiteMoved).await;
+            }
+        }
+    }
+
     async fn run_core(&self, core: Marathon, leadership: &Leadership) {
         let (handle, inbox) = driver::channel(&core, INBOX, leadership.lease());
         let (calls, outgoing) = scheduler::calls();
@@ -189,6 +202,7 @@ impl Candidate {
             () = leadership.lost() => {}
             () = abdicated => {}
             () = enabling => {}
+            () = Box::pin(self.follow_offsite(&handle)) => {}
             () = Box::pin(scheduler(Framework::Apps, outgoing).run()) => {}
             () = Box::pin(scheduler(Framework::Jobs, outgoing_of_jobs).run()) => {}
             () = confirmed => {}

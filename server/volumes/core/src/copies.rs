@@ -67,7 +67,7 @@ pub struct Series {
     pub is_pruning: bool,
     /// The run of the instance that had ended before the newest snapshot began.
     pub complete_up_to: Option<u64>,
-    /// The snapshot that a person has asked for while another was under way.
+    /// The snapshot that comes next, whatever the schedule says.
     pub queued: Option<Wish>,
     /// The places that may have snapshots which `taken` lacks.
     pub unlisted: Vec<Place>,
@@ -162,6 +162,12 @@ pub struct Taken {
     pub pause_ms: u64,
     /// Where it is, with one part for each volume, in the order of their names.
     pub copies: Vec<(Place, Vec<String>)>,
+}
+
+impl Taken {
+    pub(crate) fn is_offsite(&self) -> bool {
+        self.copies.iter().any(|(at, _)| *at == Place::Offsite)
+    }
 }
 
 /// Whether the instance is killed when its agent loses Marathon.

@@ -218,7 +218,7 @@ pub enum CopyRefusal {
     )]
     Doubted,
     #[error(
-        "the masters were restored, and have not read the volume's repositories yet, which may have newer snapshots; try again shortly, or name a `snapshot`"
+        "the masters have not read the volume's repositories yet, which may have newer snapshots; try again shortly, or name a `snapshot`"
     )]
     Unlisted,
     #[error(

@@ -67,7 +67,27 @@ impl Inventory {
 
     /// The snapshot with this id or else the latest, unless it has been lost with the machine.
     pub(crate) fn restorable<'a>(&self, set: &'a VolumeSet, id: Option<i64>) -> Option<&'a Taken> {
-        set.copies.snapshot(id).filter(|it| !self.is_lost(set) || set.is_elsewhere(it))
+        let taken = set.copies.snapshot(id)?;
+        if !self.is_lost(set) {
+            return Some(taken);
+        }
+        let shared = id.is_none().then(|| self.shared_before(set, taken)).flatten();
+        shared.into_iter().chain([taken]).find(|it| set.is_elsewhere(it))
+    }
+
+    /// The snapshot before `latest`, if the machine was lost before it had stored that one of every linked volume. A
+    /// database would not start on tables that are newer than its log.
+    fn shared_before<'a>(&self, set: &'a VolumeSet, latest: &Taken) -> Option<&'a Taken> {
+        let every = self.protection_of(&set.owner).every_seconds?;
+        let before =
+            set.copies.series.as_ref()?.taken.iter().rfind(|it| it.wish.id < latest.wish.id)?;
+        let is_recent = latest.wish.id - before.wish.id <= 2_000 * i64::from(every) + SLACK_MS;
+        let ends_there = |other: &VolumeSet| {
+            let newest = other.copies.series.as_ref().and_then(|it| it.taken.last());
+            self.protection_of(&other.owner).every_seconds == Some(every)
+                && newest.is_some_and(|it| it.wish.id == before.wish.id)
+        };
+        (is_recent && self.neighbours(set).iter().any(|it| ends_there(it))).then_some(before)
     }
 
     /// Whether a set gets no snapshots, since those would go off site or thin out the ones that are there.
@@ -121,7 +141,7 @@ impl VolumeSet {
                 .filter(|it| it.host != self.host && it.place.as_ref().is_some_and(is_at))
                 .map(|it| it.host.to_string())
                 .collect(),
-            is_offsite: is_at(&Place::Offsite),
+            is_offsite: taken.is_offsite(),
         }
     }
 }

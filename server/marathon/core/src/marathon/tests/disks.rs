@@ -423,3 +423,52 @@ fn masters_from_before_a_second_instance_never_go_on_with_its_volume() {
         assert_eq!(((&world.mounted() - &second).len(), ages(&world)), (1, before), "{history}");
     }
 }
+
+#[test]
+fn restored_masters_never_prefer_the_volume_of_a_second_instance() {
+    for deeds in [
+        "redeploy give up",
+        "redeploy up",
+        "redeploy up down",
+        "up redeploy",
+        "up redeploy give up down",
+        "up destroy",
+        "redeploy up destroy",
+        "redeploy up move",
+        "move redeploy give up",
+        "redeploy give up move",
+    ] {
+        let mut world = World::described(Protection::default());
+        let (backup, mut own, mut kept) = (world.records.clone(), world.held(), String::new());
+        let backed_up = own.clone();
+        for deed in deeds.split(' ') {
+            let before = world.mounted();
+            match deed {
+                "up" | "down" => drop(world.scale("/db", 1 + u32::from(deed == "up")).unwrap()),
+                "give" => assert_eq!(world.give(&kept, "/db", Some(&own)), Some(Reply::Done)),
+                "move" => assert_eq!(
+                    world.change_volume(&own, VolumeChange::Copy(MOVE)),
+                    Some(Reply::Done)
+                ),
+                _ => drop(world.change(vec![AppChange::Delete(id("/db"))], true).unwrap()),
+            }
+            world.wait(30);
+            if deed == "redeploy" {
+                world.roll_out(db(1, json!({})));
+            }
+            if let Some(new) = (&world.mounted() - &before).pop_first().filter(|_| deed != "up") {
+                kept = std::mem::replace(&mut own, new);
+            }
+        }
+        world.restore_masters(&backup);
+        if deeds == "move redeploy give up" {
+            // The gift has put the moved volume into another line, so a person has to choose it again.
+            assert_eq!((world.mounted().len(), world.copies().doubt), (0, Some(Doubt::Superseded)));
+            assert_eq!(world.give(&own, "/db", Some(&backed_up)), Some(Reply::Done));
+            world.rest();
+        }
+        // A restore undoes a destruction.
+        let expected = if deeds.ends_with("destroy") { backed_up } else { own };
+        assert_eq!(world.mounted(), [expected].into(), "{deeds}");
+    }
+}

@@ -207,6 +207,21 @@ fn linked_volumes_have_snapshots_of_one_moment_and_are_rescued_together() {
 }
 
 #[test]
+fn a_machine_that_is_lost_between_two_linked_snapshots_is_rescued_from_one_moment() {
+    let mut world = World::with_shop(RESCUED);
+    world.wait(100);
+    let is_second = |it: &Order| matches!(it, Order::Take { with, .. } if with.is_empty());
+    world.errands.upset = Some((is_second, Status::Running(None)));
+    world.wait(30);
+    let [data, log] = ["data", "log"].map(|it| world.named(it).snapshots()[0].id);
+    assert_ne!(data, log);
+    world.switch_off(&world.home_of_shop());
+    world.wait(60);
+    let restored = world.core.state.volumes.all().filter_map(|it| it.copies.forked_at);
+    assert_eq!(Vec::from_iter(restored), [data.min(log); 2]);
+}
+
+#[test]
 fn a_restore_replaces_one_volume_unless_all_are_asked_for() {
     for together in [false, true] {
         let mut world = World::with_shop(RESCUED);

@@ -135,3 +135,34 @@ fn a_daily_check_finds_damage_and_only_a_new_repository_that_works_replaces_the_
             && world.copies().problems.is_empty()
     );
 }
+
+#[test]
+fn a_resting_volume_goes_off_site_once_that_is_wanted_and_again_for_a_new_location() {
+    let protection = Protection { every_seconds: Some(60), ..Protection::default() };
+    let mut world = World::described(protection);
+    world.scale("/db", 0).unwrap();
+    world.wait(130);
+    world.protect(Protection { offsite: true, ..protection });
+    world.wait(130);
+    assert!(world.copies().latest.unwrap().is_offsite);
+    let before = world.snapshot_ids();
+    world.send(crate::Command::OffsiteMoved);
+    world.restart();
+    world.wait(130);
+    assert_eq!(
+        (&world.snapshot_ids()[1..], world.copies().latest.unwrap().is_manual),
+        (&before[..], false)
+    );
+}
+
+#[test]
+fn a_rescue_uses_the_snapshot_that_was_still_on_its_way_off_site() {
+    let mut world = World::described(Protection { offsite: true, ..RESCUED });
+    world.errands.upset = Some((|it| matches!(it, Order::Take { .. }), Status::Running(Some(60))));
+    world.wait(100);
+    let [taken, _] = world.taken_and_forgotten();
+    world.switch_off("S0");
+    world.wait(60);
+    let is_newest = |order: &Order| matches!(order, Order::Fill { from, .. } if from[0].1.first() == taken.last());
+    assert!(world.orders().any(|(_, it)| is_newest(it)) && world.running_on().len() == 1);
+}

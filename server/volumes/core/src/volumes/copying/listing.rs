@@ -104,7 +104,9 @@ impl Volumes {
         series: &Series,
     ) -> Option<Result<Outcome, String>> {
         let agents = &self.inspections.agents;
-        let all = agents.get_key_value(&set.agent).into_iter().chain(agents);
+        let (own, others) =
+            (agents.get_key_value(&set.agent), agents.iter().filter(|it| *it.0 != set.agent));
+        let all = own.filter(|_| !self.inventory.is_lost(set)).into_iter().chain(others).chain(own);
         let mut answering = all.filter(|(id, it)| it.is_able != Some(false) && !self.is_fenced(id));
         match answering.next().map(|(id, it)| (id.clone(), it.is_able)) {
             Some((agent, Some(_))) => {

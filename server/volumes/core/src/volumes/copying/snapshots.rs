@@ -19,13 +19,26 @@ const FREQUENT_SECONDS: u32 = 1_800;
 const TURN_POLL: Duration = Duration::from_secs(5);
 
 impl Volumes {
+    /// The off-site repository has a new location, which has none of the snapshots so far.
+    pub fn offsite_moved(&mut self) {
+        for set in Vec::from_iter(self.by_label.values().cloned()) {
+            let is_concerned = set.is_held() && self.inventory.protection_of(&set.owner).offsite;
+            if is_concerned && set.copies.series.as_ref().is_some_and(|it| it.queued.is_none()) {
+                // A queued wish waits for a transfer or another snapshot, and outlasts a failover.
+                let id = self.wall.as_millis();
+                let wish = Wish { id, is_manual: false, user: None, after_run: None };
+                self.change_series(&set, |it| it.queued = Some(wish));
+            }
+        }
+    }
+
     pub(super) fn begin_due_snapshot(&mut self, set: &VolumeSet) {
         let is_usable = set.is_held()
             && set.is_confirmed
             && !self.inventory.is_lost(set)
             && !self.inventory.only_reads(set);
         if let Some(queued) = set.copies.series.as_ref().and_then(|it| it.queued.as_ref()) {
-            return self.wish(set, queued.id, true, queued.user.clone());
+            return self.wish(set, queued.id, queued.is_manual, queued.user.clone());
         }
         let Some(wait) = self.next_snapshot_after(set).filter(|_| is_usable) else { return };
         let last = set.copies.series.as_ref().map(|it| it.last_id);
@@ -63,7 +76,10 @@ impl Volumes {
         let every = every.map(|it| Duration::from_secs(it.into()));
         let Some(series) = &set.copies.series else { return every };
         let is_exposed = set.copies.snapshot(None).is_some_and(|it| !set.is_elsewhere(it));
-        let is_complete = self.inventory.attachment(set).is_none()
+        let is_everywhere = !self.inventory.protection_of(&set.owner).offsite
+            || series.taken.last().is_some_and(Taken::is_offsite);
+        let is_complete = is_everywhere
+            && self.inventory.attachment(set).is_none()
             && series.complete_up_to == Some(set.incarnation);
         let has_failed = series.taken.last().is_none_or(|it| it.wish.id != series.last_id);
         match (is_exposed, has_failed) {
@@ -109,13 +125,17 @@ impl Volumes {
                 .as_ref()
                 .filter(|_| set.is_held())
                 .map(|_| format!("the agent {} is lost", set.host));
-            let series = Series {
+            let unreported = self.unreported_places(set, series);
+            let mut series = Series {
                 wanted: None,
                 queued: None,
                 reading: None,
                 is_pruning: false,
+                awaits_listing: series.awaits_listing || !unreported.is_empty(),
                 ..series.clone()
             };
+            series.unlisted.retain(|it| !unreported.contains(it));
+            series.unlisted.extend(unreported);
             return self.conclude(set, Activity::Snapshot, problem, |it| {
                 it.series = it.former.take().or(Some(series))
             });
@@ -132,6 +152,17 @@ impl Volumes {
         }
     }
 
+    /// The holders that may have the snapshot under way. Its agent reports only after the upload off site, which can take
+    /// hours.
+    fn unreported_places(&self, set: &VolumeSet, series: &Series) -> Vec<Place> {
+        let mut places = self.places(set, series);
+        let has_begun =
+            |wish| self.copying.talks.status(&set.agent, &take_id(series, wish)).is_some();
+        let is_uploading =
+            places.pop() == Some(Place::Offsite) && series.wanted.as_ref().is_some_and(has_begun);
+        if is_uploading && set.is_held() && self.era.is_some() { places } else { Vec::new() }
+    }
+
     /// Where new snapshots go.
     fn places(&self, set: &VolumeSet, series: &Series) -> Vec<Place> {
         let active = series.holders.iter().filter(|it| matches!(it.duty, Duty::Active { .. }));
@@ -140,7 +171,7 @@ impl Volumes {
     }
 
     fn take(&mut self, set: &VolumeSet, series: &Series, wish: &Wish) {
-        let id = format!("{}/take-{}", series.id, wish.id);
+        let id = take_id(series, wish);
         let has_begun = self.copying.talks.status(&set.agent, &id).is_some();
         // Linked volumes take turns, the oldest wish first: the end of one pause would end the other too.
         let (others, turn) = (self.inventory.neighbours(set), (wish.id, &set.label));
@@ -278,4 +309,8 @@ impl Volumes {
             self.conclude(set, Activity::Thinning, result.err(), |it| it.series = Some(series));
         }
     }
+}
+
+fn take_id(series: &Series, wish: &Wish) -> String {
+    format!("{}/take-{}", series.id, wish.id)
 }

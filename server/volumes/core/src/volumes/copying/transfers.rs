@@ -33,12 +33,14 @@ impl Volumes {
         let others = if purpose == Purpose::Move {
             self.inventory.moving_with(set).ok()
         } else {
-            let idle = self
-                .inventory
-                .neighbours(set)
-                .into_iter()
-                .filter(|it| it.copies.transfer.is_none() && it.doubt().is_none());
-            Some(idle.filter_map(|it| self.due_rescue(&it).map(|purpose| (it, purpose))).collect())
+            let all = self.inventory.neighbours(set);
+            // Which snapshot they all have is known only once their repositories have been read.
+            let is_known = all.iter().flat_map(|it| &it.copies.series).all(|it| !it.awaits_listing);
+            let idle =
+                all.into_iter().filter(|it| it.copies.transfer.is_none() && it.doubt().is_none());
+            is_known.then(|| {
+                idle.filter_map(|it| self.due_rescue(&it).map(|purpose| (it, purpose))).collect()
+            })
         };
         others.filter(|_| is_due).inspect(|it| self.begin_convoy(set, purpose, it, None)).is_some()
     }
