@@ -222,6 +222,25 @@ fn a_machine_that_is_lost_between_two_linked_snapshots_is_rescued_from_one_momen
 }
 
 #[test]
+fn an_unfinished_upload_of_one_linked_volume_does_not_part_their_moments() {
+    let mut world =
+        World::with_shop(Protection { offsite: true, every_seconds: Some(3_600), ..RESCUED });
+    world.asks("data", VolumeChange::Copy(super::copying::SNAPSHOT));
+    let shared = world.named("data").snapshots()[0].id;
+    world.wait(200);
+    world.errands.upset = Some((|it| matches!(it, Order::Take { .. }), Status::Running(None)));
+    world.asks("data", VolumeChange::Copy(super::copying::SNAPSHOT));
+    // By this schedule, the two snapshots are many intervals apart.
+    for name in ["data", "log"] {
+        world.asks(name, VolumeChange::Protect(Protection { offsite: true, ..RESCUED }));
+    }
+    world.switch_off(&world.home_of_shop());
+    world.wait(60);
+    let restored = world.core.state.volumes.all().filter_map(|it| it.copies.forked_at);
+    assert_eq!(Vec::from_iter(restored), [shared; 2]);
+}
+
+#[test]
 fn a_restore_replaces_one_volume_unless_all_are_asked_for() {
     for together in [false, true] {
         let mut world = World::with_shop(RESCUED);

@@ -160,7 +160,15 @@ impl Volumes {
             |wish| self.copying.talks.status(&set.agent, &take_id(series, wish)).is_some();
         let is_uploading =
             places.pop() == Some(Place::Offsite) && series.wanted.as_ref().is_some_and(has_begun);
-        if is_uploading && set.is_held() && self.era.is_some() { places } else { Vec::new() }
+        // Without the same snapshot of a linked volume, this one would part their moments.
+        let lacks_it = |it: &Series| it.last_id == series.last_id && it.base != Some(it.last_id);
+        let is_last =
+            !self.inventory.neighbours(set).iter().flat_map(|it| &it.copies.series).any(lacks_it);
+        if is_uploading && is_last && set.is_held() && self.era.is_some() {
+            places
+        } else {
+            Vec::new()
+        }
     }
 
     /// Where new snapshots go.
