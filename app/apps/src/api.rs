@@ -53,6 +53,19 @@ pub fn jobs(query: String) -> Pending<console_data::Page<wire::jobs::Job>> {
     kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.jobs(query))
 }
 
+/// The next runs of a cron line; `None` if it is not valid. Only the browser asks.
+pub fn upcoming_runs(cron: &str, timezone: &str) -> Pending<Option<Vec<String>>> {
+    let [cron, timezone] = [cron, timezone].map(console_data::escape);
+    let path = format!("/ui/api/v1/jobs/upcoming?cron={cron}&timezone={timezone}");
+    #[cfg(feature = "hydrate")]
+    return kit::api::fetch::json(path);
+    #[cfg(not(feature = "hydrate"))]
+    {
+        drop(path);
+        Box::pin(std::future::ready(Ok(None)))
+    }
+}
+
 /// Lists change records, or loads a single record with its diffs.
 pub fn changes(query: ChangesQuery) -> Pending<ChangeList> {
     #[cfg(feature = "hydrate")]

@@ -1,6 +1,7 @@
 //! The list of jobs, `/ui/jobs`. With an id it has only that job, followed by its runs.
 
 mod dialogs;
+mod outlook;
 mod row;
 mod runs;
 

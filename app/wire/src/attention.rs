@@ -242,6 +242,8 @@ pub enum Cause {
     TimedOut,
     /// The run of a job could not start within its starting deadline.
     Missed,
+    /// An upgrade has corrected the meaning of one of a job's schedules.
+    Rescheduled,
     /// A balancer no longer reports.
     BalancerSilent,
     /// A balancer reports that it cannot do its work.

@@ -90,7 +90,7 @@ pub struct Schedule {
     /// How many runs `every` makes in all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub times: Option<u32>,
-    /// UTC by default.
+    /// By default that of `at`, or else UTC.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timezone: Option<String>,
     /// How late a run may start.
@@ -142,6 +142,9 @@ pub struct Job {
     pub after: Vec<String>,
     /// As in its definition.
     pub paused: bool,
+    /// Whether an upgrade has changed the meaning of a schedule since the job was last stored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub rescheduled: bool,
     /// When the next run is due.
     pub next_run_ms: Option<u64>,
     /// How many runs have not ended.

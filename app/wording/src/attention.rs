@@ -144,6 +144,7 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         }
         Cause::TimedOut => say!(lang, "has exceeded its deadline", "运行超时"),
         Cause::Missed => say!(lang, "has missed a run", "错过了一次运行"),
+        Cause::Rescheduled => say!(lang, "runs at other times since an upgrade", "的运行时间已随升级改变"),
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
         Cause::CertificateExpiring { expires_ms } if *expires_ms <= now_ms => {
@@ -355,6 +356,7 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "证书过期后，浏览器将拒绝访问该主机。请续期或更换证书。"
             )
         }
+        Cause::Rescheduled => say!(lang, "Check its next runs, and save or deploy it again.", "请核对接下来的运行时间，然后重新保存或部署。"),
         Cause::NetworkFailing { reason } => reason.clone(),
         Cause::DiskNearlyFull { .. } if matches!(concern.subject, Subject::Master { .. }) => {
             say!(

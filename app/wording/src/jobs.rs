@@ -1,6 +1,6 @@
-//! The words for schedules and runs.
+//! The words for jobs and runs.
 
-use wire::jobs::{Job, Schedule, State, UNREACHABLE};
+use wire::jobs::{Job, State, UNREACHABLE};
 
 use crate::Lang;
 
@@ -63,77 +63,10 @@ pub fn reason(lang: Lang, state: State, obstacle: Option<&str>) -> Option<String
 pub fn when(lang: Lang, job: &Job) -> String {
     let after = crate::format::clipped(&job.after.join(", "), 100);
     let after = (!after.is_empty()).then(|| say!(lang, "After {after}", "在 {after} 之后"));
-    let all = Vec::from_iter(job.schedules.iter().map(|it| schedule(lang, it)).chain(after));
+    let all = Vec::from_iter(job.schedules.iter().map(|it| crate::schedules::words(lang, it)).chain(after));
     if all.is_empty() {
         say!(lang, "On demand", "按需运行")
     } else {
         all.join(&say!(lang, "; ", "；"))
-    }
-}
-
-fn schedule(lang: Lang, Schedule { cron, at, every, times, .. }: &Schedule) -> String {
-    let at = at.as_deref().unwrap_or_default();
-    match (cron, every, times) {
-        (Some(line), ..) => usual(lang, line).unwrap_or_else(|| line.clone()),
-        (None, _, Some(0)) => say!(lang, "On demand", "按需运行"),
-        (None, None, _) | (None, _, Some(1)) => say!(lang, "Once at {at}", "在 {at} 运行一次"),
-        (None, Some(period), Some(times)) => {
-            say!(lang, "Every {period}, {times} times", "每 {period}，共 {times} 次")
-        }
-        (None, Some(period), None) => say!(lang, "Every {period}", "每 {period}"),
-    }
-}
-
-/// Puts the usual cron lines into words.
-fn usual(lang: Lang, line: &str) -> Option<String> {
-    const DAYS: [(&str, &str); 7] = [
-        ("Sundays", "日"),
-        ("Mondays", "一"),
-        ("Tuesdays", "二"),
-        ("Wednesdays", "三"),
-        ("Thursdays", "四"),
-        ("Fridays", "五"),
-        ("Saturdays", "六"),
-    ];
-    let number = |text: &str| text.parse::<usize>().ok();
-    let [minute, hour, day, "*", weekday] = Vec::from_iter(line.split_whitespace())[..] else {
-        return None;
-    };
-    if [hour, day, weekday] == ["*"; 3] {
-        return Some(match (minute, minute.strip_prefix("*/").and_then(number)) {
-            ("*" | "*/1", _) => say!(lang, "Every minute", "每分钟"),
-            ("0", _) => say!(lang, "Every hour", "每小时"),
-            (_, Some(step)) if 60_usize.is_multiple_of(step) => {
-                say!(lang, "Every {step} minutes", "每 {step} 分钟")
-            }
-            _ => number(minute)
-                .map(|it| say!(lang, "Every hour at minute {it}", "每小时第 {it} 分钟"))?,
-        });
-    }
-    let time = format!("{:02}:{:02}", number(hour)?, number(minute)?);
-    match (day, weekday) {
-        ("*", "*") => Some(say!(lang, "Every day at {time}", "每天 {time}")),
-        ("*", "1-5") => Some(say!(lang, "Mondays to Fridays at {time}", "周一至周五 {time}")),
-        ("*", _) => number(weekday)
-            .map(|it| DAYS[it % 7])
-            .map(|(en, zh)| say!(lang, "{en} at {time}", "每周{zh} {time}")),
-        (_, "*") => number(day)
-            .map(|it| say!(lang, "On day {it} of the month at {time}", "每月 {it} 日 {time}")),
-        _ => None,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_cron_line_is_put_into_words_only_if_they_are_exact() {
-        assert_eq!(usual(Lang::En, "*/5 * * * *").unwrap(), "Every 5 minutes");
-        assert_eq!(usual(Lang::En, "30 2 * * *").unwrap(), "Every day at 02:30");
-        assert_eq!(usual(Lang::ZhCn, "0 4 * * 7").unwrap(), "每周日 04:00");
-        for line in ["*/7 * * * *", "0 4 1 * 1", "0 4 * 6 *", "0 4 * * * 2030", "0,30 4 * * *"] {
-            assert_eq!(usual(Lang::En, line), None, "{line}");
-        }
     }
 }

@@ -20,6 +20,7 @@ pub mod format;
 pub mod jobs;
 mod lang;
 pub mod phrases;
+pub mod schedules;
 pub mod unknown;
 
 pub use self::lang::{Lang, flaw};

@@ -144,7 +144,7 @@ fn distance(typed: &str, known: &str) -> Option<usize> {
 }
 
 /// The names of the members that `T` reads.
-fn names<T: DeserializeOwned>() -> &'static [&'static str] {
+pub fn names<T: DeserializeOwned>() -> &'static [&'static str] {
     let mut names: &[&str] = &[];
     let _ = T::deserialize(Names(&mut names));
     names

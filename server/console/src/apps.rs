@@ -66,6 +66,7 @@ use super::roles::{Roles, Standing};
 use super::usage::Usage;
 use super::volume_use::{self, Measure};
 
+pub(super) use self::jobs::upcoming as upcoming_runs;
 pub(super) use self::logs::routes as log_routes;
 pub use changes::mark_changes;
 pub use sandbox::MasterFiles;

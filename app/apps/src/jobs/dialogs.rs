@@ -11,6 +11,7 @@ use leptos_router::hooks::use_navigate;
 use serde_json::{Value, json};
 use wire::jobs::{Definition, Job, Overlap};
 
+use super::outlook::outlook;
 use crate::i18n::AppWords;
 use crate::i18n::jobs::{self as say, JobWords};
 use crate::job_form::{self, INPUTS, Input, Kind, REMOVE, SAVE};
@@ -123,6 +124,7 @@ fn editor(job: &Job, rejected: Refusal) -> AnyView {
         rejected.set(None);
         draft.set((after, !was_text));
     };
+    let typed = Trigger::new();
     let content = move || {
         match draft.get() {
         (job, true) => view! {
@@ -130,7 +132,9 @@ fn editor(job: &Job, rejected: Refusal) -> AnyView {
         }.into_any(),
         (job, false) => view! {
             <input type="hidden" name="before" value=job.to_string()/>
-            <div class="grid">{INPUTS.iter().map(|it| field(it, &job, is_new, rejected)).collect_view()}</div>
+            <div class="grid" on:input=move |_| typed.notify()>
+                {INPUTS.iter().map(|it| (field(it, &job, is_new, rejected), (it.name == "timezone").then(|| outlook(typed)))).collect_view()}
+            </div>
         }.into_any(),
     }
     };

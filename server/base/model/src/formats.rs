@@ -124,8 +124,16 @@ pub const NAMES: Format = Format {
     data_folder: "0.25.0",
 };
 
+/// Jobs that are stored under the corrected rules for schedules. Masters of earlier versions cannot read their records.
+pub const SCHEDULES: Format = Format {
+    level: 17,
+    since: "0.26.0",
+    feature: "this way to write a schedule",
+    data_folder: "0.26.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 16] = [
+pub const ALL: [Format; 17] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -142,6 +150,7 @@ pub const ALL: [Format; 16] = [
     SHARING,
     DISKS,
     NAMES,
+    SCHEDULES,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -1,12 +1,14 @@
 //! The definition of an app, a pod, a group or a job on its way to a cluster. It stays JSON: only the cluster validates it.
 
 mod file;
+mod yaml;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use jobs_core::dialect::{self, Dialect};
 use model::PathId;
 use serde_json::Value;
 use wire::hidden::{HIDDEN, has_hidden_line};
@@ -14,7 +16,8 @@ use wire::marathon::additions::{CONFIG_FILES, spell_out, workloads};
 use wording::unknown::{dropped, members, unknown, unknown_in_group};
 
 pub(super) use self::file::Source;
-use super::Kind;
+use super::jobs::deploy::translated;
+use super::{Api, Kind};
 
 const LISTS: [(&str, Kind); 4] =
     [("apps", Kind::App), ("pods", Kind::Pod), ("groups", Kind::Group), ("jobs", Kind::Job)];
@@ -25,6 +28,8 @@ pub(super) struct Definition {
     pub(super) json: Value,
     /// The whole first, and then all that is in it.
     pub(super) parts: Vec<Part>,
+    /// The file of Metronome or Chronos from which `json` was translated.
+    foreign: Option<Value>,
 }
 
 #[derive(Debug)]
@@ -57,8 +62,8 @@ impl Definition {
             json.is_object(),
             "it must be one object with an `id`; several apps go into the `apps` of a group"
         );
-        let kind = if let Some(job) = super::jobs::deploy::of_file(&json)? {
-            json = job;
+        let foreign = translated(&json, None)?.map(|it| std::mem::replace(&mut json, it));
+        let kind = if Dialect::of(&json).is_some() {
             Kind::Job
         } else if LISTS.iter().any(|(list, _)| json.get(list).is_some()) {
             Kind::Group
@@ -74,7 +79,23 @@ impl Definition {
         }
         let mut parts = Vec::new();
         collect(&mut json, kind, &PathId::root(), "", &mut parts)?;
-        Ok(Self { json, parts })
+        let mut jobs = BTreeMap::new();
+        for Part { id, pointer, .. } in parts.iter().filter(|it| it.kind == Kind::Job) {
+            if let Some(other) = jobs.insert(id, pointer) {
+                bail!("{other} and {pointer} are both the job {id}; give each its own id");
+            }
+        }
+        Ok(Self { json, parts, foreign })
+    }
+
+    /// Applies a file of Metronome or Chronos to the job that the cluster has, as their APIs do.
+    pub(super) async fn merge_with_stored(&mut self, api: &Api) -> Result<()> {
+        let (Some(file), id) = (&self.foreign, &self.parts[0].id) else { return Ok(()) };
+        let merged = translated(file, api.find_job(id).await?.as_ref());
+        if let Some(json) = merged.with_context(|| format!("cannot deploy {id}"))? {
+            self.json = json;
+        }
+        Ok(())
     }
 
     /// Replaces each config file of the form `{"file": PATH}` with the text of that file. Relative paths start from `folder`.
@@ -146,9 +167,23 @@ impl Definition {
         all
     }
 
-    /// A sentence for each member that Marathon would ignore.
+    /// A sentence for each script that cannot start, because the kernel takes the CR for a part of its interpreter's name.
+    pub(super) fn broken_scripts(&self) -> Vec<String> {
+        let (mut json, mut all) = (self.json.clone(), Vec::new());
+        let is_broken = |text: &str| text.starts_with("#!") && text.split('\n').next().is_some_and(|it| it.ends_with('\r'));
+        for part @ Part { id, .. } in &self.parts {
+            let workloads = json.pointer_mut(&part.task()).into_iter().flat_map(workloads);
+            let files = workloads.filter_map(|it| it.get_mut(CONFIG_FILES)?.as_object_mut()).flatten();
+            all.extend(files.filter(|(_, it)| it.as_str().is_some_and(is_broken)).map(|(path, _)| {
+                format!("{id}: the script {path} has CRLF line ends, so it will be \"not found\"; save it with LF")
+            }));
+        }
+        all
+    }
+
+    /// A sentence for each member that the cluster would ignore.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut all = Vec::new();
+        let mut all = self.foreign.as_ref().map(dialect::warnings).unwrap_or_default();
         for part @ Part { id, kind, .. } in self.parts.iter().filter(|it| it.kind != Kind::Job) {
             let json = self.json_of(part);
             let found = if *kind == Kind::Group {
@@ -324,5 +359,18 @@ mod tests {
         {
             assert!(Definition::new(json).unwrap_err().to_string().contains("/id must be"));
         }
+    }
+
+    #[test]
+    fn a_script_from_windows_gets_a_warning() {
+        let files = json!({"/a.sh": "#!/bin/sh\r\ndate\r\n", "/b.sh": "#!/bin/sh\n", "/c": "x\r\n"});
+        let said = Definition::new(json!({"id": "j", "task": {"configFiles": files}})).unwrap().broken_scripts();
+        assert!(matches!(&said[..], [only] if only.contains("/a.sh has CRLF")), "{said:?}");
+    }
+
+    #[test]
+    fn two_jobs_of_a_file_do_not_become_one() {
+        let group = json!({"id": "shop", "jobs": [{"id": "a"}, {"id": "/shop/a"}]});
+        assert!(Definition::new(group).unwrap_err().to_string().contains("both the job /shop/a"));
     }
 }

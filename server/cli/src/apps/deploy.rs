@@ -37,9 +37,11 @@ pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()
         sources[0].name
     );
     let mut definition = Definition::read(&sources[0])?;
-    flags.image.iter().try_for_each(|it| definition.set_image(it))?;
     definition.warnings().iter().for_each(|it| warn(it));
-    deploy(&Api::connect(target).await?, &definition, &flags).await
+    let api = Api::connect(target).await?;
+    definition.merge_with_stored(&api).await?;
+    flags.image.iter().try_for_each(|it| definition.set_image(it))?;
+    deploy(&api, &definition, &flags).await
 }
 
 /// Has the cluster check a group, and prints nothing.
@@ -53,6 +55,7 @@ pub(super) async fn check(api: &Api, definition: &Definition) -> Result<()> {
 
 pub(super) async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
+    definition.broken_scripts().iter().for_each(|it| warn(it));
     let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
     Box::pin(warn_of_missing(api, definition)).await;
     if *kind == Kind::Job {

@@ -3,7 +3,9 @@
 use std::cmp::Ordering;
 
 use console_data::{ListQuery, Page};
-use jobs_core::{Job, JobId, Snapshot, render};
+use host::clock::Clock;
+use jobs_core::{Job, JobId, Schedule, Snapshot, render};
+use model::Timestamp;
 use web::auth::Caller;
 use web::query::Query;
 use wire::jobs as json;
@@ -27,6 +29,14 @@ pub(super) fn page(state: &Snapshot, query: &str, caller: &Caller) -> Page<json:
         shown
     });
     Page { rows: rows.collect(), total, matching, page, size, states }
+}
+
+/// The next runs of the schedule in the form; `None` while it is not valid. `after` stands for the present time.
+pub(crate) fn upcoming(query: &Query) -> Option<Vec<String>> {
+    let [cron, timezone] = ["cron", "timezone"].map(|name| query.get(name).filter(|it| !it.is_empty()).map(str::to_owned));
+    let schedule = Schedule::parse(&json::Schedule { cron, timezone, ..json::Schedule::default() }, 0);
+    let after = query.get("after").map_or(Ok(Clock.wall()), Timestamp::parse);
+    Some(schedule.ok()?.upcoming(after.ok()?))
 }
 
 struct Row<'a> {

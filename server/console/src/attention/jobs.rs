@@ -1,4 +1,4 @@
-//! The jobs whose latest run has failed, or waits in vain.
+//! The jobs whose latest run has failed, or waits in vain, and those whose schedule has a new meaning.
 
 use jobs_core::{Job, Outcome, Phase, Run, render};
 use model::Timestamp;
@@ -9,8 +9,16 @@ use super::{failure, millis};
 /// A shorter wait for room is normal when many runs are due at once.
 const PATIENCE_MS: u64 = 60_000;
 
-/// Pausing a job says that somebody knows.
 pub(crate) fn concern(job: &Job, now: Timestamp) -> Option<Concern> {
+    let rescheduled = || {
+        let subject = Subject::Job { id: job.id().to_string() };
+        Concern { fixes: vec![Fix::Edit], ..Concern::new(Severity::Warning, subject, Cause::Rescheduled) }
+    };
+    of_runs(job, now).or_else(|| job.definition.is_rescheduled().then(rescheduled))
+}
+
+/// Pausing a job says that somebody knows.
+fn of_runs(job: &Job, now: Timestamp) -> Option<Concern> {
     let is_stuck = |run: &Run| {
         let is_late = millis(run.due_at) + PATIENCE_MS < millis(now);
         (run.phase == Phase::Waiting && is_late)

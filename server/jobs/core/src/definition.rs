@@ -14,6 +14,7 @@ use wire::jobs::{self as json, UNLIMITED};
 use wire::marathon::PostedApp;
 use wording::unknown::{dropped, members, unknown};
 
+use crate::dialect::{chronos, metronome};
 use crate::{JobId, Schedule};
 
 /// The members of an app that mean something for a job.
@@ -68,6 +69,16 @@ pub struct Definition {
     pub(crate) defaults: Defaults,
     /// The size of `json`.
     pub(crate) bytes: usize,
+    pub(crate) rules: Rules,
+}
+
+/// The rules for schedules under which a definition is stored. Version 0.26.0 has corrected them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rules {
+    Current,
+    Former,
+    /// The former ones, by which it was due at other times.
+    Outdated,
 }
 
 impl Definition {
@@ -95,7 +106,38 @@ impl Definition {
         };
         let spec = task(&json, &defaults).map_err(|it| it.renamed(in_task))?;
         let task = Arc::new(VersionedRunSpec::new(spec, version));
-        Ok(Self { json, task, schedules, after, dependencies, defaults, bytes })
+        Ok(Self { json, task, schedules, after, dependencies, defaults, bytes, rules: Rules::Current })
+    }
+
+    /// Like [`Self::parse`], for a client, which does not know the cluster's defaults.
+    pub fn of_client(json: json::Definition) -> Option<Self> {
+        let defaults = Defaults { role: Role::any(), network: Some("default".to_owned()) };
+        Self::parse(json, defaults, Timestamp::default()).ok()
+    }
+
+    /// Like [`Self::parse`], for a definition that was stored under the former rules.
+    pub(crate) fn parse_former(
+        mut json: json::Definition,
+        defaults: Defaults,
+        version: Timestamp,
+    ) -> Result<Self, InvalidDefinition> {
+        let before = Vec::from_iter(json.schedules.iter().map(Schedule::former));
+        metronome::correct(&mut json);
+        let new = Self::parse(json, defaults, version)?;
+        let mut pairs = new.schedules.iter().zip(before);
+        let agree = pairs.all(|(now, before)| before.is_none_or(|it| now.agrees_with(&it, version)));
+        Ok(Self { rules: if agree { Rules::Former } else { Rules::Outdated }, ..new })
+    }
+
+    /// The same, to be stored so that masters before 0.26.0 can read it; `None` if they would refuse a schedule.
+    pub fn for_former_masters(&self) -> Option<Self> {
+        let are_known = self.json.schedules.iter().all(|it| Schedule::former(it).is_some());
+        are_known.then(|| Self { rules: Rules::Former, ..self.clone() })
+    }
+
+    /// Whether it is due at other times than when it was stored. Storing it again ends that.
+    pub fn is_rescheduled(&self) -> bool {
+        self.rules == Rules::Outdated
     }
 
     /// Reads the id of a job.
@@ -170,7 +212,10 @@ fn schedules(json: &json::Definition, errors: &mut Violations) -> Vec<Schedule> 
                     format!("must be unique, got `{}` twice", new.id),
                 );
             }
-            Ok(new) => all.push(new),
+            Ok(new) => {
+                let late = chronos::late_start(json).filter(|_| at == 0);
+                all.push(late.and_then(|it| new.starting_late(it)).unwrap_or(new));
+            }
             Err((member, error)) => errors.add(format!("/schedules({at})/{member}"), error),
         }
     }

@@ -6,14 +6,70 @@
 pub mod chronos;
 pub mod metronome;
 
-use run_spec::{InvalidDefinition, read};
+use model::Timestamp;
+use run_spec::InvalidDefinition;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 use wire::jobs as json;
 
-use crate::JobId;
+use crate::{Job, JobId};
 
 type Result<T> = std::result::Result<T, InvalidDefinition>;
+
+/// Whose form a job is written in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Dialect {
+    Own,
+    Metronome,
+    Chronos,
+}
+
+impl Dialect {
+    /// `None` if the JSON does not look like a job at all.
+    pub fn of(posted: &Value) -> Option<Self> {
+        let has = |name| posted.get(name).is_some();
+        if has("task") || (!has("run") && (has("schedules") || has("after"))) {
+            Some(Self::Own)
+        } else if has("run") {
+            Some(Self::Metronome)
+        } else {
+            let is_job = has("command") || has("schedule") || has("parents");
+            (has("name") && !has("id") && is_job).then_some(Self::Chronos)
+        }
+    }
+
+    /// An error about our definition, with the names of this dialect.
+    pub fn renamed(self, error: InvalidDefinition) -> InvalidDefinition {
+        match self {
+            Self::Own => error,
+            Self::Metronome => metronome::renamed(error),
+            Self::Chronos => chronos::renamed(error),
+        }
+    }
+}
+
+/// The definition that results from a job in any dialect, whichever way it comes in.
+///
+/// # Errors
+/// If the API of its dialect would refuse its form.
+pub fn read(posted: &Value, old: Option<&Job>, now: Timestamp) -> Result<json::Definition> {
+    match Dialect::of(posted) {
+        Some(Dialect::Metronome) => metronome::read_job(posted, old),
+        Some(Dialect::Chronos) => chronos::read_job(posted, old, now),
+        Some(Dialect::Own) | None => {
+            let mut own = posted.clone();
+            let lists = ["labels", "schedules", "after", "dependencies"];
+            let is_given = |name: &String, it: &mut Value| !it.is_null() || !lists.contains(&name.as_str());
+            own.as_object_mut().into_iter().for_each(|all| all.retain(is_given));
+            typed(&own)
+        }
+    }
+}
+
+/// A sentence for each part of a posted job that has no effect.
+pub fn warnings(posted: &Value) -> Vec<String> {
+    if Dialect::of(posted) == Some(Dialect::Chronos) { chronos::warnings(posted) } else { Vec::new() }
+}
 
 /// An id with dots between its groups: `shop.export`.
 pub fn dotted(id: &JobId) -> String {
@@ -28,7 +84,7 @@ pub fn typed<T: DeserializeOwned>(json: &Value) -> Result<T> {
     if !json.is_object() {
         return Err(InvalidDefinition::rule("/", "must be an object {…}"));
     }
-    read(json.to_string().as_bytes())
+    run_spec::read(json.to_string().as_bytes())
 }
 
 /// Applies to `stored` what differs between the translations of what a client was `shown` and what it has `sent`.

@@ -41,7 +41,7 @@ pub(crate) struct Ledger {
     pub(crate) last_number: u64,
     /// For each schedule, the time up to which its runs have been made.
     pub(crate) cursors: Vec<Timestamp>,
-    /// Those of `after` that have succeeded since they last made a run together.
+    /// Those of `after` that have succeeded since they last made a run together, and have not begun again.
     pub(crate) ready: BTreeSet<JobId>,
     pub(crate) successes: Tally,
     pub(crate) failures: Tally,
@@ -81,6 +81,13 @@ impl Job {
     pub(crate) fn new(definition: Arc<Definition>) -> Self {
         let (runs, obstacles, ledger) = Default::default();
         Self { definition, runs, next_due: None, obstacles, ledger }
+    }
+
+    /// As much of a job as its JSON tells a client, for [`crate::dialect::read`].
+    pub fn seen_as(json: &wire::jobs::Job) -> Option<Self> {
+        let mut job = Self::new(Arc::new(Definition::of_client(json.definition.clone()?)?));
+        job.ledger.last_number = json.runs.first().map_or(0, |it| it.number);
+        Some(job)
     }
 
     pub fn id(&self) -> &JobId {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use model::{FrameworkId, RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use crate::definition::Rules;
 use crate::job::Ledger;
 use crate::{Defaults, Definition, Job, JobId, Run, Snapshot};
 
@@ -15,19 +16,27 @@ pub const PREFIX: &str = "/jobs";
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Record {
     Framework(FrameworkId),
-    Definition { job: JobId, json: String, defaults: Defaults, version: Timestamp },
+    FormerDefinition(Stored),
     Ledger(JobId, Ledger),
     Run(JobId, Arc<Run>),
+    Definition(Stored),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Stored {
+    job: JobId,
+    json: String,
+    defaults: Defaults,
+    version: Timestamp,
 }
 
 impl Record {
     pub(crate) fn of(definition: &Definition) -> Self {
         let (job, json) = (definition.id().clone(), serde_json::json!(definition.json).to_string());
-        Self::Definition {
-            job,
-            json,
-            defaults: definition.defaults.clone(),
-            version: definition.task.version,
+        let stored = Stored { job, json, defaults: definition.defaults.clone(), version: definition.task.version };
+        match definition.rules {
+            Rules::Current => Self::Definition(stored),
+            Rules::Former | Rules::Outdated => Self::FormerDefinition(stored),
         }
     }
 
@@ -45,7 +54,7 @@ impl Record {
     fn path(&self) -> String {
         match self {
             Self::Framework(_) => format!("{PREFIX}/framework"),
-            Self::Definition { job, .. } => format!("{PREFIX}/definitions/{}", job.safe_path()),
+            Self::Definition(it) | Self::FormerDefinition(it) => format!("{PREFIX}/definitions/{}", it.job.safe_path()),
             Self::Ledger(job, _) => format!("{PREFIX}/ledgers/{}", job.safe_path()),
             Self::Run(job, run) => format!("{PREFIX}/runs/{}.{}", job.safe_path(), run.number),
         }
@@ -64,7 +73,11 @@ impl Snapshot {
         let orphan = "its job has no definition";
         match postcard::from_bytes(value)? {
             Record::Framework(id) => self.framework = Some(id),
-            Record::Definition { job, json, defaults, version } => {
+            Record::FormerDefinition(Stored { job, json, defaults, version }) => {
+                let definition = Definition::parse_former(serde_json::from_str(&json)?, defaults, version)?;
+                self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition))));
+            }
+            Record::Definition(Stored { job, json, defaults, version }) => {
                 let definition =
                     Definition::parse(serde_json::from_str(&json)?, defaults, version)?;
                 self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition))));

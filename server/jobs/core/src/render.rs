@@ -32,6 +32,7 @@ pub fn summary(job: &Job) -> json::Job {
             .collect(),
         after: definition.after.iter().map(ToString::to_string).collect(),
         paused: definition.is_paused(),
+        rescheduled: definition.is_rescheduled(),
         next_run_ms: job.next_due.map(millis),
         active: job.active().count(),
         successes: job.ledger.successes.count,

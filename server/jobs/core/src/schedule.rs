@@ -1,21 +1,24 @@
 //! The times at which a schedule is due.
-//!
-//! A cron line for every hour follows real time when the clocks change. Any other line names times of day: one that the
-//! clocks skip is due when they do so, and one that they repeat is due only the first time.
 
-use croner::Cron;
-use croner::parser::CronParser;
+mod cron;
+mod zone;
+
 use jiff::civil::{DateTime, date};
-use jiff::tz::{AmbiguousOffset, TimeZone};
+use jiff::tz::TimeZone;
 use jiff::{Span, SpanFieldwise, Zoned};
 use model::Timestamp;
 use wire::jobs::{self as json, Overlap};
+
+use self::cron::Line;
 
 /// As in Metronome.
 const STARTING_DEADLINE_SECONDS: u32 = 900;
 /// Where `every` counts from without `at`: the beginning of a year and of a week.
 const ORIGIN: DateTime = date(2001, 1, 1).at(0, 0, 0, 0);
-const MAX_CRON_BYTES: usize = 1_000;
+/// A client that means "now" names a time that has just passed.
+const JUST_NOW_SECONDS: u32 = 60;
+/// How many of its next runs people are shown.
+const UPCOMING: usize = 3;
 
 /// The member that is wrong, and how.
 type Mistake = (&'static str, String);
@@ -27,20 +30,23 @@ pub struct Schedule {
     pub id: String,
     pub json: json::Schedule,
     rule: Rule,
+    /// When a series whose start had passed makes its first run. The times before that do not count.
+    late_start: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
 enum Rule {
-    Cron { line: Box<Cron>, zone: TimeZone, is_hourly: bool },
+    Cron { line: Line, zone: TimeZone },
     Series { first: Zoned, period: SpanFieldwise, times: u32 },
 }
 
 impl Schedule {
-    pub(crate) fn parse(json: &json::Schedule, position: usize) -> Result<Self, Mistake> {
-        let name = json.timezone.as_deref().unwrap_or("UTC");
-        let zone = TimeZone::get(name).map_err(|_| {
-            ("timezone", format!("must be a time zone such as Europe/Berlin or UTC, got `{name}`"))
-        })?;
+    /// Checks the schedule at `position` in its job.
+    ///
+    /// # Errors
+    /// With the member that is wrong, and how.
+    pub fn parse(json: &json::Schedule, position: usize) -> Result<Self, Mistake> {
+        let zone = zone::of(json).map_err(|it| ("timezone", it))?;
         if json.starting_deadline_seconds == Some(0) {
             return Err(("startingDeadlineSeconds", "must be at least 1, got 0".to_owned()));
         }
@@ -48,7 +54,7 @@ impl Schedule {
             return Err(("times", "needs both `at` and `every`".to_owned()));
         }
         let rule = match (&json.cron, json.at.is_some() || json.every.is_some()) {
-            (Some(line), false) => cron(line, zone).map_err(|it| ("cron", it))?,
+            (Some(line), false) => Rule::Cron { line: Line::parse(line).map_err(|it| ("cron", it))?, zone },
             (None, true) => series(json, &zone)?,
             (Some(_), true) => {
                 return Err((
@@ -68,7 +74,51 @@ impl Schedule {
         if id.is_empty() || !id.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
             return Err(("id", format!("must be letters, digits, `-` and `_`, got `{id}`")));
         }
-        Ok(Self { id, json: json.clone(), rule })
+        Ok(Self { id, json: json.clone(), rule, late_start: None })
+    }
+
+    /// The same with a first run at `time`; `None` unless it is a series that should have begun before.
+    pub(crate) fn starting_late(&self, time: Timestamp) -> Option<Self> {
+        let Rule::Series { first, times: 1.., .. } = &self.rule else { return None };
+        let time = Timestamp::from_millis(time.as_millis() / 1_000 * 1_000);
+        let has_passed = first.timestamp().as_millisecond() < time.as_millis();
+        has_passed.then(|| Self { late_start: Some(time), ..self.clone() })
+    }
+
+    /// `json` as masters before 0.26.0 read it; `None` if they cannot.
+    pub(crate) fn former(json: &json::Schedule) -> Option<Self> {
+        let zone = TimeZone::get(json.timezone.as_deref().unwrap_or("UTC")).ok()?;
+        let rule = match &json.cron {
+            Some(line) => Rule::Cron { line: Line::former(line)?, zone },
+            None => series(json, &zone).ok()?,
+        };
+        Some(Self { id: String::new(), json: json.clone(), rule, late_start: None })
+    }
+
+    /// Whether the two are due on the same days, as far as the first 400 after `since` show.
+    pub(crate) fn agrees_with(&self, other: &Self, since: Timestamp) -> bool {
+        let is_same = match (&self.rule, &other.rule) {
+            (Rule::Series { first, .. }, Rule::Series { first: theirs, .. }) => {
+                first.time_zone() == theirs.time_zone()
+            }
+            (own, theirs) => own == theirs,
+        };
+        let next_day = |it: &Timestamp| {
+            Some(Timestamp::from_millis(self.next_after(*it)?.as_millis() + 86_400_000 - 1))
+        };
+        let mut days = std::iter::successors(Some(since), next_day).take(400);
+        is_same || days.all(|it| self.next_after(it) == other.next_after(it))
+    }
+
+    /// Its next few times after `time`, by the clocks of its zone.
+    pub fn upcoming(&self, time: Timestamp) -> Vec<String> {
+        let zone = match &self.rule {
+            Rule::Cron { zone, .. } => zone,
+            Rule::Series { first, .. } => first.time_zone(),
+        };
+        let all = std::iter::successors(self.next_after(time), |it| self.next_after(*it));
+        let all = all.take(UPCOMING).flat_map(|it| jiff::Timestamp::from_millisecond(it.as_millis()));
+        all.map(|it| iso(&it.to_zoned(zone.clone()))).collect()
     }
 
     pub fn is_enabled(&self) -> bool {
@@ -89,11 +139,12 @@ impl Schedule {
         own == other
     }
 
-    /// The time after which the runs of a new schedule count. A client that means "now" names a time that has just passed.
-    pub(crate) fn beginning(&self, now: Timestamp) -> Timestamp {
+    /// The time after which the runs of a schedule count that is new at `now`.
+    pub fn beginning(&self, now: Timestamp) -> Timestamp {
         let Rule::Series { first, .. } = &self.rule else { return now };
-        let first = first.timestamp().as_millisecond();
-        if (0..60_000).contains(&(now.as_millis() - first)) {
+        let first = self.late_start.map_or(first.timestamp().as_millisecond(), Timestamp::as_millis);
+        let grace = self.json.starting_deadline_seconds.unwrap_or(0).max(JUST_NOW_SECONDS);
+        if (0..i64::from(grace) * 1_000).contains(&(now.as_millis() - first)) {
             Timestamp::from_millis(first - 1)
         } else {
             now
@@ -106,7 +157,7 @@ impl Schedule {
             return None;
         };
         let times = if *times == u32::MAX { String::new() } else { times.to_string() };
-        let first = first.strftime("%FT%T%:z").to_string().replace("+00:00", "Z");
+        let first = iso(first);
         Some(format!(
             "R{times}/{first}/{}",
             if period.is_zero() { Span::new().hours(24) } else { *period }
@@ -115,21 +166,22 @@ impl Schedule {
 
     /// The first due time that is later than `time`.
     pub fn next_after(&self, time: Timestamp) -> Option<Timestamp> {
+        if self.late_start.is_some_and(|it| it > time) {
+            return self.late_start;
+        }
         let time = jiff::Timestamp::from_second(time.as_millis().div_euclid(1_000)).ok()?;
         let next = match &self.rule {
-            Rule::Cron { line, zone, is_hourly: true } => {
-                line.find_next_occurrence(&time.to_zoned(zone.clone()), false).ok()?.timestamp()
-            }
-            Rule::Cron { line, zone, is_hourly: false } => {
-                let all = line.iter_after(zone.to_datetime(time));
-                all.map_while(|it| first_showing(zone, it)).find(|it| *it > time)?
-            }
+            Rule::Cron { line, zone } => line.next_after(time, zone)?,
             Rule::Series { first, period: SpanFieldwise(period), times } => {
                 // Counting from the first keeps the 31st from becoming the 28th for good.
                 let nth =
                     |n| Some(first.checked_add(period.checked_mul(n).ok()?).ok()?.timestamp());
-                let n = first_where(0, (*times).into(), |n| nth(n).is_none_or(|it| it > time));
-                nth(n).filter(|_| n < (*times).into())?
+                let count_until = |millis| {
+                    first_where(0, u32::MAX.into(), |n| nth(n).is_none_or(|it| it.as_millisecond() > millis))
+                };
+                let skipped = self.late_start.map_or(0, |it| count_until(it.as_millis()) - 1);
+                let n = count_until(time.as_millisecond());
+                nth(n).filter(|_| n < (skipped + i64::from(*times)).min(u32::MAX.into()))?
             }
         };
         Some(Timestamp::from_millis(next.as_millisecond()))
@@ -160,33 +212,8 @@ fn first_where(mut low: i64, mut high: i64, holds: impl Fn(i64) -> bool) -> i64 
     low
 }
 
-/// When the clocks first show `time`, or jump past it.
-fn first_showing(zone: &TimeZone, time: DateTime) -> Option<jiff::Timestamp> {
-    let readings = zone.to_ambiguous_timestamp(time);
-    let earlier = readings.earlier().ok()?;
-    match readings.offset() {
-        AmbiguousOffset::Gap { .. } => Some(zone.following(earlier).next()?.timestamp()),
-        AmbiguousOffset::Unambiguous { .. } | AmbiguousOffset::Fold { .. } => Some(earlier),
-    }
-}
-
-fn cron(text: &str, zone: TimeZone) -> Result<Rule, String> {
-    if text.len() > MAX_CRON_BYTES {
-        return Err(format!("must have at most {MAX_CRON_BYTES} bytes, got {}", text.len()));
-    }
-    let wanted =
-        format!("must be minute, hour, day, month and weekday, as in `30 2 * * *`, got `{text}`");
-    let with_seconds = match text.split_whitespace().count() {
-        _ if !text.is_ascii() => return Err(wanted),
-        1 if text.starts_with('@') => text.to_owned(),
-        5 | 6 => format!("0 {text}"),
-        _ => return Err(wanted),
-    };
-    // Compat: Metronome takes `0/5` for `*/5`.
-    let parser = CronParser::builder().sloppy_ranges(true).build();
-    let line = parser.parse(&with_seconds).map_err(|error| format!("{wanted}: {error}"))?;
-    let is_hourly = (0..24).all(|hour| line.pattern.hour_match(hour).unwrap_or(false));
-    Ok(Rule::Cron { line: Box::new(line), zone, is_hourly })
+fn iso(time: &Zoned) -> String {
+    time.strftime("%FT%T%:z").to_string().replace("+00:00", "Z")
 }
 
 fn series(json: &json::Schedule, zone: &TimeZone) -> Result<Rule, Mistake> {
@@ -327,6 +354,26 @@ mod tests {
             let mut json = json!({"every": "1h"});
             json[member] = value;
             assert_eq!(parse(json).unwrap_err().0, member);
+        }
+    }
+
+    #[test]
+    fn a_schedule_means_what_it_does_where_it_comes_from() {
+        for (json, expected) in [
+            (json!({"at": "2026-03-01T02:00:00+08:00", "every": "P1M"}), "01-31T18:00 02-28T18:00 03-31T18:00"),
+            (json!({"at": "2027-02-01T02:00[Europe/Berlin]", "every": "P1M"}), "02-01T01:00 03-01T01:00 04-01T00:00"),
+            (json!({"cron": "0 3 */1 * 3"}), "01-06T03:00 01-13T03:00 01-20T03:00"),
+            (json!({"cron": "0 9 */2 * 2"}), "01-05T09:00 01-19T09:00 02-09T09:00"),
+            (json!({"cron": "0 9 13 * 5"}), "01-01T09:00 01-08T09:00 01-13T09:00"),
+            (json!({"cron": "@midnight", "timezone": "GMT+05:30"}), "01-01T18:30 01-02T18:30 01-03T18:30"),
+            (json!({"cron": "0 0 * * FRI-MON"}), "01-02T00:00 01-03T00:00 01-04T00:00"),
+            (json!({"cron": "0 21-2/2 * * *"}), "01-01T01:00 01-01T21:00 01-01T23:00"),
+            (json!({"cron": "0 6 L-3 * *"}), "01-28T06:00 02-25T06:00 03-28T06:00"),
+        ] {
+            assert_eq!(due(json.clone(), "01-01T00:00"), expected, "{json}");
+        }
+        for (line, cure) in [("@every 2h", "`every: 2h`"), ("CRON_TZ=Asia/Tokyo 0 3 * * *", "`timezone: Asia/Tokyo`")] {
+            assert!(parse(json!({"cron": line})).unwrap_err().1.contains(cure), "{line}");
         }
     }
 }

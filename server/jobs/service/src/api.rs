@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::http::{Method, StatusCode};
+use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
 use jobs_core::{Defaults, Definition, Expected, Job, JobId, Refusal, Request, Run, Snapshot};
@@ -17,6 +17,10 @@ use crate::error::{Error, Result};
 
 /// How often a change is made again because another request has come between the read and the write.
 const MAX_ROUNDS: usize = 20;
+
+/// Clients limit the size of headers.
+const MAX_WARNINGS: usize = 10;
+const MAX_WARNING_CHARS: usize = 100;
 
 /// The leader, as one caller may use it.
 pub trait Backend: std::fmt::Debug + Send + Sync {
@@ -166,4 +170,15 @@ pub(crate) fn ok(body: impl serde::Serialize) -> Response {
 
 pub(crate) fn created(body: impl serde::Serialize) -> Response {
     (StatusCode::CREATED, Json(body)).into_response()
+}
+
+/// Names what has no effect in headers, since Chronos' answer has no body.
+pub(crate) fn warned(mut response: Response, call: &Call) -> Response {
+    for text in jobs_core::dialect::warnings(&call.body).iter().take(MAX_WARNINGS) {
+        let text: String = text.chars().take(MAX_WARNING_CHARS).flat_map(char::escape_default).collect();
+        if let Ok(value) = HeaderValue::try_from(format!("299 - \"{text}\"")) {
+            response.headers_mut().append(header::WARNING, value);
+        }
+    }
+    response
 }

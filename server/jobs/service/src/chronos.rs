@@ -12,7 +12,7 @@ use run_spec::InvalidDefinition;
 use serde_json::{Value, json};
 use web::query::Query;
 
-use crate::api::{Api, Call, ok};
+use crate::api::{Api, Call, ok, warned};
 use crate::error::{Error, Result};
 
 const STATISTICS: [&str; 6] =
@@ -27,7 +27,7 @@ pub(crate) async fn serve(
     let outcome = if call.method.is_safe() {
         read(&api, &call, &path).await
     } else {
-        change(&api, &call, &path).await.map(|()| StatusCode::NO_CONTENT.into_response())
+        change(&api, &call, &path).await.map(|()| warned(StatusCode::NO_CONTENT.into_response(), &call))
     };
     // Compat: bad input and unknown jobs get 400, and clients show only the `message`.
     outcome.map_err(|error| match error.renamed(form::renamed) {

@@ -4,39 +4,45 @@ use axum::Extension;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
-use jobs_core::dialect::typed;
+use jobs_core::dialect::{self, Dialect, typed};
 use jobs_core::{Definition, Job, JobId, Refusal, render};
 use serde_json::{Map, Value, json};
 use wire::jobs::{self as json, List};
 
-use crate::api::{Api, Call, created, ok};
+use crate::api::{Api, Call, created, ok, warned};
 use crate::error::{Error, Result};
 
 pub(crate) async fn serve(Extension(api): Extension<Api>, request: Request) -> Result<Response> {
     let call = api.read(request).await?;
+    let dialect = Dialect::of(&call.body).unwrap_or(Dialect::Own);
+    let response = answer(&api, &call).await.map_err(|it| it.renamed(|it| dialect.renamed(it)))?;
+    Ok(warned(response, &call))
+}
+
+async fn answer(api: &Api, call: &Call) -> Result<Response> {
     let path = call.path.trim_start_matches("/ekiden/v1/");
-    let Some((kind, id)) = path.split_once('/') else { return collection(&api, &call).await };
+    let Some((kind, id)) = path.split_once('/') else { return collection(api, call).await };
     let id = Definition::parse_id(id)?;
     Ok(match (call.method.as_str(), kind) {
-        ("GET", "jobs") => ok(render::whole(&*api.find(&id, &call).await?)),
-        ("PUT", "jobs") => replace(&api, &id, &call).await?,
+        ("GET", "jobs") => ok(render::whole(&*api.find(&id, call).await?)),
+        ("PUT", "jobs") => replace(api, &id, call).await?,
         ("PATCH", "jobs") => {
-            check_parameters(&call, &[])?;
+            check_parameters(call, &[])?;
             ok(render::whole(&*api.update(&id, &|old| patched(old, &call.body)).await?))
         }
         ("DELETE", "jobs") => {
-            check_parameters(&call, &["stopRuns"])?;
+            check_parameters(call, &["stopRuns"])?;
             api.remove(&id, call.query.bool("stopRuns", false)?).await?;
             StatusCode::NO_CONTENT.into_response()
         }
         ("POST", "runs") => {
-            check_parameters(&call, &[])?;
+            check_parameters(call, &[])?;
             let (job, run) = api.run(&id, None).await?;
             created(render::run(&job, &run))
         }
         ("DELETE", "runs") => {
-            check_parameters(&call, &["run"])?;
-            ok(render::whole(&*api.stop(&id, call.query.get("run"), &call).await?))
+            check_parameters(call, &["run"])?;
+            ok(render::whole(&*api.stop(&id, call.query.get("run"), call).await?))
         }
         _ => return Err(call.unknown()),
     })
@@ -48,7 +54,7 @@ async fn collection(api: &Api, call: &Call) -> Result<Response> {
         "GET" => Ok(ok(List {
             jobs: api.backend.state().await?.jobs.values().map(|it| render::summary(it)).collect(),
         })),
-        "POST" => Ok(created(render::whole(&*api.create(typed(&call.body)?).await?))),
+        "POST" => Ok(created(render::whole(&*api.create(dialect::read(&call.body, None, api.backend.wall())?).await?))),
         _ => Err(call.unknown()),
     }
 }
@@ -63,7 +69,7 @@ async fn replace(api: &Api, id: &JobId, call: &Call) -> Result<Response> {
         {
             return Err(Refusal::Outdated(id.clone()).into());
         }
-        let json: json::Definition = typed(&call.body)?;
+        let json = dialect::read(&call.body, old, api.backend.wall())?;
         Ok(if json.id.is_empty() { json::Definition { id: id.to_string(), ..json } } else { json })
     };
     if call.query.bool("dryRun", false)? {

@@ -268,6 +268,9 @@ pub enum Refusal {
         "app '{1}' uses the secret '{0}'; remove it from the app's `secrets` and let the deployment finish"
     )]
     SecretInUse(String, AppId),
+    /// HTTP 409.
+    #[error("job '{1}' uses the secret '{0}'; take it out of the job's `secrets`, or remove the job")]
+    SecretOfJob(String, AppId),
     /// HTTP 422: the id is nested below another app.
     #[error("App has to be child of group with parent id")]
     BelowApp(AppId),
@@ -355,7 +358,7 @@ impl Refusal {
             | Self::DocumentChanged(_)
             | Self::TooManyDocuments(_)
             | Self::SecretUnknown(..)
-            | Self::SecretInUse(..)
+            | Self::SecretInUse(..) | Self::SecretOfJob(..)
             | Self::AppUnknown(_)
             | Self::TaskUnknown(_)
             | Self::DeploymentUnknown(_)

@@ -65,6 +65,7 @@ impl Snapshot {
             return Ok(());
         }
         match self.secret_users().get(&key.name).and_then(BTreeSet::first) {
+            Some(job) if self.jobs.jobs.contains_key(job) => Err(Refusal::SecretOfJob(key.name.clone(), job.clone())),
             Some(app) => Err(Refusal::SecretInUse(key.name.clone(), app.clone())),
             None => Ok(()),
         }

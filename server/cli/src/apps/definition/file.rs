@@ -77,13 +77,7 @@ fn parse(text: &str, extension: &str) -> Result<Value> {
     if extension == "json" || (!matches!(extension, "yaml" | "yml") && looks_like_json(text)) {
         return wire::json_text::read(text.as_bytes()).map_err(|mistake| anyhow!("{mistake}"));
     }
-    // `NO` is a country, and the lines around a mistake may hold a password.
-    let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
-    let documents: Vec<Value> = serde_saphyr::from_str_multiple_with_options(text, options)
-        .map_err(|error| {
-            anyhow!("{}", error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
-        })?;
-    match <[Value; 1]>::try_from(documents) {
+    match <[Value; 1]>::try_from(super::yaml::documents(text)?) {
         Ok([only]) => Ok(only),
         Err(all) => bail!(
             "it has {} documents, but must have one; several apps go into the `apps` of a group",

@@ -1,31 +1,28 @@
 //! The jobs in a file for `ekiden deploy`. They are stored before the apps, whose deployment may wait for them.
 
 use anyhow::{Context as _, Result, anyhow, bail};
+use host::clock::Clock;
 use http::Method;
-use jobs_core::dialect::{chronos, metronome, typed};
+use jobs_core::dialect::{self, Dialect};
 use marathon_core::difference::between;
 use model::PathId;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Update};
-use wire::jobs::{Definition, PATH};
+use wire::jobs::{Definition, Job, PATH};
+use wording::Lang::En;
+use wording::schedules::{doubt, upcoming, words};
 
 use super::tables;
 use crate::apps::{Api, diff};
 use crate::output::{note, print, warn};
 
-/// The job that a file defines, in our form; `None` if it defines something else.
-pub(in crate::apps) fn of_file(json: &Value) -> Result<Option<Value>> {
-    let has = |name| json.get(name).is_some();
-    let translated = if has("task") || (!has("run") && (has("schedules") || has("after"))) {
-        return Ok(Some(json.clone()));
-    } else if has("run") {
-        metronome::read_job(json, None)
-    } else if has("name") && has("command") && !has("id") {
-        chronos::read_job(json, None, host::clock::Clock.wall())
-    } else {
+/// What a file of Metronome or Chronos makes of the job `old`, in our form; `None` for any other file.
+pub(in crate::apps) fn translated(json: &Value, old: Option<&Job>) -> Result<Option<Value>> {
+    if matches!(Dialect::of(json), None | Some(Dialect::Own)) {
         return Ok(None);
-    };
-    translated.map(|it| Some(json!(it))).map_err(|error| anyhow!(error.explained()))
+    }
+    let read = dialect::read(json, old.and_then(jobs_core::Job::seen_as).as_ref(), Clock.wall());
+    read.map(|it| Some(json!(it))).map_err(|error| anyhow!(error.explained()))
 }
 
 /// Jobs that the cluster has checked, each after those that it follows.
@@ -34,12 +31,13 @@ pub(in crate::apps) struct Plan {
     changed: Vec<Definition>,
     unchanged: Vec<String>,
     diffs: String,
+    doubts: Vec<String>,
 }
 
 impl Plan {
     pub(in crate::apps) async fn of(api: &Api, jobs: Vec<(&PathId, &Value)>) -> Result<Self> {
         let read = |(id, json): (&PathId, _)| {
-            typed(json)
+            dialect::read(json, None, Clock.wall())
                 .map(|it| (id.clone(), it))
                 .map_err(|error| anyhow!("cannot deploy {id}: {}", error.explained()))
         };
@@ -66,15 +64,16 @@ impl Plan {
                 .send(Method::PUT, &path, &alone)
                 .await
                 .with_context(|| format!("cannot deploy {id}"))?;
-            plan.add(api.find_job(&id).await?.and_then(|it| it.definition), job);
+            plan.add(api.find_job(&id).await?, job);
         }
         Ok(plan)
     }
 
-    fn add(&mut self, old: Option<Definition>, job: Definition) {
+    fn add(&mut self, old: Option<Job>, job: Definition) {
+        let (is_rescheduled, old) = old.map_or((false, None), |it| (it.rescheduled, it.definition));
         let paused = job.paused.or(old.as_ref().and_then(|it| it.paused)).filter(|it| *it);
         let new = Definition { paused, ..job.clone() };
-        if old.as_ref() == Some(&new) {
+        if old.as_ref() == Some(&new) && !is_rescheduled {
             return self.unchanged.push(job.id);
         }
         // Beside the job's own members, those of its task are compared and hidden as an app's are.
@@ -84,14 +83,19 @@ impl Plan {
             task.into_iter().for_each(|(name, value)| json[name] = value);
             json
         };
+        let outlook = outlook(&new, old.as_ref());
         let (kind, before) = old.map_or((Create, json!({})), |it| (Update, flat(it)));
         self.diffs +=
             &diff::render(&format!("job {}", job.id), kind, &between(&before, &flat(new)));
+        self.diffs += &outlook;
+        let lines = job.schedules.iter().filter_map(|it| it.cron.as_ref());
+        self.doubts.extend(lines.filter_map(|it| Some(format!("{}: `{it}`: {}", job.id, doubt(En, it)?))));
         self.changed.push(job);
     }
 
     pub(in crate::apps) async fn carry_out(self, api: &Api, is_dry_run: bool) -> Result<()> {
         self.unchanged.iter().for_each(|id| note(&format!("{id} is unchanged.")));
+        self.doubts.iter().for_each(|it| warn(it));
         if is_dry_run || self.changed.is_empty() {
             return print(&self.diffs);
         }
@@ -106,6 +110,20 @@ impl Plan {
         }
         Ok(())
     }
+}
+
+/// A line for each schedule, with its meaning and its next runs.
+fn outlook(job: &Definition, old: Option<&Definition>) -> String {
+    let (checked, now) = (jobs_core::Definition::of_client(job.clone()), Clock.wall());
+    let lines = checked.iter().flat_map(|it| &it.schedules).map(|it| {
+        let is_kept = old.is_some_and(|old| old.schedules.contains(&it.json) && old.labels == job.labels);
+        let runs = match it.is_enabled() && job.paused.is_none() {
+            true => it.upcoming(if is_kept { now } else { it.beginning(now) }),
+            false => Vec::new(),
+        };
+        format!("  {}. {}\n", words(En, &it.json), upcoming(En, &runs))
+    });
+    lines.collect()
 }
 
 /// Says which jobs of a group go on although `is_meant` does not hold for them. An older cluster has none.

@@ -1,102 +1,29 @@
 //! Reads the jobs of Chronos 2 and 3.
 
+mod posted;
 mod render;
 
 use std::collections::BTreeMap;
 
 use jiff::SpanRelativeTo;
 use model::Timestamp;
-use run_spec::{InvalidDefinition, Violations};
-use serde::Deserialize;
+use run_spec::InvalidDefinition;
 use serde_json::{Value, json};
 use wire::jobs::{self as json, Overlap};
 
+use self::posted::{Container, Posted};
 pub use self::render::{csv, dot, job, statistics, summary};
 use super::{Result, dotted, lean, merged, metronome, typed};
-use crate::{Attempt, Definition, Job, JobId, Run, Snapshot};
+use crate::{Attempt, Definition, Job, JobId, Run, Schedule, Snapshot};
 
 /// The labels that keep what only Chronos has. Its names may have capitals and underscores.
 const NAME: &str = "chronos.name";
 const OWNER: &str = "chronos.owner";
 const OWNER_NAME: &str = "chronos.ownerName";
+const LATE_START: &str = "chronos.lateStart";
 
-/// What a reply has beside the definition.
-const COUNTERS: [&str; 6] = [
-    "successCount",
-    "errorCount",
-    "lastSuccess",
-    "lastError",
-    "errorsSinceLastSuccess",
-    "lastHost",
-];
-/// These are taken only if they are empty or false.
-const UNSUPPORTED: [&str; 5] =
-    ["executor", "executorFlags", "taskInfoData", "async", "dataProcessingJobType"];
-/// Compat: Chronos reads numbers and booleans in quotes too, and its manual writes some that way.
-const QUOTED: [&str; 11] = [
-    "cpus",
-    "mem",
-    "disk",
-    "retries",
-    "maxCompletionTime",
-    "shell",
-    "disabled",
-    "concurrent",
-    "softError",
-    "highPriority",
-    "async",
-];
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-struct Posted {
-    name: String,
-    description: Option<String>,
-    owner: Option<String>,
-    owner_name: Option<String>,
-    command: Option<String>,
-    shell: Option<bool>,
-    arguments: Vec<String>,
-    cpus: Option<f64>,
-    mem: Option<f64>,
-    disk: Option<f64>,
-    run_as_user: Option<String>,
-    environment_variables: Vec<Variable>,
-    fetch: Vec<Value>,
-    uris: Vec<String>,
-    constraints: Vec<[String; 3]>,
-    container: Option<Container>,
-    schedule: Option<String>,
-    schedule_time_zone: Option<String>,
-    epsilon: Option<String>,
-    parents: Vec<String>,
-    retries: Option<i64>,
-    max_completion_time: u32,
-    disabled: bool,
-    concurrent: bool,
-    soft_error: bool,
-    high_priority: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Variable {
-    name: String,
-    value: String,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-struct Container {
-    r#type: Option<String>,
-    image: Value,
-    network: Option<String>,
-    network_name: Option<String>,
-    network_infos: Vec<Value>,
-    volumes: Vec<serde_json::Map<String, Value>>,
-    parameters: Value,
-    force_pull_image: Value,
-}
+/// Compat: Java's own names for time zones.
+const JAVA_ZONES: [(&str, &str); 25] = [("ACT","Australia/Darwin"),("AET","Australia/Sydney"),("AGT","America/Argentina/Buenos_Aires"),("ART","Africa/Cairo"),("AST","America/Anchorage"),("BET","America/Sao_Paulo"),("BST","Asia/Dhaka"),("CAT","Africa/Harare"),("CNT","America/St_Johns"),("CST","America/Chicago"),("CTT","Asia/Shanghai"),("EAT","Africa/Addis_Ababa"),("ECT","Europe/Paris"),("IET","America/Indiana/Indianapolis"),("IST","Asia/Kolkata"),("JST","Asia/Tokyo"),("MIT","Pacific/Apia"),("NET","Asia/Yerevan"),("NST","Pacific/Auckland"),("PLT","Asia/Karachi"),("PNT","America/Phoenix"),("PRT","America/Puerto_Rico"),("PST","America/Los_Angeles"),("SST","Pacific/Guadalcanal"),("VST","Asia/Ho_Chi_Minh")];
 
 /// Our id for a name.
 ///
@@ -126,7 +53,7 @@ pub fn name(job: &Definition) -> String {
 /// If it is not a job of Chronos, or has another name than `old`.
 pub fn read_job(posted: &Value, old: Option<&Job>, now: Timestamp) -> Result<json::Definition> {
     let sent = translate(posted, now)?;
-    let Some(old) = old else { return typed(&sent) };
+    let Some(old) = old else { return Ok(with_late_start(typed(&sent)?, None, now)) };
     let taken = name(&old.definition);
     if posted["name"] != taken {
         return Err(InvalidDefinition::rule(
@@ -137,7 +64,31 @@ pub fn read_job(posted: &Value, old: Option<&Job>, now: Timestamp) -> Result<jso
     let mut definition =
         merged(&old.definition.json, &translate(&job(&Snapshot::default(), old), now)?, &sent)?;
     definition.paused.get_or_insert(false);
-    Ok(definition)
+    Ok(with_late_start(definition, Some(old), now))
+}
+
+/// Compat: a job whose start has passed runs at once, and then keeps its rhythm. Here that happens once for each schedule,
+/// so that sending the same file again starts nothing.
+fn with_late_start(mut job: json::Definition, old: Option<&Job>, now: Timestamp) -> json::Definition {
+    let schedule = job.schedules.first().and_then(|it| Schedule::parse(it, 0).ok());
+    let old = old.filter(|it| !it.definition.is_paused() || it.ledger.last_number > 0);
+    let before = old.and_then(|it| it.definition.schedules.first());
+    if before.map(Schedule::to_iso) != schedule.as_ref().map(Schedule::to_iso) {
+        job.labels.remove(LATE_START);
+        if job.paused != Some(true) && schedule.is_some_and(|it| it.starting_late(now).is_some()) {
+            job.labels.insert(LATE_START.to_owned(), now.to_string());
+        }
+    }
+    job
+}
+
+pub(crate) fn late_start(job: &json::Definition) -> Option<Timestamp> {
+    Timestamp::parse(job.labels.get(LATE_START)?).ok()
+}
+
+pub(super) fn warnings(job: &Value) -> Vec<String> {
+    let ignored = posted::read(job).into_iter().flat_map(|(_, ignored)| ignored);
+    ignored.map(|it| format!("`{it}` has no effect, as in Chronos")).collect()
 }
 
 /// An error about our definition, with Chronos' names.
@@ -175,30 +126,8 @@ pub(crate) fn variables(
     ]
 }
 
-fn read(posted: &Value) -> Result<Posted> {
-    let (mut json, mut errors) = (posted.clone(), Violations::default());
-    let mut is_kept = |name: &str, value: &mut Value| {
-        if let Some(plain) =
-            value.as_str().filter(|_| QUOTED.contains(&name)).and_then(|it| it.parse().ok())
-        {
-            *value = plain;
-        }
-        let is_set = !value.is_null() && *value != "";
-        let is_unsupported = UNSUPPORTED.contains(&name);
-        errors.forbid(
-            is_unsupported && is_set && *value != false,
-            format!("/{name}"),
-            "is not supported; leave it out",
-        );
-        is_set && !is_unsupported && !COUNTERS.contains(&name)
-    };
-    json.as_object_mut().into_iter().for_each(|all| all.retain(|name, value| is_kept(name, value)));
-    errors.or_invalid()?;
-    typed(&json)
-}
-
 fn translate(posted: &Value, now: Timestamp) -> Result<Value> {
-    let it = read(posted)?;
+    let (it, _) = posted::read(posted)?;
     let after = it
         .parents
         .iter()
@@ -243,6 +172,9 @@ fn schedule(job: &Posted, now: Timestamp) -> Result<Option<json::Schedule>> {
         }
         _ => start.to_owned(),
     };
+    // Compat: a period that is never used may be empty or zero.
+    let is_unused = matches!(times, Some("0" | "1")) && !period.contains(|it| matches!(it, '1'..='9'));
+    let period = if is_unused && period.starts_with('P') { "PT24H" } else { period };
     Ok(Some(json::Schedule {
         at: Some(at),
         every: Some(period.to_owned()),
@@ -253,12 +185,12 @@ fn schedule(job: &Posted, now: Timestamp) -> Result<Option<json::Schedule>> {
     }))
 }
 
-/// Compat: Java has some names of its own. The database counts the hours of `Etc/GMT` westwards.
+/// The database counts the hours of `Etc/GMT` westwards.
 fn zone(name: &str) -> String {
-    match name.strip_prefix("GMT").and_then(|it| it.trim_end_matches(":00").parse::<i16>().ok()) {
-        Some(hours) => format!("Etc/GMT{:+}", -i32::from(hours)),
-        None if name == "PST" => "America/Los_Angeles".to_owned(),
-        None => name.to_owned(),
+    let hours = name.strip_prefix("GMT").map(|it| it.trim_end_matches(":00")).filter(|it| it.len() <= 3);
+    match hours.and_then(|it| it.parse::<i8>().ok()) {
+        Some(hours @ -12..=14) => format!("Etc/GMT{:+}", -hours),
+        Some(_) | None => JAVA_ZONES.iter().find(|it| it.0 == name).map_or(name, |it| it.1).to_owned(),
     }
 }
 
@@ -279,13 +211,9 @@ fn task(job: &Posted) -> Result<Value> {
     let words = Vec::from_iter(job.command.iter().chain(&job.arguments).map(String::as_str));
     let is_shell = job.shell != Some(false) && job.command.is_some();
     let env = BTreeMap::from_iter(job.environment_variables.iter().map(|it| (&it.name, &it.value)));
-    let mut fetch = Vec::from_iter(
+    let fetch = Vec::from_iter(
         job.fetch.iter().cloned().chain(job.uris.iter().map(|it| json!({"uri": it}))),
     );
-    fetch
-        .iter_mut()
-        .filter_map(Value::as_object_mut)
-        .for_each(|it| it.retain(|_, value| *value != ""));
     let constraints = job.constraints.iter().map(|[name, operator, value]| {
         [name.as_str(), if operator == "EQUALS" { "CLUSTER" } else { operator }, value]
     });

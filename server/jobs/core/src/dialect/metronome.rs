@@ -7,6 +7,7 @@ use run_spec::{InvalidDefinition, Violations};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use wire::jobs::{self as json, Overlap, UNLIMITED};
+use wording::schedules::{Days, Fields};
 
 pub use self::render::{job, queue, run, schedule, schedules};
 use super::{Result, lean, merged, typed};
@@ -187,9 +188,10 @@ pub fn read_schedule(posted: &Value, job: Option<&Job>) -> Result<json::Schedule
     let Schedule {
         id, cron, timezone, starting_deadline_seconds, concurrency_policy, enabled, ..
     } = typed(posted)?;
-    let before = job.and_then(|job| {
-        Some(job.definition.schedules.iter().find(|it| it.id == id)?.overlap(&job.definition.json))
-    });
+    let stored = job.and_then(|job| job.definition.schedules.iter().find(|it| it.id == id));
+    let before = stored.zip(job).map(|(it, job)| it.overlap(&job.definition.json));
+    let is_written_back = stored.is_some_and(|it| it.json.cron.as_ref() == Some(&cron));
+    let cron = if is_written_back { cron } else { our_line(&cron) };
     let overlap = match concurrency_policy {
         // `queue` and `replace` are shown as FORBID too.
         Some(Concurrency::Forbid) => {
@@ -206,6 +208,25 @@ pub fn read_schedule(posted: &Value, job: Option<&Job>) -> Result<json::Schedule
         enabled,
         ..json::Schedule::default()
     })
+}
+
+/// Compat: Metronome needs both the day and the weekday to fit. Our lines say that with `+`.
+fn our_line(line: &str) -> String {
+    if Fields::of(line).is_none_or(|it| it.days() != Days::Either) {
+        return line.to_owned();
+    }
+    let fields = Vec::from_iter(line.split_whitespace());
+    format!("{} +{}", fields[..4].join(" "), fields[4..].join(" "))
+}
+
+/// Masters before 0.26.0 stored Metronome's lines as they came, and not where they came from. The three members that this
+/// dialect always sets tell it.
+pub(crate) fn correct(job: &mut json::Definition) {
+    for it in &mut job.schedules {
+        if job.overlap == Some(Overlap::Allow) && it.id.is_some() && it.overlap.is_some() {
+            it.cron = it.cron.as_deref().map(our_line);
+        }
+    }
 }
 
 /// An error about our definition, with Metronome's names.
@@ -237,7 +258,7 @@ fn translate(posted: &Value) -> Result<Value> {
     let longest = run.max_launch_delay.unwrap_or(MAX_LAUNCH_DELAY);
     let task = lean(json!({
         "cmd": run.cmd.as_ref().filter(|it| !it.is_empty()), "args": run.args, "env": run.env, "user": run.user,
-        "cpus": run.cpus, "mem": run.mem, "disk": run.disk, "gpus": (run.gpus > 0).then_some(run.gpus),
+        "cpus": run.cpus, "mem": run.mem, "disk": run.disk.unwrap_or(0.0), "gpus": (run.gpus > 0).then_some(run.gpus),
         "container": container(&run)?, "networks": run.networks, "secrets": run.secrets, "fetch": run.artifacts,
         "constraints": Vec::from_iter(constraints), "taskKillGracePeriodSeconds": run.task_kill_grace_period_seconds,
     }));

@@ -64,7 +64,7 @@ fn the_schedules_of_chronos_keep_their_meaning() {
         (
             "R/2014-03-08T20:00:00.000Z/P1D",
             "GMT+8",
-            Some("2027-01-01T12:00:00"),
+            Some("2027-01-01T00:00:20"),
             "R/2014-03-08T20:00:00+08:00/P1D",
         ),
         ("R//PT10S", "", Some("2027-01-01T00:00:20"), "R/2027-01-01T00:00:20Z/PT10S"),
@@ -89,7 +89,6 @@ fn what_cannot_be_done_is_refused_by_its_name() {
         ("executor", json!("/e")),
         ("schedule", json!("daily")),
         ("epsilon", json!("P1M")),
-        ("comand", json!("x")),
     ] {
         let mut posted = json!({"name": "a", "command": "x"});
         posted[member] = value;
@@ -102,5 +101,69 @@ fn what_cannot_be_done_is_refused_by_its_name() {
         metronome::read_job(&json!({"id": "a", "run": {"cmd": "x", "cpus": 1, "mem": 8}}), None)
             .unwrap_err()
             .explained();
-    assert_eq!(text, "/run/mem: must be at least 32, got 8, /run/disk: is missing");
+    assert_eq!(text, "/run/mem: must be at least 32, got 8");
+}
+
+/// The next runs of a job that is posted at 2027-01-01T00:00:20Z.
+fn runs(posted: &Value) -> String {
+    let now = World::with(json!({})).now.wall;
+    let job = World::with(json!(read(posted, None, now).unwrap())).job("/a");
+    let schedule = &job.definition.schedules[0];
+    schedule.upcoming(schedule.beginning(now)).join(" ")
+}
+
+#[test]
+fn metronome_needs_both_the_day_and_the_weekday() {
+    for (line, first) in [("0 9 1-7 * 1", "2027-01-04"), ("0 9 13 * 5", "2027-08-13"), ("0 9 */2 * 2", "2027-01-05")] {
+        let posted = json!({"id": "a", "run": {"cmd": "x", "cpus": 1, "mem": 32}, "schedules": [{"id": "s", "cron": line}]});
+        assert!(runs(&posted).starts_with(first), "{line}");
+        let world = World::with(json!(metronome::read_job(&posted, None).unwrap()));
+        assert_eq!(metronome::schedules(&world.job("/a"), world.now.wall)[0]["cron"], line);
+    }
+}
+
+#[test]
+fn a_job_of_chronos_whose_start_has_passed_runs_now_and_keeps_its_count() {
+    for (schedule, zone, expected) in [
+        ("R1/2026-12-31T23:57:00Z/PT12H", "", "2027-01-01T00:00:20Z"),
+        ("R2/2014-03-08T20:00:00Z/P1D", "", "2027-01-01T00:00:20Z 2027-01-01T20:00:00Z"),
+        ("R0/2014-03-08T20:00:00Z/P1D", "", ""),
+        ("R1//P", "", "2027-01-01T00:00:20Z"),
+        ("R1/2030-01-01T09:00:00Z/PT0S", "JST", "2030-01-01T09:00:00+09:00"),
+        ("R1/2030-01-01T09:00:00Z/P", "CST", "2030-01-01T09:00:00-06:00"),
+        ("R1/2030-01-01T09:00:00Z/P", "IST", "2030-01-01T09:00:00+05:30"),
+        ("R1/2030-01-01T09:00:00Z/P", "GMT+05:30", "2030-01-01T09:00:00+05:30"),
+        ("R1/2030-01-01T09:00:00Z/P", "GMT+0800", "2030-01-01T09:00:00+08:00"),
+    ] {
+        let posted = json!({"name": "a", "command": "x", "schedule": schedule, "scheduleTimeZone": zone});
+        assert_eq!(runs(&posted), expected, "{posted}");
+    }
+}
+
+#[test]
+fn what_chronos_takes_is_taken_and_what_it_ignores_is_named() {
+    let external = json!({"name": "v", "provider": "rexray", "options": [{"key": "size", "value": 5}]});
+    let mut posted = json!({
+        "name": "a", "command": "sleep", "arguments": [5], "execute_now": true, "gpus": 0,
+        "environmentVariables": [{"name": "N", "value": 1}], "constraints": [["rack", "GROUP_BY"]],
+        "fetch": [{"uri": "http://127.0.0.1/a", "output_file": "b", "extract": "false"}],
+        "container": {"image": "i", "forcePullImage": "true", "volumes": [{"containerPath": "/v", "external": external}]},
+    });
+    let task = |posted: &Value| {
+        let job = World::with(json!(read(posted, None, Timestamp::default()).unwrap())).job("/a");
+        json!(job.definition.json.task)
+    };
+    for (pointer, value) in [
+        ("/cmd", json!("sleep 5")),
+        ("/env/N", json!("1")),
+        ("/fetch/0/destPath", json!("b")),
+        ("/container/docker/forcePullImage", json!(true)),
+        ("/container/volumes/0/external/options", json!({"dvdi/driver": "rexray", "dvdi/size": "5"})),
+    ] {
+        assert_eq!(task(&posted).pointer(pointer), Some(&value), "{pointer}");
+    }
+    let said = warnings(&posted).concat();
+    assert!(["execute_now", "gpus", "GROUP_BY"].iter().all(|it| said.contains(it)), "{said}");
+    posted["container"] = json!({});
+    assert_eq!(task(&posted).get("container"), None);
 }

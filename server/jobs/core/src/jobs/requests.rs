@@ -39,7 +39,7 @@ impl Jobs {
     }
 
     fn put(&mut self, definition: &Arc<Definition>, old: Option<&Job>) {
-        if old.is_some_and(|it| it.definition.json == definition.json) {
+        if old.is_some_and(|it| it.definition.json == definition.json && !it.definition.is_rescheduled()) {
             return;
         }
         let id = definition.id();
@@ -47,7 +47,9 @@ impl Jobs {
         let cursor = |new: &Schedule| {
             let kept =
                 old.and_then(|it| it.schedules_in_force().find(|(it, _)| it.has_times_of(new)));
-            kept.map_or_else(|| new.beginning(self.now.wall), |(_, cursor)| cursor)
+            let is_resumed = old.is_some_and(|it| it.definition.schedules.contains(new));
+            let start = if is_resumed { self.now.wall } else { new.beginning(self.now.wall) };
+            kept.map_or(start, |(_, cursor)| cursor)
         };
         let cursors = definition.schedules.iter().map(cursor).collect();
         let mut job = Job::new(Arc::clone(definition));

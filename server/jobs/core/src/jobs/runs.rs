@@ -1,6 +1,7 @@
 //! The life of a run, from its admission until it is forgotten.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{InstanceId, Timestamp};
@@ -75,6 +76,24 @@ impl Jobs {
             }
         };
         self.put_run(id, Run { phase, ..run });
+        self.begin_round(id);
+    }
+
+    /// Withdraws the last success of a job that has begun again, and that of every job that this alone will start.
+    fn begin_round(&mut self, first: &JobId) {
+        let (mut open, mut round) = (vec![first.clone()], BTreeSet::new());
+        while let Some(parent) = open.pop() {
+            round.insert(parent.clone());
+            for id in self.children.get(&parent).cloned().unwrap_or_default() {
+                let Some(child) = self.job(&id) else { continue };
+                if child.ledger.ready.contains(&parent) {
+                    self.book(&id, |it| it.ready.remove(&parent));
+                }
+                if !child.definition.is_paused() && child.definition.after.is_subset(&round) {
+                    open.push(id);
+                }
+            }
+        }
     }
 
     pub(super) fn put_run(&mut self, id: &JobId, run: Run) {

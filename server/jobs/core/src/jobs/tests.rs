@@ -1,3 +1,4 @@
+mod corrections;
 mod lives;
 mod requests;
 mod schedules;

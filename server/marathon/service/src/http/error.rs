@@ -146,7 +146,7 @@ impl From<effect::Refusal> for ApiError {
             | R::Outdated(_)
             | R::GroupCreated(_)
             | R::NothingToPromote(_)
-            | R::SecretInUse(..)
+            | R::SecretInUse(..) | R::SecretOfJob(..)
             | R::Volume(
                 V::Held(_)
                 | V::Mounted(..)

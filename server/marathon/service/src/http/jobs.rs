@@ -28,10 +28,14 @@ pub(super) async fn connect(api: Api, mut request: Request, next: Next) -> Respo
 }
 
 impl Api {
-    fn check_job_format(&self, request: &jobs_core::Request) -> Result<(), ApiError> {
-        if let jobs_core::Request::Put { definition, .. } = request
-            && definition.spec().needs_sharing()
-        {
+    /// The request in a format that every master reads.
+    fn in_known_format(&self, mut request: jobs_core::Request) -> Result<jobs_core::Request, ApiError> {
+        let jobs_core::Request::Put { definition, .. } = &mut request else { return Ok(request) };
+        if let Err(error) = (self.require)(formats::SCHEDULES) {
+            let former = definition.for_former_masters();
+            *definition = Arc::new(former.ok_or_else(|| ApiError::unprocessable(error.to_string()))?);
+        }
+        if definition.spec().needs_sharing() {
             (self.require)(if definition.spec().needs_names() {
                 formats::NAMES
             } else {
@@ -39,7 +43,7 @@ impl Api {
             })
             .map_err(|it| ApiError::unprocessable(it.to_string()))?;
         }
-        Ok(())
+        Ok(request)
     }
 }
 
@@ -64,7 +68,7 @@ impl Backend for Api {
     fn check(&self, request: jobs_core::Request) -> Answer<'_, ()> {
         Box::pin(async move {
             let state = self.unfiltered_snapshot().await?;
-            self.check_job_format(&request)?;
+            let request = self.in_known_format(request)?;
             self.scope.iter().try_for_each(|it| it.check_job(&state, &request)).map_err(refused)?;
             state.check_job(&request, self.wall()).map_err(refused)
         })
@@ -73,7 +77,7 @@ impl Backend for Api {
     fn ask(&self, change: jobs_core::Request) -> Answer<'_, Arc<Job>> {
         Box::pin(async {
             self.unfiltered_snapshot().await?;
-            self.check_job_format(&change)?;
+            let change = self.in_known_format(change)?;
             match Self::ask(self, Box::new(|request| Command::Job { request, change }))
                 .await
                 .map_err(ApiError::from)?

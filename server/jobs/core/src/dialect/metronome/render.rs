@@ -73,7 +73,8 @@ pub fn schedule(job: &Job, it: &Schedule, now: Timestamp) -> Value {
     let policy =
         if it.overlap(&job.definition.json) == Overlap::Allow { "ALLOW" } else { "FORBID" };
     json!({
-        "id": it.id, "cron": it.json.cron, "timezone": it.json.timezone.as_deref().unwrap_or("UTC"),
+        "id": it.id, "cron": it.json.cron.as_ref().map(|line| line.replace('+', "")),
+        "timezone": it.json.timezone.as_deref().unwrap_or("UTC"),
         "startingDeadlineSeconds": it.starting_deadline_seconds(), "concurrencyPolicy": policy,
         "enabled": it.is_enabled(), "nextRunAt": it.next_after(now).map(time),
     })

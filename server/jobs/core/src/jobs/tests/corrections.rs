@@ -1,0 +1,67 @@
+//! Runs that came too early, too often, or never.
+
+use super::*;
+use crate::dialect::read;
+
+#[test]
+fn a_success_of_an_earlier_round_starts_no_job() {
+    for slow in ["b", "c"] {
+        let mut world = World::with(json!({}));
+        for (job, after) in [("/b", json!(["a"])), ("/c", json!(["b"])), ("/fast", json!(["a"])), ("/last", json!([slow, "fast"]))] {
+            world.put(json!({"id": job, "after": after})).unwrap();
+        }
+        let succeed = |world: &mut World, job: &str| {
+            world.ask(Request::MarkSucceeded { job: id(job), user: None }).unwrap();
+        };
+        succeed(&mut world, slow);
+        world.run("/a").unwrap();
+        world.fail_over(1);
+        succeed(&mut world, "/fast");
+        assert_eq!(world.states("/last"), []);
+        succeed(&mut world, slow);
+        assert_eq!(world.states("/last"), [State::Waiting]);
+    }
+}
+
+#[test]
+fn a_late_job_of_chronos_runs_once_however_often_its_file_is_sent() {
+    let mut world = World::with(json!({}));
+    for (is_disabled, runs) in [(true, 0), (false, 1), (false, 1), (true, 1), (false, 1)] {
+        let posted = json!({"name": "b", "command": "x", "schedule": "R1/2014-03-08T20:00:00.000Z/PT12H", "epsilon": "PT12H", "disabled": is_disabled});
+        let old = world.core.job(&id("/b"));
+        world.put(json!(read(&posted, old.as_deref(), world.now.wall).unwrap())).unwrap();
+        world.wait(2);
+        assert_eq!(world.states("/b"), vec![State::Waiting; runs]);
+    }
+}
+
+#[test]
+fn a_time_that_has_passed_counts_for_its_starting_deadline() {
+    let mut world = World::with(json!({"schedules": [{"at": "2026-12-31T23:57Z", "startingDeadlineSeconds": 600}]}));
+    world.wait(1);
+    assert_eq!(world.states("/a"), [State::Waiting]);
+}
+
+#[test]
+fn a_stored_schedule_whose_meaning_has_changed_is_marked_until_it_is_stored_again() {
+    for (schedule, has_changed, next) in [
+        (json!({"id": "s", "overlap": "allow", "cron": "0 9 1-7 * 1"}), true, "01-04"),
+        (json!({"cron": "0 3 */1 * 3"}), true, "01-06"),
+        (json!({"at": "2026-03-01T02:00:00+08:00", "every": "P1M"}), true, "01-31"),
+        (json!({"at": "2026-03-01T02:00:00+08:00", "every": "P1D"}), false, "01-01"),
+        (json!({"cron": "0 9 1-7 * 1"}), false, "01-01"),
+        (json!({"cron": "@daily"}), false, "01-02"),
+    ] {
+        let mut world = World::with(json!({"overlap": "allow", "schedules": [schedule]}));
+        let former = Record::of(&world.job("/a").definition.for_former_masters().unwrap()).put();
+        world.records.insert(former.path.clone(), former);
+        world.fail_over(1);
+        let job = world.job("/a");
+        assert_eq!(job.definition.is_rescheduled(), has_changed, "{schedule}");
+        assert_eq!(&job.next_due.unwrap().to_string()[5..10], next, "{schedule}");
+
+        world.put(json!(job.definition.json)).unwrap();
+        world.fail_over(1);
+        assert!(!world.job("/a").definition.is_rescheduled(), "{schedule}");
+    }
+}

@@ -1,0 +1,108 @@
+//! Cron lines, by the rules of Vixie's cron, with the extensions that Metronome has.
+//!
+//! A line for every hour follows real time when the clocks change. Any other line names times of day: one that the
+//! clocks skip is due when they do so, and one that they repeat is due only the first time.
+
+use croner::Cron;
+use croner::parser::CronParser;
+use jiff::civil::DateTime;
+use jiff::tz::{AmbiguousOffset, TimeZone};
+use jiff::{Timestamp, ToSpan as _};
+use wording::schedules::{Days, Fields, Unit};
+
+const MAX_BYTES: usize = 1_000;
+/// For `L-N`. Every month has that day.
+const MAX_DAYS_EARLY: u8 = 27;
+
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Line {
+    cron: Box<Cron>,
+    /// The `N` of `L-N`, which the library does not know.
+    days_early: u8,
+}
+
+impl Line {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        if text.len() > MAX_BYTES {
+            return Err(format!("must have at most {MAX_BYTES} bytes, got {}", text.len()));
+        }
+        let wanted =
+            format!("must be minute, hour, day, month and weekday, as in `30 2 * * *`, got `{text}`");
+        if let Some(cure) = cure_of_foreign(text.trim()) {
+            return Err(format!("{wanted}; {cure}"));
+        }
+        let fields = Fields::of(text).filter(|_| text.is_ascii()).ok_or(&wanted)?;
+        let (day, days_early) = match fields.days_before_last() {
+            None => (unwrapped(fields.day, Unit::Day), 0),
+            Some(days @ ..=MAX_DAYS_EARLY) if fields.weekday == "*" => ("L".to_owned(), days),
+            Some(_) => {
+                return Err(format!("{wanted}; `L-N` takes up to {MAX_DAYS_EARLY} days, and no weekday"));
+            }
+        };
+        let line = format!(
+            "0 {} {} {day} {} {}{} {}",
+            unwrapped(fields.minute, Unit::Minute),
+            unwrapped(fields.hour, Unit::Hour),
+            unwrapped(fields.month, Unit::Month),
+            if fields.days() == Days::Both { "+" } else { "" },
+            unwrapped(fields.weekday, Unit::Weekday),
+            fields.year.unwrap_or("*"),
+        );
+        let cron = parser().parse(&line).map_err(|error| format!("{wanted}: {error}"))?;
+        Ok(Self { cron: Box::new(cron), days_early })
+    }
+
+    /// As masters before 0.26.0 read it; `None` if they cannot.
+    pub(super) fn former(text: &str) -> Option<Self> {
+        let line = if text.starts_with('@') { text.to_owned() } else { format!("0 {text}") };
+        Some(Self { cron: Box::new(parser().parse(&line).ok()?), days_early: 0 })
+    }
+
+    pub(super) fn next_after(&self, time: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
+        let is_hourly = (0..24).all(|hour| self.cron.pattern.hour_match(hour).unwrap_or(false));
+        if is_hourly && self.days_early == 0 {
+            let next = self.cron.find_next_occurrence(&time.to_zoned(zone.clone()), false);
+            return Some(next.ok()?.timestamp());
+        }
+        let early = i32::from(self.days_early).days();
+        let all = self.cron.iter_after(zone.to_datetime(time).checked_add(early).ok()?);
+        all.map_while(|it| first_showing(zone, it.checked_sub(early).ok()?)).find(|it| *it > time)
+    }
+}
+
+/// Compat: Metronome takes `0/5` for `*/5`.
+fn parser() -> CronParser {
+    CronParser::builder().sloppy_ranges(true).build()
+}
+
+/// Other schedulers write into the line what has a member of its own here.
+fn cure_of_foreign(text: &str) -> Option<String> {
+    if let Some(period) = text.strip_prefix("@every ") {
+        return Some(format!("write `every: {}` in place of `cron`", period.trim()));
+    }
+    let (zone, _) = text.trim_start_matches("CRON_").strip_prefix("TZ=")?.split_once(' ')?;
+    Some(format!("move the zone to `timezone: {zone}`"))
+}
+
+/// Lists the values of each range that goes around the end, as `FRI-MON` does.
+fn unwrapped(field: &str, unit: Unit) -> String {
+    let listed = |item: &str| {
+        let (range, step) = item.split_once('/').unwrap_or((item, "1"));
+        let (from, to) = range.split_once('-')?;
+        let (from, to, all) = (unit.value(from)?, unit.value(to)?, unit.values());
+        let step = step.parse().ok().filter(|it| *it > 0 && from > to)?;
+        let values = (from..=*all.end()).chain(*all.start()..=to).step_by(step);
+        Some(Vec::from_iter(values.map(|it| it.to_string())).join(","))
+    };
+    Vec::from_iter(field.split(',').map(|it| listed(it).unwrap_or_else(|| it.to_owned()))).join(",")
+}
+
+/// When the clocks first show `time`, or jump past it.
+fn first_showing(zone: &TimeZone, time: DateTime) -> Option<Timestamp> {
+    let readings = zone.to_ambiguous_timestamp(time);
+    let earlier = readings.earlier().ok()?;
+    match readings.offset() {
+        AmbiguousOffset::Gap { .. } => Some(zone.following(earlier).next()?.timestamp()),
+        AmbiguousOffset::Unambiguous { .. } | AmbiguousOffset::Fold { .. } => Some(earlier),
+    }
+}
