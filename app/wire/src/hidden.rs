@@ -2,12 +2,14 @@
 //! every page of the consoles.
 
 mod in_files;
+mod in_values;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 pub use in_files::{has_hidden_line, masked_file};
+pub use in_values::masked_text;
 
 /// If an environment variable's name contains one of these words, the variable's value is hidden.
 const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
@@ -55,7 +57,11 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
         }
         Value::Array(items) => {
             let item = |(index, item): (usize, &Value)| {
-                without_secrets(&child_path(path, &index.to_string()), item)
+                let before = items[..index].last().and_then(Value::as_str);
+                match before.zip(item.as_str()) {
+                    Some((option, text)) if in_values::is_secret_argument(option, text) => HIDDEN.into(),
+                    _ => without_secrets(&child_path(path, &index.to_string()), item),
+                }
             };
             Value::Array(items.iter().enumerate().map(item).collect())
         }
@@ -64,10 +70,39 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
         Value::String(text) if path.starts_with("container.docker.parameters.") => {
             match text.split_once('=') {
                 Some((name, _)) if is_secret(name) => Value::from(format!("{name}={HIDDEN}")),
-                Some(_) | None => value.clone(),
+                Some(_) | None => masked_text(text).into(),
             }
         }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.clone(),
+        Value::String(text) => masked_text(text).into(),
+        Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
+    }
+}
+
+/// The JSON pointer of the first value in which a mask stands where [`without_secrets`] would put one.
+pub fn first_mask(json: &Value) -> Option<String> {
+    mask_below("", json)
+}
+
+/// `name` is that of the member, or the item before this one.
+fn mask_below(name: &str, json: &Value) -> Option<String> {
+    match json {
+        Value::Object(members) => {
+            members.iter().find_map(|(name, it)| Some(format!("/{name}{}", mask_below(name, it)?)))
+        }
+        Value::Array(items) => items.iter().enumerate().find_map(|(at, it)| {
+            let before = items[..at].last().and_then(Value::as_str).unwrap_or_default();
+            Some(format!("/{at}{}", mask_below(before, it)?))
+        }),
+        Value::String(text) if text.contains(HIDDEN) => {
+            let text = text.replace("••••", HIDDEN);
+            let is_mask = match text.strip_suffix(HIDDEN) {
+                Some("") => is_secret(name),
+                Some(setting) if setting.ends_with('=') && is_secret(setting) => true,
+                _ => has_hidden_line(&text) || in_values::has_mask(&text),
+            };
+            is_mask.then(String::new)
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
     }
 }
 
@@ -102,7 +137,7 @@ fn mark_changed(path: &str, shown: &mut Value, real: &Value, other: &Value) {
             *text = masked_file(real.as_str().unwrap_or_default(), other.as_str());
         }
         Value::String(text) if real != text.as_str() && other.is_string() && real != other => {
-            text.push('•')
+            *text = text.replacen(HIDDEN, "••••", 1);
         }
         _ => {}
     }
@@ -125,5 +160,25 @@ mod tests {
         };
         let shown = masked(&app("new"), &app("old"));
         assert_eq!(json!(shown.env), json!({"A": "new", "DB_PASSWORD": "••••", "KEY": "•••"}));
+    }
+
+    #[test]
+    fn a_password_is_hidden_in_every_member_and_its_mask_is_recognised() {
+        let url = "postgres://u:hunter2@db/x";
+        for app in [
+            json!({"env": {"DATABASE_URL": url}}),
+            json!({"env": {"PASS": "hunter2"}}),
+            json!({"labels": {"a": url}}),
+            json!({"fetch": [{"uri": url}]}),
+            json!({"cmd": "PGPASSWORD=hunter2 psql"}),
+            json!({"args": ["redis-server", "--requirepass", "hunter2"]}),
+            json!({"configFiles": {"/a": url}}),
+            json!({"container": {"docker": {"parameters": [{"key": "env", "value": "MY_KEY=hunter2"}]}}}),
+        ] {
+            let shown = without_secrets("", &app);
+            assert!(!shown.to_string().contains("hunter2"), "{shown}");
+            assert!(first_mask(&shown).is_some() && first_mask(&app).is_none(), "{shown}");
+        }
+        assert_eq!(first_mask(&json!({"cmd": "echo •••", "env": {"DOTS": "•••"}})), None);
     }
 }

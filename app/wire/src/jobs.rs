@@ -67,7 +67,8 @@ impl Definition {
     /// The same, without the values that look like passwords. See [`crate::hidden::masked`] for `other`.
     #[must_use]
     pub fn masked(&self, other: &Self) -> Self {
-        Self { task: crate::hidden::masked(&self.task, &other.task), ..self.clone() }
+        let labels = crate::hidden::masked(&self.labels, &other.labels);
+        Self { task: crate::hidden::masked(&self.task, &other.task), labels, ..self.clone() }
     }
 }
 

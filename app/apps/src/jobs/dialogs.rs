@@ -100,7 +100,7 @@ fn dialog(
 }
 
 pub(super) fn pretty(definition: &Definition) -> String {
-    serde_json::to_string_pretty(definition).unwrap_or_default()
+    serde_json::to_string_pretty(&definition.masked(definition)).unwrap_or_default()
 }
 
 /// Either the inputs, with the definition that they change, or that definition as text.

@@ -55,6 +55,11 @@ pub fn has_hidden_line(text: &str) -> bool {
     })
 }
 
+pub(super) fn names_secret(setting: &str) -> bool {
+    let name = setting.to_ascii_lowercase().replace(['_', '-'], "");
+    ENDINGS.iter().any(|it| name.ends_with(it))
+}
+
 fn start_of_secret(line: &str) -> Option<usize> {
     after_name(line).into_iter().chain(in_url(line)).min()
 }
@@ -82,8 +87,7 @@ fn after_name(line: &str) -> Option<usize> {
         let between = &rest[..rest.len() - value.len()];
         let is_setting =
             between.contains(['=', ':', '>']) || (word.len() == first.len() && !between.is_empty());
-        let name = name.to_ascii_lowercase().replace(['_', '-'], "");
-        if is_setting && !value.is_empty() && ENDINGS.iter().any(|it| name.ends_with(it)) {
+        if is_setting && !value.is_empty() && names_secret(name) {
             return Some(line.len() - value.len());
         }
     }

@@ -4,14 +4,13 @@ mod file;
 mod yaml;
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use jobs_core::dialect::{self, Dialect};
 use model::PathId;
 use serde_json::Value;
-use wire::hidden::{HIDDEN, has_hidden_line};
+use wire::hidden::{HIDDEN, first_mask};
 use wire::marathon::additions::{CONFIG_FILES, spell_out, workloads};
 use wording::unknown::{dropped, members, unknown, unknown_in_group};
 
@@ -72,7 +71,7 @@ impl Definition {
         } else {
             Kind::App
         };
-        if let Some(pointer) = first_hidden(&json) {
+        if let Some(pointer) = first_mask(&json) {
             bail!(
                 "{pointer} is `{HIDDEN}`, which stands for a password that a viewer may not read; write the real value there"
             );
@@ -280,21 +279,6 @@ fn unwrap_status(json: &mut Value) {
 
 fn items<'a>(json: &'a mut Value, list: &str) -> impl Iterator<Item = &'a mut Value> {
     json.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten()
-}
-
-/// The place of a value that the cluster has hidden from its reader.
-pub(super) fn first_hidden(json: &Value) -> Option<String> {
-    let below = |name: &dyn Display, value| Some(format!("/{name}{}", first_hidden(value)?));
-    match json {
-        Value::Object(members) => members.iter().find_map(|(name, it)| below(name, it)),
-        Value::Array(items) => items.iter().enumerate().find_map(|(at, it)| below(&at, it)),
-        Value::String(text) if has_hidden_line(text) => Some(String::new()),
-        Value::String(text) => {
-            let rest = text.rsplit('=').next()?.strip_prefix(HIDDEN)?;
-            matches!(rest, "" | "•").then(String::new)
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) => None,
-    }
 }
 
 /// Removes what ties a definition to the moment at which it was read.

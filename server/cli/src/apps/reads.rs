@@ -51,7 +51,7 @@ pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
         }
     };
     definition::drop_state(&mut json);
-    if let Some(pointer) = definition::first_hidden(&json) {
+    if let Some(pointer) = wire::hidden::first_mask(&json) {
         warn(&format!(
             "you may not read passwords such as {pointer}, so this cannot be deployed as it is"
         ));

@@ -2,6 +2,7 @@
 
 use model::Timestamp;
 use run_spec::Command;
+use wire::hidden::masked_text;
 use wire::jobs::{self as json, State};
 use wording::Lang;
 use wording::format::clipped;
@@ -46,8 +47,8 @@ pub fn summary(job: &Job) -> json::Job {
 pub fn command(job: &Job) -> String {
     let workload = job.definition.spec().workload();
     match &workload.command {
-        Command::Shell(line) => clipped(line, 200),
-        Command::Arguments(words) | Command::Program(words) => clipped(&words.join(" "), 200),
+        Command::Shell(line) => clipped(&masked_text(line), 200),
+        Command::Arguments(words) | Command::Program(words) => clipped(&masked_text(&words.join(" ")), 200),
         Command::ImageDefault => workload.image().map(|it| it.image.clone()).unwrap_or_default(),
     }
 }

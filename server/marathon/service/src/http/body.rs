@@ -6,9 +6,11 @@ use axum::http::header::{self, HeaderMap};
 use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use marathon_core::run_spec::InvalidDefinition;
 use net::media;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use wire::hidden::{HIDDEN, first_mask};
 
 use super::error::ApiError;
 use super::query::Query;
@@ -23,7 +25,15 @@ pub(super) const MAX_BODY: usize = 40 << 20;
 pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, ApiError> {
     check_type(request.headers(), false)?;
     let bytes = web::read(request.into_body(), MAX_BODY).await?;
+    refuse_masks(&bytes)?;
     Ok(marathon_core::run_spec::read(&bytes)?)
+}
+
+/// A definition that was copied from a page would replace its passwords with dots.
+fn refuse_masks(body: &[u8]) -> Result<(), InvalidDefinition> {
+    let text = str::from_utf8(body).ok().filter(|it| it.contains(HIDDEN) || it.contains("\\u2022"));
+    let Some(path) = text.and_then(|it| first_mask(&wire::json_text::read(it.as_bytes()).ok()?)) else { return Ok(()) };
+    Err(InvalidDefinition::rule(path, format!("has `{HIDDEN}` in place of a password; write the real value there")))
 }
 
 /// Like [`json`], for a body whose fields are all optional. serde would take `[]` for one without any.

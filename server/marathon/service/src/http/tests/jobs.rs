@@ -39,6 +39,8 @@ async fn a_refusal_names_what_is_wrong_and_changes_nothing() {
         (PUT, job(json!({"schedules": [{"cron": "61 * * * *"}]})), 422, "/schedules(0)/cron"),
         (PUT, job(json!({"after": ["b"]})), 422, "'/shop/b', which is no job"),
         (PUT, job(json!({"id": "/b"})), 422, "cannot be renamed"),
+        (PUT, job(json!({"task": {"env": {"URL": "db://u:•••@db"}}})), 422, "/task/env/URL"),
+        ("PUT /v2/apps/b", json!({"cmd": "x", "env": {"TOKEN": "•••"}}), 422, "the real value"),
         (PUT, with_secret(), 422, "ekiden secret set /shop/key"),
         ("PUT /ekiden/v1/jobs/b?dryrun=true", job(json!({})), 422, "dryRun"),
         ("PUT /ekiden/v1/jobs/b?dryRun=true", job(json!({})), 204, ""),
