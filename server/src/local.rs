@@ -62,6 +62,15 @@ fn print_line(line: &str) {
     let _ = writeln!(std::io::stdout(), "{line}");
 }
 
+/// This very command, through `sudo`.
+fn as_root(program: &Path) -> String {
+    let words = [program.as_os_str().to_owned()].into_iter().chain(std::env::args_os().skip(1));
+    let words = Vec::from_iter(words.map(|it| it.to_string_lossy().into_owned()));
+    // Running it later must not wipe what has been deployed since.
+    let kept = words.iter().map(String::as_str).filter(|it| !matches!(*it, "--fresh" | "--follow_stdin"));
+    format!("sudo {}", shlex::try_join(kept).unwrap_or_default())
+}
+
 /// A running cluster.
 struct LocalCluster {
     /// Path of the executable that is used to start nodes. After an upgrade, this path points to the new version.
@@ -107,7 +116,7 @@ impl LocalCluster {
             for work_dir in data.agent_work_dirs() {
                 containers::remove_network(&flags.docker_socket, &work_dir).await;
             }
-            data.empty()?;
+            containers::empty(&flags.docker_socket, &data).await?;
         }
         if let Err(reason) = &docker {
             if flags.containerizers.is_none() {
@@ -117,6 +126,12 @@ impl LocalCluster {
                 print_line(&format!("only commands can run, no Docker containers: {reason}"));
             } else {
                 print_line(&format!("no containers can run: {reason}"));
+            }
+        }
+        if docker.is_ok() {
+            containers::caveat(&flags.docker_socket).await.iter().for_each(|it| print_line(&format!("warning: {it}")));
+            if !rustix::process::geteuid().is_root() {
+                print_line(&format!("compose files and the cluster's network need root; for them, start with:\n  {}", as_root(&program)));
             }
         }
         if flags.tls {

@@ -244,6 +244,11 @@ pub enum Cause {
     Missed,
     /// An upgrade has corrected the meaning of one of a job's schedules.
     Rescheduled,
+    /// An agent has deleted old output, because its disk ran short.
+    OutputDeleted {
+        /// The task that had the most.
+        task: String,
+    },
     /// A balancer no longer reports.
     BalancerSilent,
     /// A balancer reports that it cannot do its work.

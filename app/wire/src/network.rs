@@ -6,6 +6,8 @@ use serde::Serialize;
 
 /// Where Marathon serves it.
 pub const PATH: &str = "/ekiden/v1/network";
+/// Why an agent cannot join the network. Waiting does not help.
+pub const NEEDS_ROOT: &str = "only root can set it up; run the agent as root";
 
 /// The whole answer.
 #[derive(Debug, Serialize)]

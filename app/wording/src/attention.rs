@@ -145,6 +145,7 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::TimedOut => say!(lang, "has exceeded its deadline", "运行超时"),
         Cause::Missed => say!(lang, "has missed a run", "错过了一次运行"),
         Cause::Rescheduled => say!(lang, "runs at other times since an upgrade", "的运行时间已随升级改变"),
+        Cause::OutputDeleted { .. } => say!(lang, "deletes old output for lack of disk", "因磁盘不足正在删除旧输出"),
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
         Cause::CertificateExpiring { expires_ms } if *expires_ms <= now_ms => {
@@ -357,6 +358,7 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             )
         }
         Cause::Rescheduled => say!(lang, "Check its next runs, and save or deploy it again.", "请核对接下来的运行时间，然后重新保存或部署。"),
+        Cause::OutputDeleted { task } => say!(lang, "The task {task} has written the most.", "任务 {task} 的输出最多。"),
         Cause::NetworkFailing { reason } => reason.clone(),
         Cause::DiskNearlyFull { .. } if matches!(concern.subject, Subject::Master { .. }) => {
             say!(
@@ -364,6 +366,9 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "A leader with a full disk refuses changes. Free some space there.",
                 "Leader 的磁盘写满后将拒绝更改。请在该机器上释放空间。"
             )
+        }
+        Cause::DiskNearlyFull { .. } if let Some(task) = &concern.raw => {
+            say!(lang, "Free some space there. The task {task} has the largest sandbox.", "请在该机器上释放空间。任务 {task} 的沙箱最大。")
         }
         Cause::DiskNearlyFull { .. } => {
             say!(

@@ -120,11 +120,16 @@ impl Client {
         request: Request<Full<Bytes>>,
         limit: Duration,
     ) -> Result<Response<Bytes>> {
+        self.respond_with(request, limit, None).await
+    }
+
+    /// Like [`Self::respond`], but the status `also` is no failure either.
+    pub(crate) async fn respond_with(&self, request: Request<Full<Bytes>>, limit: Duration, also: Option<StatusCode>) -> Result<Response<Bytes>> {
         let mut address = self.available().await?.to_owned();
         for _ in 0..=MAX_REDIRECTS {
             let response = self.exchange(&address, request.clone(), limit).await;
             let response = response.with_context(|| format!("the request to {address} failed"))?;
-            if response.status().is_success() {
+            if response.status().is_success() || Some(response.status()) == also {
                 return Ok(response);
             }
             address = leader(&response).ok_or_else(|| Failure::of(&response))?;

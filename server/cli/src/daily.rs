@@ -6,11 +6,13 @@ use anyhow::Result;
 
 use crate::apps::{self, Api, Interrupted};
 use crate::flags::{ContextCommand, DailyCommand};
-use crate::output::{PipeClosed, RED, inert_lines, note, paint};
+use crate::output::{CutOff, PipeClosed, RED, inert_lines, note, paint};
 use crate::{context, login};
 
 /// What shells report for a program that Ctrl-C has ended.
 const INTERRUPTED: u8 = 130;
+/// The same for SIGPIPE.
+const CUT_OFF: u8 = 141;
 
 /// Runs the command and returns its exit status.
 pub fn main(command: DailyCommand) -> ExitCode {
@@ -25,7 +27,9 @@ pub fn main(command: DailyCommand) -> ExitCode {
         let text = inert_lines(&format!("{error:#}"));
         if error.is::<PipeClosed>() {
             ExitCode::SUCCESS
-        } else if error.is::<Interrupted>() {
+        } else if error.is::<CutOff>() {
+ExitCode::from(CUT_OFF)
+} else if error.is::<Interrupted>() {
             note(&text);
             ExitCode::from(INTERRUPTED)
         } else {

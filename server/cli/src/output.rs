@@ -21,6 +21,18 @@ pub(crate) const YELLOW: Style = AnsiColor::Yellow.on_default();
 #[error("standard output is closed")]
 pub(crate) struct PipeClosed;
 
+/// The pipe closed before the outcome was known, which must not pass for a success.
+#[derive(Debug, thiserror::Error)]
+#[error("standard output was closed too early")]
+pub(crate) struct CutOff;
+
+impl CutOff {
+    /// For a command whose exit status is its result.
+    pub(crate) fn of(error: anyhow::Error) -> anyhow::Error {
+        if error.is::<PipeClosed>() { Self.into() } else { error }
+    }
+}
+
 /// Anybody's text in a style of ours.
 pub(crate) fn paint(style: Style, text: &str) -> String {
     format!("{style}{}{style:#}", inert(text))

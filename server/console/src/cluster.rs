@@ -79,6 +79,7 @@ pub struct ClusterConsole {
     http: AgentHttp,
     masters: Option<Masters>,
     marathon: Option<Peer>,
+    master: Option<master_service::MasterHandle>,
     usage: Option<Usage>,
     /// For the deployments that the charts mark.
     history: Option<store::History>,
@@ -98,7 +99,12 @@ impl ClusterConsole {
     pub fn new(published: Published, facts: ProcessFacts) -> Self {
         let http = AgentHttp::new().with_login(facts.login.clone());
         let (caller, history_view, masters, marathon, usage, history) = Default::default();
-        Self { caller, published, facts, history_view, http, masters, marathon, usage, history }
+        Self { caller, published, facts, history_view, http, masters, marathon, master: None, usage, history }
+    }
+
+    /// Adds what the agents report about their tasks' use of the disk.
+    pub fn with_master(self, master: master_service::MasterHandle) -> Self {
+        Self { master: Some(master), ..self }
     }
 
     /// Adds the charts of use.

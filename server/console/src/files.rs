@@ -55,6 +55,8 @@ pub struct DownloadRequest {
     /// If the requested range starts at or beyond the end of the file, how many seconds to wait for the file to grow.
     /// See the agent's `/files/download` endpoint.
     wait: u64,
+    /// Whether the range counts in all that a task has written to this stream, however its files were rotated.
+    is_stream: bool,
     /// Headers that select the requested range.
     headers: HeaderMap,
 }
@@ -67,7 +69,8 @@ impl DownloadRequest {
         };
         let wait = value("wait").and_then(|(_, text)| text.parse().ok()).unwrap_or(0);
         let path = value("path").map(|(_, path)| path).unwrap_or_default();
-        Self { agent, path, wait, headers: select_headers(headers, FORWARDED_REQUEST_HEADERS) }
+        let is_stream = value("stream").is_some_and(|(_, text)| text == "true");
+        Self { agent, path, wait, is_stream, headers: select_headers(headers, FORWARDED_REQUEST_HEADERS) }
     }
 }
 
@@ -208,8 +211,9 @@ impl AgentHttp {
         base: &str,
         request: &DownloadRequest,
     ) -> Result<Response, ConsoleError> {
+        let stream = if request.is_stream { "&stream=true" } else { "" };
         let address =
-            format!("{base}/download?path={}&wait={}", escape(&request.path), request.wait);
+            format!("{base}/download?path={}&wait={}{stream}", escape(&request.path), request.wait);
         let upstream = self.send(&address, request.headers.clone()).await?;
         let status = upstream.status();
         let forwarded = select_headers(upstream.headers(), FORWARDED_RESPONSE_HEADERS);

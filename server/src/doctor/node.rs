@@ -12,7 +12,7 @@ use net::tls::{Endpoint, Role, Settings};
 use wire::machines::Service;
 
 use super::findings::{self, Finding, ok, problem, warning};
-use crate::local::containers::has_engine;
+use crate::local::containers::{caveat, has_engine};
 use crate::setup::machine::{Machine, Profile, settings_folder};
 use crate::setup::standing::{self, Standing};
 
@@ -144,7 +144,10 @@ async fn engine(machine: &Machine) -> Result<Finding> {
         let cure = "for containers, install Docker, delete /etc/mesos-slave/containerizers and restart the agent";
         warning("engine", "this machine's agent runs only commands", cure)
     } else if has_engine(&flags.docker_socket).await {
-        ok("engine", format!("a Docker Engine answers on {socket}"))
+        match caveat(&flags.docker_socket).await {
+            Some(it) => warning("engine", it.problem, it.cure),
+            None => ok("engine", format!("a Docker Engine answers on {socket}")),
+        }
     } else {
         let cure = "run `systemctl restart docker`, or `apt install docker.io`";
         problem("engine", format!("no Docker Engine answers on {socket}"), cure)

@@ -165,13 +165,21 @@ sandbox_group: Option<String>;
         /// ["corp"], "options": ["ndots:2"]}}]}`, or the path of a file that contains such an object. Modes are `HOST`,
         /// `BRIDGE` and `USER`; `USER` takes an optional `network_name`.
         default_container_dns: Option<FlagContainerDns>;
-        /// Size at which `stdout` in the sandbox of a Docker container is rotated to `stdout.1`; 0B means no limit.
-        container_logger_max_stdout_size: FlagBytes = "0B";
-        /// Size at which `stderr` in the sandbox of a Docker container is rotated to `stderr.1`; 0B means no limit.
-        container_logger_max_stderr_size: FlagBytes = "0B";
-/// Size limit of the Docker Engine's own log of a container, unless the task sets `max-size`; 0B means no limit.
-/// With a limit, what a container writes while the agent is down does not reach its sandbox.
-docker_log_max_size: FlagBytes = "0B";
+        /// How much of a task's `stdout`, and of its `stderr`, is kept. The oldest output goes first, and sooner if the
+        /// disk runs short. With 0B, none is ever deleted.
+        max_output_size: FlagBytes = "1GB";
+        /// Size at which `stdout` in the sandbox of a Docker container is rotated to `stdout.1`, in place of
+        /// `--max_output_size`. 0B means no limit, also for commands.
+        container_logger_max_stdout_size: Option<FlagBytes>;
+        /// The same for `stderr`.
+        container_logger_max_stderr_size: Option<FlagBytes>;
+        /// Size limit of the Docker Engine's own log of a container, unless the task sets `max-size`; three files of 10 MB
+        /// by default, and no limit with 0B. With any other size, what a container writes while the agent is down does
+        /// not reach its sandbox.
+        docker_log_max_size: Option<FlagBytes>;
+        /// How many files a container may open on Docker 28 or later, unless its task sets a `ulimit`. With 0 the engine
+        /// decides, which may allow only 1,024.
+        docker_open_files: u32 = "524288";
         /// Number of rotated files to keep for each of `stdout` and `stderr`.
         container_logger_rotate: u32 = "9";
         /// Time between stopping a container or shutting down an executor, and killing it, unless the task or the
@@ -350,9 +358,19 @@ impl AgentFlags {
     /// Size limits of `stdout` and `stderr` in a sandbox.
     pub(crate) fn output_limits(&self) -> [Option<OutputLimit>; 2] {
         [self.container_logger_max_stdout_size, self.container_logger_max_stderr_size].map(|size| {
-            let limit = OutputLimit { max_bytes: size.0, kept: self.container_logger_rotate };
-            (size.0 > 0).then_some(limit)
+            let max_bytes = size.map(|it| it.0).filter(|it| *it > 0)?;
+            Some(OutputLimit { max_bytes, kept: self.container_logger_rotate })
         })
+    }
+
+    /// What is kept of the streams that those flags say nothing about.
+    pub(crate) fn output_bounds(&self) -> agent_service::OutputBounds {
+        let kept = Some(self.max_output_size.0).filter(|it| *it > 0);
+        let own = [self.container_logger_max_stdout_size, self.container_logger_max_stderr_size];
+        agent_service::OutputBounds {
+            containers: own.map(|size| kept.filter(|_| size.is_none())),
+            commands: own.map(|size| kept.filter(|_| size.is_none_or(|it| it.0 > 0))),
+        }
     }
 }
 

@@ -47,8 +47,8 @@ pub(crate) struct LocalFlags {
     /// First removes the data of all nodes, and the containers that this cluster created. Logs stay.
     #[arg(long)]
     pub(crate) fresh: bool,
-    /// Socket of the Docker Engine.
-    #[arg(long, env = "MESOS_DOCKER_SOCKET", default_value = "/var/run/docker.sock")]
+    /// Socket of the Docker Engine. The default follows `DOCKER_HOST`.
+    #[arg(long, env = "MESOS_DOCKER_SOCKET", default_value = default_socket())]
     pub(crate) docker_socket: PathBuf,
     /// Containerizers of the agents; by default `docker,mesos`, or only `mesos` if no Docker Engine answers.
     #[arg(long)]
@@ -104,6 +104,11 @@ impl LoopbackNet {
         let [a, b, c] = self.0;
         Ipv4Addr::new(a, b, c, last)
     }
+}
+
+fn default_socket() -> String {
+    let host = std::env::var("DOCKER_HOST").unwrap_or_default();
+    host.strip_prefix("unix://").unwrap_or("/var/run/docker.sock").to_owned()
 }
 
 impl LocalFlags {

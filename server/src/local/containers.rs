@@ -2,12 +2,13 @@
 //!
 //! A container is touched only if it has the label of this cluster or of one of this cluster's agents.
 
+use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
 
 use agent_core::container::FoundState;
 use anyhow::Context as _;
-use containerizer::{Containerizer as _, Docker, DockerConfig};
+use containerizer::{Caveat, Containerizer as _, Docker, DockerConfig};
 
 use super::data::DataFolder;
 
@@ -22,13 +23,36 @@ fn engine(socket: &Path) -> Docker {
 
 /// Checks that a Docker Engine answers, and returns a user-facing error if not.
 pub(super) async fn check_engine(socket: &Path) -> Result<(), String> {
+    if tokio::net::UnixStream::connect(socket).await.is_err_and(|it| it.kind() == ErrorKind::PermissionDenied) {
+        return Err(format!("you may not use the Docker Engine on {}; run `sudo usermod -aG docker $USER`, and log in again", socket.display()));
+    }
     let docker = engine(socket);
     docker.probe().await.map(|_| ()).map_err(|error| {
         format!(
-            "no Docker engine answers on {} ({error}); install and start one (Debian: apt-get install docker.io), then start again",
+            "no Docker engine answers on {} ({error}); install and start one (Debian: apt-get install docker.io) or name another with --docker_socket, then start again",
             socket.display()
         )
     })
+}
+
+/// What is not supported about the engine.
+pub(crate) async fn caveat(socket: &Path) -> Option<Caveat> {
+    engine(socket).caveat().await
+}
+
+/// Removes the data of all nodes. The engine deletes what its containers have made as root.
+pub(super) async fn empty(socket: &Path, data: &DataFolder) -> anyhow::Result<()> {
+    if data.empty().is_ok() {
+        return Ok(());
+    }
+    for work_dir in data.agent_work_dirs().iter().filter(|it| !it.is_symlink()) {
+        if let Err(error) = engine(socket).empty_folder(work_dir).await {
+            tracing::warn!("{error}");
+        }
+    }
+    let folder = data.path().to_string_lossy();
+    let folder = shlex::try_quote(&folder)?;
+    data.empty().map_err(|error| anyhow::anyhow!("{error:#}; run `sudo rm -r {folder}/agent-*`, and start again"))
 }
 
 /// Removes every container of the cluster and returns how many there were.

@@ -11,7 +11,7 @@ use wire::machines::{Service, Terms};
 use super::machine::{Machine, settings_folder};
 use super::settings::{CLUSTER_SECRET, Plan};
 use super::{standing, tell};
-use crate::local::containers::has_engine;
+use crate::local::containers::{caveat, has_engine};
 
 /// Masters give each other tickets that last 30 s.
 const MAX_CLOCK_OFFSET_MS: i64 = 20_000;
@@ -51,9 +51,12 @@ pub(super) async fn engine(machine: &Machine, plan: &mut Plan) -> Result<()> {
         return Ok(());
     }
     let flags = machine.agent()?.flags;
-    if flags.containerizers.value.engine == Engine::Docker
-        && !has_engine(&flags.docker_socket).await
-    {
+    if flags.containerizers.value.engine != Engine::Docker {
+        return Ok(());
+    }
+    if has_engine(&flags.docker_socket).await {
+        caveat(&flags.docker_socket).await.iter().for_each(|it| tell(format_args!("warning: {it}")));
+    } else {
         let file = file_of(Service::Agent, "containerizers");
         tell(format_args!(
             "warning: no Docker Engine answers on {}, so this machine will run only commands; for containers, run `apt install docker.io`, delete {} and restart the agent",

@@ -292,6 +292,9 @@ pub struct UseReport {
     /// The persistent volumes that have been measured, whether or not a task has them.
     #[prost(message, repeated, tag = "3")]
     pub volumes: ::prost::alloc::vec::Vec<VolumeUse>,
+    /// The task whose oldest output the agent has deleted within the last hour, because its disk ran short.
+    #[prost(string, optional, tag = "4")]
+    pub noisy_task: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// What the files of one persistent volume take.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -4,6 +4,8 @@
 //! time-out. Calls that wait for a container or copy its output last as long as the container runs. A pull continues as
 //! long as it makes progress.
 
+mod caveats;
+mod cleaner;
 mod create;
 mod credentials;
 mod exchange;
@@ -17,6 +19,7 @@ mod log;
 mod mesos_defaults;
 mod networks;
 mod output;
+mod overlap;
 mod progress;
 mod pull;
 mod resize;
@@ -52,6 +55,8 @@ pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
 pub use self::networks::BridgeNetwork;
+pub use self::caveats::Caveat;
+pub use self::output::mark_incomplete;
 pub use self::rotation::{KeptOutput, OutputLimit};
 use self::stagger::Stagger;
 use self::start::Facts;
@@ -77,8 +82,10 @@ pub struct DockerConfig {
     pub stdout_limit: Option<OutputLimit>,
     /// How large `stderr` in a sandbox may grow; unlimited if absent.
     pub stderr_limit: Option<OutputLimit>,
-    /// How many bytes the engine's own log of a container may have; unlimited if absent.
+    /// How many bytes the engine's own log of a container may have, with 0 for no limit; a few files of 10 MB if absent.
     pub log_limit: Option<u64>,
+    /// How many files a container may open on an engine whose own default is small.
+    pub open_files: Option<u32>,
     /// A folder in which to note the running sessions, for [`Docker::end_abandoned_sessions`].
     pub session_notes: Option<PathBuf>,
 }
@@ -95,6 +102,7 @@ impl Default for DockerConfig {
             stdout_limit: None,
             stderr_limit: None,
             log_limit: None,
+open_files: None,
             session_notes: None,
         }
     }

@@ -111,6 +111,11 @@ impl Process {
         Ok(found.iter().filter(|found| found.state == FoundState::Running).count())
     }
 
+    /// Divides the processors between all commands and the cgroup `containers`, by their `cpus` in that order. May block.
+    pub fn weigh_against(&self, containers: &str, cpus: [f64; 2]) {
+        self.0.cgroups.weigh_against(containers, cpus);
+    }
+
     /// The process and cgroups from which to read a command's usage; `None` unless the command is running. May block.
     pub(crate) fn locate(&self, name: &str) -> Option<Location> {
         let State::Running(root) = self.0.folder(name).state().ok()? else { return None };

@@ -34,6 +34,7 @@ fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     match arguments.as_slice() {
         [subcommand] if subcommand == "hold" => hold(),
+        [subcommand, folder] if subcommand == "empty" => empty(Path::new(folder)),
         [subcommand, folder] if subcommand == "run" => supervise::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter" => enter::run(),
         [subcommand, folder] if subcommand == "ask" => alongside::run(Path::new(folder)),
@@ -62,6 +63,14 @@ fn hold() -> ExitCode {
         if wait(WaitOptions::empty()).is_err() {
             let _ = poll(&mut [], Some(&Timespec { tv_sec: 5, tv_nsec: 0 }));
         }
+    }
+}
+
+/// Deletes what is in a folder. The folder itself is a mount point, and so stays.
+fn empty(folder: &Path) -> ExitCode {
+    match std::fs::remove_dir_all(folder) {
+        Err(error) if error.kind() != std::io::ErrorKind::ResourceBusy => ExitCode::FAILURE,
+        Ok(()) | Err(_) => ExitCode::SUCCESS,
     }
 }
 

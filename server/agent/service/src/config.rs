@@ -71,8 +71,12 @@ pub struct AgentConfig {
     pub credentials: CredentialFiles,
     /// Size limits of `stdout` and `stderr` in a sandbox.
     pub output_limits: [Option<OutputLimit>; 2],
-    /// Size limit of the engine's own log of a container.
+    /// Size limit of the engine's own log of a container, with 0 for none; the default if absent.
     pub engine_log_limit: Option<u64>,
+    /// How much is kept of the streams that are not rotated.
+    pub output_bounds: crate::OutputBounds,
+    /// How many files a container may open, unless that is left to the engine.
+    pub container_open_files: Option<u32>,
     /// The id of the group that may read all sandboxes.
     pub sandbox_group: Option<u32>,
     /// How long an exited container is kept in the engine.

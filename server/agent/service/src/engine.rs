@@ -3,6 +3,7 @@
 //! An operation that is interrupted by the agent's shutdown reports nothing; the next agent process recovers the state
 //! from the journal and the engine.
 
+mod mount_points;
 mod secret_files;
 mod steps;
 
@@ -132,6 +133,7 @@ impl Containers {
             this.secrets.remove(name.as_str()).await;
             if tokio::time::timeout(LAST_OUTPUT_TIMEOUT, copy).await.is_err() {
                 debug!("reporting the exit of container `{name}` although its output is not fully copied yet");
+                containerizer::mark_incomplete(Path::new(&sandbox)).await;
             }
             this.line_times.finish(&sandbox).await;
             let path = sandbox.clone();

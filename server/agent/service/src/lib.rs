@@ -24,6 +24,7 @@ mod link;
 mod machine;
 mod nested_output;
 mod network;
+mod output_bounds;
 mod prober;
 mod reconfiguration;
 mod sampling;
@@ -32,6 +33,7 @@ mod sandboxes;
 mod sessions;
 mod tokens;
 mod volumes;
+mod weights;
 mod work_dir;
 
 use std::path::Path;
@@ -53,6 +55,7 @@ pub use self::config::{AgentConfig, Commands, Engine, Executors, FetchConfig, Im
 pub use self::copying::{Offsite, SnapshotConfig};
 pub use self::java_library::JavaLibrary;
 pub use self::network::remove_network;
+pub use self::output_bounds::OutputBounds;
 pub use self::reconfiguration::{Policy, UnknownPolicy};
 pub use self::work_dir::admitted_ip;
 
@@ -183,13 +186,20 @@ async fn recover_and_start(
     let sessions = Sessions::new(Arc::clone(&task_access), tracker.clone(), stop.clone());
     let [meter, sampling] =
         [docker.clone(), docker.clone()].map(|it| Meter::new(it, process.clone()));
+    let weights = process.clone().map(|it| (it, format!("agent-{}", work_dir.identity())));
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
     let disk = full_disk::report_use(work_dir.path().to_owned(), inbox.clone());
     tracker.spawn(until_stopped(disk, stop.clone()));
-    let sampling = sampling::run(sampling, snapshot.clone(), inbox.clone(), clock);
+    let pressure = watch::Sender::default();
+    let bounds = output_bounds::run(config.output_bounds, snapshot.clone(), pressure.clone());
+    tracker.spawn(until_stopped(bounds, stop.clone()));
+    if let Some((commands, containers)) = weights {
+        tracker.spawn(until_stopped(weights::run(commands, containers, snapshot.clone()), stop.clone()));
+    }
+    let sampling = sampling::run(sampling, snapshot.clone(), inbox.clone(), pressure, clock);
     tracker.spawn(until_stopped(sampling, stop.clone()));
     let prober = Prober::new(task_access, inbox.clone(), tracker.clone(), stop.clone());
     let fetcher = Arc::new(fetcher(&config, &work_dir)?);
@@ -412,6 +422,7 @@ fn engines(
                 cgroup: Some(format!("agent-{}", work_dir.identity())),
                 credentials: config.credentials.clone(),
                 log_limit: config.engine_log_limit,
+open_files: config.container_open_files,
                 stdout_limit: config.output_limits[0],
                 stderr_limit: config.output_limits[1],
                 ..DockerConfig::default()
@@ -479,7 +490,8 @@ async fn until_stopped(work: impl Future<Output = ()>, stop: CancellationToken) 
 async fn probe(docker: &Docker) {
     match docker.probe().await {
         Ok(engine) => {
-            info!("connected to Docker Engine {} (API {})", engine.version, engine.api_version)
+            info!("connected to Docker Engine {} (API {})", engine.version, engine.api_version);
+            docker.caveat().await.iter().for_each(|it| warn!("{it}"));
         }
         Err(error) => {
             warn!(

@@ -20,6 +20,7 @@ use tokio::time::MissedTickBehavior;
 use self::sizes::Sizes;
 use crate::http::executors::allocated;
 use crate::http::usage::running;
+use crate::output_bounds::Pressure;
 
 /// The counters at one moment.
 #[derive(Default)]
@@ -34,6 +35,7 @@ pub(super) async fn run(
     mut meter: Meter,
     state: watch::Receiver<Arc<Snapshot>>,
     inbox: mpsc::Sender<Command>,
+    pressure: watch::Sender<Pressure>,
     clock: Clock,
 ) {
     let (mut before, mut sizes) = (Reading::default(), Sizes::default());
@@ -52,9 +54,10 @@ pub(super) async fn run(
             sizes.advance(
                 running(&snapshot).map(|it| &it.sandbox).chain(&volumes).map(String::as_str),
             );
-            (report(&snapshot, &before, &now, &sizes), now, sizes)
+            (report(&snapshot, &before, &now, &sizes), reserved(&snapshot, &sizes), now, sizes)
         });
-        let Ok((report, now, advanced)) = sampling.await else { return };
+        let Ok((mut report, reserved, now, advanced)) = sampling.await else { return };
+        pressure.send_modify(|it| (it.reserved, report.noisy_task) = (reserved, it.noisy_task()));
         (before, sizes) = (now, advanced);
         if inbox.send(Command::UseMeasured(report)).await.is_err() {
             return;
@@ -86,10 +89,21 @@ fn report(snapshot: &Snapshot, before: &Reading, now: &Reading, sizes: &Sizes) -
         Some(VolumeUse { role: role.to_string(), id: id.to_string(), used_kib })
     });
     UseReport {
+        noisy_task: None,
         volumes: volumes.collect(),
         containers: running(snapshot).filter_map(container).collect(),
         traffic: traffic(before.machine, now.machine, now.seconds - before.seconds),
     }
+}
+
+/// The bytes into which the volumes in the work directory may still grow.
+fn reserved(Snapshot { holdings, settings, .. }: &Snapshot, sizes: &Sizes) -> u64 {
+    let Ok(total) = holdings.total(&settings.description.info.resources) else { return 0 };
+    let unused = total.volumes().filter(|(kind, _)| kind.source().is_none()).filter_map(|(kind, _)| {
+        let size = whole(total.filter(|it| it == kind).scalar("disk").to_f64())? << 20;
+        size.checked_sub(sizes.of(&holdings.folder(kind)?.path(&settings.work_dir)).unwrap_or(0))
+    });
+    unused.sum()
 }
 
 /// The thousandths of a CPU, and the traffic, between two readings of a container.

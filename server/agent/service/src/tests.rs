@@ -119,7 +119,7 @@ pub(super) fn config(folder: &TempDir, master: &Master, engine: Engine) -> Agent
         login: Default::default(),
         callers: web::auth::MasterCheck::new(folder.path()),
         output_limits: [None; 2],
-        engine_log_limit: None,
+        engine_log_limit: None, output_bounds: crate::OutputBounds::default(), container_open_files: None,
         sandbox_group: None,
         volume_removal_delay: Duration::ZERO,
         snapshots: crate::SnapshotConfig { restic: "restic".into(), offsite: None },

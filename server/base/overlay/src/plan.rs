@@ -10,7 +10,7 @@ use crate::{Map, Range};
 /// Where an agent answers names. The kernel leads port 53 there, which another server may hold on all addresses.
 pub const NAME_SERVER_PORT: u16 = 61_053;
 /// The UDP port of the tunnel, which is IANA's for VXLAN.
-pub(crate) const TUNNEL_PORT: u16 = 4_789;
+pub const TUNNEL_PORT: u16 = 4_789;
 /// How the names of the agents' bridges and tunnels begin.
 pub(crate) const BRIDGES: &str = "ekb";
 pub(crate) const TUNNELS: &str = "ekv";
@@ -40,6 +40,15 @@ impl Plan {
     pub(crate) fn peers(&self) -> BTreeMap<Range, IpAddr> {
         let all = self.map.machines().values().filter_map(|it| Some((it.subnet?, it.address)));
         all.filter(|(subnet, _)| *subnet != self.subnet).collect()
+    }
+
+    /// The next `count` agents on other machines that are said to work, in a ring by subnet. So every agent is somebody's neighbour.
+    pub fn neighbours(&self, count: usize) -> Vec<(Range, IpAddr)> {
+        let working = self.map.machines().values().filter(|it| !it.is_mute && !it.address.is_loopback());
+        let mut all = Vec::from_iter(working.filter_map(|it| Some((it.subnet.filter(|it| *it != self.subnet)?, it.address))));
+        all.sort_by_key(|(subnet, _)| (*subnet < self.subnet, *subnet));
+        all.truncate(count);
+        all
     }
 
     /// The VXLAN id, which sets our packets apart from those of Swarm or another cluster on the same port.

@@ -23,13 +23,11 @@ use super::{Api, Interrupted};
 use crate::client::request;
 use crate::cluster::variable;
 use crate::flags::ExecFlags;
-use crate::output::{PipeClosed, print_bytes};
+use crate::output::{CutOff, print_bytes};
 
 /// The output has a heartbeat every 30 s.
 const SILENCE: Duration = Duration::from_secs(75);
 const MAX_RECORD: usize = 16 << 20;
-/// What shells report for SIGPIPE. The command is killed half-way, which must not pass for a success.
-const CUT_OFF: u8 = 141;
 const BROKEN: &str = "the session has broken off, which ends the command; its instance or its master may have stopped";
 
 pub(crate) async fn run(api: &Api, flags: &ExecFlags) -> Result<ExitCode> {
@@ -63,10 +61,7 @@ pub(crate) async fn run(api: &Api, flags: &ExecFlags) -> Result<ExitCode> {
         biased;
         // Dying of the signal would leave the terminal raw.
         Ok(signal) = host::shutdown::requested(false), if is_raw => bail!(Interrupted(format!("{signal} has ended the session."))),
-        shown = show(output) => match shown {
-            Err(error) if error.is::<PipeClosed>() => return Ok(ExitCode::from(CUT_OFF)),
-            shown => shown?,
-        },
+        shown = show(output) => shown.map_err(CutOff::of)?,
         Err(error) = input => return Err(error.context("cannot pass the input on")),
     }
     drop(raw_mode);

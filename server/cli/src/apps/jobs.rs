@@ -1,8 +1,11 @@
 //! `ekiden job`.
 
+mod bytes;
 pub(super) mod deploy;
 mod output;
 mod tables;
+
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use console_data::escape;
@@ -15,13 +18,16 @@ use wire::jobs::{Job, List, PATH, RUNS_PATH, Run, State};
 use super::Api;
 use crate::client::RETRY_PAUSE;
 use crate::flags::{Format, JobCommand};
-use crate::output::{confirm, json, note, print};
+use crate::output::{CutOff, confirm, json, note, print};
 
 pub(crate) async fn run(api: &Api, command: JobCommand) -> Result<()> {
     match command {
         JobCommand::List { within, format } => list(api, &within, format).await,
         JobCommand::Get(of) => print(&json(&api.job(&of.job).await?.definition)?),
-        JobCommand::Run { of, detach } => run_now(api, &of.job, detach).await,
+        JobCommand::Run { of, detach, timeout } => {
+            let run = tokio::time::timeout(timeout.unwrap_or(Duration::MAX), run_now(api, &of.job, detach));
+            run.await.ok().with_context(|| format!("the run has not ended in time, and goes on; `ekiden job stop {}` stops it", of.job))?
+        }
         JobCommand::Logs { of, run, follow } => {
             let job = api.job(&of.job).await?;
             let latest = job
@@ -34,7 +40,7 @@ pub(crate) async fn run(api: &Api, command: JobCommand) -> Result<()> {
                     format!("{0} has not run yet; `ekiden job run {0}` runs it", job.id)
                 })?,
             };
-            output::print_run(api, &of.job, run.clone(), follow).await.map(drop)
+            output::print_run(api, &of.job, run.clone(), follow).await?.1
         }
         JobCommand::Stop { of, run } => stop(api, &of.job, run).await,
         JobCommand::Pause(of) => pause(api, &of.job, true).await,
@@ -92,11 +98,11 @@ pub(super) async fn run_now(api: &Api, id: &PathId, detaches: bool) -> Result<()
         return print(&format!("{}\n", run.number));
     }
     note(&format!("Run #{} of {id}. It goes on if you stop waiting.", run.number));
-    let run = output::print_run(api, id, run, true).await?;
+    let (run, delivery) = output::print_run(api, id, run, true).await.map_err(CutOff::of)?;
     let outcome = format!("run #{} of {id} {}", run.number, tables::outcome(&run));
     ensure!(run.state == State::Succeeded, outcome);
     note(&outcome);
-    Ok(())
+    delivery
 }
 
 async fn stop(api: &Api, id: &PathId, name: Option<String>) -> Result<()> {

@@ -25,6 +25,9 @@ pub enum JobCommand {
         /// Prints the number of the run, and does not wait.
         #[arg(long, short)]
         detach: bool,
+        /// Fails if the run has not ended after this time, such as `90s` or `2h`. The run goes on.
+        #[arg(long, value_name = "DURATION", value_parser = super::daily::duration, conflicts_with = "detach")]
+        timeout: Option<std::time::Duration>,
     },
     /// Prints the output of a job's latest run.
     Logs {

@@ -11,6 +11,7 @@ mod sandbox_file;
 mod search;
 
 use std::io::ErrorKind;
+use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -23,6 +24,7 @@ use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
 use tokio::sync::Semaphore;
 use wire::mesos::v0::FileChunk;
 
+pub use self::download::range_start;
 pub use self::lines_request::LinesRequest;
 use self::listing::PageRequest;
 use self::sandbox_file::SandboxFile;
@@ -189,6 +191,19 @@ pub async fn download_now(
 ) -> Result<Response, FileError> {
     let opened = open(api, path_in(query), "Cannot download a directory.").await?;
     download::send(opened, query, headers).await
+}
+
+/// Runs `work` where it may block, with a path that leads to this folder of a sandbox whatever the task renames meanwhile.
+pub async fn in_folder<T: Send + 'static>(
+    api: &impl Source,
+    path: &str,
+    work: impl FnOnce(&Path) -> std::io::Result<T> + Send + 'static,
+) -> Result<T, FileError> {
+    blocking(api, path, |path, folder| {
+        let handle = folder.open_for_metadata(path)?;
+        work(format!("/proc/self/fd/{}/.", handle.as_raw_fd()).as_ref()).map_err(|it| refused(path, &it))
+    })
+    .await
 }
 
 /// LIST_FILES.

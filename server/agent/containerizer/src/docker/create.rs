@@ -22,6 +22,8 @@ use crate::Error;
 
 /// The first API version that sets the MAC address per network instead of per container.
 const MAC_ADDRESS_PER_NETWORK: ApiVersion = ApiVersion(1, 44);
+/// From Docker 28 on, an engine may have containerd 2, whose containers can open only 1,024 files.
+const FEW_OPEN_FILES: ApiVersion = ApiVersion(1, 48);
 
 /// Builds the body of the create-container request. If a cgroup is given, it becomes the container's parent cgroup.
 pub(super) async fn body(
@@ -41,7 +43,14 @@ pub(super) async fn body(
         let driver = facts.cgroup_driver;
         cgroup.and_then(|name| cgroup_parent(name, driver))
     });
-    let container = container(spec, &file_options, facts, cgroup_parent);
+    let mut container = container(spec, &file_options, facts, cgroup_parent);
+    if version >= FEW_OPEN_FILES
+        && spec.options.ulimits.iter().all(|it| it.name != "nofile")
+        && let Some((host, most)) = container.host_config.as_mut().zip(facts.open_files.map(i64::from))
+    {
+        let limit = bollard::models::ResourcesUlimits { name: Some("nofile".to_owned()), soft: Some(most), hard: Some(most) };
+        host.ulimits.get_or_insert_default().push(limit);
+    }
     if let Some(message) = length::problem(&container) {
         return Err(Error::Launch { message });
     }
@@ -192,7 +201,7 @@ mod tests {
     use super::*;
 
     fn body(spec: &ContainerSpec) -> ContainerCreateBody {
-        let facts = Facts { log_limit: None, cgroup_driver: None, log_driver: String::new() };
+        let facts = Facts { log_limit: None, open_files: None, cgroup_driver: None, log_driver: String::new() };
         container(spec, &FileOptions::default(), &facts, None)
     }
 

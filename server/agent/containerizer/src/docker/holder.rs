@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use agent_core::container::{HOLDER_IMAGE, HOLDER_PROGRAM, Ipc, ProcessSpec, VolumeMount};
+use agent_core::container::{HOLDER_PROGRAM, Ipc, ProcessSpec, VolumeMount};
 use bytes::Bytes;
 use http::Method;
 use serde::Deserialize;
@@ -30,23 +30,23 @@ struct Mounted {
 }
 
 impl Docker {
-    /// Makes the holder's image from the executor's program, unless the engine has it.
-    pub(super) async fn provide_holder_image(&self) -> Result<(), Error> {
-        if self.platform_of(HOLDER_IMAGE).await?.is_some() {
+    /// Makes an image from the executor's program, unless the engine has it.
+    pub(super) async fn provide_own_image(&self, image: &str) -> Result<(), Error> {
+        if self.platform_of(image).await?.is_some() {
             return Ok(());
         }
         // Every further import would leave an image without a name behind.
         let _alone = self.importing.lock().await;
-        if self.platform_of(HOLDER_IMAGE).await?.is_some() {
+        if self.platform_of(image).await?.is_some() {
             return Ok(());
         }
-        let failed = |message| Error::Pull { image: HOLDER_IMAGE.to_owned(), message };
+        let failed = |message| Error::Pull { image: image.to_owned(), message };
         let archive = archive().map_err(|error| failed(error.to_string()))?;
-        let operation = format!("import image `{HOLDER_IMAGE}`");
-        let path = format!("/images/create?fromSrc=-&repo={}", encoded(HOLDER_IMAGE));
+        let operation = format!("import image `{image}`");
+        let path = format!("/images/create?fromSrc=-&repo={}", encoded(image));
         let (_, answer) = self.send_versioned(&operation, Method::POST, &path, archive).await?;
         // The engine reports some failures in an answer with the status 200.
-        let imported = self.platform_of(HOLDER_IMAGE).await?;
+        let imported = self.platform_of(image).await?;
         imported.map(drop).ok_or_else(|| failed(String::from_utf8_lossy(&answer).trim().to_owned()))
     }
 

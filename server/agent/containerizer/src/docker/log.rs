@@ -4,9 +4,8 @@
 //! A container uses the engine's default log driver unless its task names another driver. Log collectors on this
 //! machine therefore find the container's output in the usual place.
 //!
-//! After a restart, the agent reads any output that it missed from the engine's log. That works only if the log is
-//! complete. So a log that is stored on this machine has no size limit, unless the task or a flag sets one. The log is removed
-//! together with its container.
+//! After a restart, the agent reads any output that it missed from the engine's log. By default that log has a few files,
+//! so that it is bounded and still reaches back some way. It is removed together with its container.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufRead as _, BufReader, Read};
@@ -22,6 +21,10 @@ const TEXT_DRIVER: &str = "json-file";
 /// A log size limit so large that it is never reached. The log drivers have no value for "unlimited", so this is used
 /// instead.
 const NO_LIMIT: &str = "1000000t";
+const DEFAULT_SIZE: &str = "10m";
+const DEFAULT_FILES: u32 = 3;
+/// A log with those defaults that takes less than this has not dropped a file.
+pub(super) const SURELY_WHOLE_BYTES: u64 = 10_000_000;
 
 /// The engine splits longer lines into log entries of this size, possibly in the middle of a character.
 ///
@@ -31,9 +34,9 @@ pub(super) const MAX_ENTRY_BYTES: usize = 16 << 10;
 /// How much of a container's output is in its log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum LogCoverage {
-    /// The log holds all output, byte for byte.
+    /// The log holds the recent output, byte for byte.
     Bytes,
-    /// The log holds all output, but invalid UTF-8 has been replaced.
+    /// The log holds the recent output, but invalid UTF-8 has been replaced.
     Text,
     /// The log may lack some or all of the output.
     Part,
@@ -49,10 +52,16 @@ pub(super) fn config(
     let driver = named.unwrap_or(default);
     let mut config: HashMap<_, _> = options.log_options.clone().into_iter().collect();
     if [BINARY_DRIVER, TEXT_DRIVER].contains(&driver) {
-        // Override any engine-wide `max-size` default, which would drop the container's oldest output.
-        config.entry("max-size".to_owned()).or_insert_with(|| {
-            limit.map_or_else(|| NO_LIMIT.to_owned(), |bytes| bytes.to_string())
-        });
+        // The engine's own defaults may keep too little for catching up.
+        let size = match limit {
+            None => DEFAULT_SIZE.to_owned(),
+            Some(0) => NO_LIMIT.to_owned(),
+            Some(bytes) => bytes.to_string(),
+        };
+        if limit.is_none() && !config.contains_key("max-size") {
+            config.entry("max-file".to_owned()).or_insert_with(|| DEFAULT_FILES.to_string());
+        }
+        config.entry("max-size".to_owned()).or_insert(size);
     }
     let typ = Some(driver.to_owned()).filter(|driver| !driver.is_empty());
     HostConfigLogConfig { typ, config: (!config.is_empty()).then_some(config) }
@@ -62,14 +71,29 @@ pub(super) fn config(
 pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> LogCoverage {
     let has_option =
         |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);
+    let has_files = options.get("max-file").is_some_and(|it| it.parse().is_ok_and(|it: u32| it > 1));
+    let reaches_back = is_unlimited(options) || (has_option("max-size", DEFAULT_SIZE) && has_files);
     match driver {
-        _ if !has_option("max-size", NO_LIMIT) || has_option("mode", "non-blocking") => {
+        _ if !reaches_back || has_option("mode", "non-blocking") => {
             LogCoverage::Part
         }
         BINARY_DRIVER => LogCoverage::Bytes,
         TEXT_DRIVER => LogCoverage::Text,
         _ => LogCoverage::Part,
     }
+}
+
+/// Whether a log with these options never drops its beginning.
+pub(super) fn is_unlimited(options: &BTreeMap<String, String>) -> bool {
+    options.get("max-size").is_some_and(|it| it == NO_LIMIT)
+}
+
+/// `output`, which begins with a line, as a text log returns it.
+pub(super) fn as_text(output: &[u8]) -> Vec<u8> {
+    let lines = output.split_inclusive(|it| *it == b'\n');
+    let chunks = lines.flat_map(|it| it.chunks(MAX_ENTRY_BYTES)).flat_map(<[u8]>::utf8_chunks);
+    let text: String = chunks.map(|it| it.valid().to_owned() + &"\u{fffd}".repeat(it.invalid().len())).collect();
+    text.into_bytes()
 }
 
 /// How many extra bytes `output` takes in a text log, where each invalid UTF-8 byte becomes a three-byte U+FFFD.

@@ -2,11 +2,12 @@
 //!
 //! The agent attaches to the live output before the container starts ([`super::live`]), so copying does not depend on
 //! the log driver or on free disk space for the engine's logs. Output is missed while the agent or the engine restarts,
-//! or while the sandbox cannot be written. Missed output is read from the engine's log, provided that the log is
-//! complete ([`super::log`]); copying resumes at the number of bytes already written ([`OutputFile`]). If there is no
-//! complete log, or a full disk has damaged it, copying continues with the live output.
+//! or while the sandbox cannot be written. Missed output is read from the engine's log, as far as that reaches back
+//! ([`super::log`]). Copying resumes at the number of bytes already written, or in a large log at the last of those bytes
+//! ([`Overlap`]). Without a usable log, copying continues with the live output. Whenever `stdout` may then differ from what
+//! the container wrote, a file beside it says so.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::time::Duration;
 
@@ -20,7 +21,8 @@ use tokio::time::Instant;
 use super::frames::{Frames, Piece};
 use super::live::Live;
 use super::log::{self, LogCoverage, MAX_ENTRY_BYTES};
-use super::rotation::{OutputFile, OutputLimit};
+use super::overlap::{Overlap, TAIL_BYTES};
+use super::rotation::{KeptOutput, OutputFile, OutputLimit};
 use super::{Backoff, Docker, chain, exchange, unknown_container};
 use crate::Error;
 
@@ -37,6 +39,14 @@ enum Read {
     Complete,
     /// The engine could not read the rest of the log. The string gives the reason.
     Truncated(String),
+}
+
+/// Leaves the file `stdout.incomplete` in a sandbox, for readers that need every byte.
+pub async fn mark_incomplete(sandbox: &Path) {
+    let path = sandbox.join("stdout.incomplete");
+    if let Ok(Err(error)) = tokio::task::spawn_blocking(move || executor::sandbox::append(&path)).await {
+        tracing::warn!("cannot note that the output in `{}` may be incomplete: {error}", sandbox.display());
+    }
 }
 
 impl Docker {
@@ -80,22 +90,35 @@ impl Docker {
     /// copied.
     async fn catch_up(&self, name: &str, sandbox: &Path) -> Result<bool, Error> {
         let output_state = self.output_state(name).await?;
-        if output_state.log != LogCoverage::Part {
+        if output_state.log == LogCoverage::Part {
+            mark_incomplete(sandbox).await;
+        } else {
             let mut copy = Copies::open(self, name, sandbox).await?;
-            let is_text = copy.skip_copied(output_state.log).await?;
+            let is_text = if output_state.is_log_unlimited {
+                copy.skip_copied(output_state.log).await?
+            } else {
+                copy.begin_search(output_state.log).await?;
+                self.copy_log(name, &mut copy, output_state.has_terminal, false).await?;
+                copy.end_search(output_state.log).await?
+            };
+            if !is_text && !output_state.has_ended {
+                mark_incomplete(sandbox).await;
+            }
             // Follow the log only if the output is text. The engine stores its log as text, so binary output is
             // corrupted there. For binary output, read the existing log and then attach to the container. A line
             // written between those two steps may be lost.
             let follows = !output_state.has_ended && is_text;
-            match self.copy_log(name, copy, output_state.has_terminal, follows).await? {
+            match self.copy_log(name, &mut copy, output_state.has_terminal, follows).await? {
                 // The log stream has ended, but the container may have exited before its last lines were read. Return
                 // false, so that the caller reads the log again.
                 Read::Complete if follows => return Ok(false),
                 Read::Complete => {}
-                Read::Truncated(why) => tracing::warn!(
+                Read::Truncated(why) => {
+mark_incomplete(sandbox).await;
+                    tracing::warn!(
                     container.name = %name,
                     "part of the output of `{name}` is missing from its sandbox, since the Docker engine cannot read the rest of its log: {why}"
-                ),
+                    );}
             }
         }
         if output_state.has_ended {
@@ -130,7 +153,7 @@ impl Docker {
     async fn copy_log(
         &self,
         name: &str,
-        copy: Copies<'_>,
+        copy: &mut Copies<'_>,
         has_terminal: bool,
         follows: bool,
     ) -> Result<Read, Error> {
@@ -157,6 +180,9 @@ impl Docker {
 struct Copies<'a> {
     stdout: Copy<'a>,
     stderr: Copy<'a>,
+    sandbox: PathBuf,
+    /// At most how large the log is, if it can drop files.
+    logged: Option<u64>,
 }
 
 impl<'a> Copies<'a> {
@@ -165,7 +191,7 @@ impl<'a> Copies<'a> {
         Ok(Self {
             stdout: Copy::open(name, sandbox, "stdout", stdout).await?,
             stderr: Copy::open(name, sandbox, "stderr", stderr).await?,
-        })
+ sandbox: sandbox.to_owned(), logged: None,        })
     }
 
     /// Skips the part of the log that the sandbox's `stdout` and `stderr` files already contain. Returns whether the
@@ -174,17 +200,41 @@ impl<'a> Copies<'a> {
         Ok(self.stdout.skip_copied(log).await? & self.stderr.skip_copied(log).await?)
     }
 
+    /// Until [`Self::end_search`], the log is only searched.
+    async fn begin_search(&mut self, log: LogCoverage) -> Result<(), Error> {
+        self.stdout.begin_search(&self.sandbox, "stdout", log).await?;
+        self.stderr.begin_search(&self.sandbox, "stderr", log).await
+    }
+
+    /// Like [`Self::skip_copied`], with what the search has found.
+    async fn end_search(&mut self, log: LogCoverage) -> Result<bool, Error> {
+        let stored = self.stdout.end_search() + self.stderr.end_search();
+        self.logged = Some(stored);
+        if stored < log::SURELY_WHOLE_BYTES {
+            return self.skip_copied(log).await;
+        }
+        Ok(self.stdout.is_text && self.stderr.is_text)
+    }
+
+    /// Whether the bytes that wait for `stdout` may not be the very next that the container wrote.
+    fn is_doubtful(&mut self) -> bool {
+        let pending = &self.stdout.pending;
+        self.logged = self.logged.map(|it| it + pending.len() as u64);
+        let may_have_gap = !pending.is_empty() && self.logged >= Some(log::SURELY_WHOLE_BYTES);
+        self.stdout.search.is_none() && (may_have_gap || memchr::memmem::find(pending, "\u{fffd}".as_bytes()).is_some())
+    }
+
     async fn write(&mut self) -> Result<(), Error> {
         self.stdout.write().await?;
         self.stderr.write().await
     }
 
     async fn read_log(
-        mut self,
+        &mut self,
         pieces: impl Stream<Item = Result<Bytes, Error>>,
         has_terminal: bool,
     ) -> Result<Read, Error> {
-        let mut frames = Frames::new(has_terminal);
+        let (mut frames, mut is_marked) = (Frames::new(has_terminal), false);
         let mut pieces = pin!(pieces.ready_chunks(MAX_CHUNKS_PER_WRITE));
         while let Some(arrived) = pieces.next().await {
             let mut broken = None;
@@ -204,6 +254,13 @@ impl<'a> Copies<'a> {
                         break;
                     }
                 }
+            }
+            if self.stdout.has_moved || self.stderr.has_moved {
+                return Ok(Read::Truncated("the log drops files faster than it can be read".to_owned()));
+            }
+            if !is_marked && self.is_doubtful() {
+                mark_incomplete(&self.sandbox).await;
+                is_marked = true;
             }
             self.write().await?;
             if let Some(why) = truncated {
@@ -227,6 +284,12 @@ struct Copy<'a> {
     /// Whether the last log entry came without its newline.
     lacks_newline: bool,
     pending: Vec<u8>,
+    search: Option<Overlap>,
+    /// Whether the end of the file is the same in a text log.
+    is_text: bool,
+    /// What the log must go on with for `skip` to be right.
+    head: Vec<u8>,
+    has_moved: bool,
 }
 
 impl<'a> Copy<'a> {
@@ -247,8 +310,25 @@ impl<'a> Copy<'a> {
             file,
             skip: 0,
             lacks_newline: false,
-            pending: Vec::new(),
+            pending: Vec::new(), search: None, is_text: true, head: Vec::new(), has_moved: false,
         })
+    }
+
+    async fn begin_search(&mut self, sandbox: &Path, stream: &'static str, log: LogCoverage) -> Result<(), Error> {
+        let sandbox = sandbox.to_owned();
+        let read = tokio::task::spawn_blocking(move || tail(&sandbox, stream)).await;
+        let tail = read.unwrap_or_else(|it| Err(it.into())).map_err(|it| self.failed(it))?;
+        let logged = if log == LogCoverage::Text { log::as_text(&tail) } else { tail.clone() };
+        (self.is_text, self.search) = (logged == tail, Some(Overlap::new(&logged, self.file.position())));
+        Ok(())
+    }
+
+    /// Returns at most how much of the engine's disk the stream takes.
+    fn end_search(&mut self) -> u64 {
+        let search = self.search.take().unwrap_or_default();
+        (self.skip, self.lacks_newline) = (search.copied(), false);
+        self.head = if self.skip > 0 { search.head } else { Vec::new() };
+        search.stored
     }
 
     async fn skip_copied(&mut self, log: LogCoverage) -> Result<bool, Error> {
@@ -267,6 +347,8 @@ impl<'a> Copy<'a> {
     }
 
     fn take(&mut self, message: &[u8]) {
+        let known = self.head.len().min(message.len());
+        self.has_moved |= self.head.drain(..known).as_slice() != &message[..known];
         let skipped = usize::try_from(self.skip).unwrap_or(usize::MAX).min(message.len());
         self.skip -= skipped as u64;
         self.pending.extend_from_slice(&message[skipped..]);
@@ -289,10 +371,24 @@ impl<'a> Copy<'a> {
         if self.pending.is_empty() {
             return Ok(());
         }
-        self.file.write(&self.pending).await.map_err(|source| self.failed(source))?;
+        match &mut self.search {
+            Some(search) => search.feed(&self.pending),
+            None => self.file.write(&self.pending).await.map_err(|source| self.failed(source))?,
+        }
         self.pending.clear();
         Ok(())
     }
+}
+
+/// The end of a stream in a sandbox, from the beginning of a line if one is near.
+fn tail(sandbox: &Path, stream: &str) -> std::io::Result<Vec<u8>> {
+    let kept = KeptOutput::open(sandbox, stream)?;
+    let range = kept.range();
+    let start = range.start.max(range.end.saturating_sub(TAIL_BYTES));
+    let mut bytes = vec![0; usize::try_from(range.end - start).unwrap_or(0)];
+    kept.read_exact_at(&mut bytes, start)?;
+    let cut = memchr::memchr(b'\n', &bytes[..bytes.len() / 2]).filter(|_| start > 0);
+    Ok(bytes.split_off(cut.map_or(0, |it| it + 1)))
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ impl Docker {
     pub(super) async fn pull_image(&self, pull: &Pull<'_>) -> Result<PullOutcome, Error> {
         let image = pull.image;
         if image == HOLDER_IMAGE {
-            return self.provide_holder_image().await.map(|()| PullOutcome::Nothing);
+            return self.provide_own_image(HOLDER_IMAGE).await.map(|()| PullOutcome::Nothing);
         }
         let local = self.platform_of(image).await?;
         if !pull.force && local.as_ref().is_some_and(|local| fits(local, pull.platform)) {

@@ -29,6 +29,8 @@ const START_TIME_PER_PORT: Duration = Duration::from_secs(2);
 pub(super) struct Facts {
     /// From the configuration.
     pub(super) log_limit: Option<u64>,
+    /// From the configuration, and at most what the machine allows.
+    pub(super) open_files: Option<u32>,
     pub(super) cgroup_driver: Option<SystemInfoCgroupDriverEnum>,
     /// The log driver of containers that do not choose one.
     pub(super) log_driver: String,
@@ -117,8 +119,12 @@ impl Docker {
             let limit = self.config.call_timeout;
             let operation = "report its cgroup driver and log driver";
             let info = self.call(operation, limit, async |client| client.info().await).await?;
+            // Inside a container or a sandbox, not even root may exceed the limit of the first process.
+            let limits = tokio::fs::read_to_string("/proc/1/limits").await.unwrap_or_default();
+            let hard_limit = limits.lines().find_map(|it| it.strip_prefix("Max open files")?.split_whitespace().nth(1)?.parse().ok());
             Ok(Facts {
                 log_limit: self.config.log_limit,
+open_files: self.config.open_files.map(|it| it.min(hard_limit.unwrap_or(it))),
                 cgroup_driver: info.cgroup_driver,
                 log_driver: info.logging_driver.unwrap_or_default(),
             })
@@ -199,7 +205,7 @@ mod tests {
         let docker = Docker::new(DockerConfig { socket, ..DockerConfig::default() });
         let cache_driver = |log_driver: &str| {
             let facts =
-                Facts { log_limit: None, cgroup_driver: None, log_driver: log_driver.to_owned() };
+                Facts { log_limit: None, open_files: None, cgroup_driver: None, log_driver: log_driver.to_owned() };
             docker.known_facts().set(facts).unwrap();
         };
         cache_driver("json-file");

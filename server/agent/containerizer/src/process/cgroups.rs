@@ -7,6 +7,7 @@
 
 mod delegated;
 mod protection;
+mod weights;
 
 use std::fs;
 use std::io::{self, ErrorKind};

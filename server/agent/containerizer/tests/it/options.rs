@@ -345,7 +345,7 @@ async fn task_fields_other_than_parameters_reach_the_engine() {
         ("/HostConfig/Memory", json!(64 << 20)),
         ("/HostConfig/Privileged", json!(true)),
         ("/HostConfig/LogConfig/Type", json!("json-file")),
-        ("/HostConfig/LogConfig/Config/max-size", json!("1000000t")),
+        ("/HostConfig/LogConfig/Config/max-size", json!("10m")),
         ("/HostConfig/PortBindings/80~1tcp", bound("31900")),
         ("/HostConfig/PortBindings/53~1udp", bound("31901")),
         ("/HostConfig/PortBindings/53~1tcp", bound("31901")),

@@ -208,3 +208,24 @@ async fn a_sandbox_that_cannot_be_written_is_an_error() {
         fixture.docker.copy_output(&spec.name, Path::new("/no/such/sandbox")).await.unwrap_err();
     assert!(error.to_string().contains("/no/such/sandbox/stdout"), "{error}");
 }
+
+#[tokio::test]
+async fn catching_up_works_although_the_engines_log_has_dropped_its_beginning() {
+    let fixture = Fixture::new();
+    let script = "echo early >&2; x=$(printf %09999d 0); for i in $(seq 4500); do echo $i$x; done; echo late >&2";
+    let spec = fixture.shell("bounded", script);
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    fixture.docker.copy_output(&spec.name, fixture.sandbox.path()).await.unwrap();
+    let (whole, path) = (fixture.file("stdout"), |name| fixture.sandbox.path().join(name));
+    let logged = std::process::Command::new("docker").args(["logs", &spec.name]).output().unwrap().stdout;
+    assert!((15_000_000..32_000_000).contains(&logged.len()) && whole.len() > 45_000_000);
+
+    // As if the agent had been away for the last megabyte.
+    std::fs::write(path("stdout"), &whole[..44_000_000]).unwrap();
+    std::fs::write(path("stderr"), "early\n").unwrap();
+    fixture.docker.copy_output(&spec.name, fixture.sandbox.path()).await.unwrap();
+    assert!(fixture.file("stdout") == whole, "{} bytes", fixture.file("stdout").len());
+    assert_eq!(fixture.file("stderr"), "early\nlate\n");
+    assert!(path("stdout.incomplete").exists());
+}

@@ -10,9 +10,12 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::sync::Arc;
 
+use agent_core::container::VolumeMount;
 use agent_core::secrets::{FOLDER, SecretFile};
 use agent_core::{LaunchFailure, Snapshot};
 use tracing::warn;
+
+use super::mount_points;
 
 /// The folder that holds the secret files of all containers.
 #[derive(Debug, Clone)]
@@ -26,7 +29,7 @@ impl SecretFolder {
         for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
             let name = entry.file_name();
             if !state.live_executors().any(|executor| name == executor.name.as_str()) {
-                log_failure(&entry.path(), fs::remove_dir_all(entry.path()));
+                log_failure(&entry.path(), mount_points::remove_with(&entry.path()));
             }
         }
         Self(folder.into())
@@ -35,16 +38,17 @@ impl SecretFolder {
     /// Removes the files of a container, if it has any.
     pub(super) async fn remove(&self, container: &str) {
         let folder = self.0.join(container);
-        log_failure(&folder, tokio::fs::remove_dir_all(&folder).await);
+        let removal = move || log_failure(&folder, mount_points::remove_with(&folder));
+        let _stopping = tokio::task::spawn_blocking(removal).await;
     }
 }
 
 /// Writes the secret files of a launch, just before its container is created. They are deleted with the container, so
 /// files written in an earlier step could be left behind.
-pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
+pub(super) async fn write(files: &[SecretFile], volumes: &[VolumeMount]) -> Result<(), LaunchFailure> {
     for file in files {
-        let copy = file.clone();
-        let written = tokio::task::spawn_blocking(move || write_one(&copy)).await;
+        let (copy, volumes) = (file.clone(), volumes.to_vec());
+        let written = tokio::task::spawn_blocking(move || write_one(&copy).and_then(|()| mount_points::note(&copy.path, &volumes))).await;
         written.unwrap_or_else(|join_error| Err(join_error.into())).map_err(|error| {
             LaunchFailure::Failed(format!(
                 "could not write the secret file `{}`: {error}",

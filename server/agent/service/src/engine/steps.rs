@@ -80,7 +80,12 @@ impl Containers {
             (Step::Pull, Spec::Docker(spec)) => self.pull(&launch.name, spec).await,
             (Step::Pull, Spec::Process(_) | Spec::Sandbox(_)) => Ok(()),
             (Step::Create, _) => {
-                secret_files::write(&launch.secret_files).await?;
+                let volumes = match &launch.spec {
+                    Spec::Docker(spec) => &spec.volumes[..],
+                    Spec::Process(spec) => &spec.volumes,
+                    Spec::Sandbox(_) => &[],
+                };
+                secret_files::write(&launch.secret_files, volumes).await?;
                 match self.spec_with_token(launch).await.map_err(LaunchFailure::Failed)?.as_ref() {
                     Spec::Docker(spec) => engine.create(spec).await,
                     Spec::Process(spec) => self.create_process(spec).await,

@@ -20,6 +20,7 @@ use tokio::sync::watch;
 use tracing::{debug, info};
 
 use super::name_server::{self, NameServer};
+use super::neighbours::Neighbours;
 use super::programs::{BRIDGE, CONNTRACK, IP, IPTABLES, NFT};
 
 /// The file in the work directory with the socket that the set-up is named after. The next start may have another.
@@ -30,6 +31,7 @@ pub(crate) struct Wiring {
     /// `None` if the agent only pretends to run containers.
     docker: Option<Docker>,
     name_server: NameServer,
+    neighbours: Neighbours,
     /// What the kernel has; unknown after a start or a failure.
     present: Option<(Arc<Plan>, Rules)>,
     /// Why the stale flows could not be ended the last time.
@@ -42,7 +44,7 @@ impl Wiring {
             docker,
             name_server: NameServer::new(snapshot.clone()),
             snapshot,
-            present: None,
+neighbours: Neighbours::default(), present: None,
             flaw: None,
         }
     }
@@ -53,13 +55,13 @@ impl Wiring {
         let outcome = if let Some(plan) = plan {
             self.apply(&docker, &agent, plan, is_review).await
         } else {
-            (self.present, self.flaw) = (None, None);
+            (self.present, self.flaw, self.neighbours) = Default::default();
             remove_network(&docker, agent.settings.work_dir.as_ref())
                 .await
                 .map(|()| self.name_server.stop())
         };
         match outcome {
-            Ok(()) => self.flaw.clone().map_or(Condition::Working, Condition::Impaired),
+            Ok(()) => self.neighbours.problem().or(self.flaw.clone()).map_or(Condition::Working, Condition::Impaired),
             Err(error) => Condition::Broken(format!("{error:#}")),
         }
     }
@@ -91,6 +93,10 @@ impl Wiring {
             IP.script("-batch", &commands.ip).await?;
             BRIDGE.script("-batch", &commands.bridge).await?;
             set_exceptions(site, true).await?;
+            admit_routed_packets(site, Some(&plan)).await?;
+            if is_review && site.tunnel.is_some() {
+                self.neighbours.probe(&plan);
+            }
         }
         if !script.is_empty() && site.tunnel.is_none() {
             IP.script("-batch", &links::range_routes(&plan, site)).await?;
@@ -130,6 +136,7 @@ async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
         IP.run(&format!("link delete {device}")).await?;
     }
     set_exceptions(site, false).await?;
+    admit_routed_packets(site, None).await?;
     if NFT.run("list tables").await.is_ok_and(|it| it.contains(&site.name)) {
         NFT.run(&format!("delete table inet {}", site.name)).await?;
         info!("left the cluster's network");
@@ -138,7 +145,7 @@ async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
 }
 
 fn check_means() -> Result<()> {
-    ensure!(rustix::process::geteuid().is_root(), "only root can set it up; run the agent as root");
+    ensure!(rustix::process::geteuid().is_root(), wire::network::NEEDS_ROOT);
     let missing = Vec::from_iter(
         [IP, BRIDGE, NFT].iter().filter_map(|it| Some(it.find().err()?.to_string())),
     );
@@ -224,6 +231,24 @@ async fn set_exceptions(site: &Site, are_wanted: bool) -> Result<()> {
             IPTABLES
                 .run(&format!("-w {} {chain} {rule}", if are_wanted { "-I" } else { "-D" }))
                 .await?;
+        }
+    }
+    Ok(())
+}
+
+/// From 28 on, Docker drops the packets for a container that come from another device, unless its network opts out. A network
+/// from before an upgrade has not, and cannot be changed under its containers. These rules come before Docker's.
+async fn admit_routed_packets(site: &Site, plan: Option<&Plan>) -> Result<()> {
+    let Ok(listing) = IPTABLES.run("-w -t raw -S PREROUTING").await else { return Ok(()) };
+    for device in site.tunnel.iter().chain([&site.bridge]) {
+        let ending = format!("-i {device} -j ACCEPT");
+        let wanted = plan.map(|it| format!("PREROUTING -d {} {ending}", it.map.ranges().containers));
+        let present = listing.lines().find(|it| it.ends_with(&ending)).and_then(|it| it.strip_prefix("-A "));
+        if present != wanted.as_deref() {
+            let changes = [present.map(|it| format!("-D {it}")), wanted.map(|it| format!("-I {it}"))];
+            for change in changes.into_iter().flatten() {
+                IPTABLES.run(&format!("-w -t raw {change}")).await?;
+            }
         }
     }
     Ok(())

@@ -39,7 +39,10 @@ pub(super) async fn send(
     let path = query.get("path").unwrap_or_default();
     let base = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let (status, first, length) = match range(headers, size) {
-        Range::Whole => (StatusCode::OK, 0, size),
+        Range::Whole => {
+            let first = start_of_kept(&file).await.unwrap_or(0).min(size);
+            (StatusCode::OK, first, size - first)
+        }
         Range::Part { first, last } => (StatusCode::PARTIAL_CONTENT, first, last - first + 1),
         Range::Outside => {
             let size = format!("bytes */{size}");
@@ -63,6 +66,12 @@ pub(super) async fn send(
     }
     response_headers.insert(header::CONTENT_DISPOSITION, disposition(base));
     Ok(response)
+}
+
+/// Output that has been deleted would be sent as zeros, and may be far larger than the disk.
+async fn start_of_kept(file: &File) -> Option<u64> {
+    let file = file.try_clone().await.ok()?.into_std().await;
+    tokio::task::spawn_blocking(move || host::trimming::note_offset(&file)).await.ok()?
 }
 
 /// Opens the file and returns it along with its size. If the request has a `wait` parameter, first waits for the file
@@ -126,7 +135,7 @@ fn range_bounds(headers: &HeaderMap) -> Option<(&str, &str)> {
 }
 
 /// The offset at which the requested range starts. Returns `None` if the range is counted from the end of the file.
-fn range_start(headers: &HeaderMap) -> Option<u64> {
+pub fn range_start(headers: &HeaderMap) -> Option<u64> {
     range_bounds(headers)?.0.parse().ok()
 }
 

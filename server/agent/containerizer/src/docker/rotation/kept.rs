@@ -7,6 +7,7 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 
 use executor::sandbox;
+use host::trimming;
 
 use super::{RENAMING, base_of, state_in};
 
@@ -37,7 +38,7 @@ impl KeptOutput {
     /// # Errors
     /// As [`Self::open`].
     pub fn length(sandbox: &Path, name: &str) -> io::Result<u64> {
-        Ok(Self::open_newest(sandbox, name, 0)?.range().end)
+        Ok(Self::open_newest(sandbox, name, 0)?.files[0].0.end)
     }
 
     fn open_newest(sandbox: &Path, name: &str, older: u32) -> io::Result<Self> {
@@ -61,7 +62,18 @@ impl KeptOutput {
 
     /// The offsets in the stream that can be read.
     pub fn range(&self) -> Range<u64> {
-        self.files[self.files.len() - 1].0.start..self.files[0].0.end
+        let end = self.files[0].0.end;
+        self.note().map_or(self.files[self.files.len() - 1].0.start, |it| it.min(end))..end
+    }
+
+    /// The first offset from which all bytes are still the task's own. Ask after reading, since it may move at any time.
+    pub fn intact_from(&self) -> u64 {
+        self.note().map_or(self.files[self.files.len() - 1].0.start, |it| it + trimming::NOTE.len() as u64)
+    }
+
+    fn note(&self) -> Option<u64> {
+        let (range, file) = &self.files[0];
+        Some(range.start + trimming::note_offset(file)?)
     }
 
     /// When the stream was last written, in microseconds since 1970. A task cannot move this into the future.

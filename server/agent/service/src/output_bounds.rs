@@ -1,0 +1,142 @@
+//! Keeps the output of tasks from filling the disk, by deleting its oldest part.
+//!
+//! Commands write to their files directly, so nothing can hold them back. The disk is watched instead: the less room it
+//! has, the more often.
+
+mod plan;
+
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use agent_core::container::Kind;
+use agent_core::{Executor, Snapshot};
+use tokio::sync::watch;
+use tokio::time::Instant;
+use wire::logs::Stream;
+
+use self::plan::Disk;
+
+/// How often the files are looked at although the disk does not get fuller.
+const REVIEW: Duration = Duration::from_secs(15);
+/// How long a task is named after its output was deleted for lack of room.
+const REMEMBERED: Duration = Duration::from_secs(3_600);
+
+/// How much of `stdout` and of `stderr` is kept. A stream without a size is never trimmed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct OutputBounds {
+    /// For Docker containers.
+    pub containers: [Option<u64>; 2],
+    /// For commands.
+    pub commands: [Option<u64>; 2],
+}
+
+/// What the watcher and the sampling tell each other.
+#[derive(Debug, Default)]
+pub(crate) struct Pressure {
+    /// The bytes that volumes on this disk have reserved, and do not use yet.
+    pub(crate) reserved: u64,
+    squeezed: Option<(String, Instant)>,
+}
+
+impl Pressure {
+    /// The task with the most output when the disk last ran short, if that was lately.
+    pub(crate) fn noisy_task(&self) -> Option<String> {
+        self.squeezed.clone().filter(|(_, at)| at.elapsed() < REMEMBERED).map(|(task, _)| task)
+    }
+}
+
+struct Watcher {
+    bounds: OutputBounds,
+    pressure: watch::Sender<Pressure>,
+    /// The most room that the disk has had since the files were looked at, and when that was.
+    looked: (u64, Instant),
+    has_warned: bool,
+}
+
+struct Output<'a> {
+    executor: &'a Executor,
+    name: &'static str,
+    size: u64,
+    limit: u64,
+}
+
+/// Watches until the core has stopped.
+pub(crate) async fn run(bounds: OutputBounds, mut state: watch::Receiver<Arc<Snapshot>>, pressure: watch::Sender<Pressure>) {
+    let mut watcher = Watcher { bounds, pressure, looked: (u64::MAX, Instant::now()), has_warned: false };
+    while let Ok(snapshot) = state.wait_for(|it| !it.executors.is_empty()).await.map(|it| Arc::clone(&it)) {
+        let round = tokio::task::spawn_blocking(move || (watcher.round(&snapshot), watcher));
+        let Ok((pause, returned)) = round.await else { return };
+        watcher = returned;
+        tokio::time::sleep(pause).await;
+    }
+}
+
+impl Watcher {
+    /// Returns the pause until the next.
+    fn round(&mut self, snapshot: &Snapshot) -> Duration {
+        let Ok(space) = rustix::fs::statvfs(&snapshot.settings.work_dir) else { return REVIEW };
+        let [used, free] = [space.f_blocks.saturating_sub(space.f_bfree), space.f_bavail].map(|it| it.saturating_mul(space.f_frsize));
+        let disk = Disk { size: used.saturating_add(free), free, reserved: self.pressure.borrow().reserved };
+        if !disk.has_filled_since(self.looked.0) && self.looked.1.elapsed() < REVIEW {
+            self.looked.0 = self.looked.0.max(free);
+            return disk.pause();
+        }
+        self.looked = (free, Instant::now());
+        let all = self.outputs(snapshot);
+        // With thousands of tasks, looking must not take a processor for itself.
+        let rest = 10 * self.looked.1.elapsed();
+        let level = plan::level(all.iter().map(|it| it.size).collect(), disk.shortfall());
+        for it in &all {
+            let Some(kept) = plan::kept(it.size, it.limit, level) else { continue };
+            match it.trim(kept) {
+                Ok(true) => self.note_trimmed(it, kept == level),
+                Err(error) if !std::mem::replace(&mut self.has_warned, true) => {
+                    tracing::warn!("cannot delete old output in `{}`, so it may fill the disk: {error}", it.executor.sandbox);
+                }
+                Ok(false) | Err(_) => {}
+            }
+        }
+        disk.pause().max(rest.min(Duration::from_millis(200)))
+    }
+
+    fn note_trimmed(&mut self, output: &Output<'_>, is_for_room: bool) {
+        // The task may fill the new room before the next round sees it.
+        self.looked.0 = u64::MAX;
+        if is_for_room {
+            self.pressure.send_modify(|it| it.squeezed = Some((output.executor.id.to_string(), Instant::now())));
+        }
+    }
+
+    /// With those of the ended tasks that the agent remembers. The largest comes last.
+    fn outputs<'a>(&self, snapshot: &'a Snapshot) -> Vec<Output<'a>> {
+        let of_executor = |executor: &'a Arc<Executor>| {
+            let limits = if executor.name.kind() == Kind::Docker { self.bounds.containers } else { self.bounds.commands };
+            Stream::BOTH.into_iter().zip(limits).filter_map(move |(stream, limit)| {
+                let (name, limit) = (stream.name(), limit?);
+                let file = Path::new(&executor.sandbox).join(name).symlink_metadata().ok()?;
+                Some(Output { executor, name, size: file.len().min(file.blocks() * 512), limit })
+            })
+        };
+        let mut all = Vec::from_iter(snapshot.executors.values().flat_map(of_executor));
+        all.sort_by_key(|it| it.size);
+        all
+    }
+}
+
+impl Output<'_> {
+    fn trim(&self, kept: u64) -> io::Result<bool> {
+        match containerizer::sandbox::open_regular(self.executor.sandbox.as_ref(), self.name.as_ref())? {
+            // A file with a second name may be somebody's data.
+            Some((file, metadata)) if metadata.nlink() == 1 => {
+                let writable = File::options().read(true).write(true).open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
+                host::trimming::trim(&writable, kept)
+            }
+            Some(_) | None => Ok(false),
+        }
+    }
+}
