@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Creates a virtual environment with the clients of Metronome and Chronos, unless it exists.
+"""Creates a virtual environment with the clients of Metronome and Chronos, and with cronsim, unless it exists.
 
 python3 end2end/clients/jobs_install.py target/clients/jobs
 """
@@ -10,12 +10,12 @@ import sys
 import venv
 
 # Later releases of protobuf refuse the generated code in dcos-metronome.
-PACKAGES = ["dcos-metronome==0.3.0", "chronos-python==1.2.1", "protobuf==3.20.3"]
+PACKAGES = ["dcos-metronome==0.3.0", "chronos-python==1.2.1", "protobuf==3.20.3", "cronsim==2.6"]
 
 
 def install(folder: pathlib.Path) -> None:
     python = folder / "bin" / "python"
-    if not python.exists() or subprocess.call([python, "-c", "import chronos, metronome"]) != 0:
+    if not python.exists() or subprocess.call([python, "-c", "import chronos, cronsim, metronome"]) != 0:
         venv.create(folder, with_pip=True, clear=True)
         subprocess.check_call([python, "-m", "pip", "--quiet", "--disable-pip-version-check", "install", *PACKAGES])
 

@@ -32,6 +32,8 @@ pub struct PrivateEngine {
     namespace: Child,
     flags: Vec<String>,
     daemon: Option<Child>,
+    /// Where its programs are looked for.
+    path: String,
 }
 
 impl PrivateEngine {
@@ -61,6 +63,7 @@ impl PrivateEngine {
             namespace,
             flags: flags.iter().map(|flag| (*flag).to_owned()).collect(),
             daemon: None,
+            path: std::env::var("PATH")?,
         };
         engine.wait_for_namespace().await?;
         // Keeps the engine from reading the machine's own `/etc/docker/daemon.json`.
@@ -79,7 +82,7 @@ impl PrivateEngine {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.file("log"))?;
         let pid = self.namespace.id().context("the network namespace is gone")?;
         let mut command = Command::new("nsenter");
-        command.arg(format!("--net=/proc/{pid}/ns/net")).arg("dockerd");
+        command.arg(format!("--net=/proc/{pid}/ns/net")).arg("dockerd").env("PATH", &self.path);
         for (flag, file) in [
             ("--config-file", "daemon.json"),
             ("--data-root", "data"),
@@ -103,6 +106,13 @@ impl PrivateEngine {
     /// configured to keep them alive.
     pub async fn stop(&mut self) -> Result<()> {
         self.signal("-TERM").await
+    }
+
+    /// Restarts the engine on its data, with the programs in `folder`.
+    pub async fn upgrade(&mut self, folder: &Path) -> Result<()> {
+        self.stop().await?;
+        self.path = format!("{}:{}", folder.display(), self.path);
+        self.run().await
     }
 
     /// Kills the engine's process and its containerd.

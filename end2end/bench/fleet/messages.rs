@@ -94,7 +94,8 @@ pub(crate) fn use_report(agent: usize, instances: usize) -> Body {
         }
     };
     Body::UseReport(link::UseReport {
-noisy_task: None,        volumes: Vec::new(),
+        noisy_task: None,
+        volumes: Vec::new(),
         containers: (0..instances).map(container).collect(),
         traffic,
     })

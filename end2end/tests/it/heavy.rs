@@ -3,6 +3,7 @@
 mod disaster;
 mod java_drivers;
 mod libprocess;
+mod new_docker;
 mod new_restic;
 mod packages;
 mod spark;

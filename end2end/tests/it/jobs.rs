@@ -1,5 +1,8 @@
 //! Jobs: from the clients of Metronome and Chronos, as a migration, in the browser, and through the loss of the master.
 
+mod dialects;
+mod scripts;
+
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -20,6 +23,9 @@ async fn jobs_run_on_demand_for_deployments_and_on_schedule() -> Result<()> {
     let shell = Shell::new(&cluster)?;
     let (python, script) = (clients::python_with("jobs").await?, clients::file("jobs_clients.py")?);
     succeeds(&shell, &format!("'{}' '{}' $HOST:8080", python.display(), script.display())).await?;
+    let lines = clients::file("jobs_cron.py")?;
+    succeeds(&shell, &format!("'{}' '{}' $HOST:8080", python.display(), lines.display())).await?;
+    dialects::files_fare_alike_all_three_ways(&shell).await?;
     migrate(&shell).await?;
     Browser::run("jobs", BrowserProfile::ENGLISH, async |browser| {
         axe::install(browser).await?;
@@ -106,6 +112,10 @@ async fn create_and_run(browser: &Browser) -> Result<()> {
     browser.attribute("#job-cron", "aria-invalid", "true", TIMEOUT).await?;
     axe::check(browser).await?;
     browser.type_into("#job-cron", "0 2 29 2 *").await?;
+    let is_told = |text: &str| {
+        text.contains("at 02:00, in February") && text.matches("-02-29T02:00").count() == 3
+    };
+    browser.text(&hook("job-outlook"), is_told).await?;
     browser.click(&hook("dialog-confirm")).await?;
     browser.text(&hook("job"), |text| text.contains("Pause")).await?;
     browser.click(&hook("run-job")).await?;

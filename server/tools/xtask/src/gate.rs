@@ -166,6 +166,9 @@ fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
         run.step("links in comments", || run.execute(&documentation(workspace)))?;
         run.step("heavy programs", || heavy_materials(workspace))?;
         costs.measure(|| run.step("heavy tests", || run.execute(&tests("heavy"))))?;
+        let newest = workspace.target().join("clients/newest/bin");
+        let path = format!("{}:{}", newest.display(), env::var("PATH").unwrap_or_default());
+        run.step("newest Docker and restic", || run.execute(tests("newest").env("PATH", &path)))?;
     }
     Ok(())
 }
@@ -222,6 +225,7 @@ pub(crate) fn heavy_materials(workspace: &Workspace) -> Result<()> {
         kernel::ensure(workspace)?;
     }
     install_client(workspace, "rclone")?;
+    install_client(workspace, "newest")?;
     install_frameworks(workspace)
 }
 

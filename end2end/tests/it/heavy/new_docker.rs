@@ -1,0 +1,42 @@
+//! The cluster's network through an upgrade of Docker, and behind a closed port.
+
+use anyhow::{Result, ensure};
+use end2end::clients;
+use end2end::engine_hosts::{TIMEOUT, TwoAgents, web};
+use end2end::waiting::until;
+use serde_json::json;
+
+#[tokio::test]
+async fn apps_reach_each_other_after_an_upgrade_of_docker_and_a_closed_port_is_named() -> Result<()>
+{
+    let newest = clients::python_with("newest").await?.with_file_name("");
+    let mut cluster = TwoAgents::start().await?;
+    cluster.marathon().deploy(json!([web("/shop/a", 11), web("/shop/b", 12)])).await?;
+    cluster.agents[0].sees("shop/a", "wget -qO- b", "/shop/b").await?;
+
+    cluster.agents[1].engine.upgrade(&newest).await?;
+    let [one, two] = &cluster.agents;
+    two.sees("shop/b", "timeout 3 wget -qO- a", "/shop/a").await?;
+    one.sees("shop/a", "timeout 3 wget -qO- b", "/shop/b").await?;
+    let rules = two.host.run("iptables -t raw -S").await?;
+    ensure!(
+        rules.contains("-j DROP"),
+        "this engine drops nothing, so the journey shows nothing: {rules}"
+    );
+    let id = two.engine.docker(&["ps", "--quiet"]).await?;
+    let settings = two.engine.docker(&["inspect", id.trim()]).await?;
+    ensure!(settings.contains("nofile"), "{settings}");
+
+    for (change, is_closed) in [("-I", true), ("-D", false)] {
+        two.host.run(&format!("iptables {change} INPUT -p udp --dport 4789 -j DROP")).await?;
+        until("the agents notice", TIMEOUT, async || {
+            let said = cluster.marathon().get(wire::network::PATH).await?.to_string();
+            let signs =
+                [said.contains("192.0.2.12; open UDP port 4789"), said.contains("impaired")];
+            ensure!(signs == [is_closed; 2], "{said}");
+            Ok(())
+        })
+        .await?;
+    }
+    Ok(())
+}

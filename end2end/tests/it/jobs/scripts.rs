@@ -1,0 +1,65 @@
+//! What a script gets from the commands that wait, or that print a task's output.
+
+use anyhow::{Result, ensure};
+use end2end::cluster::Cluster;
+use futures_util::future::try_join_all;
+
+use crate::additions::succeeds;
+use crate::command_line::shell::Shell;
+
+const FILE: &str = r"id: t
+apps: [{id: web, cpus: 0.1, cmd: echo up; exec sleep 600}]
+jobs:
+  - {id: dump, task: {cpus: 0.1, cmd: cat $PWD/data}}
+  - id: rotated
+    task: &boxed
+      cpus: 0.1
+      cmd: cat /data
+      container: {docker: {image: docker.io/busybox}, volumes: [{hostPath: $PWD/data, containerPath: /data, mode: RO}]}
+  - {id: lost, task: {<<: *boxed, cmd: head -c 3000000 /dev/zero}}
+  - {id: fails, overlap: allow, task: {cpus: 0.1, cmd: seq 50000; exit 7}}
+  - {id: huge, task: {cpus: 9999, cmd: date}}
+  - {id: bar, task: {cpus: 0.1, cmd: printf working >&2; sleep 0.2; echo line; exec sleep 600}}";
+
+/// Each line with its exit status. `closed` runs a command whose reader has gone already.
+const CASES: [(&str, u8); 13] = [
+    ("ekiden job run t/dump | cmp - data && ekiden job logs t/dump | cmp - data", 0),
+    ("ekiden job run t/rotated | cmp - data", 0),
+    ("ekiden exec t/web -- cat $PWD/data | cmp - data", 0),
+    ("ekiden job run t/lost > /dev/null; ekiden job logs t/lost > /dev/null", 1),
+    ("ekiden job run t/fails > /dev/null", 1),
+    ("ekiden job run t/fails | head -n 1", 141),
+    ("ekiden job run --timeout 1s t/huge", 1),
+    ("ekiden exec t/web -- sh -c 'exit 7'", 7),
+    ("closed ekiden exec t/web -- date", 141),
+    ("closed ekiden logs t/web", 0),
+    ("echo '{id: big, cpus: 9999, cmd: date}' | closed ekiden deploy --timeout 1s -", 1),
+    (
+        "echo '{id: none, instances: 0, cpus: 9999, cmd: date}' | ekiden deploy - && closed ekiden app scale --timeout 1s none 1",
+        1,
+    ),
+    (
+        "echo '{id: small, cpus: 0.1, cmd: exec sleep 600}' | closed ekiden deploy - && closed ekiden app destroy --yes small",
+        0,
+    ),
+];
+
+#[tokio::test]
+async fn a_script_gets_the_outcome_as_the_status_and_the_tasks_own_bytes() -> Result<()> {
+    let mut cluster = Cluster::prepare(1, &[])?;
+    cluster.set("MESOS_CONTAINER_LOGGER_MAX_STDOUT_SIZE", "64KB");
+    cluster.run().await?;
+    let shell = Shell::new(&cluster)?;
+    succeeds(&shell, &format!("seq 100000 | gzip -n > data; ekiden deploy - <<END\n{FILE}\nEND"))
+        .await?;
+    try_join_all(CASES.map(async |(line, status)| {
+        let closed = r#"closed() { exec 3> >(:); wait $!; "$@" >&3; }"#;
+        let printed =
+            succeeds(&shell, &format!("set +e; {closed}; {line}; echo status $?")).await?;
+        ensure!(printed.ends_with(&format!("status {status}\n")), "{line}\n{printed}");
+        Ok(())
+    }))
+    .await?;
+    shell.open("bar", "EKIDEN_URL=http://$HOST:8080 ekiden job run t/bar").await?;
+    shell.shows("bar", "(?m)^line").await.map(drop)
+}
