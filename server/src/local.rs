@@ -67,7 +67,8 @@ fn as_root(program: &Path) -> String {
     let words = [program.as_os_str().to_owned()].into_iter().chain(std::env::args_os().skip(1));
     let words = Vec::from_iter(words.map(|it| it.to_string_lossy().into_owned()));
     // Running it later must not wipe what has been deployed since.
-    let kept = words.iter().map(String::as_str).filter(|it| !matches!(*it, "--fresh" | "--follow_stdin"));
+    let kept =
+        words.iter().map(String::as_str).filter(|it| !matches!(*it, "--fresh" | "--follow_stdin"));
     format!("sudo {}", shlex::try_join(kept).unwrap_or_default())
 }
 
@@ -129,9 +130,15 @@ impl LocalCluster {
             }
         }
         if docker.is_ok() {
-            containers::caveat(&flags.docker_socket).await.iter().for_each(|it| print_line(&format!("warning: {it}")));
+            containers::caveat(&flags.docker_socket)
+                .await
+                .iter()
+                .for_each(|it| print_line(&format!("warning: {it}")));
             if !rustix::process::geteuid().is_root() {
-                print_line(&format!("compose files and the cluster's network need root; for them, start with:\n  {}", as_root(&program)));
+                print_line(&format!(
+                    "compose files and the cluster's network need root; for them, start with:\n  {}",
+                    as_root(&program)
+                ));
             }
         }
         if flags.tls {

@@ -105,7 +105,10 @@ fn facts(lang: Lang, app: &App) -> Facts {
     } else {
         app.instances.to_string()
     };
-    let command = app.cmd.clone().or_else(|| (!app.args.is_empty()).then(|| app.args.join(" ")));
+    let command = app.cmd.clone().or_else(|| {
+        (!app.args.is_empty())
+            .then(|| crate::definition::arguments::line(app.args.iter().map(String::as_str)))
+    });
     vec![
         (words.id, app.id.clone()),
         (words.command, command.unwrap_or_default()),

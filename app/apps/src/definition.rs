@@ -4,6 +4,7 @@
 //! formatting and any JSON members that have no form field. All functions here are pure; rendering is left to the
 //! pages.
 
+pub(crate) mod arguments;
 mod compare;
 mod constraints;
 mod fields;

@@ -59,7 +59,9 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
             let item = |(index, item): (usize, &Value)| {
                 let before = items[..index].last().and_then(Value::as_str);
                 match before.zip(item.as_str()) {
-                    Some((option, text)) if in_values::is_secret_argument(option, text) => HIDDEN.into(),
+                    Some((option, text)) if in_values::is_secret_argument(option, text) => {
+                        HIDDEN.into()
+                    }
                     _ => without_secrets(&child_path(path, &index.to_string()), item),
                 }
             };

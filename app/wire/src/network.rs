@@ -34,7 +34,7 @@ pub struct Agent {
     pub address: IpAddr,
     /// The addresses of its containers.
     pub subnet: String,
-    /// `working`, `broken` or `silent`.
+    /// `working`, `impaired`, `broken` or `silent`.
     pub state: &'static str,
 }
 

@@ -144,8 +144,12 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         }
         Cause::TimedOut => say!(lang, "has exceeded its deadline", "运行超时"),
         Cause::Missed => say!(lang, "has missed a run", "错过了一次运行"),
-        Cause::Rescheduled => say!(lang, "runs at other times since an upgrade", "的运行时间已随升级改变"),
-        Cause::OutputDeleted { .. } => say!(lang, "deletes old output for lack of disk", "因磁盘不足正在删除旧输出"),
+        Cause::Rescheduled => {
+            say!(lang, "runs at other times since an upgrade", "的运行时间已随升级改变")
+        }
+        Cause::OutputDeleted { .. } => {
+            say!(lang, "deletes old output for lack of disk", "因磁盘不足正在删除旧输出")
+        }
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
         Cause::CertificateExpiring { expires_ms } if *expires_ms <= now_ms => {
@@ -357,8 +361,14 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "证书过期后，浏览器将拒绝访问该主机。请续期或更换证书。"
             )
         }
-        Cause::Rescheduled => say!(lang, "Check its next runs, and save or deploy it again.", "请核对接下来的运行时间，然后重新保存或部署。"),
-        Cause::OutputDeleted { task } => say!(lang, "The task {task} has written the most.", "任务 {task} 的输出最多。"),
+        Cause::Rescheduled => say!(
+            lang,
+            "Check its next runs, and save or deploy it again.",
+            "请核对接下来的运行时间，然后重新保存或部署。"
+        ),
+        Cause::OutputDeleted { task } => {
+            say!(lang, "The task {task} has written the most.", "任务 {task} 的输出最多。")
+        }
         Cause::NetworkFailing { reason } => reason.clone(),
         Cause::DiskNearlyFull { .. } if matches!(concern.subject, Subject::Master { .. }) => {
             say!(
@@ -368,7 +378,11 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             )
         }
         Cause::DiskNearlyFull { .. } if let Some(task) = &concern.raw => {
-            say!(lang, "Free some space there. The task {task} has the largest sandbox.", "请在该机器上释放空间。任务 {task} 的沙箱最大。")
+            say!(
+                lang,
+                "Free some space there. The task {task} has the largest sandbox.",
+                "请在该机器上释放空间。任务 {task} 的沙箱最大。"
+            )
         }
         Cause::DiskNearlyFull { .. } => {
             say!(

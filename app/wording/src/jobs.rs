@@ -63,7 +63,9 @@ pub fn reason(lang: Lang, state: State, obstacle: Option<&str>) -> Option<String
 pub fn when(lang: Lang, job: &Job) -> String {
     let after = crate::format::clipped(&job.after.join(", "), 100);
     let after = (!after.is_empty()).then(|| say!(lang, "After {after}", "在 {after} 之后"));
-    let all = Vec::from_iter(job.schedules.iter().map(|it| crate::schedules::words(lang, it)).chain(after));
+    let all = Vec::from_iter(
+        job.schedules.iter().map(|it| crate::schedules::words(lang, it)).chain(after),
+    );
     if all.is_empty() {
         say!(lang, "On demand", "按需运行")
     } else {

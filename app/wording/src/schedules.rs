@@ -61,40 +61,62 @@ fn step(field: &str) -> Option<u8> {
 }
 
 fn of_line(lang: Lang, it: &Fields<'_>) -> String {
-    let [minutes, hours, months] = [(it.minute, Unit::Minute), (it.hour, Unit::Hour), (it.month, Unit::Month)]
-        .map(|(field, unit)| list(lang, field, unit));
+    let [minutes, hours, months] =
+        [(it.minute, Unit::Minute), (it.hour, Unit::Hour), (it.month, Unit::Month)]
+            .map(|(field, unit)| list(lang, field, unit));
     let clock = Unit::Hour.value(it.hour).zip(Unit::Minute.value(it.minute));
     let rhythm = match (it.minute, step(it.minute)) {
         ("*" | "*/1", _) => Some(say!(lang, "every minute", "每分钟")),
-        (_, Some(step)) if 60_u8.is_multiple_of(step) => Some(say!(lang, "every {step} minutes", "每 {step} 分钟")),
+        (_, Some(step)) if 60_u8.is_multiple_of(step) => {
+            Some(say!(lang, "every {step} minutes", "每 {step} 分钟"))
+        }
         _ => None,
     };
     let time = match (clock, rhythm, it.hour) {
-        (Some((hour, minute)), ..) => say!(lang, "at {hour:02}:{minute:02}", "{hour:02}:{minute:02}"),
+        (Some((hour, minute)), ..) => {
+            say!(lang, "at {hour:02}:{minute:02}", "{hour:02}:{minute:02}")
+        }
         (None, Some(rhythm), "*") => rhythm,
         (None, None, "*") if it.minute == "0" => say!(lang, "every hour", "每小时"),
-        (None, None, "*") => say!(lang, "every hour at minute {minutes}", "每小时第 {minutes} 分钟"),
-        (None, Some(rhythm), _) => say!(lang, "{rhythm} during hour {hours}", "{hours} 点内{rhythm}"),
-        (None, None, _) => say!(lang, "at minute {minutes} of hour {hours}", "{hours} 点的第 {minutes} 分钟"),
+        (None, None, "*") => {
+            say!(lang, "every hour at minute {minutes}", "每小时第 {minutes} 分钟")
+        }
+        (None, Some(rhythm), _) => {
+            say!(lang, "{rhythm} during hour {hours}", "{hours} 点内{rhythm}")
+        }
+        (None, None, _) => {
+            say!(lang, "at minute {minutes} of hour {hours}", "{hours} 点的第 {minutes} 分钟")
+        }
     };
     let days = days(lang, it).or_else(|| clock.map(|_| say!(lang, "every day", "每天")));
     let mut text = Vec::from_iter(days.into_iter().chain([time])).join(" ");
     text.extend((it.month != "*").then(|| say!(lang, ", in {months}", "，限 {months} 月")));
-    text.extend(it.year.filter(|it| *it != "*").map(|year| say!(lang, ", in the year {year}", "，限 {year} 年")));
+    text.extend(
+        it.year
+            .filter(|it| *it != "*")
+            .map(|year| say!(lang, ", in the year {year}", "，限 {year} 年")),
+    );
     text.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
     text
 }
 
 fn days(lang: Lang, it: &Fields<'_>) -> Option<String> {
-    let (numbers, weekdays) = (list(lang, it.day, Unit::Day), list(lang, it.weekday, Unit::Weekday));
+    let (numbers, weekdays) =
+        (list(lang, it.day, Unit::Day), list(lang, it.weekday, Unit::Weekday));
     let days = match (it.day, it.days_before_last(), it.day.strip_suffix(['W', 'w'])) {
         ("*" | "*/1", ..) => {
             return (it.weekday != "*").then(|| say!(lang, "{weekdays}", "每{weekdays}"));
         }
         ("L" | "l", ..) => say!(lang, "on the last day of the month", "每月最后一天"),
-        (_, Some(days), _) => say!(lang, "{days} days before the last of the month", "每月最后一天之前 {days} 天"),
-        (.., Some("L" | "l")) => say!(lang, "on the last working day of the month", "每月最后一个工作日"),
-        (.., Some(day)) => say!(lang, "on the working day nearest to day {day}", "每月离 {day} 日最近的工作日"),
+        (_, Some(days), _) => {
+            say!(lang, "{days} days before the last of the month", "每月最后一天之前 {days} 天")
+        }
+        (.., Some("L" | "l")) => {
+            say!(lang, "on the last working day of the month", "每月最后一个工作日")
+        }
+        (.., Some(day)) => {
+            say!(lang, "on the working day nearest to day {day}", "每月离 {day} 日最近的工作日")
+        }
         _ => say!(lang, "on day {numbers} of the month", "每月 {numbers} 日"),
     };
     Some(match it.days() {
@@ -125,17 +147,23 @@ fn item(lang: Lang, text: &str, unit: Unit) -> Option<String> {
         return (!names.is_empty()).then(|| names.join(&say!(lang, ", ", "、")));
     }
     if let Some((from, to)) = text.split_once('-') {
-        let (from, to, space) = (name(from)?, name(to)?, if unit == Unit::Weekday { "" } else { " " });
+        let (from, to, space) =
+            (name(from)?, name(to)?, if unit == Unit::Weekday { "" } else { " " });
         return Some(say!(lang, "{from} to {to}", "{from}{space}至{space}{to}"));
     }
     name(text).or_else(|| {
-        let (day, nth) = text.split_once('#').or_else(|| Some((text.strip_suffix(['L', 'l'])?, "L")))?;
+        let (day, nth) =
+            text.split_once('#').or_else(|| Some((text.strip_suffix(['L', 'l'])?, "L")))?;
         let day = name(day)?;
         let ordinal = nth.parse::<usize>().ok();
-        Some(match ordinal.and_then(|it| ["first", "second", "third", "fourth", "fifth"].get(it.checked_sub(1)?)) {
-            Some(ordinal) => say!(lang, "{ordinal} {day} of the month", "月第 {nth} 个{day}"),
-            None => say!(lang, "last {day} of the month", "月最后一个{day}"),
-        })
+        Some(
+            match ordinal.and_then(|it| {
+                ["first", "second", "third", "fourth", "fifth"].get(it.checked_sub(1)?)
+            }) {
+                Some(ordinal) => say!(lang, "{ordinal} {day} of the month", "月第 {nth} 个{day}"),
+                None => say!(lang, "last {day} of the month", "月最后一个{day}"),
+            },
+        )
     })
 }
 
@@ -149,11 +177,27 @@ mod tests {
             ("*/5 * * * *", "Every 5 minutes", "每 5 分钟"),
             ("@daily", "Every day at 00:00", "每天 00:00"),
             ("0 4 * * 7", "Sundays at 04:00", "每周日 04:00"),
-            ("* 3 * * mon-fri", "Mondays to Fridays every minute during hour 3", "每周一至周五 3 点内每分钟"),
+            (
+                "* 3 * * mon-fri",
+                "Mondays to Fridays every minute during hour 3",
+                "每周一至周五 3 点内每分钟",
+            ),
             ("*/7 * * * *", "Every hour at minute 0, 7, …, 56", "每小时第 0、7、…、56 分钟"),
-            ("0 9 1-7 * +1", "On day 1 to 7 of the month, but only on Mondays, at 09:00", "每月 1 至 7 日且逢周一 09:00"),
-            ("0 9 13 * 5", "On day 13 of the month, and also on Fridays, at 09:00", "每月 13 日以及每周五 09:00"),
-            ("0 6 ? jul 1#2", "Second Mondays of the month at 06:00, in July", "每月第 2 个周一 06:00，限 7 月"),
+            (
+                "0 9 1-7 * +1",
+                "On day 1 to 7 of the month, but only on Mondays, at 09:00",
+                "每月 1 至 7 日且逢周一 09:00",
+            ),
+            (
+                "0 9 13 * 5",
+                "On day 13 of the month, and also on Fridays, at 09:00",
+                "每月 13 日以及每周五 09:00",
+            ),
+            (
+                "0 6 ? jul 1#2",
+                "Second Mondays of the month at 06:00, in July",
+                "每月第 2 个周一 06:00，限 7 月",
+            ),
         ] {
             let said = [Lang::En, Lang::ZhCn].map(|lang| of_line(lang, &Fields::of(line).unwrap()));
             assert_eq!(said, [english, chinese]);
@@ -162,7 +206,9 @@ mod tests {
 
     #[test]
     fn the_usual_misunderstandings_get_a_warning() {
-        for (line, words) in [("0 0 4 * * *", "seconds"), ("0 9 1-7 * 1", "+1"), ("*/45 * * * *", "`every`")] {
+        for (line, words) in
+            [("0 0 4 * * *", "seconds"), ("0 9 1-7 * 1", "+1"), ("*/45 * * * *", "`every`")]
+        {
             assert!(doubt(Lang::En, line).unwrap().contains(words), "{line}");
         }
         for line in ["0 4 * * * 2030", "0 9 1-7 * +1", "*/15 */6 * * 1", "@weekly"] {

@@ -36,6 +36,12 @@ pub fn run(flags: CaFlags, now: Timestamp) -> Result<String> {
     }
     writeln!(text, "Copy each folder to its machine, and pass its path there with --ssl_dir.")?;
     writeln!(text, "Browsers and curl need to trust {}.", dir.join(AUTHORITY_FILE).display())?;
+    if lifetime > Duration::from_hours(825 * 24) {
+        writeln!(
+            text,
+            "warning: Apple's systems refuse a server's certificate that is valid for more than 825 days"
+        )?;
+    }
     Ok(text)
 }
 

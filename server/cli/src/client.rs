@@ -124,7 +124,12 @@ impl Client {
     }
 
     /// Like [`Self::respond`], but the status `also` is no failure either.
-    pub(crate) async fn respond_with(&self, request: Request<Full<Bytes>>, limit: Duration, also: Option<StatusCode>) -> Result<Response<Bytes>> {
+    pub(crate) async fn respond_with(
+        &self,
+        request: Request<Full<Bytes>>,
+        limit: Duration,
+        also: Option<StatusCode>,
+    ) -> Result<Response<Bytes>> {
         let mut address = self.available().await?.to_owned();
         for _ in 0..=MAX_REDIRECTS {
             let response = self.exchange(&address, request.clone(), limit).await;

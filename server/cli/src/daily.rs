@@ -28,8 +28,8 @@ pub fn main(command: DailyCommand) -> ExitCode {
         if error.is::<PipeClosed>() {
             ExitCode::SUCCESS
         } else if error.is::<CutOff>() {
-ExitCode::from(CUT_OFF)
-} else if error.is::<Interrupted>() {
+            ExitCode::from(CUT_OFF)
+        } else if error.is::<Interrupted>() {
             note(&text);
             ExitCode::from(INTERRUPTED)
         } else {

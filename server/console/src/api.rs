@@ -251,7 +251,10 @@ pub(super) fn apps_routes() -> Router {
         .route("/deployments", get(deployments))
         .route("/changes", get(changes))
         .route("/jobs", get(jobs))
-        .route("/jobs/upcoming", get(async |uri: Uri| Json(crate::apps::upcoming_runs(&Query::of(&uri)))))
+        .route(
+            "/jobs/upcoming",
+            get(async |uri: Uri| Json(crate::apps::upcoming_runs(&Query::of(&uri)))),
+        )
         .route("/volumes", get(volumes))
         .layer(middleware::from_fn(etag::tag))
         .route("/app/review", post(review))

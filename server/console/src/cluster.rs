@@ -99,7 +99,18 @@ impl ClusterConsole {
     pub fn new(published: Published, facts: ProcessFacts) -> Self {
         let http = AgentHttp::new().with_login(facts.login.clone());
         let (caller, history_view, masters, marathon, usage, history) = Default::default();
-        Self { caller, published, facts, history_view, http, masters, marathon, master: None, usage, history }
+        Self {
+            caller,
+            published,
+            facts,
+            history_view,
+            http,
+            masters,
+            marathon,
+            master: None,
+            usage,
+            history,
+        }
     }
 
     /// Adds what the agents report about their tasks' use of the disk.

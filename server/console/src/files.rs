@@ -70,7 +70,13 @@ impl DownloadRequest {
         let wait = value("wait").and_then(|(_, text)| text.parse().ok()).unwrap_or(0);
         let path = value("path").map(|(_, path)| path).unwrap_or_default();
         let is_stream = value("stream").is_some_and(|(_, text)| text == "true");
-        Self { agent, path, wait, is_stream, headers: select_headers(headers, FORWARDED_REQUEST_HEADERS) }
+        Self {
+            agent,
+            path,
+            wait,
+            is_stream,
+            headers: select_headers(headers, FORWARDED_REQUEST_HEADERS),
+        }
     }
 }
 

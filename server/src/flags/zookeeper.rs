@@ -137,8 +137,13 @@ fn setting(line: &str) -> Option<(&str, &str)> {
     Some((name, rest.strip_prefix(['=', ':']).unwrap_or(rest).trim()))
 }
 
+/// ZooKeeper counts from 0, and masters from 1. The other servers keep their numbers.
+fn master_number(server: u8) -> u8 {
+    if server == 0 { u8::MAX } else { server }
+}
+
 fn server(number: &str, value: &str) -> Option<(u8, Server)> {
-    let number = number.parse().ok().filter(|number| *number > 0)?;
+    let number = master_number(number.parse().ok()?);
     let (host, ports) = match value.strip_prefix('[') {
         Some(rest) => rest.split_once("]:")?,
         None => value.split_once(':')?,
@@ -158,13 +163,13 @@ fn own_number(
     let text = text_of(myid, problems)?;
     let text = settings_file::settings(&text).next().unwrap_or_default();
     problems.push(match text.parse::<u8>() {
-        Ok(number) if servers.contains_key(&number) => return Some(number),
-        Ok(number @ 1..) => format!(
+        Ok(number) if servers.contains_key(&master_number(number)) => return Some(master_number(number)),
+        Ok(number) => format!(
             "{} contains {number}, but there is no `server.{number}` in {}; both must name this machine",
             myid.display(),
             config.display(),
         ),
-        Ok(0) | Err(_) => format!("`{text}` in {}: expected a whole number from 1 to 255", myid.display()),
+        Err(_) => format!("`{text}` in {}: expected a whole number from 0 to 255", myid.display()),
     });
     None
 }
@@ -258,10 +263,17 @@ mod tests {
         put("data/myid", "replace this text\n");
         assert!(problems().is_empty());
         put("etc/zookeeper/conf/zoo.cfg", "dataDir=/data\nserver.2=master-2:2888:3888\n");
-        assert!(problems()[0].contains("from 1 to 255"));
+        assert!(problems()[0].contains("from 0 to 255"));
         put("data/myid", "1\n");
         assert!(problems()[0].contains("contains 1, but there is no `server.1`"));
         put("data/myid", "2\n");
         assert!(problems().is_empty());
+        put(
+            "etc/zookeeper/conf/zoo.cfg",
+            "dataDir=/data\nserver.0=a:2888:3888\nserver.1=b:2888:3888\n",
+        );
+        put("data/myid", "0\n");
+        let files = read(root.path(), &mut Vec::new(), &mut Vec::new());
+        assert_eq!((files.myid, files.servers.len(), problems()), (Some(255), 2, Vec::new()));
     }
 }

@@ -23,8 +23,14 @@ fn engine(socket: &Path) -> Docker {
 
 /// Checks that a Docker Engine answers, and returns a user-facing error if not.
 pub(super) async fn check_engine(socket: &Path) -> Result<(), String> {
-    if tokio::net::UnixStream::connect(socket).await.is_err_and(|it| it.kind() == ErrorKind::PermissionDenied) {
-        return Err(format!("you may not use the Docker Engine on {}; run `sudo usermod -aG docker $USER`, and log in again", socket.display()));
+    if tokio::net::UnixStream::connect(socket)
+        .await
+        .is_err_and(|it| it.kind() == ErrorKind::PermissionDenied)
+    {
+        return Err(format!(
+            "you may not use the Docker Engine on {}; run `sudo usermod -aG docker $USER`, and log in again",
+            socket.display()
+        ));
     }
     let docker = engine(socket);
     docker.probe().await.map(|_| ()).map_err(|error| {
@@ -52,7 +58,9 @@ pub(super) async fn empty(socket: &Path, data: &DataFolder) -> anyhow::Result<()
     }
     let folder = data.path().to_string_lossy();
     let folder = shlex::try_quote(&folder)?;
-    data.empty().map_err(|error| anyhow::anyhow!("{error:#}; run `sudo rm -r {folder}/agent-*`, and start again"))
+    data.empty().map_err(|error| {
+        anyhow::anyhow!("{error:#}; run `sudo rm -r {folder}/agent-*`, and start again")
+    })
 }
 
 /// Removes every container of the cluster and returns how many there were.

@@ -274,7 +274,8 @@ impl<'a> Parts<'a> {
         process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
         process.spawn(console::cluster::mark_changes(published.clone(), feed.clone()));
         let backend = ClusterConsole::new(published.clone(), facts)
-.with_master(service.handle.clone()).with_history_view(history_view)
+            .with_master(service.handle.clone())
+            .with_history_view(history_view)
             .with_usage(self.usage.clone(), Some(history.clone()));
         let backend =
             Arc::new(backend.with_neighbours(self.masters.clone(), self.marathon_leader()));

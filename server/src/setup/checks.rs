@@ -55,7 +55,10 @@ pub(super) async fn engine(machine: &Machine, plan: &mut Plan) -> Result<()> {
         return Ok(());
     }
     if has_engine(&flags.docker_socket).await {
-        caveat(&flags.docker_socket).await.iter().for_each(|it| tell(format_args!("warning: {it}")));
+        caveat(&flags.docker_socket)
+            .await
+            .iter()
+            .for_each(|it| tell(format_args!("warning: {it}")));
     } else {
         let file = file_of(Service::Agent, "containerizers");
         tell(format_args!(

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::arguments;
 use super::fields::{Field, Kind};
 use super::lists::List;
 use super::network;
@@ -67,6 +68,8 @@ pub struct Form {
     values: Vec<String>,
     lists: Vec<Vec<Row>>,
     next_key: u32,
+    /// Whether the field for the command stands for `args`.
+    pub has_arguments: bool,
     /// The fields that were lowered for an app on every agent: to what, and from what.
     lowered: Vec<(Field, &'static str, String)>,
     /// One flag per volume in the original JSON: whether that volume is a secret file.
@@ -80,7 +83,9 @@ impl Form {
     pub fn read(text: &str) -> Option<Self> {
         let root = parse(text).filter(crate::json::Node::is_object)?;
         let (mode, name) = network::read(text);
+        let arguments = arguments::read(text);
         let value = |field: Field| match field {
+            Field::Cmd if let Some(line) = &arguments => line.clone(),
             Field::Network => mode.clone(),
             Field::NetworkName => name.clone(),
             _ => {
@@ -93,6 +98,7 @@ impl Form {
             values,
             lists: Vec::new(),
             next_key: 0,
+            has_arguments: arguments.is_some(),
             lowered: Vec::new(),
             file_flags: secrets::file_flags(text),
             volumes: volumes::read(text),
@@ -239,6 +245,7 @@ impl Form {
                 (Field::Network | Field::NetworkName, _) => {
                     network::write(&out, self.value(Field::Network), self.value(Field::NetworkName))
                 }
+                (Field::Cmd, _) if self.has_arguments => arguments::write(&out, self.value(field)),
                 (_, Some(value)) => set(&out, field.keys(), &value),
                 (_, None) => remove(&out, field.keys()),
             };

@@ -463,3 +463,14 @@ fn ticking_and_unticking_every_agent_changes_nothing() {
     form.put(place, "false".to_owned());
     assert_eq!(form.write(FULL), FULL);
 }
+
+#[test]
+fn the_field_for_the_command_shows_and_edits_args() {
+    let (text, field) =
+        (r#"{"id": "a", "args": ["sh", "-c", "echo 1"]}"#, Place::Field(Field::Cmd));
+    let mut form = Form::read(text).unwrap();
+    assert_eq!(form.text(field), "sh -c 'echo 1'");
+    form.put(field, "say \"a b\" 'c d".to_owned());
+    let written: Value = form.write(text).parse().unwrap();
+    assert_eq!(written, json!({"id": "a", "args": ["say", "a b", "c d"]}));
+}

@@ -111,6 +111,11 @@ fn Labelled(control: Control) -> impl IntoView {
     let below = move || match problem.get() {
         Some(problem) => view! { <span class="err"><Icon name="warn"/>{problem}</span> }.into_any(),
         None if control.is_secret => words.secret_help.into_any(),
+        None if place == Place::Field(Field::Cmd)
+            && control.form_state.form.with(|it| it.has_arguments) =>
+        {
+            words.arguments_help.into_any()
+        }
         None => words.help(place).into_any(),
     };
     let required_marker = (place == Place::Field(Field::Id) && !control.is_read_only)

@@ -59,6 +59,7 @@ words! {
         always_rolling: "An application on every agent is always upgraded by rolling, and never rebalanced.", "在每个节点上运行的应用始终滚动升级，也不会重新均衡。";
         on_every_agent: "on every agent", "每个节点一个";
         command: "Command", "命令";
+        arguments_help: "Runs without a shell. Put quotes around an argument that has spaces", "不经 shell 运行。含空格的参数请加引号";
         command_help: "May be left blank if a container image is supplied", "提供容器镜像时可留空";
         image: "Image", "镜像";
         network: "Network", "网络";

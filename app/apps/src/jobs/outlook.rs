@@ -21,7 +21,9 @@ pub(super) fn outlook(typed: Trigger) -> AnyView {
             let [cron, timezone] = &now;
             let times = crate::api::upcoming_runs(cron, timezone).await.ok().flatten();
             let schedule = Schedule { cron: Some(cron.clone()), ..Schedule::default() };
-            let said = times.map(|it| [words(lang, &schedule), upcoming(lang, &it), doubt(lang, cron).unwrap_or_default()]);
+            let said = times.map(|it| {
+                [words(lang, &schedule), upcoming(lang, &it), doubt(lang, cron).unwrap_or_default()]
+            });
             // Answers may overtake each other.
             if asked.try_get_value() == Some(now) {
                 lines.set(said.unwrap_or_default());

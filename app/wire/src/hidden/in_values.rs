@@ -24,7 +24,8 @@ pub(super) fn has_mask(text: &str) -> bool {
 
 /// Whether `text` is a password, after `option` among a program's arguments.
 pub(super) fn is_secret_argument(option: &str, text: &str) -> bool {
-    let is_option = option.starts_with('-') && !option.contains('=') && !option.starts_with("--no-");
+    let is_option =
+        option.starts_with('-') && !option.contains('=') && !option.starts_with("--no-");
     is_option && names_secret(option) && !text.starts_with(['-', '$'])
 }
 
@@ -42,7 +43,9 @@ fn secrets(text: &str) -> Vec<Range<usize>> {
             _ => None,
         };
         if let Some(Range { start, end }) = found {
-            all.extend((start < end && !rest[start..].starts_with('$')).then_some(at + start..at + end));
+            all.extend(
+                (start < end && !rest[start..].starts_with('$')).then_some(at + start..at + end),
+            );
             at += end;
         }
     }
@@ -77,12 +80,20 @@ mod tests {
         for (text, shown) in [
             ("postgres://site:a/b@c@db:1/x?to=a@b", "postgres://site:•••@db:1/x?to=a@b"),
             ("redis://:密码@a,redis://:1@b", "redis://:•••@a,redis://:•••@b"),
-            ("jdbc:mysql://db:3306/x?password=a&ssl=1", "jdbc:mysql://db:3306/x?password=•••&ssl=1"),
+            (
+                "jdbc:mysql://db:3306/x?password=a&ssl=1",
+                "jdbc:mysql://db:3306/x?password=•••&ssl=1",
+            ),
             ("run --db-password 'a b' --api_key=c -v", "run --db-password '•••' --api_key=••• -v"),
         ] {
             assert_eq!(masked_text(text), shown);
         }
-        for text in ["http://web:80/@a", "ssh://git@host:22", "db://u:$PW@db", "a --no-password db --token \"$T\""] {
+        for text in [
+            "http://web:80/@a",
+            "ssh://git@host:22",
+            "db://u:$PW@db",
+            "a --no-password db --token \"$T\"",
+        ] {
             assert_eq!(masked_text(text), text);
         }
     }

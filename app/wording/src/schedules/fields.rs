@@ -13,8 +13,22 @@ const NICKNAMES: [(&str, &str); 7] = [
     ("@midnight", "0 0 * * *"),
     ("@hourly", "0 * * * *"),
 ];
-const WEEKDAYS: [&str; 7] = ["Sundays", "Mondays", "Tuesdays", "Wednesdays", "Thursdays", "Fridays", "Saturdays"];
-const MONTHS: [&str; 12] = ["January", "February", "March", "April", "May", "June", "July", "August", "September", "October", "November", "December"];
+const WEEKDAYS: [&str; 7] =
+    ["Sundays", "Mondays", "Tuesdays", "Wednesdays", "Thursdays", "Fridays", "Saturdays"];
+const MONTHS: [&str; 12] = [
+    "January",
+    "February",
+    "March",
+    "April",
+    "May",
+    "June",
+    "July",
+    "August",
+    "September",
+    "October",
+    "November",
+    "December",
+];
 
 /// A line that has been split, but not checked.
 #[derive(Debug, Clone, Copy)]
@@ -67,7 +81,8 @@ impl<'a> Fields<'a> {
         let all = Vec::from_iter(named.map_or(line, |it| it.1).split_whitespace());
         let [minute, hour, day, month, weekday, ref rest @ ..] = all[..] else { return None };
         let (has_plus, year) = (weekday.starts_with('+'), rest.first().copied());
-        let [day, weekday] = [day, &weekday[usize::from(has_plus)..]].map(|it| if it == "?" { "*" } else { it });
+        let [day, weekday] =
+            [day, &weekday[usize::from(has_plus)..]].map(|it| if it == "?" { "*" } else { it });
         (rest.len() < 2).then_some(Self { minute, hour, day, month, weekday, year, has_plus })
     }
 
@@ -121,7 +136,9 @@ impl Unit {
         let at = usize::from(value);
         match (self, lang) {
             (Self::Weekday, Lang::En) => WEEKDAYS[at % 7].to_owned(),
-            (Self::Weekday, _) => format!("周{}", ["日", "一", "二", "三", "四", "五", "六"][at % 7]),
+            (Self::Weekday, _) => {
+                format!("周{}", ["日", "一", "二", "三", "四", "五", "六"][at % 7])
+            }
             (Self::Month, Lang::En) => MONTHS[at - 1].to_owned(),
             _ => value.to_string(),
         }

@@ -50,12 +50,12 @@ use futures_util::{FutureExt, StreamExt};
 use model::Timestamp;
 use tokio::sync::OnceCell;
 
+pub use self::caveats::Caveat;
 pub use self::credentials::CredentialFiles;
 pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
 pub use self::networks::BridgeNetwork;
-pub use self::caveats::Caveat;
 pub use self::output::mark_incomplete;
 pub use self::rotation::{KeptOutput, OutputLimit};
 use self::stagger::Stagger;
@@ -102,7 +102,7 @@ impl Default for DockerConfig {
             stdout_limit: None,
             stderr_limit: None,
             log_limit: None,
-open_files: None,
+            open_files: None,
             session_notes: None,
         }
     }

@@ -29,8 +29,8 @@ use futures_util::future::BoxFuture;
 use model::Timestamp;
 
 pub use crate::docker::{
-    BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, KeptOutput, LocalImage, OutputLimit,
-    Removal, mark_incomplete,
+    BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, KeptOutput, LocalImage,
+    OutputLimit, Removal, mark_incomplete,
 };
 pub use crate::engines::Engines;
 pub use crate::error::Error;

@@ -216,7 +216,9 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
             lines::read(&api, &query).await.map(|it| json(&query, &it)).into_response()
         }
         Endpoint::Search => files::search(&api, &query).await,
-        Endpoint::Download if query.get("stream") == Some("true") => stream::read(&api, &query, request.headers()).await.into_response(),
+        Endpoint::Download if query.get("stream") == Some("true") => {
+            stream::read(&api, &query, request.headers()).await.into_response()
+        }
         Endpoint::Download => files::download(&api, &query, request.headers()).await,
         Endpoint::Help => help::AGENT.answer(&path["/help".len()..], &query, request.headers()),
         Endpoint::Unknown => {

@@ -197,7 +197,10 @@ async fn recover_and_start(
     let bounds = output_bounds::run(config.output_bounds, snapshot.clone(), pressure.clone());
     tracker.spawn(until_stopped(bounds, stop.clone()));
     if let Some((commands, containers)) = weights {
-        tracker.spawn(until_stopped(weights::run(commands, containers, snapshot.clone()), stop.clone()));
+        tracker.spawn(until_stopped(
+            weights::run(commands, containers, snapshot.clone()),
+            stop.clone(),
+        ));
     }
     let sampling = sampling::run(sampling, snapshot.clone(), inbox.clone(), pressure, clock);
     tracker.spawn(until_stopped(sampling, stop.clone()));
@@ -422,7 +425,7 @@ fn engines(
                 cgroup: Some(format!("agent-{}", work_dir.identity())),
                 credentials: config.credentials.clone(),
                 log_limit: config.engine_log_limit,
-open_files: config.container_open_files,
+                open_files: config.container_open_files,
                 stdout_limit: config.output_limits[0],
                 stderr_limit: config.output_limits[1],
                 ..DockerConfig::default()

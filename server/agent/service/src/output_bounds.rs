@@ -66,9 +66,16 @@ struct Output<'a> {
 }
 
 /// Watches until the core has stopped.
-pub(crate) async fn run(bounds: OutputBounds, mut state: watch::Receiver<Arc<Snapshot>>, pressure: watch::Sender<Pressure>) {
-    let mut watcher = Watcher { bounds, pressure, looked: (u64::MAX, Instant::now()), has_warned: false };
-    while let Ok(snapshot) = state.wait_for(|it| !it.executors.is_empty()).await.map(|it| Arc::clone(&it)) {
+pub(crate) async fn run(
+    bounds: OutputBounds,
+    mut state: watch::Receiver<Arc<Snapshot>>,
+    pressure: watch::Sender<Pressure>,
+) {
+    let mut watcher =
+        Watcher { bounds, pressure, looked: (u64::MAX, Instant::now()), has_warned: false };
+    while let Ok(snapshot) =
+        state.wait_for(|it| !it.executors.is_empty()).await.map(|it| Arc::clone(&it))
+    {
         let round = tokio::task::spawn_blocking(move || (watcher.round(&snapshot), watcher));
         let Ok((pause, returned)) = round.await else { return };
         watcher = returned;
@@ -80,8 +87,13 @@ impl Watcher {
     /// Returns the pause until the next.
     fn round(&mut self, snapshot: &Snapshot) -> Duration {
         let Ok(space) = rustix::fs::statvfs(&snapshot.settings.work_dir) else { return REVIEW };
-        let [used, free] = [space.f_blocks.saturating_sub(space.f_bfree), space.f_bavail].map(|it| it.saturating_mul(space.f_frsize));
-        let disk = Disk { size: used.saturating_add(free), free, reserved: self.pressure.borrow().reserved };
+        let [used, free] = [space.f_blocks.saturating_sub(space.f_bfree), space.f_bavail]
+            .map(|it| it.saturating_mul(space.f_frsize));
+        let disk = Disk {
+            size: used.saturating_add(free),
+            free,
+            reserved: self.pressure.borrow().reserved,
+        };
         if !disk.has_filled_since(self.looked.0) && self.looked.1.elapsed() < REVIEW {
             self.looked.0 = self.looked.0.max(free);
             return disk.pause();
@@ -96,7 +108,10 @@ impl Watcher {
             match it.trim(kept) {
                 Ok(true) => self.note_trimmed(it, kept == level),
                 Err(error) if !std::mem::replace(&mut self.has_warned, true) => {
-                    tracing::warn!("cannot delete old output in `{}`, so it may fill the disk: {error}", it.executor.sandbox);
+                    tracing::warn!(
+                        "cannot delete old output in `{}`, so it may fill the disk: {error}",
+                        it.executor.sandbox
+                    );
                 }
                 Ok(false) | Err(_) => {}
             }
@@ -108,14 +123,20 @@ impl Watcher {
         // The task may fill the new room before the next round sees it.
         self.looked.0 = u64::MAX;
         if is_for_room {
-            self.pressure.send_modify(|it| it.squeezed = Some((output.executor.id.to_string(), Instant::now())));
+            self.pressure.send_modify(|it| {
+                it.squeezed = Some((output.executor.id.to_string(), Instant::now()))
+            });
         }
     }
 
     /// With those of the ended tasks that the agent remembers. The largest comes last.
     fn outputs<'a>(&self, snapshot: &'a Snapshot) -> Vec<Output<'a>> {
         let of_executor = |executor: &'a Arc<Executor>| {
-            let limits = if executor.name.kind() == Kind::Docker { self.bounds.containers } else { self.bounds.commands };
+            let limits = if executor.name.kind() == Kind::Docker {
+                self.bounds.containers
+            } else {
+                self.bounds.commands
+            };
             Stream::BOTH.into_iter().zip(limits).filter_map(move |(stream, limit)| {
                 let (name, limit) = (stream.name(), limit?);
                 let file = Path::new(&executor.sandbox).join(name).symlink_metadata().ok()?;
@@ -130,10 +151,16 @@ impl Watcher {
 
 impl Output<'_> {
     fn trim(&self, kept: u64) -> io::Result<bool> {
-        match containerizer::sandbox::open_regular(self.executor.sandbox.as_ref(), self.name.as_ref())? {
+        match containerizer::sandbox::open_regular(
+            self.executor.sandbox.as_ref(),
+            self.name.as_ref(),
+        )? {
             // A file with a second name may be somebody's data.
             Some((file, metadata)) if metadata.nlink() == 1 => {
-                let writable = File::options().read(true).write(true).open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
+                let writable = File::options()
+                    .read(true)
+                    .write(true)
+                    .open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
                 host::trimming::trim(&writable, kept)
             }
             Some(_) | None => Ok(false),

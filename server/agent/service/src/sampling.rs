@@ -99,10 +99,13 @@ fn report(snapshot: &Snapshot, before: &Reading, now: &Reading, sizes: &Sizes) -
 /// The bytes into which the volumes in the work directory may still grow.
 fn reserved(Snapshot { holdings, settings, .. }: &Snapshot, sizes: &Sizes) -> u64 {
     let Ok(total) = holdings.total(&settings.description.info.resources) else { return 0 };
-    let unused = total.volumes().filter(|(kind, _)| kind.source().is_none()).filter_map(|(kind, _)| {
-        let size = whole(total.filter(|it| it == kind).scalar("disk").to_f64())? << 20;
-        size.checked_sub(sizes.of(&holdings.folder(kind)?.path(&settings.work_dir)).unwrap_or(0))
-    });
+    let unused =
+        total.volumes().filter(|(kind, _)| kind.source().is_none()).filter_map(|(kind, _)| {
+            let size = whole(total.filter(|it| it == kind).scalar("disk").to_f64())? << 20;
+            size.checked_sub(
+                sizes.of(&holdings.folder(kind)?.path(&settings.work_dir)).unwrap_or(0),
+            )
+        });
     unused.sum()
 }
 

@@ -17,10 +17,15 @@ const PACE: Duration = Duration::from_secs(2);
 const REVIEW: Duration = Duration::from_secs(60);
 
 /// `containers` names the cgroup of the agent's containers. Runs until the core has stopped.
-pub(super) async fn run(commands: Process, containers: String, mut state: watch::Receiver<Arc<Snapshot>>) {
+pub(super) async fn run(
+    commands: Process,
+    containers: String,
+    mut state: watch::Receiver<Arc<Snapshot>>,
+) {
     while !matches!(tokio::time::timeout(REVIEW, state.changed()).await, Ok(Err(_))) {
         tokio::time::sleep(PACE).await;
-        let (snapshot, commands, containers) = (Arc::clone(&state.borrow_and_update()), commands.clone(), containers.clone());
+        let (snapshot, commands, containers) =
+            (Arc::clone(&state.borrow_and_update()), commands.clone(), containers.clone());
         let weighing = tokio::task::spawn_blocking(move || {
             let cpus = [Kind::Process, Kind::Docker].map(|kind| {
                 let all = running(&snapshot).filter(|it| it.name.kind() == kind);

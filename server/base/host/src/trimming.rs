@@ -33,7 +33,8 @@ pub fn trim(file: &File, kept: u64) -> io::Result<bool> {
 /// Where the note is, if the file has been trimmed. Moves the file's position.
 pub fn note_offset(file: &File) -> Option<u64> {
     let _whole = TRIMMING.read();
-    let (start, mut found) = (seek(file, SeekFrom::Data(0)).ok().filter(|it| *it > 0)?, [0; NOTE.len()]);
+    let (start, mut found) =
+        (seek(file, SeekFrom::Data(0)).ok().filter(|it| *it > 0)?, [0; NOTE.len()]);
     file.read_exact_at(&mut found, start).ok()?;
     (found == NOTE).then_some(start)
 }

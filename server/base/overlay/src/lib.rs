@@ -23,7 +23,7 @@ pub mod rules;
 mod vip;
 
 pub use self::map::{Endpoint, Entry, Forward, Machine, Map, Service, Transport};
-pub use self::plan::{NAME_SERVER_PORT, TUNNEL_PORT, Plan, Site};
+pub use self::plan::{NAME_SERVER_PORT, Plan, Site, TUNNEL_PORT};
 pub use self::ranges::{Range, Ranges};
 pub use self::vip::{Vip, VipHost};
 

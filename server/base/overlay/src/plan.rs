@@ -44,8 +44,11 @@ impl Plan {
 
     /// The next `count` agents on other machines that are said to work, in a ring by subnet. So every agent is somebody's neighbour.
     pub fn neighbours(&self, count: usize) -> Vec<(Range, IpAddr)> {
-        let working = self.map.machines().values().filter(|it| !it.is_mute && !it.address.is_loopback());
-        let mut all = Vec::from_iter(working.filter_map(|it| Some((it.subnet.filter(|it| *it != self.subnet)?, it.address))));
+        let working =
+            self.map.machines().values().filter(|it| !it.is_mute && !it.address.is_loopback());
+        let mut all = Vec::from_iter(
+            working.filter_map(|it| Some((it.subnet.filter(|it| *it != self.subnet)?, it.address))),
+        );
         all.sort_by_key(|(subnet, _)| (*subnet < self.subnet, *subnet));
         all.truncate(count);
         all

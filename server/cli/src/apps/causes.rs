@@ -59,6 +59,9 @@ fn decision(cause: &Cause, app: &str) -> Option<String> {
 fn cure(concern: &Concern) -> String {
     let id = match &concern.subject {
         Subject::App { id, .. } | Subject::Agent { id, .. } => id.as_str(),
+        Subject::Job { id } if concern.cause == Cause::Rescheduled => {
+            return format!("  Try: ekiden job get {} | ekiden deploy -\n", inert(id));
+        }
         Subject::Job { id } => {
             return format!("  Try: ekiden job list {0}, and ekiden job logs {0}\n", inert(id));
         }

@@ -169,10 +169,13 @@ impl Definition {
     /// A sentence for each script that cannot start, because the kernel takes the CR for a part of its interpreter's name.
     pub(super) fn broken_scripts(&self) -> Vec<String> {
         let (mut json, mut all) = (self.json.clone(), Vec::new());
-        let is_broken = |text: &str| text.starts_with("#!") && text.split('\n').next().is_some_and(|it| it.ends_with('\r'));
+        let is_broken = |text: &str| {
+            text.starts_with("#!") && text.split('\n').next().is_some_and(|it| it.ends_with('\r'))
+        };
         for part @ Part { id, .. } in &self.parts {
             let workloads = json.pointer_mut(&part.task()).into_iter().flat_map(workloads);
-            let files = workloads.filter_map(|it| it.get_mut(CONFIG_FILES)?.as_object_mut()).flatten();
+            let files =
+                workloads.filter_map(|it| it.get_mut(CONFIG_FILES)?.as_object_mut()).flatten();
             all.extend(files.filter(|(_, it)| it.as_str().is_some_and(is_broken)).map(|(path, _)| {
                 format!("{id}: the script {path} has CRLF line ends, so it will be \"not found\"; save it with LF")
             }));
@@ -347,8 +350,11 @@ mod tests {
 
     #[test]
     fn a_script_from_windows_gets_a_warning() {
-        let files = json!({"/a.sh": "#!/bin/sh\r\ndate\r\n", "/b.sh": "#!/bin/sh\n", "/c": "x\r\n"});
-        let said = Definition::new(json!({"id": "j", "task": {"configFiles": files}})).unwrap().broken_scripts();
+        let files =
+            json!({"/a.sh": "#!/bin/sh\r\ndate\r\n", "/b.sh": "#!/bin/sh\n", "/c": "x\r\n"});
+        let said = Definition::new(json!({"id": "j", "task": {"configFiles": files}}))
+            .unwrap()
+            .broken_scripts();
         assert!(matches!(&said[..], [only] if only.contains("/a.sh has CRLF")), "{said:?}");
     }
 

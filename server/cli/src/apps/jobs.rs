@@ -25,8 +25,16 @@ pub(crate) async fn run(api: &Api, command: JobCommand) -> Result<()> {
         JobCommand::List { within, format } => list(api, &within, format).await,
         JobCommand::Get(of) => print(&json(&api.job(&of.job).await?.definition)?),
         JobCommand::Run { of, detach, timeout } => {
-            let run = tokio::time::timeout(timeout.unwrap_or(Duration::MAX), run_now(api, &of.job, detach));
-            run.await.ok().with_context(|| format!("the run has not ended in time, and goes on; `ekiden job stop {}` stops it", of.job))?
+            let run = tokio::time::timeout(
+                timeout.unwrap_or(Duration::MAX),
+                run_now(api, &of.job, detach),
+            );
+            run.await.ok().with_context(|| {
+                format!(
+                    "the run has not ended in time, and goes on; `ekiden job stop {}` stops it",
+                    of.job
+                )
+            })?
         }
         JobCommand::Logs { of, run, follow } => {
             let job = api.job(&of.job).await?;

@@ -138,6 +138,14 @@ impl<'a> Wait<'a> {
                         if let Some(verdict) = judge.observe(start.elapsed(), outcome, &rows) {
                             return Ok(verdict);
                         }
+                        let mut reasons =
+                            rows.iter().filter_map(|it| it.concern.as_ref()?.raw.as_ref());
+                        if reasons.any(|it| it.contains(wire::network::NEEDS_ROOT)) {
+                            warn(
+                                "the cluster's network needs root; start the cluster again with `sudo ekiden local` and the same --data, or the agent with `sudo`",
+                            );
+                            return Ok(Verdict::KeepsFailing);
+                        }
                         let causes = rows.iter().filter_map(|it| {
                             Some(format!("{}: {}", it.id, brief(En, &it.concern.as_ref()?.cause)))
                         });

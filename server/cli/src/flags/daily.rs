@@ -264,10 +264,13 @@ pub struct ExecFlags {
 
 /// Takes the short units of other tools, and those of Mesos.
 pub(super) fn duration(text: &str) -> Result<Duration, &'static str> {
-    let spellings = ["", "secs", "ecs", "ins", "rs", "ays"].map(|rest| format!("{text}{rest}"));
-    let parsed = spellings.iter().find_map(|it| it.parse::<FlagDuration>().ok());
-    parsed
-        .map(|it| it.0)
+    let single = |text: &str| {
+        let spellings = ["", "secs", "ecs", "ins", "rs", "ays"].map(|rest| format!("{text}{rest}"));
+        spellings.iter().find_map(|it| Some(it.parse::<FlagDuration>().ok()?.0))
+    };
+    let mut parts = text.split_inclusive(char::is_alphabetic);
+    single(text)
+        .or_else(|| parts.try_fold(Duration::ZERO, |sum, it| sum.checked_add(single(it)?)))
         .filter(|it| !it.is_zero())
         .ok_or("expected a duration such as 90s, 10m or 2h")
 }
@@ -278,7 +281,7 @@ mod tests {
 
     #[test]
     fn a_timeout_has_short_or_long_units() {
-        for text in ["3600", "3600s", "60m", "1h", "60mins"] {
+        for text in ["3600", "3600s", "60m", "1h", "60mins", "59m60s"] {
             assert_eq!(duration(text), Ok(Duration::from_secs(3_600)), "{text}");
         }
         assert!(duration("0").is_err() && duration("soon").is_err());

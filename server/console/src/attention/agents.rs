@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use console_data::app_of_task;
 use master_core::{Agent, Snapshot, view};
 use master_service::UseByLink;
-use proto::link::UseReport;
 use model::{AgentId, FrameworkId, TaskId};
+use proto::link::UseReport;
 use wire::attention::{Cause, Concern, Fix, Resource, Severity, Shortage, Subject};
 
 use super::masters::full_disk;
@@ -18,7 +18,8 @@ const LARGE_SANDBOX_KIB: u64 = 10 << 10;
 /// Lists every running drain; the join keeps those that are stuck.
 pub(crate) fn concerns(snapshot: &Snapshot, reports: &UseByLink) -> Vec<Concern> {
     let agents = snapshot.agents.values();
-    let disks = agents.flat_map(|it| disk(it, it.link.and_then(|link| reports.get(&link)).map(AsRef::as_ref)));
+    let disks = agents
+        .flat_map(|it| disk(it, it.link.and_then(|link| reports.get(&link)).map(AsRef::as_ref)));
     lost(snapshot)
         .into_iter()
         .chain(drains(snapshot))
@@ -29,12 +30,20 @@ pub(crate) fn concerns(snapshot: &Snapshot, reports: &UseByLink) -> Vec<Concern>
 
 fn disk(agent: &Agent, report: Option<&UseReport>) -> impl Iterator<Item = Concern> + use<> {
     let full = agent.nearly_full_disk.map(|percent| {
-        let largest = report.into_iter().flat_map(|it| &it.containers).max_by_key(|it| it.used.disk_kib);
+        let largest =
+            report.into_iter().flat_map(|it| &it.containers).max_by_key(|it| it.used.disk_kib);
         let task = largest.filter(|it| it.used.disk_kib >= Some(LARGE_SANDBOX_KIB));
-        Concern { raw: task.map(|it| it.executor_id.value.clone()), ..full_disk(subject(agent), percent) }
+        Concern {
+            raw: task.map(|it| it.executor_id.value.clone()),
+            ..full_disk(subject(agent), percent)
+        }
     });
     let noisy = report.and_then(|it| it.noisy_task.clone());
-    full.into_iter().chain(noisy.map(|task| Concern::new(Severity::Warning, subject(agent), Cause::OutputDeleted { task })))
+    full.into_iter().chain(
+        noisy.map(|task| {
+            Concern::new(Severity::Warning, subject(agent), Cause::OutputDeleted { task })
+        }),
+    )
 }
 
 /// Names, for each resource, the role for which the most is kept free. The join keeps those that apps wait for.

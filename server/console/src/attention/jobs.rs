@@ -12,7 +12,10 @@ const PATIENCE_MS: u64 = 60_000;
 pub(crate) fn concern(job: &Job, now: Timestamp) -> Option<Concern> {
     let rescheduled = || {
         let subject = Subject::Job { id: job.id().to_string() };
-        Concern { fixes: vec![Fix::Edit], ..Concern::new(Severity::Warning, subject, Cause::Rescheduled) }
+        Concern {
+            fixes: vec![Fix::Edit],
+            ..Concern::new(Severity::Warning, subject, Cause::Rescheduled)
+        }
     };
     of_runs(job, now).or_else(|| job.definition.is_rescheduled().then(rescheduled))
 }

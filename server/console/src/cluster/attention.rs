@@ -26,7 +26,10 @@ impl Diagnose for ClusterConsole {
         let concerns = snapshot.ok_or_else(no_leader).map(|snapshot| {
             let disk = self.masters.as_ref().and_then(|it| it.own_disk(Leader::Mesos));
             let reports = self.master.as_ref().and_then(|it| Some(it.use_reports()?.1));
-            agents::concerns(&snapshot, &reports.unwrap_or_default()).into_iter().chain(disk).collect()
+            agents::concerns(&snapshot, &reports.unwrap_or_default())
+                .into_iter()
+                .chain(disk)
+                .collect()
         });
         Box::pin(std::future::ready(concerns))
     }

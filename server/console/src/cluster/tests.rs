@@ -92,7 +92,11 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
         call::Subscribe { framework_info: framework_info.clone(), ..call::Subscribe::default() };
     apply(
         &mut master,
-        Command::Subscribe { stream: StreamId::new("s"), subscribe: Box::new(subscribe) },
+        Command::Subscribe {
+            stream: StreamId::new("s"),
+            subscribe: Box::new(subscribe),
+            pid: None,
+        },
     );
     let resources = Resources::parse("cpus:0.2;mem:32").unwrap();
     let task = pb::Task {

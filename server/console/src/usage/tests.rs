@@ -65,7 +65,9 @@ impl Bench {
         self.pass(STEP_MS);
         let report = Arc::new(UseReport {
             containers,
-noisy_task: None, volumes: Vec::new(), traffic: Some(Traffic { received: 10, sent: 20 }),
+            noisy_task: None,
+            volumes: Vec::new(),
+            traffic: Some(Traffic { received: 10, sent: 20 }),
         });
         // No agent has registered on the second link.
         let reports = [7, 99].map(|link| (LinkId(link), Arc::clone(&report))).into();

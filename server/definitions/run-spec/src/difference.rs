@@ -60,7 +60,9 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
                 }
             }
         }
-        (Some(Value::Array(old)), Some(Value::Array(new))) if old.len() == new.len() && !has_secret_argument(old) && !has_secret_argument(new) => {
+        (Some(Value::Array(old)), Some(Value::Array(new)))
+            if old.len() == new.len() && !has_secret_argument(old) && !has_secret_argument(new) =>
+        {
             for (index, (old, new)) in old.iter().zip(new).enumerate() {
                 compare(&child_path(path, &index.to_string()), Some(old), Some(new), found);
             }
@@ -74,5 +76,7 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
 
 /// Such a list is shown whole, since only the item before tells that one is a password.
 fn has_secret_argument(list: &[Value]) -> bool {
-    list.windows(2).any(|pair| pair[1].is_string() && without_secrets("", &pair.into())[1] == wire::hidden::HIDDEN)
+    list.windows(2).any(|pair| {
+        pair[1].is_string() && without_secrets("", &pair.into())[1] == wire::hidden::HIDDEN
+    })
 }

@@ -61,6 +61,8 @@ pub enum Disk {
 pub struct External {
     pub name: String,
     pub driver: String,
+    /// In the driver's unit.
+    pub size: Option<i64>,
     /// For the driver, without the prefix `dvdi/`.
     pub options: BTreeMap<String, String>,
     /// Whether several instances and apps may use it.

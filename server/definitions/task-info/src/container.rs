@@ -213,8 +213,12 @@ fn volume(volume: &Volume, launch: &Launch) -> Option<v1::Volume> {
 }
 
 fn driver_source(volume: &External) -> v1::volume::Source {
-    let options =
-        volume.options.clone().into_iter().map(|(key, value)| v1::Parameter { key, value });
+    let mut options = volume.options.clone();
+    // Compat: Marathon passes the size on as an option.
+    if let Some(size) = volume.size {
+        options.entry("size".to_owned()).or_insert(size.to_string());
+    }
+    let options = options.into_iter().map(|(key, value)| v1::Parameter { key, value });
     v1::volume::Source {
         r#type: Some(source::Type::DockerVolume.into()),
         docker_volume: Some(source::DockerVolume {

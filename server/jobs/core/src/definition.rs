@@ -106,7 +106,16 @@ impl Definition {
         };
         let spec = task(&json, &defaults).map_err(|it| it.renamed(in_task))?;
         let task = Arc::new(VersionedRunSpec::new(spec, version));
-        Ok(Self { json, task, schedules, after, dependencies, defaults, bytes, rules: Rules::Current })
+        Ok(Self {
+            json,
+            task,
+            schedules,
+            after,
+            dependencies,
+            defaults,
+            bytes,
+            rules: Rules::Current,
+        })
     }
 
     /// Like [`Self::parse`], for a client, which does not know the cluster's defaults.
@@ -125,7 +134,8 @@ impl Definition {
         metronome::correct(&mut json);
         let new = Self::parse(json, defaults, version)?;
         let mut pairs = new.schedules.iter().zip(before);
-        let agree = pairs.all(|(now, before)| before.is_none_or(|it| now.agrees_with(&it, version)));
+        let agree =
+            pairs.all(|(now, before)| before.is_none_or(|it| now.agrees_with(&it, version)));
         Ok(Self { rules: if agree { Rules::Former } else { Rules::Outdated }, ..new })
     }
 

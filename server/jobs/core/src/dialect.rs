@@ -59,7 +59,8 @@ pub fn read(posted: &Value, old: Option<&Job>, now: Timestamp) -> Result<json::D
         Some(Dialect::Own) | None => {
             let mut own = posted.clone();
             let lists = ["labels", "schedules", "after", "dependencies"];
-            let is_given = |name: &String, it: &mut Value| !it.is_null() || !lists.contains(&name.as_str());
+            let is_given =
+                |name: &String, it: &mut Value| !it.is_null() || !lists.contains(&name.as_str());
             own.as_object_mut().into_iter().for_each(|all| all.retain(is_given));
             typed(&own)
         }
@@ -68,7 +69,11 @@ pub fn read(posted: &Value, old: Option<&Job>, now: Timestamp) -> Result<json::D
 
 /// A sentence for each part of a posted job that has no effect.
 pub fn warnings(posted: &Value) -> Vec<String> {
-    if Dialect::of(posted) == Some(Dialect::Chronos) { chronos::warnings(posted) } else { Vec::new() }
+    if Dialect::of(posted) == Some(Dialect::Chronos) {
+        chronos::warnings(posted)
+    } else {
+        Vec::new()
+    }
 }
 
 /// An id with dots between its groups: `shop.export`.

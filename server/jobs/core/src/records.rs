@@ -33,7 +33,12 @@ pub(crate) struct Stored {
 impl Record {
     pub(crate) fn of(definition: &Definition) -> Self {
         let (job, json) = (definition.id().clone(), serde_json::json!(definition.json).to_string());
-        let stored = Stored { job, json, defaults: definition.defaults.clone(), version: definition.task.version };
+        let stored = Stored {
+            job,
+            json,
+            defaults: definition.defaults.clone(),
+            version: definition.task.version,
+        };
         match definition.rules {
             Rules::Current => Self::Definition(stored),
             Rules::Former | Rules::Outdated => Self::FormerDefinition(stored),
@@ -54,7 +59,9 @@ impl Record {
     fn path(&self) -> String {
         match self {
             Self::Framework(_) => format!("{PREFIX}/framework"),
-            Self::Definition(it) | Self::FormerDefinition(it) => format!("{PREFIX}/definitions/{}", it.job.safe_path()),
+            Self::Definition(it) | Self::FormerDefinition(it) => {
+                format!("{PREFIX}/definitions/{}", it.job.safe_path())
+            }
             Self::Ledger(job, _) => format!("{PREFIX}/ledgers/{}", job.safe_path()),
             Self::Run(job, run) => format!("{PREFIX}/runs/{}.{}", job.safe_path(), run.number),
         }
@@ -74,7 +81,8 @@ impl Snapshot {
         match postcard::from_bytes(value)? {
             Record::Framework(id) => self.framework = Some(id),
             Record::FormerDefinition(Stored { job, json, defaults, version }) => {
-                let definition = Definition::parse_former(serde_json::from_str(&json)?, defaults, version)?;
+                let definition =
+                    Definition::parse_former(serde_json::from_str(&json)?, defaults, version)?;
                 self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition))));
             }
             Record::Definition(Stored { job, json, defaults, version }) => {

@@ -48,7 +48,9 @@ pub fn command(job: &Job) -> String {
     let workload = job.definition.spec().workload();
     match &workload.command {
         Command::Shell(line) => clipped(&masked_text(line), 200),
-        Command::Arguments(words) | Command::Program(words) => clipped(&masked_text(&words.join(" ")), 200),
+        Command::Arguments(words) | Command::Program(words) => {
+            clipped(&masked_text(&words.join(" ")), 200)
+        }
         Command::ImageDefault => workload.image().map(|it| it.image.clone()).unwrap_or_default(),
     }
 }

@@ -54,7 +54,9 @@ impl Schedule {
             return Err(("times", "needs both `at` and `every`".to_owned()));
         }
         let rule = match (&json.cron, json.at.is_some() || json.every.is_some()) {
-            (Some(line), false) => Rule::Cron { line: Line::parse(line).map_err(|it| ("cron", it))?, zone },
+            (Some(line), false) => {
+                Rule::Cron { line: Line::parse(line).map_err(|it| ("cron", it))?, zone }
+            }
             (None, true) => series(json, &zone)?,
             (Some(_), true) => {
                 return Err((
@@ -117,7 +119,8 @@ impl Schedule {
             Rule::Series { first, .. } => first.time_zone(),
         };
         let all = std::iter::successors(self.next_after(time), |it| self.next_after(*it));
-        let all = all.take(UPCOMING).flat_map(|it| jiff::Timestamp::from_millisecond(it.as_millis()));
+        let all =
+            all.take(UPCOMING).flat_map(|it| jiff::Timestamp::from_millisecond(it.as_millis()));
         all.map(|it| iso(&it.to_zoned(zone.clone()))).collect()
     }
 
@@ -142,7 +145,8 @@ impl Schedule {
     /// The time after which the runs of a schedule count that is new at `now`.
     pub fn beginning(&self, now: Timestamp) -> Timestamp {
         let Rule::Series { first, .. } = &self.rule else { return now };
-        let first = self.late_start.map_or(first.timestamp().as_millisecond(), Timestamp::as_millis);
+        let first =
+            self.late_start.map_or(first.timestamp().as_millisecond(), Timestamp::as_millis);
         let grace = self.json.starting_deadline_seconds.unwrap_or(0).max(JUST_NOW_SECONDS);
         if (0..i64::from(grace) * 1_000).contains(&(now.as_millis() - first)) {
             Timestamp::from_millis(first - 1)
@@ -177,7 +181,9 @@ impl Schedule {
                 let nth =
                     |n| Some(first.checked_add(period.checked_mul(n).ok()?).ok()?.timestamp());
                 let count_until = |millis| {
-                    first_where(0, u32::MAX.into(), |n| nth(n).is_none_or(|it| it.as_millisecond() > millis))
+                    first_where(0, u32::MAX.into(), |n| {
+                        nth(n).is_none_or(|it| it.as_millisecond() > millis)
+                    })
                 };
                 let skipped = self.late_start.map_or(0, |it| count_until(it.as_millis()) - 1);
                 let n = count_until(time.as_millisecond());
@@ -360,19 +366,31 @@ mod tests {
     #[test]
     fn a_schedule_means_what_it_does_where_it_comes_from() {
         for (json, expected) in [
-            (json!({"at": "2026-03-01T02:00:00+08:00", "every": "P1M"}), "01-31T18:00 02-28T18:00 03-31T18:00"),
-            (json!({"at": "2027-02-01T02:00[Europe/Berlin]", "every": "P1M"}), "02-01T01:00 03-01T01:00 04-01T00:00"),
+            (
+                json!({"at": "2026-03-01T02:00:00+08:00", "every": "P1M"}),
+                "01-31T18:00 02-28T18:00 03-31T18:00",
+            ),
+            (
+                json!({"at": "2027-02-01T02:00[Europe/Berlin]", "every": "P1M"}),
+                "02-01T01:00 03-01T01:00 04-01T00:00",
+            ),
             (json!({"cron": "0 3 */1 * 3"}), "01-06T03:00 01-13T03:00 01-20T03:00"),
             (json!({"cron": "0 9 */2 * 2"}), "01-05T09:00 01-19T09:00 02-09T09:00"),
             (json!({"cron": "0 9 13 * 5"}), "01-01T09:00 01-08T09:00 01-13T09:00"),
-            (json!({"cron": "@midnight", "timezone": "GMT+05:30"}), "01-01T18:30 01-02T18:30 01-03T18:30"),
+            (
+                json!({"cron": "@midnight", "timezone": "GMT+05:30"}),
+                "01-01T18:30 01-02T18:30 01-03T18:30",
+            ),
             (json!({"cron": "0 0 * * FRI-MON"}), "01-02T00:00 01-03T00:00 01-04T00:00"),
             (json!({"cron": "0 21-2/2 * * *"}), "01-01T01:00 01-01T21:00 01-01T23:00"),
             (json!({"cron": "0 6 L-3 * *"}), "01-28T06:00 02-25T06:00 03-28T06:00"),
         ] {
             assert_eq!(due(json.clone(), "01-01T00:00"), expected, "{json}");
         }
-        for (line, cure) in [("@every 2h", "`every: 2h`"), ("CRON_TZ=Asia/Tokyo 0 3 * * *", "`timezone: Asia/Tokyo`")] {
+        for (line, cure) in [
+            ("@every 2h", "`every: 2h`"),
+            ("CRON_TZ=Asia/Tokyo 0 3 * * *", "`timezone: Asia/Tokyo`"),
+        ] {
             assert!(parse(json!({"cron": line})).unwrap_err().1.contains(cure), "{line}");
         }
     }

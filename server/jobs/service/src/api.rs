@@ -175,7 +175,8 @@ pub(crate) fn created(body: impl serde::Serialize) -> Response {
 /// Names what has no effect in headers, since Chronos' answer has no body.
 pub(crate) fn warned(mut response: Response, call: &Call) -> Response {
     for text in jobs_core::dialect::warnings(&call.body).iter().take(MAX_WARNINGS) {
-        let text: String = text.chars().take(MAX_WARNING_CHARS).flat_map(char::escape_default).collect();
+        let text: String =
+            text.chars().take(MAX_WARNING_CHARS).flat_map(char::escape_default).collect();
         if let Ok(value) = HeaderValue::try_from(format!("299 - \"{text}\"")) {
             response.headers_mut().append(header::WARNING, value);
         }

@@ -27,7 +27,9 @@ pub(crate) async fn serve(
     let outcome = if call.method.is_safe() {
         read(&api, &call, &path).await
     } else {
-        change(&api, &call, &path).await.map(|()| warned(StatusCode::NO_CONTENT.into_response(), &call))
+        change(&api, &call, &path)
+            .await
+            .map(|()| warned(StatusCode::NO_CONTENT.into_response(), &call))
     };
     // Compat: bad input and unknown jobs get 400, and clients show only the `message`.
     outcome.map_err(|error| match error.renamed(form::renamed) {

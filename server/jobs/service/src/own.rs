@@ -54,7 +54,9 @@ async fn collection(api: &Api, call: &Call) -> Result<Response> {
         "GET" => Ok(ok(List {
             jobs: api.backend.state().await?.jobs.values().map(|it| render::summary(it)).collect(),
         })),
-        "POST" => Ok(created(render::whole(&*api.create(dialect::read(&call.body, None, api.backend.wall())?).await?))),
+        "POST" => Ok(created(render::whole(
+            &*api.create(dialect::read(&call.body, None, api.backend.wall())?).await?,
+        ))),
         _ => Err(call.unknown()),
     }
 }

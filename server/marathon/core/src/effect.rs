@@ -269,7 +269,9 @@ pub enum Refusal {
     )]
     SecretInUse(String, AppId),
     /// HTTP 409.
-    #[error("job '{1}' uses the secret '{0}'; take it out of the job's `secrets`, or remove the job")]
+    #[error(
+        "job '{1}' uses the secret '{0}'; take it out of the job's `secrets`, or remove the job"
+    )]
     SecretOfJob(String, AppId),
     /// HTTP 422: the id is nested below another app.
     #[error("App has to be child of group with parent id")]

@@ -65,7 +65,9 @@ impl Snapshot {
             return Ok(());
         }
         match self.secret_users().get(&key.name).and_then(BTreeSet::first) {
-            Some(job) if self.jobs.jobs.contains_key(job) => Err(Refusal::SecretOfJob(key.name.clone(), job.clone())),
+            Some(job) if self.jobs.jobs.contains_key(job) => {
+                Err(Refusal::SecretOfJob(key.name.clone(), job.clone()))
+            }
             Some(app) => Err(Refusal::SecretInUse(key.name.clone(), app.clone())),
             None => Ok(()),
         }

@@ -143,7 +143,7 @@ impl Bench {
             let stream = StreamId::new(format!("stream-{framework}"));
             let framework_info = framework_info(framework);
             let subscribe = Box::new(call::Subscribe { framework_info, ..Default::default() });
-            took += self.apply(Command::Subscribe { stream, subscribe }).0;
+            took += self.apply(Command::Subscribe { stream, subscribe, pid: None }).0;
         }
         row("a framework subscribes again", took, self.size.frameworks);
         took = Duration::ZERO;

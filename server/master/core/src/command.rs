@@ -75,6 +75,8 @@ pub enum Command {
         stream: StreamId,
         /// The call's `subscribe` field.
         subscribe: Box<call::Subscribe>,
+        /// The scheduler's own address, if it has one that may be shown.
+        pid: Option<String>,
     },
     /// A framework made a call other than SUBSCRIBE. [`crate::validation::call`] has already checked it.
     Call {

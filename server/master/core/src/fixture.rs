@@ -248,7 +248,7 @@ impl TestMaster {
         let stream = StreamId::new(format!("stream-{}", self.streams));
         self.streams += 1;
         let subscribe = Box::new(call::Subscribe { framework_info, ..Default::default() });
-        self.apply(Command::Subscribe { stream, subscribe })
+        self.apply(Command::Subscribe { stream, subscribe, pid: None })
     }
 
     /// Returns the first offer of the agent's resources.

@@ -104,6 +104,8 @@ pub struct Framework {
     pub constraints: Arc<OfferConstraints>,
     /// Whether and how it is connected.
     pub connection: Connection,
+    /// The address of its scheduler, for `/state`.
+    pub pid: Option<String>,
     /// When it first subscribed.
     pub registered_at: Timestamp,
     /// When the framework last resubscribed.
@@ -133,6 +135,7 @@ impl Framework {
             id,
             capabilities: Capabilities::of(&info),
             constraints: Arc::default(),
+            pid: None,
             info: Arc::new(info),
             connection,
             registered_at,

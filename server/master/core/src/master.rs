@@ -76,7 +76,9 @@ impl Core for Master {
             Command::AgentFrame { link, frame } => self.agent_frame(link, *frame),
             Command::LinkClosed { link } => self.link_closed(link),
             Command::MessageDropped => self.counters.dropped_messages += 1,
-            Command::Subscribe { stream, subscribe } => self.subscribe(stream, *subscribe),
+            Command::Subscribe { stream, subscribe, pid } => {
+                self.subscribe(stream, *subscribe, pid)
+            }
             Command::Call { request, stream, call, rules } => {
                 self.call(request, stream.as_ref(), *call, &rules);
             }

@@ -201,7 +201,8 @@ pub async fn in_folder<T: Send + 'static>(
 ) -> Result<T, FileError> {
     blocking(api, path, |path, folder| {
         let handle = folder.open_for_metadata(path)?;
-        work(format!("/proc/self/fd/{}/.", handle.as_raw_fd()).as_ref()).map_err(|it| refused(path, &it))
+        work(format!("/proc/self/fd/{}/.", handle.as_raw_fd()).as_ref())
+            .map_err(|it| refused(path, &it))
     })
     .await
 }

@@ -155,7 +155,7 @@ impl World {
             stream: stream.clone(),
             is_answered: false,
         });
-        self.enqueue_for_master(node, Command::Subscribe { stream, subscribe });
+        self.enqueue_for_master(node, Command::Subscribe { stream, subscribe, pid: None });
     }
 
     /// Handles an event on the stream, or the end of the stream.

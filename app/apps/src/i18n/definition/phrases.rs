@@ -105,7 +105,11 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
         return problem(lang, Problem::Missing);
     }
     if error.starts_with("AppDefinition must either contain") {
-        return translate(lang, "Enter a command or a container image.", "请填写命令或容器镜像。");
+        return translate(
+            lang,
+            "Enter a command or a container image. In JSON, cmd and args exclude each other.",
+            "请填写命令或容器镜像。JSON 中的 cmd 与 args 不能并存。",
+        );
     }
     if error == "Persistent volumes can not be changed!" {
         return translate(

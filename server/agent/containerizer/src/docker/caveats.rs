@@ -27,7 +27,10 @@ impl Docker {
     /// `None` if the engine is supported, or does not answer.
     pub async fn caveat(&self) -> Option<Caveat> {
         let read = async |path: &str| {
-            let (_, body) = self.send_versioned("describe itself", Method::GET, path, Bytes::new()).await.ok()?;
+            let (_, body) = self
+                .send_versioned("describe itself", Method::GET, path, Bytes::new())
+                .await
+                .ok()?;
             serde_json::from_slice::<Value>(&body).ok()
         };
         of(&read("/version").await?, &read("/info").await?)
@@ -35,13 +38,24 @@ impl Docker {
 }
 
 fn of(version: &Value, info: &Value) -> Option<Caveat> {
-    let has = |option: &str| info["SecurityOptions"].as_array().is_some_and(|all| all.iter().any(|it| it == option));
+    let has = |option: &str| {
+        info["SecurityOptions"].as_array().is_some_and(|all| all.iter().any(|it| it == option))
+    };
     let (problem, cure) = if version["Components"][0]["Name"] == "Podman Engine" {
-        ("Podman is not supported: exec, compose files and the filling of volumes fail with it", "run `apt install docker.io`")
+        (
+            "Podman is not supported: exec, compose files and the filling of volumes fail with it",
+            "run `apt install docker.io`",
+        )
     } else if has("name=rootless") {
-        ("a rootless Docker Engine is not supported: the cluster's network and the owners of files in volumes need root", "name the system's engine with --docker_socket")
+        (
+            "a rootless Docker Engine is not supported: the cluster's network and the owners of files in volumes need root",
+            "name the system's engine with --docker_socket",
+        )
     } else if has("name=selinux") {
-        ("a Docker Engine with SELinux is not supported: containers may not open their sandboxes and volumes", "start dockerd without --selinux-enabled")
+        (
+            "a Docker Engine with SELinux is not supported: containers may not open their sandboxes and volumes",
+            "start dockerd without --selinux-enabled",
+        )
     } else {
         return None;
     };
@@ -56,9 +70,15 @@ mod tests {
 
     #[test]
     fn podman_a_rootless_engine_and_selinux_are_named() {
-        let said = |name, option| of(&json!({"Components": [{"Name": name}]}), &json!({"SecurityOptions": [option]}));
+        let said = |name, option| {
+            of(&json!({"Components": [{"Name": name}]}), &json!({"SecurityOptions": [option]}))
+        };
         assert_eq!(said("Engine", "name=apparmor"), None);
-        for (name, option, word) in [("Podman Engine", "", "Podman"), ("Engine", "name=rootless", "rootless"), ("Engine", "name=selinux", "SELinux")] {
+        for (name, option, word) in [
+            ("Podman Engine", "", "Podman"),
+            ("Engine", "name=rootless", "rootless"),
+            ("Engine", "name=selinux", "SELinux"),
+        ] {
             assert!(said(name, option).unwrap().problem.contains(word));
         }
     }

@@ -21,10 +21,16 @@ impl Docker {
         self.provide_own_image(IMAGE).await?;
         let operation = format!("empty `{}`", folder.display());
         let post = async |path: String, body: String| {
-            let (status, answer) = self.send_versioned(&operation, Method::POST, &path, body.into()).await?;
-            if status.is_success() { Ok(answer) } else { Err(self.refused(&operation, status, &answer)) }
+            let (status, answer) =
+                self.send_versioned(&operation, Method::POST, &path, body.into()).await?;
+            if status.is_success() {
+                Ok(answer)
+            } else {
+                Err(self.refused(&operation, status, &answer))
+            }
         };
-        let mounts = json!([{"Type": "bind", "Source": folder.to_string_lossy(), "Target": "/folder"}]);
+        let mounts =
+            json!([{"Type": "bind", "Source": folder.to_string_lossy(), "Target": "/folder"}]);
         let body = json!({
             "Image": IMAGE, "Cmd": [HOLDER_PROGRAM, "empty", "/folder"],
             "HostConfig": {"Mounts": mounts, "NetworkMode": "none"},

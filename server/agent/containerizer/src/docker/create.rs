@@ -46,9 +46,14 @@ pub(super) async fn body(
     let mut container = container(spec, &file_options, facts, cgroup_parent);
     if version >= FEW_OPEN_FILES
         && spec.options.ulimits.iter().all(|it| it.name != "nofile")
-        && let Some((host, most)) = container.host_config.as_mut().zip(facts.open_files.map(i64::from))
+        && let Some((host, most)) =
+            container.host_config.as_mut().zip(facts.open_files.map(i64::from))
     {
-        let limit = bollard::models::ResourcesUlimits { name: Some("nofile".to_owned()), soft: Some(most), hard: Some(most) };
+        let limit = bollard::models::ResourcesUlimits {
+            name: Some("nofile".to_owned()),
+            soft: Some(most),
+            hard: Some(most),
+        };
         host.ulimits.get_or_insert_default().push(limit);
     }
     if let Some(message) = length::problem(&container) {
@@ -201,7 +206,12 @@ mod tests {
     use super::*;
 
     fn body(spec: &ContainerSpec) -> ContainerCreateBody {
-        let facts = Facts { log_limit: None, open_files: None, cgroup_driver: None, log_driver: String::new() };
+        let facts = Facts {
+            log_limit: None,
+            open_files: None,
+            cgroup_driver: None,
+            log_driver: String::new(),
+        };
         container(spec, &FileOptions::default(), &facts, None)
     }
 

@@ -22,6 +22,7 @@ pub(super) struct OutputState {
     pub(super) has_ended: bool,
     pub(super) has_terminal: bool,
     pub(super) log: log::LogCoverage,
+    pub(super) is_log_unlimited: bool,
 }
 
 /// Details of a created container that are needed to start it.
@@ -190,6 +191,7 @@ impl Docker {
         Ok(OutputState {
             has_ended: state.has_ended(),
             has_terminal: config.tty,
+            is_log_unlimited: options.as_ref().is_some_and(log::is_unlimited),
             log: log::kept(&driver, &options.unwrap_or_default()),
         })
     }

@@ -71,12 +71,11 @@ pub(super) fn config(
 pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> LogCoverage {
     let has_option =
         |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);
-    let has_files = options.get("max-file").is_some_and(|it| it.parse().is_ok_and(|it: u32| it > 1));
+    let has_files =
+        options.get("max-file").is_some_and(|it| it.parse().is_ok_and(|it: u32| it > 1));
     let reaches_back = is_unlimited(options) || (has_option("max-size", DEFAULT_SIZE) && has_files);
     match driver {
-        _ if !reaches_back || has_option("mode", "non-blocking") => {
-            LogCoverage::Part
-        }
+        _ if !reaches_back || has_option("mode", "non-blocking") => LogCoverage::Part,
         BINARY_DRIVER => LogCoverage::Bytes,
         TEXT_DRIVER => LogCoverage::Text,
         _ => LogCoverage::Part,
@@ -92,7 +91,8 @@ pub(super) fn is_unlimited(options: &BTreeMap<String, String>) -> bool {
 pub(super) fn as_text(output: &[u8]) -> Vec<u8> {
     let lines = output.split_inclusive(|it| *it == b'\n');
     let chunks = lines.flat_map(|it| it.chunks(MAX_ENTRY_BYTES)).flat_map(<[u8]>::utf8_chunks);
-    let text: String = chunks.map(|it| it.valid().to_owned() + &"\u{fffd}".repeat(it.invalid().len())).collect();
+    let text: String =
+        chunks.map(|it| it.valid().to_owned() + &"\u{fffd}".repeat(it.invalid().len())).collect();
     text.into_bytes()
 }
 

@@ -44,8 +44,13 @@ enum Read {
 /// Leaves the file `stdout.incomplete` in a sandbox, for readers that need every byte.
 pub async fn mark_incomplete(sandbox: &Path) {
     let path = sandbox.join("stdout.incomplete");
-    if let Ok(Err(error)) = tokio::task::spawn_blocking(move || executor::sandbox::append(&path)).await {
-        tracing::warn!("cannot note that the output in `{}` may be incomplete: {error}", sandbox.display());
+    if let Ok(Err(error)) =
+        tokio::task::spawn_blocking(move || executor::sandbox::append(&path)).await
+    {
+        tracing::warn!(
+            "cannot note that the output in `{}` may be incomplete: {error}",
+            sandbox.display()
+        );
     }
 }
 
@@ -114,11 +119,12 @@ impl Docker {
                 Read::Complete if follows => return Ok(false),
                 Read::Complete => {}
                 Read::Truncated(why) => {
-mark_incomplete(sandbox).await;
+                    mark_incomplete(sandbox).await;
                     tracing::warn!(
                     container.name = %name,
                     "part of the output of `{name}` is missing from its sandbox, since the Docker engine cannot read the rest of its log: {why}"
-                    );}
+                    );
+                }
             }
         }
         if output_state.has_ended {
@@ -191,7 +197,9 @@ impl<'a> Copies<'a> {
         Ok(Self {
             stdout: Copy::open(name, sandbox, "stdout", stdout).await?,
             stderr: Copy::open(name, sandbox, "stderr", stderr).await?,
- sandbox: sandbox.to_owned(), logged: None,        })
+            sandbox: sandbox.to_owned(),
+            logged: None,
+        })
     }
 
     /// Skips the part of the log that the sandbox's `stdout` and `stderr` files already contain. Returns whether the
@@ -221,7 +229,8 @@ impl<'a> Copies<'a> {
         let pending = &self.stdout.pending;
         self.logged = self.logged.map(|it| it + pending.len() as u64);
         let may_have_gap = !pending.is_empty() && self.logged >= Some(log::SURELY_WHOLE_BYTES);
-        self.stdout.search.is_none() && (may_have_gap || memchr::memmem::find(pending, "\u{fffd}".as_bytes()).is_some())
+        self.stdout.search.is_none()
+            && (may_have_gap || memchr::memmem::find(pending, "\u{fffd}".as_bytes()).is_some())
     }
 
     async fn write(&mut self) -> Result<(), Error> {
@@ -256,7 +265,9 @@ impl<'a> Copies<'a> {
                 }
             }
             if self.stdout.has_moved || self.stderr.has_moved {
-                return Ok(Read::Truncated("the log drops files faster than it can be read".to_owned()));
+                return Ok(Read::Truncated(
+                    "the log drops files faster than it can be read".to_owned(),
+                ));
             }
             if !is_marked && self.is_doubtful() {
                 mark_incomplete(&self.sandbox).await;
@@ -310,16 +321,26 @@ impl<'a> Copy<'a> {
             file,
             skip: 0,
             lacks_newline: false,
-            pending: Vec::new(), search: None, is_text: true, head: Vec::new(), has_moved: false,
+            pending: Vec::new(),
+            search: None,
+            is_text: true,
+            head: Vec::new(),
+            has_moved: false,
         })
     }
 
-    async fn begin_search(&mut self, sandbox: &Path, stream: &'static str, log: LogCoverage) -> Result<(), Error> {
+    async fn begin_search(
+        &mut self,
+        sandbox: &Path,
+        stream: &'static str,
+        log: LogCoverage,
+    ) -> Result<(), Error> {
         let sandbox = sandbox.to_owned();
         let read = tokio::task::spawn_blocking(move || tail(&sandbox, stream)).await;
         let tail = read.unwrap_or_else(|it| Err(it.into())).map_err(|it| self.failed(it))?;
         let logged = if log == LogCoverage::Text { log::as_text(&tail) } else { tail.clone() };
-        (self.is_text, self.search) = (logged == tail, Some(Overlap::new(&logged, self.file.position())));
+        (self.is_text, self.search) =
+            (logged == tail, Some(Overlap::new(&logged, self.file.position())));
         Ok(())
     }
 

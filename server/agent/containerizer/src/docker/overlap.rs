@@ -32,7 +32,8 @@ pub(super) struct Overlap {
 impl Overlap {
     /// `tail` is the end of the file, as the log would have it.
     pub(super) fn new(tail: &[u8], counted: u64) -> Self {
-        let logged = memchr::memrchr(b'\n', tail).map_or(tail.len().saturating_sub(MAX_ENTRY_BYTES), |it| it + 1);
+        let logged = memchr::memrchr(b'\n', tail)
+            .map_or(tail.len().saturating_sub(MAX_ENTRY_BYTES), |it| it + 1);
         let anchor = tail[logged.saturating_sub(ANCHOR_BYTES)..logged].to_vec();
         Self { anchor, rest: (tail.len() - logged) as u64, counted, ..Self::default() }
     }
@@ -48,8 +49,10 @@ impl Overlap {
         self.window.drain(..self.window.len().saturating_sub(self.anchor.len()));
         self.window.extend_from_slice(log);
         self.seen += log.len() as u64;
-        let (base, expected) = (self.seen - self.window.len() as u64, self.counted.saturating_sub(self.rest));
-        let until_expected = expected.checked_sub(base).and_then(|it| self.window.get(..usize::try_from(it).ok()?));
+        let (base, expected) =
+            (self.seen - self.window.len() as u64, self.counted.saturating_sub(self.rest));
+        let until_expected =
+            expected.checked_sub(base).and_then(|it| self.window.get(..usize::try_from(it).ok()?));
         // Where the output repeats itself, the count decides, and else the last match: that adds nothing twice.
         if until_expected.is_some_and(|it| it.ends_with(&self.anchor)) {
             self.found = Some(expected);
@@ -85,7 +88,11 @@ mod tests {
             for piece in [1, 3, 99] {
                 let mut overlap = Overlap::new(tail.as_bytes(), counted);
                 log.as_bytes().chunks(piece).for_each(|it| overlap.feed(it));
-                assert_eq!(&log[usize::try_from(overlap.copied()).unwrap()..], lacking, "{tail:?} by {piece}");
+                assert_eq!(
+                    &log[usize::try_from(overlap.copied()).unwrap()..],
+                    lacking,
+                    "{tail:?} by {piece}"
+                );
             }
         }
     }

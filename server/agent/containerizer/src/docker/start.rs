@@ -121,10 +121,12 @@ impl Docker {
             let info = self.call(operation, limit, async |client| client.info().await).await?;
             // Inside a container or a sandbox, not even root may exceed the limit of the first process.
             let limits = tokio::fs::read_to_string("/proc/1/limits").await.unwrap_or_default();
-            let hard_limit = limits.lines().find_map(|it| it.strip_prefix("Max open files")?.split_whitespace().nth(1)?.parse().ok());
+            let hard_limit = limits.lines().find_map(|it| {
+                it.strip_prefix("Max open files")?.split_whitespace().nth(1)?.parse().ok()
+            });
             Ok(Facts {
                 log_limit: self.config.log_limit,
-open_files: self.config.open_files.map(|it| it.min(hard_limit.unwrap_or(it))),
+                open_files: self.config.open_files.map(|it| it.min(hard_limit.unwrap_or(it))),
                 cgroup_driver: info.cgroup_driver,
                 log_driver: info.logging_driver.unwrap_or_default(),
             })
@@ -204,8 +206,12 @@ mod tests {
         let socket = "/nonexistent/docker.sock".into();
         let docker = Docker::new(DockerConfig { socket, ..DockerConfig::default() });
         let cache_driver = |log_driver: &str| {
-            let facts =
-                Facts { log_limit: None, open_files: None, cgroup_driver: None, log_driver: log_driver.to_owned() };
+            let facts = Facts {
+                log_limit: None,
+                open_files: None,
+                cgroup_driver: None,
+                log_driver: log_driver.to_owned(),
+            };
             docker.known_facts().set(facts).unwrap();
         };
         cache_driver("json-file");

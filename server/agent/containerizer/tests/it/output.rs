@@ -218,7 +218,8 @@ async fn catching_up_works_although_the_engines_log_has_dropped_its_beginning() 
     fixture.docker.start(&spec.name).await.unwrap();
     fixture.docker.copy_output(&spec.name, fixture.sandbox.path()).await.unwrap();
     let (whole, path) = (fixture.file("stdout"), |name| fixture.sandbox.path().join(name));
-    let logged = std::process::Command::new("docker").args(["logs", &spec.name]).output().unwrap().stdout;
+    let logged =
+        std::process::Command::new("docker").args(["logs", &spec.name]).output().unwrap().stdout;
     assert!((15_000_000..32_000_000).contains(&logged.len()) && whole.len() > 45_000_000);
 
     // As if the agent had been away for the last megabyte.

@@ -17,7 +17,9 @@ static CHANGING: Mutex<()> = Mutex::new(());
 pub(super) fn note(path: &str, volumes: &[VolumeMount]) -> io::Result<()> {
     let Some(point) = in_volume(path, volumes) else { return Ok(()) };
     let (_alone, link) = (CHANGING.lock(), Path::new(path).with_extension("mount"));
-    let is_ours = || point.symlink_metadata().is_err() || link.parent().is_some_and(|it| is_shared(it, &point));
+    let is_ours = || {
+        point.symlink_metadata().is_err() || link.parent().is_some_and(|it| is_shared(it, &point))
+    };
     if !link.is_symlink() && is_ours() { std::os::unix::fs::symlink(&point, &link) } else { Ok(()) }
 }
 
@@ -37,7 +39,9 @@ fn in_volume(path: &str, volumes: &[VolumeMount]) -> Option<PathBuf> {
     let around = volumes.iter().filter(|it| it.source != path && target.starts_with(&it.target));
     let volume = around.max_by_key(|it| it.target.len())?;
     // Other agents and other programs may mount a file at the same place in a folder of the host.
-    let folder = fs::canonicalize(&volume.source).ok().filter(|it| it.ancestors().any(|it| it.ends_with("volumes/data")))?;
+    let folder = fs::canonicalize(&volume.source)
+        .ok()
+        .filter(|it| it.ancestors().any(|it| it.ends_with("volumes/data")))?;
     Some(folder.join(target.strip_prefix(&volume.target).ok()?))
 }
 
@@ -46,14 +50,22 @@ fn noted(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 fn is_shared(own: &Path, point: &Path) -> bool {
-    let all = own.parent().into_iter().flat_map(fs::read_dir).flatten().flatten().map(|it| it.path());
+    let all =
+        own.parent().into_iter().flat_map(fs::read_dir).flatten().flatten().map(|it| it.path());
     all.filter(|it| it != own).any(|other| noted(&other).any(|it| it == point))
 }
 
 /// The task may have put links on the way.
 fn remove_if_empty(point: &Path) -> io::Result<()> {
-    let (folder, name) = point.parent().zip(point.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
-    let folder = openat2(CWD, folder, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::NO_SYMLINKS)?;
+    let (folder, name) =
+        point.parent().zip(point.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
+    let folder = openat2(
+        CWD,
+        folder,
+        OFlags::PATH | OFlags::CLOEXEC,
+        Mode::empty(),
+        ResolveFlags::NO_SYMLINKS,
+    )?;
     let file = statat(&folder, name, AtFlags::SYMLINK_NOFOLLOW)?;
     if file.st_size == 0 && FileType::from_raw_mode(file.st_mode) == FileType::RegularFile {
         unlinkat(&folder, name, AtFlags::empty())?;
@@ -73,8 +85,15 @@ mod tests {
         fs::write(volume.join("own"), "").unwrap();
         for (container, name) in [("files/a", "made"), ("files/b", "made"), ("files/b", "own")] {
             fs::create_dir_all(path(container)).unwrap();
-            let mounts = [(path(container).join(name), format!("/v/{name}")), (volume.clone(), "/v".to_owned())]
-                .map(|(source, target)| VolumeMount { source: source.display().to_string(), target, is_writable: true });
+            let mounts = [
+                (path(container).join(name), format!("/v/{name}")),
+                (volume.clone(), "/v".to_owned()),
+            ]
+            .map(|(source, target)| VolumeMount {
+                source: source.display().to_string(),
+                target,
+                is_writable: true,
+            });
             note(&mounts[0].source, &mounts).unwrap();
             fs::write(volume.join(name), "").unwrap();
         }

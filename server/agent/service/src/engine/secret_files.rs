@@ -45,10 +45,16 @@ impl SecretFolder {
 
 /// Writes the secret files of a launch, just before its container is created. They are deleted with the container, so
 /// files written in an earlier step could be left behind.
-pub(super) async fn write(files: &[SecretFile], volumes: &[VolumeMount]) -> Result<(), LaunchFailure> {
+pub(super) async fn write(
+    files: &[SecretFile],
+    volumes: &[VolumeMount],
+) -> Result<(), LaunchFailure> {
     for file in files {
         let (copy, volumes) = (file.clone(), volumes.to_vec());
-        let written = tokio::task::spawn_blocking(move || write_one(&copy).and_then(|()| mount_points::note(&copy.path, &volumes))).await;
+        let written = tokio::task::spawn_blocking(move || {
+            write_one(&copy).and_then(|()| mount_points::note(&copy.path, &volumes))
+        })
+        .await;
         written.unwrap_or_else(|join_error| Err(join_error.into())).map_err(|error| {
             LaunchFailure::Failed(format!(
                 "could not write the secret file `{}`: {error}",

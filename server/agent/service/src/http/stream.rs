@@ -16,10 +16,18 @@ use super::Api;
 
 const MAX_BYTES: u64 = 4 << 20;
 
-pub(super) async fn read(api: &Api, query: &Query, headers: &HeaderMap) -> Result<Response, FileError> {
-    let named = files::path_in(query).rsplit_once('/').and_then(|(folder, name)| Some((folder, name.parse().ok()?)));
+pub(super) async fn read(
+    api: &Api,
+    query: &Query,
+    headers: &HeaderMap,
+) -> Result<Response, FileError> {
+    let named = files::path_in(query)
+        .rsplit_once('/')
+        .and_then(|(folder, name)| Some((folder, name.parse().ok()?)));
     let ((folder, stream), from) = named.zip(files::range_start(headers)).ok_or_else(|| {
-        FileError::Invalid("stream=true needs the path of stdout or stderr, and `Range: bytes=N-`".to_owned())
+        FileError::Invalid(
+            "stream=true needs the path of stdout or stderr, and `Range: bytes=N-`".to_owned(),
+        )
     })?;
     files::in_folder(api, folder, move |sandbox| piece(sandbox, stream, from)).await
 }
@@ -30,14 +38,20 @@ fn piece(sandbox: &Path, stream: Stream, from: u64) -> io::Result<Response> {
     loop {
         let first = from.max(kept.intact_from());
         if first >= size {
-            return Ok((StatusCode::RANGE_NOT_SATISFIABLE, [(CONTENT_RANGE, format!("bytes */{size}"))]).into_response());
+            return Ok((
+                StatusCode::RANGE_NOT_SATISFIABLE,
+                [(CONTENT_RANGE, format!("bytes */{size}"))],
+            )
+                .into_response());
         }
         let end = size.min(first + MAX_BYTES);
         let mut bytes = vec![0; usize::try_from(end - first).map_err(io::Error::other)?];
         kept.read_exact_at(&mut bytes, first)?;
         if kept.intact_from() <= first {
             let range = format!("bytes {first}-{}/{size}", end - 1);
-            return Ok((StatusCode::PARTIAL_CONTENT, [(CONTENT_RANGE, range)], bytes).into_response());
+            return Ok(
+                (StatusCode::PARTIAL_CONTENT, [(CONTENT_RANGE, range)], bytes).into_response()
+            );
         }
     }
 }

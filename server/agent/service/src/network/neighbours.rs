@@ -29,18 +29,27 @@ impl Neighbours {
         let (neighbours, silent) = (plan.neighbours(COUNT), self.silent.clone());
         self.probes.spawn(async move {
             // A refusal has come through the tunnel too.
-            let probes = neighbours.iter().map(|(subnet, _)| timeout(TIMEOUT, TcpStream::connect((subnet.gateway(), NAME_SERVER_PORT))));
+            let probes = neighbours.iter().map(|(subnet, _)| {
+                timeout(TIMEOUT, TcpStream::connect((subnet.gateway(), NAME_SERVER_PORT)))
+            });
             let answers = join_all(Vec::from_iter(probes)).await;
             let failed = neighbours.iter().zip(answers).filter(|(_, answer)| answer.is_err());
             silent.send_modify(|before| {
-                *before = failed.map(|((_, at), _)| (*at, before.get(at).copied().unwrap_or_else(Instant::now))).collect();
+                *before = failed
+                    .map(|((_, at), _)| (*at, before.get(at).copied().unwrap_or_else(Instant::now)))
+                    .collect();
             });
         });
     }
 
     pub(super) fn problem(&self) -> Option<String> {
         let silent = self.silent.borrow();
-        let all = Vec::from_iter(silent.iter().filter(|(_, since)| since.elapsed() > PATIENCE).map(|(at, _)| at.to_string()));
+        let all = Vec::from_iter(
+            silent
+                .iter()
+                .filter(|(_, since)| since.elapsed() > PATIENCE)
+                .map(|(at, _)| at.to_string()),
+        );
         (!all.is_empty()).then(|| format!(
             "nothing gets through the tunnel to {}; open UDP port {TUNNEL_PORT} in both directions, and accept what comes from `ekv*`",
             all.join(", ")

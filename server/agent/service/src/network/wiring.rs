@@ -44,7 +44,8 @@ impl Wiring {
             docker,
             name_server: NameServer::new(snapshot.clone()),
             snapshot,
-neighbours: Neighbours::default(), present: None,
+            neighbours: Neighbours::default(),
+            present: None,
             flaw: None,
         }
     }
@@ -61,7 +62,11 @@ neighbours: Neighbours::default(), present: None,
                 .map(|()| self.name_server.stop())
         };
         match outcome {
-            Ok(()) => self.neighbours.problem().or(self.flaw.clone()).map_or(Condition::Working, Condition::Impaired),
+            Ok(()) => self
+                .neighbours
+                .problem()
+                .or(self.flaw.clone())
+                .map_or(Condition::Working, Condition::Impaired),
             Err(error) => Condition::Broken(format!("{error:#}")),
         }
     }
@@ -242,10 +247,13 @@ async fn admit_routed_packets(site: &Site, plan: Option<&Plan>) -> Result<()> {
     let Ok(listing) = IPTABLES.run("-w -t raw -S PREROUTING").await else { return Ok(()) };
     for device in site.tunnel.iter().chain([&site.bridge]) {
         let ending = format!("-i {device} -j ACCEPT");
-        let wanted = plan.map(|it| format!("PREROUTING -d {} {ending}", it.map.ranges().containers));
-        let present = listing.lines().find(|it| it.ends_with(&ending)).and_then(|it| it.strip_prefix("-A "));
+        let wanted =
+            plan.map(|it| format!("PREROUTING -d {} {ending}", it.map.ranges().containers));
+        let present =
+            listing.lines().find(|it| it.ends_with(&ending)).and_then(|it| it.strip_prefix("-A "));
         if present != wanted.as_deref() {
-            let changes = [present.map(|it| format!("-D {it}")), wanted.map(|it| format!("-I {it}"))];
+            let changes =
+                [present.map(|it| format!("-D {it}")), wanted.map(|it| format!("-I {it}"))];
             for change in changes.into_iter().flatten() {
                 IPTABLES.run(&format!("-w -t raw {change}")).await?;
             }

@@ -70,7 +70,9 @@ mod tests {
 
     #[test]
     fn the_last_tenth_and_the_room_of_volumes_stay_free() {
-        let shortfall = |free: u64, reserved: u64| Disk { size: 100 << 30, free: free << 30, reserved: reserved << 30 }.shortfall() >> 30;
+        let shortfall = |free: u64, reserved: u64| {
+            Disk { size: 100 << 30, free: free << 30, reserved: reserved << 30 }.shortfall() >> 30
+        };
         assert_eq!([shortfall(11, 0), shortfall(10, 0), shortfall(30, 40)], [0, 1, 11]);
     }
 }

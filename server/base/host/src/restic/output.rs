@@ -45,6 +45,10 @@ pub async fn complaint(errors: impl AsyncRead + Unpin) -> Result<String> {
     let mut failing = BTreeMap::new();
     while let Some(line) = lines.next_segment().await? {
         let line = String::from_utf8_lossy(&line);
+        // From 0.18 on, `--json` turns errors into objects.
+        let object: serde_json::Value = line.parse().unwrap_or_default();
+        let message = object["message"].as_str().or(object["error"]["message"].as_str());
+        let line = message.and_then(|it| it.lines().next()).unwrap_or(&line);
         if let Some((request, rest)) = line.split_once(" returned error, retrying after ") {
             if failing.entry(request.to_owned()).or_insert_with(Instant::now).elapsed() >= RETRYING
             {
@@ -90,5 +94,12 @@ mod tests {
             after([RETRY, "Stat(<config/>) operation successful after 1 retries\n", RETRY]).await,
             Ok(())
         );
+    }
+
+    #[tokio::test]
+    async fn an_error_in_json_is_told_by_its_message() {
+        let line =
+            br#"{"message_type":"exit_error","code":12,"message":"Fatal: wrong password\nmore"}"#;
+        assert_eq!(complaint(&line[..]).await.unwrap(), "wrong password");
     }
 }

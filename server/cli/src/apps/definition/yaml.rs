@@ -55,8 +55,10 @@ fn damage(text: &str) -> Option<String> {
         if line.starts_with("```") {
             Some(format!("line {number}: remove the Markdown code fence: the lines with ```"))
         } else {
-            let is_odd = line.contains(":\u{a0}") || line.trim_start_matches([' ', '-']).starts_with('\u{a0}');
-            is_odd.then(|| format!("line {number} has a no-break space; replace it with a plain one"))
+            let is_odd = line.contains(":\u{a0}")
+                || line.trim_start_matches([' ', '-']).starts_with('\u{a0}');
+            is_odd
+                .then(|| format!("line {number} has a no-break space; replace it with a plain one"))
         }
     })
 }
@@ -66,7 +68,8 @@ fn parse(text: &str) -> Result<Vec<Node>> {
     // What has begun and not ended, each with its line, its anchor and its earlier siblings.
     let (mut open, mut siblings) = (Vec::new(), Vec::new());
     for event in Parser::new_from_str(text) {
-        let (event, span) = event.map_err(|it| syntax_error(text, it.marker().line(), it.marker().col(), &it.info()))?;
+        let (event, span) = event
+            .map_err(|it| syntax_error(text, it.marker().line(), it.marker().col(), &it.info()))?;
         let (mut line, mut anchor) = (span.start.line(), event.anchor_id());
         let kind = event.tag().map(|tag| {
             tag.suffix_in_namespace("tag:yaml.org,2002:").with_context(|| {
@@ -75,11 +78,14 @@ fn parse(text: &str) -> Result<Vec<Node>> {
         });
         let content = match (&event, kind.transpose()?.as_deref()) {
             (Event::Scalar { value, style, .. }, kind) => {
-                scalar(value, matches!(style, ScalarStyle::Plain { .. }), kind).with_context(|| format!("line {line}"))?
+                scalar(value, matches!(style, ScalarStyle::Plain { .. }), kind)
+                    .with_context(|| format!("line {line}"))?
             }
-            (Event::Alias { anchor_id, .. }, _) => {
-                anchors.get(anchor_id).with_context(|| format!("line {line}: an alias is inside its own anchor"))?.content.clone()
-            }
+            (Event::Alias { anchor_id, .. }, _) => anchors
+                .get(anchor_id)
+                .with_context(|| format!("line {line}: an alias is inside its own anchor"))?
+                .content
+                .clone(),
             (Event::SequenceStart { .. } | Event::MappingStart { .. }, _) => {
                 open.push((line, anchor, std::mem::take(&mut siblings)));
                 continue;
@@ -87,15 +93,27 @@ fn parse(text: &str) -> Result<Vec<Node>> {
             (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) => {
                 let items = siblings;
                 (line, anchor, siblings) = open.pop().unwrap_or_default();
-                if matches!(event, Event::MappingEnd { .. }) { Content::Map(items) } else { Content::List(items) }
+                if matches!(event, Event::MappingEnd { .. }) {
+                    Content::Map(items)
+                } else {
+                    Content::List(items)
+                }
             }
             _ => continue,
         };
         let node = Node { line, content };
-        let (bytes, depth) = if event.is_alias() || anchor.is_some() { node.extent() } else { (0, 0) };
+        let (bytes, depth) =
+            if event.is_alias() || anchor.is_some() { node.extent() } else { (0, 0) };
         copied += bytes;
-        ensure!(open.len() + depth <= MAX_DEPTH, "line {line} is nested more than {MAX_DEPTH} deep");
-        ensure!(copied <= MAX_COPIED_BYTES, "line {line}: the aliases repeat more than {} MiB", MAX_COPIED_BYTES >> 20);
+        ensure!(
+            open.len() + depth <= MAX_DEPTH,
+            "line {line} is nested more than {MAX_DEPTH} deep"
+        );
+        ensure!(
+            copied <= MAX_COPIED_BYTES,
+            "line {line}: the aliases repeat more than {} MiB",
+            MAX_COPIED_BYTES >> 20
+        );
         anchors.extend(anchor.map(|it| (it, node.clone())));
         siblings.push(node);
     }
@@ -105,7 +123,9 @@ fn parse(text: &str) -> Result<Vec<Node>> {
 fn syntax_error(text: &str, line: usize, column: usize, words: &str) -> anyhow::Error {
     match text.lines().nth(line.saturating_sub(1)).and_then(|it| it.chars().nth(column)) {
         Some(first @ ('*' | '@' | '%' | '`')) => {
-            anyhow!("line {line}: a value begins with {first}, which YAML does not take for text; put it in quotes")
+            anyhow!(
+                "line {line}: a value begins with {first}, which YAML does not take for text; put it in quotes"
+            )
         }
         _ => anyhow!("{words} at line {line}, column {}", column + 1),
     }
@@ -130,9 +150,10 @@ impl Node {
         match &self.content {
             Content::Null => (own, 0),
             Content::Plain(text) | Content::Quoted(text) => (own + text.len(), 0),
-            Content::List(all) | Content::Map(all) => {
-                all.iter().map(Self::extent).fold((own, 0), |sum, it| (sum.0 + it.0, sum.1.max(it.1 + 1)))
-            }
+            Content::List(all) | Content::Map(all) => all
+                .iter()
+                .map(Self::extent)
+                .fold((own, 0), |sum, it| (sum.0 + it.0, sum.1.max(it.1 + 1))),
         }
     }
 
@@ -141,24 +162,37 @@ impl Node {
             Content::Null => Value::Null,
             Content::Plain(text) if !is_text => typed(&text).unwrap_or(Value::String(text)),
             Content::Plain(text) | Content::Quoted(text) => Value::String(text),
-            Content::List(all) => all.into_iter().map(|it| it.into_json(member, is_text)).collect::<Result<_>>()?,
+            Content::List(all) => {
+                all.into_iter().map(|it| it.into_json(member, is_text)).collect::<Result<_>>()?
+            }
             Content::Map(all) => object(member, all)?.into(),
         })
     }
 }
 
 fn object(member: &str, keys_and_values: Vec<Node>) -> Result<Map<String, Value>> {
-    let (mut members, mut inherited, mut all) = (Map::new(), Vec::new(), keys_and_values.into_iter());
+    let (mut members, mut inherited, mut all) =
+        (Map::new(), Vec::new(), keys_and_values.into_iter());
     let (is_dictionary, mut before) = (DICTIONARIES.contains(&member), (String::new(), 0));
     while let Some((Node { line, content }, value)) = all.next().zip(all.next()) {
         let (Content::Plain(name) | Content::Quoted(name)) = content else {
             bail!("line {line}: a key must be text; put a value with {{{{…}}}} in quotes");
         };
-        ensure!(!name.starts_with('\u{a0}') && !name.contains(":\u{a0}"), "line {line} has a no-break space");
+        ensure!(
+            !name.starts_with('\u{a0}') && !name.contains(":\u{a0}"),
+            "line {line} has a no-break space"
+        );
         if matches!(value.content, Content::Null) {
             let is_rest = before.1 == line && (before.0 == "cron" || name.contains(' '));
-            ensure!(!is_rest, "line {line}: inside {{…}}, a comma ends the value of `{}`; put it in quotes", before.0);
-            ensure!(!is_dictionary, "line {line}: `{name}` has no value; write \"\" for an empty one, and put text such as null, ~ or #1 in quotes");
+            ensure!(
+                !is_rest,
+                "line {line}: inside {{…}}, a comma ends the value of `{}`; put it in quotes",
+                before.0
+            );
+            ensure!(
+                !is_dictionary,
+                "line {line}: `{name}` has no value; write \"\" for an empty one, and put text such as null, ~ or #1 in quotes"
+            );
         }
         before = (name.clone(), line);
         if name == "<<" {
@@ -166,10 +200,17 @@ fn object(member: &str, keys_and_values: Vec<Node>) -> Result<Map<String, Value>
                 Value::Array(several) => inherited.extend(several),
                 one => inherited.push(one),
             }
-            ensure!(inherited.iter().all(|it| it.is_object() || it.is_null()), "line {line}: `<<` must name a mapping");
+            ensure!(
+                inherited.iter().all(|it| it.is_object() || it.is_null()),
+                "line {line}: `<<` must name a mapping"
+            );
         } else {
-            ensure!(!members.contains_key(&name), "line {line}: `{name}` is there twice; remove one");
-            let json = value.into_json(&name, is_dictionary || TEXTS.split(' ').any(|it| it == name))?;
+            ensure!(
+                !members.contains_key(&name),
+                "line {line}: `{name}` is there twice; remove one"
+            );
+            let json =
+                value.into_json(&name, is_dictionary || TEXTS.split(' ').any(|it| it == name))?;
             members.insert(name, json);
         }
     }
@@ -183,7 +224,8 @@ fn object(member: &str, keys_and_values: Vec<Node>) -> Result<Map<String, Value>
 fn typed(text: &str) -> Option<Value> {
     let digits = text.replace('_', "");
     let mut bases = [("0x", 16), ("0o", 8), ("0b", 2), ("", 10)].into_iter();
-    let whole = bases.find_map(|(prefix, base)| i64::from_str_radix(digits.strip_prefix(prefix)?, base).ok());
+    let whole = bases
+        .find_map(|(prefix, base)| i64::from_str_radix(digits.strip_prefix(prefix)?, base).ok());
     let fraction = || digits.parse::<f64>().ok().filter(|it| it.is_finite()).map(Value::from);
     let truth = || text.to_lowercase().parse::<bool>().ok().map(Value::from);
     whole.map(Value::from).or_else(fraction).or_else(truth)

@@ -32,12 +32,19 @@ impl Copier {
     }
 
     /// Copies what is there. Only the last read has to reach the agent, since any other is followed by one more.
-    pub(super) async fn advance(&mut self, api: &Api, task: &str, is_last_read: bool) -> Result<()> {
+    pub(super) async fn advance(
+        &mut self,
+        api: &Api,
+        task: &str,
+        is_last_read: bool,
+    ) -> Result<()> {
         let mut failing = None;
         loop {
             match self.try_to_advance(api, task, is_last_read).await {
                 Err(error) if error.is::<Failure>() && is_last_read => {
-                    if !Failure::is_passing(&error) || failing.get_or_insert_with(Instant::now).elapsed() > FAILOVER {
+                    if !Failure::is_passing(&error)
+                        || failing.get_or_insert_with(Instant::now).elapsed() > FAILOVER
+                    {
                         self.flaw = Some(format!("its sandbox cannot be read: {error:#}"));
                         return Ok(());
                     }
@@ -59,7 +66,13 @@ impl Copier {
         while self.offset < end && self.copy_piece(api, &address).await? >= end {}
         if is_last_read && self.stream == Stream::Stdout {
             let mark = request(Method::GET, &format!("{address}.incomplete"), Vec::new())?;
-            if api.client.respond_with(mark, PIECE_TIMEOUT, Some(StatusCode::NOT_FOUND)).await?.status().is_success() {
+            if api
+                .client
+                .respond_with(mark, PIECE_TIMEOUT, Some(StatusCode::NOT_FOUND))
+                .await?
+                .status()
+                .is_success()
+            {
                 self.flaw = Some("its agent was interrupted while it copied the output".to_owned());
             }
         }
@@ -69,12 +82,22 @@ impl Copier {
     /// Returns the size of the whole stream.
     async fn copy_piece(&mut self, api: &Api, address: &str) -> Result<u64> {
         let mut piece = request(Method::GET, &format!("{address}&stream=true"), Vec::new())?;
-        piece.headers_mut().insert(RANGE, format!("bytes={}-{}", self.offset, self.offset + PIECE_BYTES - 1).parse()?);
-        let piece = api.client.respond_with(piece, PIECE_TIMEOUT, Some(StatusCode::RANGE_NOT_SATISFIABLE)).await?;
-        let (first, size) = range(&piece).context("the answer with the output has no Content-Range")?;
+        piece.headers_mut().insert(
+            RANGE,
+            format!("bytes={}-{}", self.offset, self.offset + PIECE_BYTES - 1).parse()?,
+        );
+        let piece = api
+            .client
+            .respond_with(piece, PIECE_TIMEOUT, Some(StatusCode::RANGE_NOT_SATISFIABLE))
+            .await?;
+        let (first, size) =
+            range(&piece).context("the answer with the output has no Content-Range")?;
         let (start, bytes) = first.map_or((size, &[][..]), |it| (it, &piece.body()[..]));
         if start < self.offset {
-            self.flaw = Some(format!("the task has emptied the file; write `>> /dev/{}` in place of `>`", self.stream.name()));
+            self.flaw = Some(format!(
+                "the task has emptied the file; write `>> /dev/{}` in place of `>`",
+                self.stream.name()
+            ));
             self.offset = 0;
             return Ok(size);
         }
@@ -91,13 +114,25 @@ impl Copier {
 }
 
 async fn locate(api: &Api, task: &str, stream: Stream) -> Result<String> {
-    let asked = request(Method::GET, &format!("/ui/tasks/{task}/download/{}", stream.name()), Vec::new())?;
+    let asked =
+        request(Method::GET, &format!("/ui/tasks/{task}/download/{}", stream.name()), Vec::new())?;
     let answer = api.client.respond_with(asked, PIECE_TIMEOUT, Some(StatusCode::SEE_OTHER)).await?;
-    Ok(answer.headers().get(LOCATION).context("the master does not say where the output is")?.to_str()?.to_owned())
+    Ok(answer
+        .headers()
+        .get(LOCATION)
+        .context("the master does not say where the output is")?
+        .to_str()?
+        .to_owned())
 }
 
 /// The offset of the first byte, if there is one, and the size of the stream.
 fn range(response: &Response<Bytes>) -> Option<(Option<u64>, u64)> {
-    let (part, size) = response.headers().get(CONTENT_RANGE)?.to_str().ok()?.strip_prefix("bytes ")?.split_once('/')?;
+    let (part, size) = response
+        .headers()
+        .get(CONTENT_RANGE)?
+        .to_str()
+        .ok()?
+        .strip_prefix("bytes ")?
+        .split_once('/')?;
     Some((part.split('-').next()?.parse().ok(), size.parse().ok()?))
 }

@@ -89,7 +89,8 @@ impl Plan {
             &diff::render(&format!("job {}", job.id), kind, &between(&before, &flat(new)));
         self.diffs += &outlook;
         let lines = job.schedules.iter().filter_map(|it| it.cron.as_ref());
-        self.doubts.extend(lines.filter_map(|it| Some(format!("{}: `{it}`: {}", job.id, doubt(En, it)?))));
+        self.doubts
+            .extend(lines.filter_map(|it| Some(format!("{}: `{it}`: {}", job.id, doubt(En, it)?))));
         self.changed.push(job);
     }
 
@@ -116,7 +117,8 @@ impl Plan {
 fn outlook(job: &Definition, old: Option<&Definition>) -> String {
     let (checked, now) = (jobs_core::Definition::of_client(job.clone()), Clock.wall());
     let lines = checked.iter().flat_map(|it| &it.schedules).map(|it| {
-        let is_kept = old.is_some_and(|old| old.schedules.contains(&it.json) && old.labels == job.labels);
+        let is_kept =
+            old.is_some_and(|old| old.schedules.contains(&it.json) && old.labels == job.labels);
         let runs = match it.is_enabled() && job.paused.is_none() {
             true => it.upcoming(if is_kept { now } else { it.beginning(now) }),
             false => Vec::new(),

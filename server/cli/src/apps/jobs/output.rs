@@ -17,24 +17,36 @@ use crate::client::RETRY_PAUSE;
 use crate::output::{DIM, note, paint, print, visible, warn};
 
 /// Returns the run as it was last seen, and whether standard output has got every byte of its last attempt.
-pub(super) async fn print_run(api: &Api, job: &PathId, mut run: Run, follows: bool) -> Result<(Run, Result<()>)> {
+pub(super) async fn print_run(
+    api: &Api,
+    job: &PathId,
+    mut run: Run,
+    follows: bool,
+) -> Result<(Run, Result<()>)> {
     let (mut reader, mut said, mut done, mut flaw) = (Reader::new(api, job), None, 0, None);
     let mut has_written = false;
     loop {
         for attempt in run.attempts.iter().filter(move |it| it.number > done) {
             if std::mem::take(&mut has_written) {
-                warn(&format!("the output of attempt {} follows that of a failed one", attempt.number));
+                warn(&format!(
+                    "the output of attempt {} follows that of a failed one",
+                    attempt.number
+                ));
             }
             let is_last_read = attempt.ended_ms.is_some() || !follows;
             reader.print_task(&attempt.task, is_last_read).await?;
             if is_last_read {
-                let data = std::mem::replace(&mut reader, Reader::new(api, job)).copiers.remove(&Stream::Stdout);
+                let data = std::mem::replace(&mut reader, Reader::new(api, job))
+                    .copiers
+                    .remove(&Stream::Stdout);
                 (has_written, flaw) = data.map_or((false, None), |it| (it.offset > 0, it.flaw));
                 done = attempt.number;
             }
         }
         if run.ended_ms.is_some() || !follows {
-            let problem = flaw.map(|it| anyhow::anyhow!("the output of run #{} may be incomplete: {it}", run.number));
+            let problem = flaw.map(|it| {
+                anyhow::anyhow!("the output of run #{} may be incomplete: {it}", run.number)
+            });
             return Ok((run, problem.map_or(Ok(()), Err)));
         }
         if std::mem::replace(&mut said, run.reason.clone()) != run.reason && said.is_some() {
@@ -59,7 +71,9 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn new(api: &'a Api, job: &'a PathId) -> Self {
         let (mut printed, mut copiers) = (BTreeMap::new(), BTreeMap::new());
-        for (stream, is_terminal) in Stream::BOTH.into_iter().zip([stdout().is_terminal(), stderr().is_terminal()]) {
+        for (stream, is_terminal) in
+            Stream::BOTH.into_iter().zip([stdout().is_terminal(), stderr().is_terminal()])
+        {
             if is_terminal {
                 printed.insert(stream, LineId::MIN);
             } else {
@@ -81,11 +95,20 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    async fn print_lines(&mut self, task: &str, mut streams: Vec<Stream>, is_last_read: bool) -> Result<()> {
-        let only = if let [one] = streams[..] { format!("&stream={}", one.name()) } else { String::new() };
+    async fn print_lines(
+        &mut self,
+        task: &str,
+        mut streams: Vec<Stream>,
+        is_last_read: bool,
+    ) -> Result<()> {
+        let only =
+            if let [one] = streams[..] { format!("&stream={}", one.name()) } else { String::new() };
         let mut next = Some(self.printed[&streams[0]]);
         while let Some(after) = next {
-            let path = format!("{PATH}?app={}&task={task}&limit={PAGE_LINES}&after={after}{only}", self.job);
+            let path = format!(
+                "{PATH}?app={}&task={task}&limit={PAGE_LINES}&after={after}{only}",
+                self.job
+            );
             let page: Page = self.api.get(&path).await?;
             let warning = page.unanswered.first().map(missing);
             if std::mem::replace(&mut self.warned, warning) != self.warned {
@@ -99,7 +122,9 @@ impl<'a> Reader<'a> {
                 self.printed.extend(streams.iter().map(|it| (*it, line.id)));
                 match line.stream {
                     held if !streams.contains(&held) => {}
-                    Stream::Stdout if line.partial == Some(Partial::Split) => print(&visible(&line.text))?,
+                    Stream::Stdout if line.partial == Some(Partial::Split) => {
+                        print(&visible(&line.text))?
+                    }
                     Stream::Stdout => print(&(visible(&line.text) + "\n"))?,
                     Stream::Stderr => note(&visible(&line.text)),
                 }

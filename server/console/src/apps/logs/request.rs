@@ -124,12 +124,18 @@ pub(super) fn id_at(time: Timestamp) -> LineId {
 
 fn moment(text: &str, now: Timestamp, deployed: Timestamp) -> Result<Timestamp, &'static str> {
     let units = [('s', 1), ('m', 60), ('h', 3_600), ('d', 86_400)];
-    let ago = units.into_iter().find_map(|(unit, seconds)| {
-        let count: u32 = text.strip_suffix(unit)?.parse().ok()?;
-        Some(Timestamp::from_millis(now.as_millis() - i64::from(count) * seconds * 1_000))
-    });
+    let seconds = |part: &str| {
+        units.into_iter().find_map(|(unit, seconds)| {
+            Some(i64::from(part.strip_suffix(unit)?.parse::<u32>().ok()?) * seconds)
+        })
+    };
+    let age = text
+        .split_inclusive(char::is_alphabetic)
+        .try_fold(0_i64, |sum, it| sum.checked_add(seconds(it)? * 1_000));
+    let ago = age.map(|it| Timestamp::from_millis(now.as_millis() - it));
     // A `+` that was not escaped arrives as a space, and a form without JavaScript sends no zone.
-    let spellings = [text.to_owned(), text.replace(' ', "+"), format!("{text}Z")];
+    let spellings =
+        [text.to_owned(), text.replace(' ', "+"), format!("{text}Z"), format!("{text}T00:00:00Z")];
     ago.or_else(|| spellings.iter().find_map(|text| Timestamp::parse(text).ok()))
         .or((text == SINCE_DEPLOYMENT).then_some(deployed))
         .ok_or("a time such as 2026-12-24T18:00:00Z, an age such as 30s, 15m, 2h or 7d, or `deployment`")
@@ -187,6 +193,14 @@ mod tests {
             ("follow=true&until=1m", "follow has no end"),
         ] {
             assert!(parse(query).unwrap_err().contains(expected), "{query}");
+        }
+    }
+
+    #[test]
+    fn an_age_may_have_several_units_and_a_time_may_be_a_day() {
+        for same in [["1h30m", "90m"], ["2026-01-02", "2026-01-02T00:00:00Z"]] {
+            let [one, other] = same.map(|it| parse(&format!("since={it}")).unwrap().after);
+            assert_eq!(one, other);
         }
     }
 }

@@ -31,7 +31,10 @@ fn master(core: &Core, roles: &[&str]) -> Master {
     let mut master = mesos(1, core);
     let info = json!({"id": {"value": "F-0000"}, "name": "marathon", "user": "root", "roles": roles, "capabilities": [{"type": "MULTI_ROLE"}]});
     let subscribe = serde_json::from_value(json!({"framework_info": info})).unwrap();
-    apply(&mut master, master_core::Command::Subscribe { stream: StreamId::new("s"), subscribe });
+    apply(
+        &mut master,
+        master_core::Command::Subscribe { stream: StreamId::new("s"), subscribe, pid: None },
+    );
     let quota = json!({"role": "shop", "guarantees": {"mem": {"value": 500}}, "limits": {"mem": {"value": 600}}});
     let switch =
         Switch::UpdateQuota(serde_json::from_value(json!({"quota_configs": [quota]})).unwrap());

@@ -174,8 +174,7 @@ fn external(given: &ExternalVolume, errors: &mut Violations) -> External {
     errors.forbid(is_path, "/external/name", "must not begin with `/` or contain `:`");
     let error = "must be `dvdi`, which stands for Docker's volume drivers";
     errors.forbid(given.provider.as_deref() != Some("dvdi"), "/external/provider", error);
-    // Compat: Marathon passes the size on as this option.
-    let mut options = BTreeMap::from_iter(given.size.map(|it| ("size".to_owned(), it.to_string())));
+    let mut options = BTreeMap::new();
     for (key, value) in given.options.iter().flatten() {
         match key.strip_prefix("dvdi/").filter(|key| !key.is_empty()) {
             Some(key) => drop(options.insert(key.to_owned(), value.clone())),
@@ -188,7 +187,7 @@ fn external(given: &ExternalVolume, errors: &mut Violations) -> External {
         "/external/options",
         "must name the volume driver in `dvdi/driver`",
     );
-    External { name, driver, options, is_shared: given.shared.unwrap_or(false) }
+    External { name, driver, size: given.size, options, is_shared: given.shared.unwrap_or(false) }
 }
 
 /// Checks the rules that concern more than one volume, or other fields.

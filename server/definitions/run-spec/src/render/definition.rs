@@ -229,7 +229,7 @@ fn external(volume: &External) -> ExternalVolume {
     ExternalVolume {
         name: Some(volume.name.clone()),
         provider: Some("dvdi".to_owned()),
-        size: None,
+        size: volume.size,
         options: Some(options.map(|(key, value)| (format!("dvdi/{key}"), value.clone())).collect()),
         shared: Some(volume.is_shared),
     }

@@ -128,3 +128,10 @@ fn a_size_may_have_a_decimal_point_and_a_command_may_have_an_external_volume() {
     let command = spec(&json!({"id": "/db", "cmd": "true", "container": container}));
     assert!(command.needs_engine() && command.needs_task_groups());
 }
+
+#[test]
+fn the_size_of_an_external_volume_comes_back() {
+    let volumes = json!([external(json!({"size": 100, "options": {"dvdi/driver": "d"}}))]);
+    let app = json!({"id": "/a", "cmd": "x", "container": {"type": "MESOS", "volumes": volumes}});
+    assert_eq!(rendered(&app)["container"]["volumes"], volumes);
+}

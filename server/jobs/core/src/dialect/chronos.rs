@@ -23,7 +23,33 @@ const OWNER_NAME: &str = "chronos.ownerName";
 const LATE_START: &str = "chronos.lateStart";
 
 /// Compat: Java's own names for time zones.
-const JAVA_ZONES: [(&str, &str); 25] = [("ACT","Australia/Darwin"),("AET","Australia/Sydney"),("AGT","America/Argentina/Buenos_Aires"),("ART","Africa/Cairo"),("AST","America/Anchorage"),("BET","America/Sao_Paulo"),("BST","Asia/Dhaka"),("CAT","Africa/Harare"),("CNT","America/St_Johns"),("CST","America/Chicago"),("CTT","Asia/Shanghai"),("EAT","Africa/Addis_Ababa"),("ECT","Europe/Paris"),("IET","America/Indiana/Indianapolis"),("IST","Asia/Kolkata"),("JST","Asia/Tokyo"),("MIT","Pacific/Apia"),("NET","Asia/Yerevan"),("NST","Pacific/Auckland"),("PLT","Asia/Karachi"),("PNT","America/Phoenix"),("PRT","America/Puerto_Rico"),("PST","America/Los_Angeles"),("SST","Pacific/Guadalcanal"),("VST","Asia/Ho_Chi_Minh")];
+const JAVA_ZONES: [(&str, &str); 25] = [
+    ("ACT", "Australia/Darwin"),
+    ("AET", "Australia/Sydney"),
+    ("AGT", "America/Argentina/Buenos_Aires"),
+    ("ART", "Africa/Cairo"),
+    ("AST", "America/Anchorage"),
+    ("BET", "America/Sao_Paulo"),
+    ("BST", "Asia/Dhaka"),
+    ("CAT", "Africa/Harare"),
+    ("CNT", "America/St_Johns"),
+    ("CST", "America/Chicago"),
+    ("CTT", "Asia/Shanghai"),
+    ("EAT", "Africa/Addis_Ababa"),
+    ("ECT", "Europe/Paris"),
+    ("IET", "America/Indiana/Indianapolis"),
+    ("IST", "Asia/Kolkata"),
+    ("JST", "Asia/Tokyo"),
+    ("MIT", "Pacific/Apia"),
+    ("NET", "Asia/Yerevan"),
+    ("NST", "Pacific/Auckland"),
+    ("PLT", "Asia/Karachi"),
+    ("PNT", "America/Phoenix"),
+    ("PRT", "America/Puerto_Rico"),
+    ("PST", "America/Los_Angeles"),
+    ("SST", "Pacific/Guadalcanal"),
+    ("VST", "Asia/Ho_Chi_Minh"),
+];
 
 /// Our id for a name.
 ///
@@ -69,7 +95,11 @@ pub fn read_job(posted: &Value, old: Option<&Job>, now: Timestamp) -> Result<jso
 
 /// Compat: a job whose start has passed runs at once, and then keeps its rhythm. Here that happens once for each schedule,
 /// so that sending the same file again starts nothing.
-fn with_late_start(mut job: json::Definition, old: Option<&Job>, now: Timestamp) -> json::Definition {
+fn with_late_start(
+    mut job: json::Definition,
+    old: Option<&Job>,
+    now: Timestamp,
+) -> json::Definition {
     let schedule = job.schedules.first().and_then(|it| Schedule::parse(it, 0).ok());
     let old = old.filter(|it| !it.definition.is_paused() || it.ledger.last_number > 0);
     let before = old.and_then(|it| it.definition.schedules.first());
@@ -173,7 +203,8 @@ fn schedule(job: &Posted, now: Timestamp) -> Result<Option<json::Schedule>> {
         _ => start.to_owned(),
     };
     // Compat: a period that is never used may be empty or zero.
-    let is_unused = matches!(times, Some("0" | "1")) && !period.contains(|it| matches!(it, '1'..='9'));
+    let is_unused =
+        matches!(times, Some("0" | "1")) && !period.contains(|it| matches!(it, '1'..='9'));
     let period = if is_unused && period.starts_with('P') { "PT24H" } else { period };
     Ok(Some(json::Schedule {
         at: Some(at),
@@ -187,10 +218,13 @@ fn schedule(job: &Posted, now: Timestamp) -> Result<Option<json::Schedule>> {
 
 /// The database counts the hours of `Etc/GMT` westwards.
 fn zone(name: &str) -> String {
-    let hours = name.strip_prefix("GMT").map(|it| it.trim_end_matches(":00")).filter(|it| it.len() <= 3);
+    let hours =
+        name.strip_prefix("GMT").map(|it| it.trim_end_matches(":00")).filter(|it| it.len() <= 3);
     match hours.and_then(|it| it.parse::<i8>().ok()) {
         Some(hours @ -12..=14) => format!("Etc/GMT{:+}", -hours),
-        Some(_) | None => JAVA_ZONES.iter().find(|it| it.0 == name).map_or(name, |it| it.1).to_owned(),
+        Some(_) | None => {
+            JAVA_ZONES.iter().find(|it| it.0 == name).map_or(name, |it| it.1).to_owned()
+        }
     }
 }
 

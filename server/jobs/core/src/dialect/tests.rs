@@ -114,7 +114,9 @@ fn runs(posted: &Value) -> String {
 
 #[test]
 fn metronome_needs_both_the_day_and_the_weekday() {
-    for (line, first) in [("0 9 1-7 * 1", "2027-01-04"), ("0 9 13 * 5", "2027-08-13"), ("0 9 */2 * 2", "2027-01-05")] {
+    for (line, first) in
+        [("0 9 1-7 * 1", "2027-01-04"), ("0 9 13 * 5", "2027-08-13"), ("0 9 */2 * 2", "2027-01-05")]
+    {
         let posted = json!({"id": "a", "run": {"cmd": "x", "cpus": 1, "mem": 32}, "schedules": [{"id": "s", "cron": line}]});
         assert!(runs(&posted).starts_with(first), "{line}");
         let world = World::with(json!(metronome::read_job(&posted, None).unwrap()));
@@ -135,14 +137,16 @@ fn a_job_of_chronos_whose_start_has_passed_runs_now_and_keeps_its_count() {
         ("R1/2030-01-01T09:00:00Z/P", "GMT+05:30", "2030-01-01T09:00:00+05:30"),
         ("R1/2030-01-01T09:00:00Z/P", "GMT+0800", "2030-01-01T09:00:00+08:00"),
     ] {
-        let posted = json!({"name": "a", "command": "x", "schedule": schedule, "scheduleTimeZone": zone});
+        let posted =
+            json!({"name": "a", "command": "x", "schedule": schedule, "scheduleTimeZone": zone});
         assert_eq!(runs(&posted), expected, "{posted}");
     }
 }
 
 #[test]
 fn what_chronos_takes_is_taken_and_what_it_ignores_is_named() {
-    let external = json!({"name": "v", "provider": "rexray", "options": [{"key": "size", "value": 5}]});
+    let external =
+        json!({"name": "v", "provider": "rexray", "options": [{"key": "size", "value": 5}]});
     let mut posted = json!({
         "name": "a", "command": "sleep", "arguments": [5], "execute_now": true, "gpus": 0,
         "environmentVariables": [{"name": "N", "value": 1}], "constraints": [["rack", "GROUP_BY"]],
@@ -158,7 +162,10 @@ fn what_chronos_takes_is_taken_and_what_it_ignores_is_named() {
         ("/env/N", json!("1")),
         ("/fetch/0/destPath", json!("b")),
         ("/container/docker/forcePullImage", json!(true)),
-        ("/container/volumes/0/external/options", json!({"dvdi/driver": "rexray", "dvdi/size": "5"})),
+        (
+            "/container/volumes/0/external/options",
+            json!({"dvdi/driver": "rexray", "dvdi/size": "5"}),
+        ),
     ] {
         assert_eq!(task(&posted).pointer(pointer), Some(&value), "{pointer}");
     }

@@ -39,7 +39,9 @@ impl Jobs {
     }
 
     fn put(&mut self, definition: &Arc<Definition>, old: Option<&Job>) {
-        if old.is_some_and(|it| it.definition.json == definition.json && !it.definition.is_rescheduled()) {
+        if old.is_some_and(|it| {
+            it.definition.json == definition.json && !it.definition.is_rescheduled()
+        }) {
             return;
         }
         let id = definition.id();

@@ -26,8 +26,9 @@ impl Line {
         if text.len() > MAX_BYTES {
             return Err(format!("must have at most {MAX_BYTES} bytes, got {}", text.len()));
         }
-        let wanted =
-            format!("must be minute, hour, day, month and weekday, as in `30 2 * * *`, got `{text}`");
+        let wanted = format!(
+            "must be minute, hour, day, month and weekday, as in `30 2 * * *`, got `{text}`"
+        );
         if let Some(cure) = cure_of_foreign(text.trim()) {
             return Err(format!("{wanted}; {cure}"));
         }
@@ -36,7 +37,9 @@ impl Line {
             None => (unwrapped(fields.day, Unit::Day), 0),
             Some(days @ ..=MAX_DAYS_EARLY) if fields.weekday == "*" => ("L".to_owned(), days),
             Some(_) => {
-                return Err(format!("{wanted}; `L-N` takes up to {MAX_DAYS_EARLY} days, and no weekday"));
+                return Err(format!(
+                    "{wanted}; `L-N` takes up to {MAX_DAYS_EARLY} days, and no weekday"
+                ));
             }
         };
         let line = format!(

@@ -24,8 +24,11 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
         );
     }
     let agents = map.machines().iter().filter_map(|(id, it)| {
-        let state =
-            conditions.get(id).map_or("silent", |it| it.failure().map_or("working", |_| "broken"));
+        let state = conditions.get(id).map_or("silent", |it| match (it.failure(), it.problem()) {
+            (Some(_), _) => "broken",
+            (None, Some(_)) => "impaired",
+            (None, None) => "working",
+        });
         Some(Agent {
             id: id.to_string(),
             address: it.address,

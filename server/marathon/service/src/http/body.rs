@@ -32,8 +32,14 @@ pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, Api
 /// A definition that was copied from a page would replace its passwords with dots.
 fn refuse_masks(body: &[u8]) -> Result<(), InvalidDefinition> {
     let text = str::from_utf8(body).ok().filter(|it| it.contains(HIDDEN) || it.contains("\\u2022"));
-    let Some(path) = text.and_then(|it| first_mask(&wire::json_text::read(it.as_bytes()).ok()?)) else { return Ok(()) };
-    Err(InvalidDefinition::rule(path, format!("has `{HIDDEN}` in place of a password; write the real value there")))
+    let Some(path) = text.and_then(|it| first_mask(&wire::json_text::read(it.as_bytes()).ok()?))
+    else {
+        return Ok(());
+    };
+    Err(InvalidDefinition::rule(
+        path,
+        format!("has `{HIDDEN}` in place of a password; write the real value there"),
+    ))
 }
 
 /// Like [`json`], for a body whose fields are all optional. serde would take `[]` for one without any.

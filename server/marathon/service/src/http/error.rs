@@ -146,7 +146,8 @@ impl From<effect::Refusal> for ApiError {
             | R::Outdated(_)
             | R::GroupCreated(_)
             | R::NothingToPromote(_)
-            | R::SecretInUse(..) | R::SecretOfJob(..)
+            | R::SecretInUse(..)
+            | R::SecretOfJob(..)
             | R::Volume(
                 V::Held(_)
                 | V::Mounted(..)

@@ -29,11 +29,15 @@ pub(super) async fn connect(api: Api, mut request: Request, next: Next) -> Respo
 
 impl Api {
     /// The request in a format that every master reads.
-    fn in_known_format(&self, mut request: jobs_core::Request) -> Result<jobs_core::Request, ApiError> {
+    fn in_known_format(
+        &self,
+        mut request: jobs_core::Request,
+    ) -> Result<jobs_core::Request, ApiError> {
         let jobs_core::Request::Put { definition, .. } = &mut request else { return Ok(request) };
         if let Err(error) = (self.require)(formats::SCHEDULES) {
             let former = definition.for_former_masters();
-            *definition = Arc::new(former.ok_or_else(|| ApiError::unprocessable(error.to_string()))?);
+            *definition =
+                Arc::new(former.ok_or_else(|| ApiError::unprocessable(error.to_string()))?);
         }
         if definition.spec().needs_sharing() {
             (self.require)(if definition.spec().needs_names() {

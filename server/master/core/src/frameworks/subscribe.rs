@@ -22,7 +22,12 @@ use crate::validation;
 
 impl Master {
     /// Subscribes a new framework or one that comes back.
-    pub(crate) fn subscribe(&mut self, stream: StreamId, subscribe: call::Subscribe) {
+    pub(crate) fn subscribe(
+        &mut self,
+        stream: StreamId,
+        subscribe: call::Subscribe,
+        pid: Option<String>,
+    ) {
         let call::Subscribe { framework_info: mut info, suppressed_roles, offer_constraints } =
             subscribe;
         let constraints = match self.check_settings(&info, &suppressed_roles, offer_constraints) {
@@ -60,6 +65,9 @@ impl Master {
             };
             self.frameworks.known.insert(id.clone(), Arc::new(framework));
             self.publish_framework_added(&id);
+        }
+        if let Some(framework) = self.frameworks.known.get_mut(&id) {
+            Arc::make_mut(framework).pid = pid;
         }
         self.confirm_subscription(&id, stream, &suppressed);
     }

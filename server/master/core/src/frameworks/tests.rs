@@ -227,7 +227,7 @@ fn only_agents_that_meet_the_constraints_are_offered() {
     };
     let mut subscribed = |n: u8, subscribe: Box<call::Subscribe>| {
         let stream = StreamId::new(format!("constrained-{n}"));
-        cluster.apply(Command::Subscribe { stream, subscribe })
+        cluster.apply(Command::Subscribe { stream, subscribe, pid: None })
     };
     assert!(offers(&subscribed(0, subscribe("other", "*"))).is_empty());
     assert_eq!(offers(&subscribed(1, subscribe("node", "*"))).len(), 1);

@@ -60,7 +60,7 @@ pub(super) fn outline(framework: &Framework, used: &Sum, offered: &Sum) -> v0::F
     v0::Framework {
         id: framework.id.to_string(),
         name: info.name.clone(),
-        pid: None,
+        pid: framework.pid.clone(),
         used_resources: used.summary(),
         offered_resources: offered.summary(),
         capabilities: capabilities(framework),

@@ -127,7 +127,7 @@ fn summary_of(framework: &Framework, snapshot: &Snapshot) -> v0::SummaryFramewor
     v0::SummaryFramework {
         id: framework.id.to_string(),
         name: framework.info.name.clone(),
-        pid: None,
+        pid: framework.pid.clone(),
         used_resources: used.summary(),
         offered_resources: offered.summary(),
         capabilities: capabilities(framework),

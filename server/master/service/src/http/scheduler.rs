@@ -162,7 +162,7 @@ async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Re
         return responses::text(StatusCode::BAD_REQUEST, problem);
     }
     let subscribe = Box::new(call.subscribe.unwrap_or_default());
-    let command = |stream| Command::Subscribe { stream, subscribe };
+    let command = |stream| Command::Subscribe { stream, subscribe, pid: None };
     match stream::open(leading, Framework(media), command).await {
         Ok((id, mut response)) => {
             if let Ok(id) = HeaderValue::try_from(id.as_str()) {

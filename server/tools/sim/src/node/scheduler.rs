@@ -120,7 +120,10 @@ impl World {
             });
         }
         let subscribe = Box::new(subscribe_call(framework.as_ref(), self.needs_roster()));
-        self.enqueue_for_master(master, master_core::Command::Subscribe { stream, subscribe });
+        self.enqueue_for_master(
+            master,
+            master_core::Command::Subscribe { stream, subscribe, pid: None },
+        );
     }
 
     fn subscription_failed(&mut self, node: usize, client: u64) {

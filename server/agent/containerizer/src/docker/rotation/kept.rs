@@ -68,7 +68,8 @@ impl KeptOutput {
 
     /// The first offset from which all bytes are still the task's own. Ask after reading, since it may move at any time.
     pub fn intact_from(&self) -> u64 {
-        self.note().map_or(self.files[self.files.len() - 1].0.start, |it| it + trimming::NOTE.len() as u64)
+        self.note()
+            .map_or(self.files[self.files.len() - 1].0.start, |it| it + trimming::NOTE.len() as u64)
     }
 
     fn note(&self) -> Option<u64> {

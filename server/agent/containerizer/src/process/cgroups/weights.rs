@@ -15,7 +15,10 @@ impl Cgroups {
                 Hierarchy::Two { .. } => ("cpu.weight", 100.0),
             };
             let [ours, slices] = ["ekiden", "ekiden.slice"].map(|it| hierarchy.mount().join(it));
-            let (plain, slice) = (ours.join(containers), slices.join(format!("ekiden-{}.slice", containers.replace('-', "_"))));
+            let (plain, slice) = (
+                ours.join(containers),
+                slices.join(format!("ekiden-{}.slice", containers.replace('-', "_"))),
+            );
             let (parent, branches) = if slice.exists() {
                 (slice, [ours, slices])
             } else {
@@ -26,7 +29,8 @@ impl Cgroups {
             }
             for (branch, own) in branches.iter().zip(cpus) {
                 let share = if cpus.contains(&0.0) { 0.5 } else { own / (cpus[0] + cpus[1]) };
-                let weight = format!("{:.0}", (2.0 * default * share).max(default / 512.0).max(1.0));
+                let weight =
+                    format!("{:.0}", (2.0 * default * share).max(default / 512.0).max(1.0));
                 // A branch is gone while it has no task.
                 let opened = File::options().write(true).truncate(true).open(branch.join(file));
                 let _ = opened.and_then(|mut it| it.write_all(weight.as_bytes()));

@@ -24,11 +24,31 @@ const COUNTERS: [&str; 6] = [
 const UNSUPPORTED: [&str; 5] =
     ["executor", "executorFlags", "taskInfoData", "async", "dataProcessingJobType"];
 /// The members at any depth that are no text.
-const NUMBERS_AND_BOOLEANS: [&str; 18] = ["cpus","mem","disk","retries","maxCompletionTime","shell","disabled","concurrent","softError","highPriority","async","dataProcessingJobType","forcePullImage","executable","cache","extract","shared","size"];
+const NUMBERS_AND_BOOLEANS: [&str; 18] = [
+    "cpus",
+    "mem",
+    "disk",
+    "retries",
+    "maxCompletionTime",
+    "shell",
+    "disabled",
+    "concurrent",
+    "softError",
+    "highPriority",
+    "async",
+    "dataProcessingJobType",
+    "forcePullImage",
+    "executable",
+    "cache",
+    "extract",
+    "shared",
+    "size",
+];
 /// Chronos has the first three. The others are ours for the first.
 const OPERATORS: [&str; 5] = ["EQUALS", "LIKE", "UNLIKE", "IS", "CLUSTER"];
 const FETCH_MEMBERS: [&str; 5] = ["uri", "executable", "cache", "extract", "destPath"];
-const VOLUME_MEMBERS: [&str; 6] = ["containerPath", "hostPath", "mode", "external", "secret", "persistent"];
+const VOLUME_MEMBERS: [&str; 6] =
+    ["containerPath", "hostPath", "mode", "external", "secret", "persistent"];
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -117,11 +137,16 @@ fn tidy_container(container: &mut Value, ignored: &mut Vec<String>) {
     }
     for volume in objects(container, "volumes") {
         keep_known("container.volumes.", volume, &VOLUME_MEMBERS, ignored);
-        let Some(external) = volume.get_mut("external").filter(|it| it.is_object()) else { continue };
+        let Some(external) = volume.get_mut("external").filter(|it| it.is_object()) else {
+            continue;
+        };
         // Chronos' provider is the engine's driver, and its options are a list.
         if !external["options"].is_object() {
-            let name = |it: &Value| format!("dvdi/{}", it.as_str().unwrap_or_default().trim_start_matches("dvdi/"));
-            let options = items(&external["options"]).map(|it| (name(&it["key"]), it["value"].clone()));
+            let name = |it: &Value| {
+                format!("dvdi/{}", it.as_str().unwrap_or_default().trim_start_matches("dvdi/"))
+            };
+            let options =
+                items(&external["options"]).map(|it| (name(&it["key"]), it["value"].clone()));
             let driver = ("dvdi/driver".to_owned(), external["provider"].clone());
             external["options"] = [driver].into_iter().chain(options).collect();
             external["provider"] = "dvdi".into();
@@ -147,7 +172,9 @@ fn convert(name: &str, value: &mut Value) {
 fn keep_known(prefix: &str, object: &mut Value, known: &[&str], ignored: &mut Vec<String>) {
     let Value::Object(all) = object else { return };
     all.retain(|_, it| is_set(it));
-    ignored.extend(all.keys().filter(|it| !known.contains(&it.as_str())).map(|it| format!("{prefix}{it}")));
+    ignored.extend(
+        all.keys().filter(|it| !known.contains(&it.as_str())).map(|it| format!("{prefix}{it}")),
+    );
     all.retain(|name, _| known.contains(&name.as_str()));
 }
 
@@ -156,5 +183,9 @@ fn is_set(value: &Value) -> bool {
 }
 
 fn objects<'a>(json: &'a mut Value, list: &str) -> impl Iterator<Item = &'a mut Value> {
-    json.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten().filter(|it| it.is_object())
+    json.get_mut(list)
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+        .filter(|it| it.is_object())
 }

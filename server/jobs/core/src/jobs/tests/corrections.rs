@@ -7,7 +7,12 @@ use crate::dialect::read;
 fn a_success_of_an_earlier_round_starts_no_job() {
     for slow in ["b", "c"] {
         let mut world = World::with(json!({}));
-        for (job, after) in [("/b", json!(["a"])), ("/c", json!(["b"])), ("/fast", json!(["a"])), ("/last", json!([slow, "fast"]))] {
+        for (job, after) in [
+            ("/b", json!(["a"])),
+            ("/c", json!(["b"])),
+            ("/fast", json!(["a"])),
+            ("/last", json!([slow, "fast"])),
+        ] {
             world.put(json!({"id": job, "after": after})).unwrap();
         }
         let succeed = |world: &mut World, job: &str| {
@@ -37,7 +42,9 @@ fn a_late_job_of_chronos_runs_once_however_often_its_file_is_sent() {
 
 #[test]
 fn a_time_that_has_passed_counts_for_its_starting_deadline() {
-    let mut world = World::with(json!({"schedules": [{"at": "2026-12-31T23:57Z", "startingDeadlineSeconds": 600}]}));
+    let mut world = World::with(
+        json!({"schedules": [{"at": "2026-12-31T23:57Z", "startingDeadlineSeconds": 600}]}),
+    );
     world.wait(1);
     assert_eq!(world.states("/a"), [State::Waiting]);
 }

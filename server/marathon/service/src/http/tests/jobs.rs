@@ -95,7 +95,9 @@ async fn a_secret_stays_while_a_job_uses_it() {
     expect(&api, PUT, with_secret(), 200).await;
 
     assert!(
-        expect(&api, "DELETE /ekiden/v1/secrets/shop/key", Null, 409).await.contains("job '/shop/a'")
+        expect(&api, "DELETE /ekiden/v1/secrets/shop/key", Null, 409)
+            .await
+            .contains("job '/shop/a'")
     );
 }
 
@@ -149,7 +151,8 @@ async fn borrowers_wait_until_every_master_knows_them() {
 async fn only_a_schedule_that_an_older_master_cannot_read_waits_for_its_upgrade() {
     let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
     api.require = Arc::new(|format| format.require(formats::SCHEDULES.level - 1));
-    let (api, at) = (router(api, Router::new()), |line| job(json!({"schedules": [{"cron": line}]})));
+    let (api, at) =
+        (router(api, Router::new()), |line| job(json!({"schedules": [{"cron": line}]})));
 
     expect(&api, PUT, at("0 9 1-7 * +1"), 200).await;
     assert!(expect(&api, PUT, at("@midnight"), 422).await.contains("version 0.26.0"));
