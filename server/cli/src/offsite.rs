@@ -61,7 +61,10 @@ pub(crate) async fn run(target: MarathonTarget, command: OffsiteCommand) -> Resu
         )?)),
         OffsiteCommand::Confirm { force } => {
             client.send(Method::POST, CONFIRM_PATH, &Confirmation { force }).await?;
-            Ok("This cluster runs the jobs, and writes to the off-site repository.\n".to_owned())
+            let place = client.get(PATH).await.map(|it| shown(&it)).unwrap_or_default();
+            Ok(format!(
+                "This cluster runs the jobs, and writes to the off-site repository that its backup names.\n{place}"
+            ))
         }
         OffsiteCommand::Off => {
             client.call(Method::DELETE, PATH, Vec::new()).await?;

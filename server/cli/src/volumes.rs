@@ -143,6 +143,10 @@ async fn show(client: &Client, which: Option<&str>, format: Format) -> Result<St
             it.path.as_deref() == Some(which) && found.iter().all(|known| known.id != it.id)
         });
         found.extend(Vec::from_iter(others));
+        if let Some(it) = named(&found, which).filter(|it| !format.json && it.copies.snapshots > 0)
+        {
+            crate::output::note(&format!("`ekiden volume list {:.8}` shows its snapshots.", it.id));
+        }
         return format.show(found.as_slice(), tables::volumes);
     }
     let volume = choose(all, which)?;

@@ -6,7 +6,8 @@ use end2end::cluster::Cluster;
 use crate::additions::succeeds;
 use crate::command_line::shell::Shell;
 
-const STEPS: [(&str, &str); 9] = [
+const STEPS: [(&str, &str); 10] = [
+    ("ekiden deploy --dry-run compose.yaml", "New, empty volumes: /shop/"),
     ("tar -c compose.yaml | head -c 600 | ekiden volume import /shop/more - || ekiden volume list /shop/more", "kept"),
     (
         "mkdir -p in/目录; echo old > in/目录/f; chown 70:71 in/目录/f; chmod 4640 in/目录/f; ln -s /etc in/link

@@ -31,6 +31,9 @@ pub(super) fn one(concern: &Concern, now_ms: u64) -> String {
         format!("{} {}", subject(En, &concern.subject), predicate(En, &concern.cause, now_ms));
     let mut text = format!("{severity} {}\n", inert(&sentence));
     text.extend(evidence(En, concern, now_ms).lines().map(|it| format!("  {}\n", inert(it))));
+    if let (Cause::VolumeLost { .. }, Some(path)) = (&concern.cause, &concern.raw) {
+        text += &format!("  This is about the volume {}.\n", inert(path));
+    }
     let output = concern.task.iter().filter_map(|it| it.output.as_deref()).flat_map(str::lines);
     text.extend(output.map(|it| format!("  {} {}\n", paint(DIM, "|"), visible(it))));
     text
@@ -76,7 +79,10 @@ fn cure(concern: &Concern) -> String {
             Fix::RollBack { .. } => format!("ekiden app rollback {id}"),
             Fix::SeeChange { .. } => format!("ekiden app history {id}"),
             Fix::SeeVolumes { schedule: Some(_), .. } => {
-                format!("ekiden volume protect {id} --every 1hrs")
+                format!(
+                    "ekiden volume protect {} --every 1hrs",
+                    concern.raw.as_deref().unwrap_or(id)
+                )
             }
             Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } | Fix::Move { .. } => {
                 "ekiden volume list".to_owned()

@@ -59,7 +59,7 @@ pub(crate) async fn fill_new_location(client: &Client) -> Result<()> {
         .await
         {
             warn(&format!(
-                "{error:#}; keep the old location until `ekiden volume snapshot {:.8}` succeeds",
+                "{error:#}; keep the old location until `ekiden volume snapshot {:.8}` succeeds. To restore this volume, set the old location again first",
                 volume.id
             ));
         }

@@ -18,12 +18,32 @@ pub(crate) async fn before_deploy(
     definitions: &[(&PathId, &Value)],
 ) {
     if definitions.iter().any(|(_, it)| has_data(it)) {
-        let all = super::list(client, None).await.unwrap_or_default();
+        let Ok(all) = super::list(client, None).await else { return };
         of_deploy(&all, group, definitions)
             .iter()
             .chain(&of_names(&all, group, definitions))
             .for_each(|it| warn(it));
+        let new = Vec::from_iter(
+            paths_in(definitions).iter().filter(|it| is_new(&all, it)).map(ToString::to_string),
+        );
+        if !new.is_empty() {
+            crate::output::note(&format!(
+                "New, empty volumes: {}",
+                wording::format::clipped(&new.join(", "), 500)
+            ));
+        }
     }
+}
+
+fn paths_in(definitions: &[(&PathId, &Value)]) -> BTreeSet<VolumePath> {
+    let paths = definitions.iter().flat_map(|(app, it)| {
+        mounts_in(it).filter_map(|name| VolumePath::new(app.parent()?, name).ok())
+    });
+    paths.collect()
+}
+
+fn is_new(all: &[Volume], path: &VolumePath) -> bool {
+    super::named(all, &path.to_string()).is_none_or(|it| it.id.is_empty())
 }
 
 pub(crate) async fn before_scaling(client: &Client, app: &PathId, instances: u32) {
@@ -96,10 +116,7 @@ fn of_names(
     group: Option<&PathId>,
     definitions: &[(&PathId, &Value)],
 ) -> BTreeSet<String> {
-    let paths = definitions.iter().flat_map(|(app, it)| {
-        mounts_in(it).filter_map(|name| VolumePath::new(app.parent()?, name).ok())
-    });
-    let paths = BTreeSet::from_iter(paths);
+    let paths = paths_in(definitions);
     let group_of = |it: &Volume| match &it.path {
         Some(path) => Some(VolumePath::parse(path).ok()?.group().clone()),
         None => PathId::parse(&it.app).ok()?.parent(),
@@ -132,11 +149,7 @@ fn of_names(
             ),
         })
     };
-    paths
-        .iter()
-        .filter(|it| super::named(all, &it.to_string()).is_none_or(|it| it.id.is_empty()))
-        .filter_map(warning)
-        .collect()
+    paths.iter().filter(|it| is_new(all, it)).filter_map(warning).collect()
 }
 
 /// Only a person knows which of several instances had the data that matters.

@@ -108,6 +108,15 @@ pub(super) async fn carry_out(
     }
     let (app, to) =
         if let Work::Restore(it) = work { (it.app.as_ref(), it.to.as_ref()) } else { (None, None) };
+    for it in
+        now.iter().filter(|it| it.state.is_held() && it.copies.is_lost && is_beside(it, &before))
+    {
+        let (None, None, Some(path)) = (app, to, &it.path) else { continue };
+        crate::output::warn(&format!(
+            "{path} stays on {}, so what mounts it waits. If that machine returns, run `ekiden volume move {path}`; or else go on without its data by `ekiden volume wipe {path}`",
+            it.host
+        ));
+    }
     now.retain(|it| {
         let is_meant = it.app == *app.unwrap_or(&before.app)
             || is_beside(it, &before)

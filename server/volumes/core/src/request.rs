@@ -107,7 +107,9 @@ pub enum VolumeRefusal {
     #[error("the volume is already being deleted")]
     Deleting,
     /// HTTP 409.
-    #[error("'{0}' has all the data that it can have; name the volume that makes way in `replace`")]
+    #[error(
+        "'{0}' has all the data that it can have; name the volume that makes way in `replace`, as in `--replace {0}`"
+    )]
     NoVacancy(Owner),
     /// HTTP 422.
     #[error("`replace` is '{1}', but must be the id of a volume that '{0}' has")]
@@ -239,6 +241,10 @@ pub enum CopyRefusal {
     Exporting,
     #[error("{0} has to go along, because a task mounts both volumes, but: {1}")]
     Linked(Owner, Box<Self>),
+    #[error(
+        "it has no snapshot of that moment, since only volumes with the same schedule are copied together; to go on with mixed data, restore each volume by its path"
+    )]
+    OutOfStep,
     #[error("the volume is being moved or restored; wait for that, or cancel it")]
     Busy,
     #[error("the volume is not being moved or restored")]

@@ -116,7 +116,11 @@ fn lost(subject: &Subject, home: &VolumeSet, copies: &Copies) -> Concern {
         .chain([Fix::SeeVolumes { schedule: None, host: host.clone() }])
         .collect();
     let cause = Cause::VolumeLost { host, snapshot_ms: taken(copies), is_restoring };
-    Concern { fixes, ..Concern::new(Severity::Critical, subject.clone(), cause) }
+    Concern {
+        fixes,
+        raw: home.owner.path().map(ToString::to_string),
+        ..Concern::new(Severity::Critical, subject.clone(), cause)
+    }
 }
 
 fn taken(copies: &Copies) -> Option<u64> {

@@ -71,7 +71,11 @@ pub(super) fn uncopied(subject: &Subject, homes: &[(&VolumeSet, Copies)]) -> Opt
     })?;
     let fixes = vec![Fix::SeeVolumes { schedule: uuid(set), host: set.host.to_string() }];
     let cause = Cause::SnapshotOverdue { is_unscheduled: true, snapshot_ms: None };
-    Some(Concern { fixes, ..Concern::new(Severity::Notice, subject.clone(), cause) })
+    Some(Concern {
+        fixes,
+        raw: set.owner.path().map(ToString::to_string),
+        ..Concern::new(Severity::Notice, subject.clone(), cause)
+    })
 }
 
 fn uuid(set: &VolumeSet) -> Option<String> {

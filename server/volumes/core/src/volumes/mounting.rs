@@ -34,6 +34,14 @@ impl Volumes {
         let is_new_wait =
             user.waiting > old.waiting || (user.waiting > 0 && user.definition != old.definition);
         let has_lost_task = user.tasks.len() < old.tasks.len();
+        // A new leader hears of every user for the first time, which adds no mount.
+        let present = user
+            .definition
+            .iter()
+            .filter(|_| old.definition.is_some())
+            .flat_map(|it| it.spec.mounts());
+        let added = present.filter(|new| old.mounts().all(|it| it.name != new.name));
+        let added = Vec::from_iter(added.filter_map(|it| self.inventory.owner_of(id, it)));
         self.index_user(id, &old, user);
         self.creation.due.extend(owners.iter().filter_map(|it| it.path().cloned()));
         for (had_task, set) in sets {
@@ -55,6 +63,7 @@ impl Volumes {
                 });
             }
         }
+        added.iter().for_each(|it| self.protect_like_linked(it));
     }
 
     fn index_user(&mut self, id: &AppId, old: &User, new: User) {

@@ -304,3 +304,20 @@ fn a_person_can_repeat_a_restore_at_once_on_the_last_agent() {
     world.asks("data", restore);
     assert_ne!(world.home_of_shop(), home);
 }
+
+#[test]
+fn a_volume_that_is_mounted_later_is_protected_alike_and_never_left_out_of_a_restore() {
+    let mut world = World::with_shop(RESCUED);
+    let (host, earlier) =
+        (world.named("data").host.to_string(), world.named("data").snapshots()[0].id);
+    world.make("more", 100, &host);
+    world.roll_out(user("db", 1, &["data", "log", "more"]));
+    assert_eq!(world.core.state.volumes.protection_of(&world.named("more").owner), RESCUED);
+
+    let restore = Restore { snapshot: Some(earlier), together: true, ..Restore::default() };
+    let reply = world.change_volume("/shop/data", VolumeChange::Copy(CopyChange::Restore(restore)));
+    assert!(
+        matches!(&reply, Some(Reply::Refused(it)) if it.to_string().contains("/shop/more has to go along")),
+        "{reply:?}"
+    );
+}

@@ -57,13 +57,27 @@ impl Volumes {
         if !self.inventory.protections.contains_key(owner)
             && self.inventory.held_by(owner).is_none()
         {
-            let linked = self
-                .inventory
-                .linked_sets(owner)
-                .iter()
-                .find_map(|it| self.inventory.protections.get(&it.owner).copied());
+            let linked = self.protection_of_linked(owner);
             self.store_protection(owner, linked.unwrap_or(self.inventory.default_protection));
         }
+    }
+
+    /// The same for a volume that was made on its own, and has now got its only user.
+    pub(in crate::volumes) fn protect_like_linked(&mut self, owner: &Owner) {
+        if !self.inventory.protections.contains_key(owner)
+            && self.inventory.held_by(owner).is_some()
+            && self.inventory.users_of(owner).len() == 1
+            && let Some(protection) = self.protection_of_linked(owner)
+        {
+            self.protect_owner(owner, protection);
+        }
+    }
+
+    fn protection_of_linked(&self, owner: &Owner) -> Option<Protection> {
+        self.inventory
+            .linked_sets(owner)
+            .iter()
+            .find_map(|it| self.inventory.protections.get(&it.owner).copied())
     }
 
     pub(in crate::volumes) fn store_protection(&mut self, owner: &Owner, protection: Protection) {
@@ -241,6 +255,7 @@ impl Inventory {
                 // It stays behind, and its users wait until a person decides.
                 Err(CopyRefusal::NoSnapshots) if is_lost => continue,
                 planned if is_lost || (restore.together && same.is_some()) => planned,
+                _ if restore.together => Err(CopyRefusal::OutOfStep),
                 _ if leaves => self.check_usable(&other).map(|()| Purpose::Move),
                 _ => continue,
             };
