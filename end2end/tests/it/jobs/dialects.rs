@@ -9,7 +9,8 @@ use crate::command_line::shell::Shell;
 
 const POST: &str =
     "curl -sS --fail-with-body -H Content-Type:application/json -d @job.json $EKIDEN_URL";
-const FORM: &str = "curl -sS --fail-with-body -H Origin:$EKIDEN_URL --data-urlencode json@job.json $EKIDEN_URL/ui/do/save-job";
+const FORM: &str = r#"token=$(curl -sS "$EKIDEN_URL/ui/jobs?modal=create-job" | grep -oP 'name="token" value="\K[^"]+' | tail -n 1)
+    curl -sSf -H Origin:$EKIDEN_URL -d token=$token --data-urlencode json@job.json $EKIDEN_URL/ui/do/save-job"#;
 
 fn chronos(name: &str, is_disabled: bool) -> Value {
     json!({"name": name, "command": "true", "arguments": [1], "schedule": "R/2099-01-01T00:00:00Z/P1M",
