@@ -56,8 +56,11 @@ pub async fn mark_incomplete(sandbox: &Path) {
 
 impl Docker {
     pub(super) async fn copy_until_ended(&self, name: &str, sandbox: &Path) -> Result<(), Error> {
-        if let Some(live) = self.take_live(name) {
-            self.copy_live(live, name, sandbox).await?;
+        let live = self.take_live(name);
+        // A busy engine reports an exit late, which is no interruption.
+        let mut was_away = live.is_none();
+        if let Some(live) = live {
+            self.copy_live(live, name, sandbox, false).await?;
             if self.closed_by_exit(name).await {
                 return Ok(());
             }
@@ -65,11 +68,12 @@ impl Docker {
         let mut backoff = Backoff::up_to(self.config.retry_pause);
         loop {
             let attempt_start = Instant::now();
-            match self.catch_up(name, sandbox).await {
+            match self.catch_up(name, sandbox, was_away).await {
                 Ok(true) | Err(Error::UnknownContainer { .. }) => return Ok(()),
                 Ok(false) => {}
                 Err(error @ Error::Sandbox { .. }) => return Err(error),
                 Err(error) => {
+                    was_away = true;
                     tracing::debug!(container.name = %name, "could not read the output of `{name}`, trying again: {error}");
                 }
             }
@@ -93,10 +97,12 @@ impl Docker {
 
     /// Copies any missed output, then the live output. Returns whether the container has ended and everything is
     /// copied.
-    async fn catch_up(&self, name: &str, sandbox: &Path) -> Result<bool, Error> {
+    async fn catch_up(&self, name: &str, sandbox: &Path, was_away: bool) -> Result<bool, Error> {
         let output_state = self.output_state(name).await?;
         if output_state.log == LogCoverage::Part {
-            mark_incomplete(sandbox).await;
+            if was_away {
+                mark_incomplete(sandbox).await;
+            }
         } else {
             let mut copy = Copies::open(self, name, sandbox).await?;
             let is_text = if output_state.is_log_unlimited {
@@ -106,7 +112,7 @@ impl Docker {
                 self.copy_log(name, &mut copy, output_state.has_terminal, false).await?;
                 copy.end_search(output_state.log).await?
             };
-            if !is_text && !output_state.has_ended {
+            if was_away && !is_text && !output_state.has_ended {
                 mark_incomplete(sandbox).await;
             }
             // Follow the log only if the output is text. The engine stores its log as text, so binary output is
@@ -131,12 +137,18 @@ impl Docker {
             return Ok(true);
         }
         let live = self.attach(name, output_state.has_terminal).await?;
-        self.copy_live(live, name, sandbox).await?;
+        self.copy_live(live, name, sandbox, true).await?;
         Ok(self.closed_by_exit(name).await)
     }
 
     /// Copies live output until the container ends or the engine disconnects.
-    async fn copy_live(&self, live: Live, name: &str, sandbox: &Path) -> Result<(), Error> {
+    async fn copy_live(
+        &self,
+        live: Live,
+        name: &str,
+        sandbox: &Path,
+        mut follows_gap: bool,
+    ) -> Result<(), Error> {
         let mut copy = Copies::open(self, name, sandbox).await?;
         let mut frames = Frames::new(live.has_terminal);
         let mut pieces = pin!(live.pieces().ready_chunks(MAX_CHUNKS_PER_WRITE));
@@ -148,6 +160,9 @@ impl Docker {
                     Piece::Stderr(bytes) => copy.stderr.take(&bytes),
                     Piece::Failure(_) => {}
                 }
+            }
+            if !copy.stdout.pending.is_empty() && std::mem::take(&mut follows_gap) {
+                mark_incomplete(sandbox).await;
             }
             copy.write().await?;
         }
@@ -218,7 +233,10 @@ impl<'a> Copies<'a> {
     async fn end_search(&mut self, log: LogCoverage) -> Result<bool, Error> {
         let stored = self.stdout.end_search() + self.stderr.end_search();
         self.logged = Some(stored);
-        if stored < log::SURELY_WHOLE_BYTES {
+        // The replaced bytes can be counted only in the newest file.
+        let can_count =
+            [&self.stdout, &self.stderr].iter().all(|it| it.is_text || !it.file.is_rotated());
+        if stored < log::SURELY_WHOLE_BYTES && can_count {
             return self.skip_copied(log).await;
         }
         Ok(self.stdout.is_text && self.stderr.is_text)

@@ -78,6 +78,10 @@ impl OutputFile {
         self.base.saturating_add(self.length)
     }
 
+    pub(super) fn is_rotated(&self) -> bool {
+        self.base > 0
+    }
+
     /// Runs `work` on a blocking thread. `work` receives its own handle to the file, positioned at the start.
     pub(super) async fn read<T: Send + 'static>(
         &self,

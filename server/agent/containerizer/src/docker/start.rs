@@ -119,19 +119,28 @@ impl Docker {
             let limit = self.config.call_timeout;
             let operation = "report its cgroup driver and log driver";
             let info = self.call(operation, limit, async |client| client.info().await).await?;
-            // Inside a container or a sandbox, not even root may exceed the limit of the first process.
-            let limits = tokio::fs::read_to_string("/proc/1/limits").await.unwrap_or_default();
-            let hard_limit = limits.lines().find_map(|it| {
-                it.strip_prefix("Max open files")?.split_whitespace().nth(1)?.parse().ok()
-            });
             Ok(Facts {
                 log_limit: self.config.log_limit,
-                open_files: self.config.open_files.map(|it| it.min(hard_limit.unwrap_or(it))),
+                open_files: self.open_files().await,
                 cgroup_driver: info.cgroup_driver,
                 log_driver: info.logging_driver.unwrap_or_default(),
             })
         });
         loading.await.cloned()
+    }
+
+    /// An engine inside a container or a sandbox starts no container that asks for more than the engine has itself.
+    async fn open_files(&self) -> Option<u32> {
+        let wanted = self.config.open_files?;
+        let engine = tokio::net::UnixStream::connect(&self.config.socket)
+            .await
+            .ok()?
+            .peer_cred()
+            .ok()?
+            .pid()?;
+        let limits = tokio::fs::read_to_string(format!("/proc/{engine}/limits")).await.ok()?;
+        let line = limits.lines().find_map(|it| it.strip_prefix("Max open files"))?;
+        Some(wanted.min(line.split_whitespace().nth(1)?.parse().ok()?))
     }
 
     fn known_facts(&self) -> Arc<OnceCell<Facts>> {

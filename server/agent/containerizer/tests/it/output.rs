@@ -230,3 +230,19 @@ async fn catching_up_works_although_the_engines_log_has_dropped_its_beginning() 
     assert_eq!(fixture.file("stderr"), "early\nlate\n");
     assert!(path("stdout.incomplete").exists());
 }
+
+#[tokio::test]
+async fn binary_output_that_was_rotated_is_not_added_again_from_the_log() {
+    let mut fixture = Fixture::new();
+    let stdout_limit = Some(OutputLimit { max_bytes: 64 << 10, kept: 9 });
+    fixture.docker = Docker::new(DockerConfig { stdout_limit, ..DockerConfig::default() });
+    let (spec, sandbox) = (fixture.shell("dump", "seq 100000 | gzip"), fixture.sandbox.path());
+    fixture.docker.create(&spec).await.unwrap();
+    fixture.docker.start(&spec.name).await.unwrap();
+    let copied = async || {
+        fixture.docker.copy_output(&spec.name, sandbox).await.unwrap();
+        containerizer::KeptOutput::length(sandbox, "stdout").unwrap()
+    };
+    assert_eq!(copied().await, copied().await);
+    assert!(sandbox.join("stdout.2").exists() && !sandbox.join("stdout.incomplete").exists());
+}
