@@ -24,7 +24,7 @@ fn main() -> io::Result<()> {
         |name| env::var_os(name).ok_or_else(|| io::Error::other(format!("no {name}")));
     let out = PathBuf::from(required_var("OUT_DIR")?);
     let package = Path::new(&required_var("CARGO_MANIFEST_DIR")?).join("../executor");
-    for path in ["src", "Cargo.toml", "../../../Cargo.lock"] {
+    for path in ["src", "Cargo.toml", "../../base/trimming", "../../../Cargo.lock"] {
         println!("cargo::rerun-if-changed={}", package.join(path).display());
     }
     println!("cargo::rerun-if-changed=build.rs");

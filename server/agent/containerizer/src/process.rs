@@ -59,6 +59,8 @@ pub struct ProcessConfig {
     pub folder: PathBuf,
     /// Name of the cgroup below `ekiden` that is dedicated to this agent's commands.
     pub cgroup: String,
+    /// How many bytes of `stdout` and of `stderr` the commands that are started from now on keep.
+    pub output_limits: [Option<u64>; 2],
 }
 
 /// Runs commands as plain trees of processes.
@@ -70,6 +72,7 @@ struct Inner {
     tasks: PathBuf,
     program: PathBuf,
     cgroups: Cgroups,
+    output_limits: [Option<u64>; 2],
 }
 
 impl Process {
@@ -89,7 +92,7 @@ impl Process {
         // large number of commands are running.
         let _ = setrlimit(Resource::Nofile, Rlimit { current: original.maximum, ..*original });
         let cgroups = Cgroups::find(&config.cgroup);
-        Ok(Self(Arc::new(Inner { tasks, program, cgroups })))
+        Ok(Self(Arc::new(Inner { tasks, program, cgroups, output_limits: config.output_limits })))
     }
 
     /// Lists this agent's command tasks, including those that have ended.
@@ -145,10 +148,12 @@ impl Process {
 
     async fn start_command(&self, name: &str) -> Result<(), Error> {
         let folder = self.0.folder(name);
+        let limits = executor::OUTPUT_LIMITS.into_iter().zip(self.0.output_limits);
         let mut executor = Command::new(&self.0.program)
             .arg("run")
             .arg(folder.path())
             .env_clear()
+            .envs(limits.filter_map(|(name, limit)| Some((name, limit?.to_string()))))
             .current_dir("/")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

@@ -18,7 +18,7 @@ use rustix::process::{
     Gid, Pid, Resource, Rlimit, Signal, Uid, WaitOptions, geteuid, ioctl_tiocsctty, setrlimit,
     setsid, waitpid,
 };
-use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout, stdin, stdout};
+use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout, stderr, stdin, stdout};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 use crate::account::Account;
@@ -82,11 +82,8 @@ fn exec_task() -> Result<Infallible, String> {
     write_atomically(file::TASK, &own.to_bytes())
         .map_err(|error| format!("could not record the identity of the process: {error}"))?;
     let account = enter_limits(&spec)?;
-    let [stdout, stderr] = streams(&spec.sandbox, account.as_ref())?;
-    let streams = match spec.has_terminal {
-        true => terminal(account.as_ref())?,
-        false => [dev_null()?, stdout, stderr],
-    };
+    give_sandbox(&spec.sandbox, account.as_ref())?;
+    let streams = task_streams(&spec, account.as_ref())?;
     namespaces::enter(&spec)?;
     volumes::mount(&spec, account.as_ref())?;
     enter_sandbox(&spec, account.as_ref())?;
@@ -131,7 +128,7 @@ pub(crate) fn agent_socket() -> io::Result<File> {
 
 /// Gives the streams to the command's user, who could not open `/dev/stdout` otherwise. A terminal becomes the
 /// controlling one, so that Ctrl-C and job control work.
-fn adopt(streams: &[File; 3], account: Option<&Account>) -> Result<(), String> {
+fn adopt(streams: &[File], account: Option<&Account>) -> Result<(), String> {
     let adopt = || {
         let owner = account.map(|account| Uid::from_raw(account.user));
         streams.iter().try_for_each(|stream| fchown(stream, owner, None))?;
@@ -140,14 +137,17 @@ fn adopt(streams: &[File; 3], account: Option<&Account>) -> Result<(), String> {
     adopt().map_err(|error| format!("could not take over the command's streams: {error}"))
 }
 
-/// Takes over the terminal that the executor has passed as standard output.
-fn terminal(account: Option<&Account>) -> Result<[File; 3], String> {
-    let copy = || {
-        let copy = rustix::io::fcntl_dupfd_cloexec(stdout(), 3);
-        copy.map(File::from).map_err(|error| format!("could not take over the terminal: {error}"))
+/// Takes over the pipes or the terminal that the executor has passed as standard output and standard error.
+fn task_streams(spec: &Spec, account: Option<&Account>) -> Result<[File; 3], String> {
+    let copy = |stream| {
+        let copy = rustix::io::fcntl_dupfd_cloexec(stream, 3);
+        copy.map(File::from).map_err(|error| format!("could not take over the output: {error}"))
     };
-    let streams = [copy()?, copy()?, copy()?];
-    adopt(&streams, account).map(|()| streams)
+    let outputs = [copy(stdout())?, copy(stderr())?];
+    adopt(&outputs, account)?;
+    let input = if spec.has_terminal { copy(stdout())? } else { dev_null()? };
+    let [output, errors] = outputs;
+    Ok([input, output, errors])
 }
 
 fn read_spec() -> Result<Spec, String> {
@@ -207,16 +207,11 @@ fn execute(
     Err(format!("could not execute `{program}`: {error}"))
 }
 
-/// Opens the task's output files, and makes the task's user the owner of these files and of the sandbox.
-fn streams(sandbox: &Path, account: Option<&Account>) -> Result<[File; 2], String> {
+/// Makes the task's user the owner of the sandbox and of its output files.
+fn give_sandbox(sandbox: &Path, account: Option<&Account>) -> Result<(), String> {
     let failed = |what: &Path, error: &dyn std::fmt::Display| {
         format!("could not prepare {}: {error}", what.display())
     };
-    let open = |name: &str| {
-        let path = sandbox.join(name);
-        executor::sandbox::append(&path).map_err(|error| failed(&path, &error))
-    };
-    let streams = [open("stdout")?, open("stderr")?];
     if let Some(account) = account.filter(|account| account.user != geteuid().as_raw()) {
         let (user, group) = (Uid::from_raw(account.user), Gid::from_raw(account.group));
         // If the agent has given a group access to the sandbox, that group stays.
@@ -228,7 +223,7 @@ fn streams(sandbox: &Path, account: Option<&Account>) -> Result<[File; 2], Strin
                 .map_err(|error| failed(&path, &error))?;
         }
     }
-    Ok(streams)
+    Ok(())
 }
 
 fn dev_null() -> Result<File, String> {

@@ -52,6 +52,10 @@ pub mod file {
     pub const CONTROL: &str = "control";
 }
 
+/// The variables that tell `ekiden-executor run` how many bytes of `stdout` and of `stderr` to keep. They are not in the
+/// [`Spec`], which an agent that goes back to an earlier version must still be able to read.
+pub const OUTPUT_LIMITS: [&str; 2] = ["MAX_STDOUT_BYTES", "MAX_STDERR_BYTES"];
+
 /// What the executor prints to stdout once the task's program is running. Any other output is an error message.
 pub const STARTED: &str = "started";
 

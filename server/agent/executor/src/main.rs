@@ -12,11 +12,11 @@ mod enter;
 mod guard;
 mod memory;
 mod namespaces;
+mod output;
 mod pause;
 mod processes;
 mod reaper;
 mod supervise;
-mod terminal;
 mod tree;
 mod volumes;
 

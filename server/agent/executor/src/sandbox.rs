@@ -45,6 +45,14 @@ pub fn append(path: &Path) -> io::Result<File> {
     Err(not_a_regular_file())
 }
 
+/// Leaves the file `stdout.incomplete` in a sandbox, for readers that need every byte.
+///
+/// # Errors
+/// As [`append`].
+pub fn mark_incomplete(sandbox: &Path) -> io::Result<()> {
+    append(&sandbox.join("stdout.incomplete")).map(drop)
+}
+
 /// Reads the file at the path `relative` in a sandbox, without following symlinks. Returns `None` if the file does not
 /// exist.
 ///

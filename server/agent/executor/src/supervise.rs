@@ -23,8 +23,8 @@ use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout};
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::memory::Memory;
+use crate::output::Output;
 use crate::reaper::{Event, Reaper};
-use crate::terminal::Terminal;
 use crate::{enter, processes, tree};
 
 /// Initial and maximum delay between rounds of SIGKILL. The delay doubles each round.
@@ -106,7 +106,7 @@ struct Started {
     /// The cgroup that limits the number of processes.
     pids: Option<PathBuf>,
     reaper: Reaper,
-    terminal: Option<Terminal>,
+    output: Output,
 }
 
 fn start() -> Result<Started, String> {
@@ -120,22 +120,21 @@ fn start() -> Result<Started, String> {
         .map_err(|error| format!("could not become the reaper of orphaned processes: {error}"))?;
     let control =
         open_control(Path::new(file::CONTROL)).map_err(failed("create the control fifo"))?;
+    let (output, [stdout, stderr]) = Output::open(&spec).map_err(failed("prepare the output"))?;
     let memory = spec.memory.map(Memory::watch);
 
-    let terminal = spec.has_terminal.then(|| Terminal::open(&spec.sandbox)).transpose();
-    let (terminal, theirs) = terminal.map_err(failed("open a terminal"))?.unzip();
     let (report, reporter) = io::pipe().map_err(failed("create a pipe"))?;
     let task = Command::new("/proc/self/exe")
         .args(["enter", "."])
         .stdin(Stdio::from(OwnedFd::from(reporter)))
-        .stdout(theirs.map_or_else(Stdio::null, Stdio::from))
-        .stderr(Stdio::null())
+        .stdout(stdout)
+        .stderr(stderr)
         .env_clear()
         .spawn()
         .map_err(failed("start a process"))?;
     let task = enter::wait_for_program(&task, report)?;
     let reaper = Reaper::start(task).map_err(failed("start a thread"))?;
-    Ok(Started { control, memory, pids: spec.pids, reaper, terminal })
+    Ok(Started { control, memory, pids: spec.pids, reaper, output })
 }
 
 /// Opens the control fifo for both reading and writing. This process then counts as a writer, so a read never reports
@@ -220,7 +219,7 @@ impl Started {
             self.wait(&mut progress);
             progress.kill_if_due();
         }
-        self.terminal.iter().for_each(Terminal::finish);
+        self.output.finish();
         let was_notified = progress.is_out_of_memory;
         let memory = self.memory.as_ref();
         let exit = progress.ended.unwrap_or(TaskExit::Exited(-1));

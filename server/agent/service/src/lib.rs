@@ -368,10 +368,15 @@ fn java_library(commands: &Commands, work_dir: &WorkDir) -> Option<String> {
 
 /// Returns the process containerizer for the agent that uses this work directory.
 pub fn processes(work_dir: &Path, identity: &str) -> Result<Process, containerizer::Error> {
-    Process::open(&ProcessConfig {
+    Process::open(&process_config(work_dir, identity))
+}
+
+fn process_config(work_dir: &Path, identity: &str) -> ProcessConfig {
+    ProcessConfig {
         folder: work_dir.join("meta").join("commands"),
         cgroup: format!("commands-{identity}"),
-    })
+        output_limits: [None; 2],
+    }
 }
 
 /// The fetcher that downloads files into sandboxes. Each agent has its own cache.
@@ -402,7 +407,10 @@ fn commands(config: &AgentConfig, work_dir: &WorkDir) -> Result<Option<Process>,
             "commands run as the agent's own user, because only root can switch users (--switch_user)"
         );
     }
-    let process = processes(work_dir.path(), work_dir.identity());
+    let process = Process::open(&ProcessConfig {
+        output_limits: config.output_bounds.commands,
+        ..process_config(work_dir.path(), work_dir.identity())
+    });
     process.map(Some).map_err(StartError::Commands)
 }
 

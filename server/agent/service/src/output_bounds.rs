@@ -1,14 +1,11 @@
 //! Keeps the output of tasks from filling the disk, by deleting its oldest part.
 //!
-//! Commands write to their files directly, so nothing can hold them back. The disk is watched instead: the less room it
-//! has, the more often.
+//! Only the agent knows all streams and the room of volumes, so it decides whose output goes. The less room the disk has,
+//! the more often it looks. A command can outrun or outlive the agent, so its executor guards the last tenth as well.
 
 mod plan;
 
-use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd as _;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -87,13 +84,8 @@ impl Watcher {
     /// Returns the pause until the next.
     fn round(&mut self, snapshot: &Snapshot) -> Duration {
         let Ok(space) = rustix::fs::statvfs(&snapshot.settings.work_dir) else { return REVIEW };
-        let [used, free] = [space.f_blocks.saturating_sub(space.f_bfree), space.f_bavail]
-            .map(|it| it.saturating_mul(space.f_frsize));
-        let disk = Disk {
-            size: used.saturating_add(free),
-            free,
-            reserved: self.pressure.borrow().reserved,
-        };
+        let [size, free] = trimming::size_and_free(&space);
+        let disk = Disk { size, free, reserved: self.pressure.borrow().reserved };
         if !disk.has_filled_since(self.looked.0) && self.looked.1.elapsed() < REVIEW {
             self.looked.0 = self.looked.0.max(free);
             return disk.pause();
@@ -104,7 +96,7 @@ impl Watcher {
         let rest = 10 * self.looked.1.elapsed();
         let level = plan::level(all.iter().map(|it| it.size).collect(), disk.shortfall());
         for it in &all {
-            let Some(kept) = plan::kept(it.size, it.limit, level) else { continue };
+            let Some(kept) = trimming::kept(it.size, it.limit, level) else { continue };
             match it.trim(kept) {
                 Ok(true) => self.note_trimmed(it, kept == level),
                 Err(error) if !std::mem::replace(&mut self.has_warned, true) => {
@@ -140,7 +132,7 @@ impl Watcher {
             Stream::BOTH.into_iter().zip(limits).filter_map(move |(stream, limit)| {
                 let (name, limit) = (stream.name(), limit?);
                 let file = Path::new(&executor.sandbox).join(name).symlink_metadata().ok()?;
-                Some(Output { executor, name, size: file.len().min(file.blocks() * 512), limit })
+                Some(Output { executor, name, size: trimming::stored(&file), limit })
             })
         };
         let mut all = Vec::from_iter(snapshot.executors.values().flat_map(of_executor));
@@ -151,19 +143,10 @@ impl Watcher {
 
 impl Output<'_> {
     fn trim(&self, kept: u64) -> io::Result<bool> {
-        match containerizer::sandbox::open_regular(
+        let found = containerizer::sandbox::open_regular(
             self.executor.sandbox.as_ref(),
             self.name.as_ref(),
-        )? {
-            // A file with a second name may be somebody's data.
-            Some((file, metadata)) if metadata.nlink() == 1 => {
-                let writable = File::options()
-                    .read(true)
-                    .write(true)
-                    .open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
-                host::trimming::trim(&writable, kept)
-            }
-            Some(_) | None => Ok(false),
-        }
+        )?;
+        found.map_or(Ok(false), |(file, _)| trimming::trim(&file, kept))
     }
 }

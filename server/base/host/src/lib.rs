@@ -20,5 +20,4 @@ pub mod settings_file;
 pub mod shutdown;
 pub mod tasks;
 pub mod text;
-pub mod trimming;
 pub mod trouble;

@@ -41,11 +41,11 @@ enum Read {
     Truncated(String),
 }
 
-/// Leaves the file `stdout.incomplete` in a sandbox, for readers that need every byte.
+/// Notes in a sandbox that `stdout` may lack bytes.
 pub async fn mark_incomplete(sandbox: &Path) {
-    let path = sandbox.join("stdout.incomplete");
+    let path = sandbox.to_owned();
     if let Ok(Err(error)) =
-        tokio::task::spawn_blocking(move || executor::sandbox::append(&path)).await
+        tokio::task::spawn_blocking(move || executor::sandbox::mark_incomplete(&path)).await
     {
         tracing::warn!(
             "cannot note that the output in `{}` may be incomplete: {error}",

@@ -28,6 +28,7 @@ impl World {
         Process::open(&ProcessConfig {
             folder: folder.join("commands"),
             cgroup: format!("test-{}", folder.file_name().unwrap_or_default().to_string_lossy()),
+            output_limits: [Some(1 << 30), Some(8 << 20)],
         })
         .expect("the folder must be writable")
     }

@@ -3,6 +3,7 @@
 //! Each Docker test builds its own image from Debian's static busybox, and always removes the image and its
 //! containers at the end.
 
+mod command_output;
 mod commands;
 mod engine;
 mod extra_commands;

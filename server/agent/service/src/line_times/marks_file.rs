@@ -31,7 +31,7 @@ impl MarksFile {
         let length = KeptOutput::length(&self.sandbox, self.stream.name())?;
         let (count, last) = self.end()?;
         if length < last.length {
-            // The task has emptied its file, as `> /dev/stderr` does.
+            // The task has emptied its file.
             host::durable::remove_if_exists(&path(&self.sandbox, self.stream))?;
             self.end = None;
         }

@@ -3,8 +3,6 @@
 use std::time::Duration;
 
 const MIB: u64 = 1 << 20;
-/// What every stream keeps, however full the disk is.
-const MIN_KEPT: u64 = MIB;
 /// The fastest writing that the pauses allow for, in a millisecond.
 const FASTEST: u64 = 2 * MIB;
 const MAX_MARGIN: u64 = 1_024 * MIB;
@@ -44,17 +42,11 @@ pub(super) fn level(mut sizes: Vec<u64>, wanted: u64) -> u64 {
     for (at, size) in sizes.iter().enumerate() {
         let share = room / (sizes.len() - at) as u64;
         if *size > share {
-            return share.max(MIN_KEPT);
+            return share.max(trimming::MIN_KEPT);
         }
         room -= size;
     }
     u64::MAX
-}
-
-/// How much a stream keeps, unless it keeps all. One at its limit gets room to grow.
-pub(super) fn kept(size: u64, limit: u64, level: u64) -> Option<u64> {
-    let own = if size > limit { limit - limit / 8 } else { size };
-    Some(own.min(level)).filter(|it| *it < size)
 }
 
 #[cfg(test)]
@@ -65,7 +57,6 @@ mod tests {
     fn the_largest_streams_make_the_room() {
         let level = |wanted| level(vec![100 * MIB, 5 * MIB, 60 * MIB], wanted * MIB) / MIB;
         assert_eq!([0, 10, 60, 999].map(level), [u64::MAX / MIB, 90, 50, 1]);
-        assert_eq!([70, 81].map(|it| kept(it, 80, u64::MAX)), [None, Some(70)]);
     }
 
     #[test]

@@ -71,7 +71,7 @@ pub(super) async fn send(
 /// Output that has been deleted would be sent as zeros, and may be far larger than the disk.
 async fn start_of_kept(file: &File) -> Option<u64> {
     let file = file.try_clone().await.ok()?.into_std().await;
-    tokio::task::spawn_blocking(move || host::trimming::note_offset(&file)).await.ok()?
+    tokio::task::spawn_blocking(move || trimming::note_offset(&file)).await.ok()?
 }
 
 /// Opens the file and returns it along with its size. If the request has a `wait` parameter, first waits for the file

@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 52] = [
+const MAY_USE: [(&str, &[&str]); 53] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -39,7 +39,8 @@ const MAY_USE: [(&str, &[&str]); 52] = [
     ("marathon-core", &["jobs-core", "network-core", "volumes-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
-    ("executor", &[]),
+    ("trimming", &[]),
+    ("executor", &["trimming"]),
     ("store", &[]),
     ("notation", &[]),
     ("host", &["notation", "runtime"]),
@@ -47,7 +48,7 @@ const MAY_USE: [(&str, &[&str]); 52] = [
     ("nameserver", &["host"]),
     ("net", &["coordination", "wire"]),
     ("containerizer", &["agent-core", "executor", "net"]),
-    ("web", &["console-data", "logs", "net", "store"]),
+    ("web", &["console-data", "logs", "net", "store", "trimming"]),
     ("driver", &["web"]),
     // The services. None knows another, except through its port, but Marathon's serves the routes of jobs.
     ("agent-service", &["containerizer", "driver", "nameserver"]),

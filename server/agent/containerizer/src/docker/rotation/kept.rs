@@ -7,7 +7,6 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 
 use executor::sandbox;
-use host::trimming;
 
 use super::{RENAMING, base_of, state_in};
 
