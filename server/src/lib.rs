@@ -139,11 +139,19 @@ fn write_library(library: Option<JavaLibrary>, folder: &Path) -> anyhow::Result<
 
 /// Prints the help text, version or flag errors in `stop`, and returns the exit status.
 fn finish(stop: Stop) -> ExitCode {
-    // Write errors are ignored, because the terminal may be closed.
     match stop {
         Stop::Answer(text) => {
-            let _ = write!(std::io::stdout(), "{text}");
-            ExitCode::SUCCESS
+            match write!(std::io::stdout(), "{text}").and_then(|()| std::io::stdout().flush()) {
+                // The work is done even if its reader has left, but a key that a full disk did not take is lost.
+                Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
+                    let _ = writeln!(
+                        std::io::stderr(),
+                        "error: could not write to standard output: {error}"
+                    );
+                    ExitCode::FAILURE
+                }
+                Ok(()) | Err(_) => ExitCode::SUCCESS,
+            }
         }
         Stop::Problems(problems) => {
             let mut stderr = std::io::stderr().lock();

@@ -1,6 +1,7 @@
 //! The commands for apps, pods, groups and jobs. They read what the console reads, and change things through Marathon's API.
 
 mod api;
+mod bytes;
 mod causes;
 mod changes;
 pub(crate) mod completion;

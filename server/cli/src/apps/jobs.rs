@@ -1,6 +1,5 @@
 //! `ekiden job`.
 
-mod bytes;
 pub(super) mod deploy;
 mod output;
 mod tables;

@@ -1,9 +1,10 @@
 //! `ekiden logs`: reads the past in pages, and then follows a stream from the last line on, through any master.
 
+use std::io::{IsTerminal as _, stderr, stdout};
 use std::time::Duration;
 
 use anstyle::AnsiColor;
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use console_data::escape;
 use http::{Method, StatusCode};
 use http_body_util::BodyExt as _;
@@ -13,6 +14,7 @@ use wire::logs::{Line, LineId, PATH, Page, Partial, Stream, Unanswered};
 use wording::format::task_tag;
 
 use super::Api;
+use super::bytes::Copier;
 use crate::client::{Failure, RETRY_PAUSE, request};
 use crate::flags::LogsFlags;
 use crate::output::{DIM, RED, json_line, note, paint, print, visible, warn};
@@ -23,6 +25,9 @@ const SILENCE: Duration = Duration::from_secs(25);
 const OMITTED: &str = "some ended instances are left out; choose a shorter period with --since";
 
 pub(crate) async fn run(api: &Api, flags: &LogsFlags) -> Result<()> {
+    if flags.raw {
+        return Box::pin(raw(api, flags)).await;
+    }
     api.find_app(&flags.of.id).await?;
     let mut reader =
         Reader { api, flags, since: flags.since.clone(), last: LineId::MIN, warned: Vec::new() };
@@ -32,6 +37,33 @@ pub(crate) async fn run(api: &Api, flags: &LogsFlags) -> Result<()> {
         reader.since = (reader.last == LineId::MIN).then_some(resume);
         reader.follow().await?;
     }
+    Ok(())
+}
+
+async fn raw(api: &Api, flags: &LogsFlags) -> Result<()> {
+    let id = &flags.of.id;
+    ensure!(
+        !stdout().is_terminal(),
+        "--raw could garble the terminal; send it to a file or a pipe"
+    );
+    let instances = api.detail(id).await?.instances;
+    ensure!(!instances.is_empty(), "{id} has no instance; without --raw, ended ones are read too");
+    let mut flaws = Vec::new();
+    for task in instances.iter().map(|it| &it.task) {
+        for stream in Stream::BOTH {
+            if stream == Stream::Stderr && stderr().is_terminal() {
+                continue;
+            }
+            let mut copier = Copier::new(stream);
+            copier.advance(api, task, true).await?;
+            flaws.extend(
+                copier
+                    .flaw
+                    .map(|it| format!("{} of {task} may be incomplete: {it}", stream.name())),
+            );
+        }
+    }
+    ensure!(flaws.is_empty(), flaws.join("\n"));
     Ok(())
 }
 

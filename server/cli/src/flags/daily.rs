@@ -237,6 +237,9 @@ pub struct LogsFlags {
     /// Shows only lines that contain this text, with A to Z in either case. It is not a pattern.
     #[arg(long, value_name = "TEXT")]
     pub grep: Option<String>,
+    /// Prints the very bytes that the present instances have written, one instance after the other.
+    #[arg(long, conflicts_with_all = ["follow", "since", "tail", "grep", "json"])]
+    pub raw: bool,
     #[command(flatten)]
     pub format: Format,
 }

@@ -9,9 +9,9 @@ use tokio::time::sleep;
 use wire::jobs::Run;
 use wire::logs::{LineId, PATH, Page, Partial, Stream};
 
-use super::bytes::Copier;
 use super::{find_run, tables};
 use crate::apps::Api;
+use crate::apps::bytes::Copier;
 use crate::apps::logs::{PAGE_LINES, missing};
 use crate::client::RETRY_PAUSE;
 use crate::output::{DIM, note, paint, print, visible, warn};

@@ -73,7 +73,7 @@ impl Copier {
                 .status()
                 .is_success()
             {
-                self.flaw = Some("its agent was interrupted while it copied the output".to_owned());
+                self.flaw = Some("its agent was interrupted, or its disk was full".to_owned());
             }
         }
         Ok(())
@@ -95,14 +95,17 @@ impl Copier {
         let (start, bytes) = first.map_or((size, &[][..]), |it| (it, &piece.body()[..]));
         if start < self.offset {
             self.flaw = Some(format!(
-                "the task has emptied the file; write `>> /dev/{}` in place of `>`",
+                "the task has emptied the file `{}` in its sandbox",
                 self.stream.name()
             ));
             self.offset = 0;
             return Ok(size);
         }
         if start > self.offset {
-            self.flaw = Some("its agent had deleted a part before it was read; see --max_output_size, and the agent's disk".to_owned());
+            self.flaw = Some(format!(
+                "its agent had deleted bytes {} to {start} before they were read; see --max_output_size, and the agent's disk",
+                self.offset
+            ));
         }
         match self.stream {
             Stream::Stdout => print_bytes(bytes)?,
