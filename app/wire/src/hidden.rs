@@ -12,7 +12,7 @@ pub use in_files::{has_hidden_line, masked_file};
 pub use in_values::masked_text;
 
 /// If an environment variable's name contains one of these words, the variable's value is hidden.
-const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
+const SECRETS: [&str; 7] = ["PASS", "_PWD", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
 /// Shown in place of a hidden value.
 pub const HIDDEN: &str = "•••";
 
@@ -59,9 +59,12 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
             let item = |(index, item): (usize, &Value)| {
                 let before = items[..index].last().and_then(Value::as_str);
                 match before.zip(item.as_str()) {
-                    Some((option, text)) if in_values::is_secret_argument(option, text) => {
-                        HIDDEN.into()
-                    }
+                    Some((before, text)) => in_values::masked_argument(
+                        items[0].as_str().unwrap_or_default(),
+                        before,
+                        text,
+                    )
+                    .into(),
                     _ => without_secrets(&child_path(path, &index.to_string()), item),
                 }
             };
@@ -98,7 +101,8 @@ fn mask_below(name: &str, json: &Value) -> Option<String> {
         Value::String(text) if text.contains(HIDDEN) => {
             let text = text.replace("••••", HIDDEN);
             let is_mask = match text.strip_suffix(HIDDEN) {
-                Some("") => is_secret(name),
+                Some("") => is_secret(name) || name.starts_with('-'),
+                Some("-p" | "-u" | "-a") => true,
                 Some(setting) if setting.ends_with('=') && is_secret(setting) => true,
                 _ => has_hidden_line(&text) || in_values::has_mask(&text),
             };
@@ -174,6 +178,10 @@ mod tests {
             json!({"fetch": [{"uri": url}]}),
             json!({"cmd": "PGPASSWORD=hunter2 psql"}),
             json!({"args": ["redis-server", "--requirepass", "hunter2"]}),
+            json!({"args": ["/bin/mysql", "db", "-phunter2"]}),
+            json!({"args": ["curl", "-s", "-u", "a:hunter2"]}),
+            json!({"env": {"MYSQL_PWD": "hunter2"}}),
+            json!({"configFiles": {"/a": "#!/bin/sh\nmysql -phunter2 db\n"}}),
             json!({"configFiles": {"/a": url}}),
             json!({"container": {"docker": {"parameters": [{"key": "env", "value": "MY_KEY=hunter2"}]}}}),
         ] {

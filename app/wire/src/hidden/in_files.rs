@@ -3,10 +3,11 @@
 use super::HIDDEN;
 
 /// A setting whose name ends like this holds a secret. The words for variables would also hide nginx's `proxy_pass`.
-const ENDINGS: [&str; 11] = [
+const ENDINGS: [&str; 12] = [
     "authorization",
     "password",
     "passwd",
+    "pwd",
     "passphrase",
     "requirepass",
     "secret",
@@ -61,7 +62,8 @@ pub(super) fn names_secret(setting: &str) -> bool {
 }
 
 fn start_of_secret(line: &str) -> Option<usize> {
-    after_name(line).into_iter().chain(in_url(line)).min()
+    let inside = || Some(super::in_values::secrets(line).first()?.start);
+    after_name(line).into_iter().chain(in_url(line)).min().or_else(inside)
 }
 
 /// Where the password of `scheme://user:password@host` begins, also if it is hidden already.

@@ -1,4 +1,4 @@
-//! Hides the passwords inside a value: in a URL, in `password=…`, and after `--password`.
+//! Hides the passwords inside a value: in a URL, in `password=…`, after `--password`, in JSON and in a header.
 
 use std::ops::Range;
 
@@ -23,33 +23,104 @@ pub(super) fn has_mask(text: &str) -> bool {
 }
 
 /// Whether `text` is a password, after `option` among a program's arguments.
-pub(super) fn is_secret_argument(option: &str, text: &str) -> bool {
+fn is_secret_argument(option: &str, text: &str) -> bool {
     let is_option =
         option.starts_with('-') && !option.contains('=') && !option.starts_with("--no-");
     is_option && names_secret(option) && !text.starts_with(['-', '$'])
 }
 
-fn secrets(text: &str) -> Vec<Range<usize>> {
+/// An `argument` of `program` without its passwords.
+pub(super) fn masked_argument(program: &str, before: &str, argument: &str) -> String {
+    let program = program.rsplit('/').next().unwrap_or_default();
+    let option = short_option(program).filter(|_| !argument.contains('$'));
+    match option {
+        _ if is_secret_argument(before, argument) => HIDDEN.to_owned(),
+        Some(it) if it == before && !is_mysql(program) => HIDDEN.to_owned(),
+        Some(it) if argument.starts_with(it) && argument != it => [it, HIDDEN].concat(),
+        _ => masked_text(argument),
+    }
+}
+
+pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
+    // The last name needs an end too.
+    let (size, text) = (text.len(), &[text, "\n"].concat());
     let (mut all, mut at) = (Vec::new(), 0);
+    let mut note = |from: usize, Range { start, end }: Range<usize>| {
+        let secret = size.min(from + start)..size.min(from + end);
+        let value = &text[secret.clone()];
+        all.extend((!value.is_empty() && !value.starts_with('$')).then_some(secret));
+        from + end
+    };
+    let mut program = "";
     let is_in_name = |it: char| it.is_ascii_alphanumeric() || matches!(it, '_' | '-');
     while let Some((length, mark)) = text[at..].char_indices().find(|(_, it)| !is_in_name(*it)) {
         let name = &text[at..at + length];
         at += length + mark.len_utf8();
         let rest = &text[at..];
+        if short_option(name).is_some() {
+            program = name;
+        }
+        let option = short_option(program);
+        if matches!(mark, ';' | '|' | '&') {
+            program = "";
+        }
+        // MySQL's clients take the password without a space.
+        if let Some(joined) =
+            option.and_then(|it| name.strip_prefix(it)).filter(|it| !it.is_empty() || mark != ' ')
+        {
+            let start = at - mark.len_utf8() - joined.len();
+            at = at.max(note(start, word(&text[start..])));
+            continue;
+        }
         let found = match mark {
             ':' if rest.starts_with("//") => in_url(rest),
+            ':' | '"' | '\\' if names_secret(name) => after_colon(mark, rest),
+            ':' => before_go_address(rest),
             '=' if names_secret(name) => Some(word(rest)),
             ' ' if is_secret_argument(name, rest) => Some(word(rest)),
+            ' ' if option == Some(name) && !is_mysql(program) => Some(word(rest)),
             _ => None,
         };
-        if let Some(Range { start, end }) = found {
-            all.extend(
-                (start < end && !rest[start..].starts_with('$')).then_some(at + start..at + end),
-            );
-            at += end;
-        }
+        at = found.map_or(at, |it| note(at, it));
     }
     all
+}
+
+/// The option with which a well-known program takes a password, or for `curl` a user with one.
+fn short_option(program: &str) -> Option<&'static str> {
+    match program {
+        "curl" => Some("-u"),
+        "redis-cli" | "valkey-cli" => Some("-a"),
+        "mongo" | "mongosh" | "mongodump" | "mongorestore" | "sshpass" => Some("-p"),
+        _ => is_mysql(program).then_some("-p"),
+    }
+}
+
+fn is_mysql(program: &str) -> bool {
+    program.starts_with("mysql") || program.starts_with("mariadb")
+}
+
+/// The value in `"password": "…"` or `Authorization: …`. `mark` has ended the name.
+fn after_colon(mark: char, text: &str) -> Option<Range<usize>> {
+    let value = match mark {
+        // Without the space, this is an image and its tag.
+        ':' => text.strip_prefix(' ')?,
+        _ => text.trim_start_matches('"').strip_prefix(':')?,
+    };
+    let value = value.trim_start_matches([' ', '\\']);
+    let value = ["Bearer ", "Basic ", "Token ", "token "]
+        .iter()
+        .find_map(|it| value.strip_prefix(it))
+        .unwrap_or(value);
+    let (skipped, found) = (text.len() - value.len(), word(value));
+    Some(skipped + found.start..skipped + found.end)
+}
+
+/// The password in `user:…@tcp(db:3306)/name`.
+fn before_go_address(text: &str) -> Option<Range<usize>> {
+    let rest = text.split([' ', ':', '\n']).next()?;
+    // A config file's line ends with the mask.
+    Some(0..rest.find("@tcp(").or((rest == HIDDEN).then_some(rest.len()))?)
 }
 
 /// People leave `/` and `@` in a password unescaped.
@@ -84,12 +155,31 @@ mod tests {
                 "jdbc:mysql://db:3306/x?password=a&ssl=1",
                 "jdbc:mysql://db:3306/x?password=•••&ssl=1",
             ),
+            (
+                "mysqldump -p a -uroot -pa.b; mkdir -pv a",
+                "mysqldump -p a -uroot -p•••; mkdir -pv a",
+            ),
+            (
+                "mysql -p'a b' | redis-cli -a c | mariadb -pd",
+                "mysql -p'•••' | redis-cli -a ••• | mariadb -p•••",
+            ),
+            (
+                "curl -u a:b -H 'Authorization: Bearer c'",
+                "curl -u ••• -H 'Authorization: Bearer •••'",
+            ),
+            (r#"{"password":"a b","user":"c"}"#, r#"{"password":"•••","user":"c"}"#),
+            ("Uid=a;Pwd=b; u:c@tcp(db:1)/x", "Uid=a;Pwd=•••; u:•••@tcp(db:1)/x"),
+            ("--token 'a", "--token '•••"),
             ("run --db-password 'a b' --api_key=c -v", "run --db-password '•••' --api_key=••• -v"),
         ] {
             assert_eq!(masked_text(text), shown);
+            assert!(has_mask(shown), "{shown}");
         }
         for text in [
             "http://web:80/@a",
+            "acme/token:1.2",
+            "docker run -u 1:1 -p80:80 mysql",
+            "curl -H \"Authorization: Bearer $T\"",
             "ssh://git@host:22",
             "db://u:$PW@db",
             "a --no-password db --token \"$T\"",

@@ -19,9 +19,10 @@ pub(super) fn render(id: &str, kind: Kind, differences: &[Difference]) -> String
             text += &file(path, [before, after].map(|it| it.as_ref().and_then(Value::as_str)));
             continue;
         }
-        for (style, sign, value) in [(RED, '-', before), (GREEN, '+', after)] {
+        let hint = if before == after { " (the hidden part changes)" } else { "" };
+        for (style, sign, value, end) in [(RED, '-', before, ""), (GREEN, '+', after, hint)] {
             text.extend(
-                value.iter().map(|it| paint(style, &format!("  {sign} {path}: {it}")) + "\n"),
+                value.iter().map(|it| paint(style, &format!("  {sign} {path}: {it}{end}")) + "\n"),
             );
         }
     }

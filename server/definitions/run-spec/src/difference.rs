@@ -74,9 +74,8 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
     }
 }
 
-/// Such a list is shown whole, since only the item before tells that one is a password.
+/// Such a list is shown whole, since only the items before tell that one is a password.
 fn has_secret_argument(list: &[Value]) -> bool {
-    list.windows(2).any(|pair| {
-        pair[1].is_string() && without_secrets("", &pair.into())[1] == wire::hidden::HIDDEN
-    })
+    let alone = || list.iter().map(|it| without_secrets("", it)).collect::<Value>();
+    list.iter().all(Value::is_string) && without_secrets("", &list.into()) != alone()
 }
