@@ -363,8 +363,8 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
         }
         Cause::Rescheduled => say!(
             lang,
-            "Check its next runs, and save or deploy it again.",
-            "请核对接下来的运行时间，然后重新保存或部署。"
+            "The rules for a day with a weekday and for a start's offset were corrected. Check its next runs, and save or deploy it again.",
+            "日期与星期的组合规则及起始时间的时区规则已更正。请核对接下来的运行时间，然后重新保存或部署。"
         ),
         Cause::OutputDeleted { task } => {
             say!(lang, "The task {task} has written the most.", "任务 {task} 的输出最多。")

@@ -10,7 +10,7 @@ use crate::Lang;
 /// "Every day at 02:30"
 pub fn words(lang: Lang, Schedule { cron, at, every, times, .. }: &Schedule) -> String {
     let at = at.as_deref().unwrap_or_default();
-    match (cron, every, times) {
+    match (cron, every.as_ref().map(|it| period(lang, it).unwrap_or_else(|| it.clone())), times) {
         (Some(line), ..) => Fields::of(line).map_or_else(|| line.clone(), |it| of_line(lang, &it)),
         (None, _, Some(0)) => say!(lang, "On demand", "按需运行"),
         (None, None, _) | (None, _, Some(1)) => say!(lang, "Once at {at}", "在 {at} 运行一次"),
@@ -19,6 +19,31 @@ pub fn words(lang: Lang, Schedule { cron, at, every, times, .. }: &Schedule) -> 
         }
         (None, Some(period), None) => say!(lang, "Every {period}", "每 {period}"),
     }
+}
+
+/// "1 month" for `P1M`, and "1 minute" for `PT1M` or `1m`.
+fn period(lang: Lang, text: &str) -> Option<String> {
+    let (mut parts, mut is_time) = (Vec::new(), true);
+    for piece in text.to_ascii_lowercase().split_inclusive(|it: char| !it.is_ascii_digit()) {
+        let (number, unit) = piece.split_at_checked(piece.len() - 1)?;
+        let (english, chinese) = match unit {
+            "p" | "t" | " " if number.is_empty() => {
+                is_time = unit != "p";
+                continue;
+            }
+            "y" => ("year", "年"),
+            "m" if !is_time => ("month", "个月"),
+            "w" => ("week", "周"),
+            "d" => ("day", "天"),
+            "h" => ("hour", "小时"),
+            "m" => ("minute", "分钟"),
+            "s" => ("second", "秒"),
+            _ => return None,
+        };
+        let plural = if number.parse::<u64>().ok()? == 1 { "" } else { "s" };
+        parts.push(say!(lang, "{number} {english}{plural}", "{number} {chinese}"));
+    }
+    Some(parts.join(" "))
 }
 
 /// "Next runs: 2030-01-01T02:30:00Z, …"
@@ -46,6 +71,18 @@ pub fn doubt(lang: Lang, line: &str) -> Option<String> {
             "Either the day or the weekday is enough for a run. To require both, write the weekday as +{weekday}.",
             "日期和星期满足其一即会运行。若要求同时满足，请把星期写成 +{weekday}。"
         )
+    } else if it.minute == "*" && (Unit::Hour.value(it.hour).or(step(it.hour))).is_some() {
+        say!(
+            lang,
+            "The job runs 60 times in such an hour. For one run, write 0 as the minute.",
+            "作业会在该小时内运行 60 次。若只需一次，请把分钟写成 0。"
+        )
+    } else if it.month == "*" && matches!(it.day, "29" | "30" | "31") {
+        say!(
+            lang,
+            "A month without this day has no run. For the last day of each month, write L.",
+            "没有这一天的月份不会运行。若指每月最后一天，请写 L。"
+        )
     } else {
         let step = uneven(it.minute, 60).or(uneven(it.hour, 24))?;
         say!(
@@ -54,6 +91,12 @@ pub fn doubt(lang: Lang, line: &str) -> Option<String> {
             "*/{step} 在每小时或每天都从 0 重新计数。若需固定间隔，请使用 `every`。"
         )
     })
+}
+
+/// The names `Etc/GMT+N` have POSIX's sign, which is the opposite of the usual one.
+pub fn doubt_of_zone(lang: Lang, zone: &str) -> Option<String> {
+    let hours = -i16::from(zone.strip_prefix("Etc/GMT")?.parse::<i8>().ok().filter(|it| *it != 0)?);
+    Some(say!(lang, "{zone} means UTC{hours:+}.", "{zone} 指的是 UTC{hours:+}。"))
 }
 
 fn step(field: &str) -> Option<u8> {
@@ -138,7 +181,8 @@ fn item(lang: Lang, text: &str, unit: Unit) -> Option<String> {
         let values = match range.split_once('-') {
             Some((from, to)) => unit.value(from)?..=unit.value(to)?,
             None if range == "*" => all,
-            None => unit.value(range).filter(|_| unit != Unit::Weekday)?..=*all.end(),
+            None if unit == Unit::Weekday => unit.value(range)?..=7,
+            None => unit.value(range)?..=*all.end(),
         };
         let mut names = Vec::from_iter(values.step_by(step).map(|it| unit.name(lang, it)));
         if names.len() > 4 {
@@ -206,13 +250,31 @@ mod tests {
 
     #[test]
     fn the_usual_misunderstandings_get_a_warning() {
-        for (line, words) in
-            [("0 0 4 * * *", "seconds"), ("0 9 1-7 * 1", "+1"), ("*/45 * * * *", "`every`")]
-        {
+        for (line, words) in [
+            ("0 0 4 * * *", "seconds"),
+            ("0 9 1-7 * 1", "+1"),
+            ("*/45 * * * *", "`every`"),
+            ("* 9 * * *", "60 times"),
+            ("0 0 31 * *", "write L"),
+        ] {
             assert!(doubt(Lang::En, line).unwrap().contains(words), "{line}");
         }
         for line in ["0 4 * * * 2030", "0 9 1-7 * +1", "*/15 */6 * * 1", "@weekly"] {
             assert_eq!(doubt(Lang::En, line), None, "{line}");
         }
+    }
+
+    #[test]
+    fn months_are_told_from_minutes_and_east_from_west() {
+        for (every, said) in [
+            ("P1M", "1 month"),
+            ("P1DT2M", "1 day 2 minutes"),
+            ("1h 30m", "1 hour 30 minutes"),
+            ("2mo", "2mo"),
+        ] {
+            let schedule = Schedule { every: Some(every.to_owned()), ..Schedule::default() };
+            assert_eq!(words(Lang::En, &schedule), format!("Every {said}"));
+        }
+        assert_eq!(doubt_of_zone(Lang::En, "Etc/GMT+8").unwrap(), "Etc/GMT+8 means UTC-8.");
     }
 }

@@ -113,7 +113,8 @@ async fn create_and_run(browser: &Browser) -> Result<()> {
     axe::check(browser).await?;
     browser.type_into("#job-cron", "0 2 29 2 *").await?;
     let is_told = |text: &str| {
-        text.contains("at 02:00, in February") && text.matches("-02-29T02:00").count() == 3
+        text.contains("at 02:00, in February")
+            && text.replace('\u{a0}', " ").matches("29 02:00").count() == 3
     };
     browser.text(&hook("job-outlook"), is_told).await?;
     browser.click(&hook("dialog-confirm")).await?;

@@ -4,7 +4,7 @@ use kit::boot::Boot;
 use kit::components::dialog_field;
 use leptos::prelude::*;
 use wire::jobs::Schedule;
-use wording::schedules::{doubt, upcoming, words};
+use wording::schedules::{doubt, doubt_of_zone, upcoming, words};
 
 /// `typed` fires after each change to an input.
 pub(super) fn outlook(typed: Trigger) -> AnyView {
@@ -22,7 +22,10 @@ pub(super) fn outlook(typed: Trigger) -> AnyView {
             let times = crate::api::upcoming_runs(cron, timezone).await.ok().flatten();
             let schedule = Schedule { cron: Some(cron.clone()), ..Schedule::default() };
             let said = times.map(|it| {
-                [words(lang, &schedule), upcoming(lang, &it), doubt(lang, cron).unwrap_or_default()]
+                let runs = Vec::from_iter(it.iter().map(|it| unbroken(it)));
+                let doubt =
+                    doubt(lang, cron).or_else(|| doubt_of_zone(lang, timezone)).unwrap_or_default();
+                [words(lang, &schedule), upcoming(lang, &runs), doubt.replace('`', "\"")]
             });
             // Answers may overtake each other.
             if asked.try_get_value() == Some(now) {
@@ -37,4 +40,9 @@ pub(super) fn outlook(typed: Trigger) -> AnyView {
         </div>
     }
     .into_any()
+}
+
+/// "2030-01-31 02:30", with joiners that keep it on one line. The form shows the zone.
+fn unbroken(time: &str) -> String {
+    time.get(..16).unwrap_or(time).replace('T', "\u{a0}").replace('-', "-\u{2060}")
 }

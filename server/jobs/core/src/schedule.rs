@@ -3,7 +3,7 @@
 mod cron;
 mod zone;
 
-use jiff::civil::{DateTime, date};
+use jiff::civil::{DateTime, Time, date};
 use jiff::tz::TimeZone;
 use jiff::{Span, SpanFieldwise, Zoned};
 use model::Timestamp;
@@ -230,7 +230,17 @@ fn series(json: &json::Schedule, zone: &TimeZone) -> Result<Rule, Mistake> {
     let first =
         first.and_then(|it| jiff::Timestamp::from_second(it.as_second())).map_err(|_| {
             let text = json.at.as_deref().unwrap_or_default();
-            ("at", format!("must be a time such as 2030-01-31T22:00:00Z, got `{text}`"))
+            let daily = text.parse::<Time>().ok().filter(|_| text.contains(':'));
+            let cure = daily.map(|it| {
+                format!("; for every day, write `cron: {} {} * * *`", it.minute(), it.hour())
+            });
+            (
+                "at",
+                format!(
+                    "must be a time such as 2030-01-31T22:00:00Z, got `{text}`{}",
+                    cure.unwrap_or_default()
+                ),
+            )
         })?;
     let first = first.to_zoned(zone.clone());
     let Some(text) = &json.every else {

@@ -121,12 +121,19 @@ fn parse(text: &str) -> Result<Vec<Node>> {
 }
 
 fn syntax_error(text: &str, line: usize, column: usize, words: &str) -> anyhow::Error {
-    match text.lines().nth(line.saturating_sub(1)).and_then(|it| it.chars().nth(column)) {
+    let found = text.lines().nth(line.saturating_sub(1)).unwrap_or_default();
+    match found.chars().nth(column) {
         Some(first @ ('*' | '@' | '%' | '`')) => {
             anyhow!(
                 "line {line}: a value begins with {first}, which YAML does not take for text; put it in quotes"
             )
         }
+        _ if found.trim_start_matches(' ').starts_with('\t') => {
+            anyhow!("line {line} is indented with a tab; use spaces")
+        }
+        Some(':') if found.chars().take(column).any(|it| it == ':') => anyhow!(
+            "line {line}: a value has a colon before a space, which YAML takes for a key; put it in quotes"
+        ),
         _ => anyhow!("{words} at line {line}, column {}", column + 1),
     }
 }
@@ -256,6 +263,8 @@ labels: &l {STICKY: true, mem: 0x10}\nenv: {<<: *l, V: *n, mem: 8080, S: {secret
             ("env: {Q: !vault other}", "`!vault`"),
             ("cron: */5 * * * *", "put it in quotes"),
             ("cron: * * * * *", "put it in quotes"),
+            ("cmd: echo a: b", "put it in quotes"),
+            ("env:\n\tA: b", "line 2 is indented with a tab"),
             ("cron: @daily", "put it in quotes"),
             ("{cron: 0 9,17 * * *}", "`cron`; put it in quotes"),
             ("{cron: 0 9 * * mon,fri}", "`cron`; put it in quotes"),

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Update};
 use wire::jobs::{Definition, Job, PATH};
 use wording::Lang::En;
-use wording::schedules::{doubt, upcoming, words};
+use wording::schedules::{doubt, doubt_of_zone, upcoming, words};
 
 use super::tables;
 use crate::apps::{Api, diff};
@@ -91,6 +91,8 @@ impl Plan {
         let lines = job.schedules.iter().filter_map(|it| it.cron.as_ref());
         self.doubts
             .extend(lines.filter_map(|it| Some(format!("{}: `{it}`: {}", job.id, doubt(En, it)?))));
+        let zones = job.schedules.iter().filter_map(|it| doubt_of_zone(En, it.timezone.as_ref()?));
+        self.doubts.extend(zones.map(|it| format!("{}: {it}", job.id)));
         self.changed.push(job);
     }
 

@@ -32,7 +32,10 @@ impl Line {
         if let Some(cure) = cure_of_foreign(text.trim()) {
             return Err(format!("{wanted}; {cure}"));
         }
-        let fields = Fields::of(text).filter(|_| text.is_ascii()).ok_or(&wanted)?;
+        let surplus = cure_of_surplus(text).map(|cure| format!("{wanted}; {cure}"));
+        let fields = Fields::of(text)
+            .filter(|_| text.is_ascii())
+            .ok_or(surplus.as_ref().unwrap_or(&wanted))?;
         let (day, days_early) = match fields.days_before_last() {
             None => (unwrapped(fields.day, Unit::Day), 0),
             Some(days @ ..=MAX_DAYS_EARLY) if fields.weekday == "*" => ("L".to_owned(), days),
@@ -51,7 +54,9 @@ impl Line {
             unwrapped(fields.weekday, Unit::Weekday),
             fields.year.unwrap_or("*"),
         );
-        let cron = parser().parse(&line).map_err(|error| format!("{wanted}: {error}"))?;
+        let cron = parser()
+            .parse(&line)
+            .map_err(|error| surplus.unwrap_or_else(|| format!("{wanted}: {error}")))?;
         Ok(Self { cron: Box::new(cron), days_early })
     }
 
@@ -87,6 +92,16 @@ fn cure_of_foreign(text: &str) -> Option<String> {
     Some(format!("move the zone to `timezone: {zone}`"))
 }
 
+/// For a refused line whose sixth field is no year: Quartz begins with seconds, and a crontab ends with a command.
+fn cure_of_surplus(text: &str) -> Option<&'static str> {
+    let sixth = text.split_whitespace().nth(if text.starts_with('@') { 1 } else { 5 })?;
+    let first = sixth.split([',', '-', '/', '#', 'L']).next()?;
+    if matches!(first, "*" | "?") || Unit::Weekday.value(first).is_some() {
+        return Some("if the first field means seconds, leave it out");
+    }
+    first.parse::<u16>().is_err().then_some("the command belongs in the task's `cmd`")
+}
+
 /// Lists the values of each range that goes around the end, as `FRI-MON` does.
 fn unwrapped(field: &str, unit: Unit) -> String {
     let listed = |item: &str| {
@@ -107,5 +122,37 @@ fn first_showing(zone: &TimeZone, time: DateTime) -> Option<Timestamp> {
     match readings.offset() {
         AmbiguousOffset::Gap { .. } => Some(zone.following(earlier).next()?.timestamp()),
         AmbiguousOffset::Unambiguous { .. } | AmbiguousOffset::Fold { .. } => Some(earlier),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_of_quartz_or_of_a_crontab_gets_its_cure() {
+        for (line, cure) in [
+            ("0 0 12 * * ?", "seconds"),
+            ("0 30 9 ? * MON-FRI *", "seconds"),
+            ("0 3 * * * /bin/backup -v", "`cmd`"),
+            ("@daily backup", "`cmd`"),
+        ] {
+            assert!(Line::parse(line).unwrap_err().contains(cure), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_step_from_a_weekday_runs_on_the_days_that_its_words_name() {
+        let json =
+            wire::jobs::Schedule { cron: Some("0 0 * * 1/2".to_owned()), ..Default::default() };
+        let (line, zone) = (Line::parse("0 0 * * 1/2").unwrap(), TimeZone::UTC);
+        let runs = std::iter::successors("2030-01-06T12:00Z".parse().ok(), |it| {
+            line.next_after(*it, &zone)
+        });
+        let days = Vec::from_iter(runs.skip(1).take(4).map(|it| it.strftime("%As").to_string()));
+        assert_eq!(
+            wording::schedules::words(wording::Lang::En, &json),
+            days.join(", ") + " at 00:00"
+        );
     }
 }

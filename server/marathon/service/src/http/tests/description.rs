@@ -35,6 +35,7 @@ pub(super) async fn document() -> Value {
     document["paths"].as_object_mut().unwrap().retain(|path, _| {
         ![
             "/ekiden/v1/whoami",
+            "/ui/api/v1/jobs/upcoming",
             wire::attention::PATH,
             wire::logs::PATH,
             wire::members::LIST_PATH,
