@@ -166,9 +166,11 @@ fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
         run.step("links in comments", || run.execute(&documentation(workspace)))?;
         run.step("heavy programs", || heavy_materials(workspace))?;
         costs.measure(|| run.step("heavy tests", || run.execute(&tests("heavy"))))?;
-        let newest = workspace.target().join("clients/newest/bin");
-        let path = format!("{}:{}", newest.display(), env::var("PATH").unwrap_or_default());
-        run.step("newest Docker and restic", || run.execute(tests("newest").env("PATH", &path)))?;
+        let newest = workspace.target().join("clients/newest");
+        let wrapper = ["python3", "end2end/clients/newest_run.py", &newest.to_string_lossy()];
+        run.step("newest Docker and restic", || {
+            run.execute_under(&wrapper, &tests("newest"), |_| {})
+        })?;
     }
     Ok(())
 }

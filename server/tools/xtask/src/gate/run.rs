@@ -70,7 +70,8 @@ impl<'a> Run<'a> {
         })
     }
 
-    fn execute_under(
+    /// Like [`Self::execute`], as the arguments of `wrapper`.
+    pub(super) fn execute_under(
         &self,
         wrapper: &[&str],
         command: &Command,
