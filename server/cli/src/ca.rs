@@ -10,6 +10,8 @@ use net::tls::authority::{self, AUTHORITY_KEY_FILE, Authority, YEAR};
 
 use super::flags::CaFlags;
 
+const LONGEST_FOR_APPLE: Duration = Duration::from_hours(825 * 24);
+
 /// Runs the command, and returns what to print.
 pub fn run(flags: CaFlags, now: Timestamp) -> Result<String> {
     let (dir, lifetime) = (&flags.dir, flags.valid_for.0);
@@ -36,7 +38,7 @@ pub fn run(flags: CaFlags, now: Timestamp) -> Result<String> {
     }
     writeln!(text, "Copy each folder to its machine, and pass its path there with --ssl_dir.")?;
     writeln!(text, "Browsers and curl need to trust {}.", dir.join(AUTHORITY_FILE).display())?;
-    if lifetime > Duration::from_hours(825 * 24) {
+    if lifetime > LONGEST_FOR_APPLE {
         writeln!(
             text,
             "warning: Apple's systems refuse a server's certificate that is valid for more than 825 days"
@@ -72,5 +74,22 @@ mod tests {
         let (issued, renewed) = issue(&["bob"], true);
         assert_eq!(issued, 2);
         assert_ne!(first, renewed);
+    }
+
+    #[test]
+    fn a_lifetime_that_apple_refuses_gets_a_warning() {
+        let folder = tempfile::tempdir().unwrap();
+        let warns = |days: u64| {
+            let flags = CaFlags {
+                dir: folder.path().to_owned(),
+                master: Vec::new(),
+                agent: Vec::new(),
+                client: vec![Holder::client("ann")],
+                renew: false,
+                valid_for: FlagDuration(Duration::from_hours(days * 24)),
+            };
+            run(flags, Timestamp::from_millis(1_600_000_000_000)).unwrap().contains("Apple")
+        };
+        assert_eq!([825, 826].map(warns), [false, true]);
     }
 }

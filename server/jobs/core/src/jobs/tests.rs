@@ -1,5 +1,6 @@
 mod corrections;
 mod lives;
+mod pitfalls;
 mod requests;
 mod schedules;
 
@@ -84,6 +85,10 @@ impl World {
 
     fn run(&mut self, job: &str) -> Result<(), Refusal> {
         self.ask(Request::Run { job: id(job), user: None, arguments: None })
+    }
+
+    fn succeed(&mut self, job: &str) {
+        self.ask(Request::MarkSucceeded { job: id(job), user: None }).unwrap();
     }
 
     fn set_clock(&mut self, by_seconds: i64) {

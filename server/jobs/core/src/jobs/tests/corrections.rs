@@ -15,15 +15,12 @@ fn a_success_of_an_earlier_round_starts_no_job() {
         ] {
             world.put(json!({"id": job, "after": after})).unwrap();
         }
-        let succeed = |world: &mut World, job: &str| {
-            world.ask(Request::MarkSucceeded { job: id(job), user: None }).unwrap();
-        };
-        succeed(&mut world, slow);
+        world.succeed(slow);
         world.run("/a").unwrap();
         world.fail_over(1);
-        succeed(&mut world, "/fast");
+        world.succeed("/fast");
         assert_eq!(world.states("/last"), []);
-        succeed(&mut world, slow);
+        world.succeed(slow);
         assert_eq!(world.states("/last"), [State::Waiting]);
     }
 }
