@@ -24,6 +24,8 @@ pub(crate) struct Context<'a> {
     pub(crate) working_directory: Option<String>,
     /// The values to store, by their names within the group.
     pub(crate) secrets: BTreeMap<String, Vec<u8>>,
+    /// For the name of each volume, what the file calls it.
+    pub(crate) volumes: BTreeMap<String, String>,
     pub(crate) files: IndexSet<String>,
     pub(crate) asked: IndexSet<String>,
     pub(crate) warnings: BTreeSet<Remark>,
@@ -32,13 +34,14 @@ pub(crate) struct Context<'a> {
 
 impl<'a> Context<'a> {
     pub(crate) fn new(input: &'a Input<'a>) -> Self {
-        let (variables, secrets, files, asked, warnings) = Default::default();
+        let (variables, secrets, volumes, files, asked, warnings) = Default::default();
         Self {
             input,
             variables,
             lack: None,
             working_directory: None,
             secrets,
+            volumes,
             files,
             asked,
             warnings,

@@ -18,6 +18,11 @@ impl Problem {
                 "`{name}` occurs twice; rename or remove one",
                 "`{name}` 出现了两次，请重命名或删除其中一个"
             ),
+            Self::SameVolume { other, name } => say!(
+                lang,
+                "would share the volume `{name}` with `{other}`; mount a named volume in place of one of them",
+                "会与 `{other}` 共用卷 `{name}`，请将其中一个改为挂载具名卷"
+            ),
             Self::TooLarge => say!(
                 lang,
                 "exceeds {MAX_SERVICES} services, {MAX_DEPENDENCIES} dependencies, {MAX_DEPTH} levels, or {MAX_MIB} MiB with everything filled in; split the project",

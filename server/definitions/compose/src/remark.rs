@@ -29,6 +29,10 @@ pub enum Problem {
     /// With an example of what is right.
     Expected(&'static str),
     Twice(String),
+    SameVolume {
+        other: String,
+        name: String,
+    },
     TooLarge,
     NoServices,
     NoName,

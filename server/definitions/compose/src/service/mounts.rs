@@ -45,7 +45,8 @@ impl<'a> Reader<'a, '_> {
         for item @ Item { node, source, target, .. } in by_target.values() {
             match item.kind {
                 "volume" if source.is_empty() => {
-                    self.persistent(item, &format!("{}.{}", self.service.id, slug(target)), SIZE)
+                    let name = format!("{}.{}", self.service.id, slug(target));
+                    self.persistent(item, target, &name, SIZE)?;
                 }
                 "volume" => self.named(item)?,
                 "bind" if !source.is_empty() => self.bind(item)?,
@@ -101,11 +102,18 @@ impl<'a> Reader<'a, '_> {
         })
     }
 
-    fn persistent(&mut self, item: &Item<'_>, name: &str, size: u32) {
+    /// Mounts the volume `name`, which the file calls `written`. A name has fewer characters than a path, so two can meet.
+    fn persistent(&mut self, item: &Item<'_>, written: &str, name: &str, size: u32) -> Result<()> {
+        let first = self.cx.volumes.entry(name.to_owned()).or_insert_with(|| written.to_owned());
+        if first != written {
+            let problem = Problem::SameVolume { other: first.clone(), name: name.to_owned() };
+            return Err(item.node.place.has(problem));
+        }
         let mut mount = item.json();
         (mount["hostPath"], mount["persistent"]) =
             ((VOLUME_PREFIX.to_owned() + name).into(), json!({"size": size}));
         self.service.mounts.push(mount);
+        Ok(())
     }
 
     fn named(&mut self, item: &Item<'_>) -> Result<()> {
@@ -122,12 +130,8 @@ impl<'a> Reader<'a, '_> {
         let options = Vec::from_iter(options.into_iter().filter(|(_, it)| it.text() != Ok("")));
         let is_external = volume.read("external", Node::switch)? == Some(true);
         if driver == "local" && options.is_empty() && !is_external {
-            self.persistent(
-                item,
-                &name,
-                volume.read("x-ekiden.size", Node::mebibytes)?.unwrap_or(SIZE),
-            );
-            return Ok(());
+            let size = volume.read("x-ekiden.size", Node::mebibytes)?.unwrap_or(SIZE);
+            return self.persistent(item, &name, &name, size);
         }
         if driver == "local"
             && options.iter().all(|(key, it)| *key != "type" || it.text() == Ok("none"))
@@ -206,11 +210,9 @@ impl<'a> Reader<'a, '_> {
                 Some(Problem::LeftOut(source.into()))
             }
             Entry::Missing | Entry::Folder(_) => {
-                self.persistent(
-                    item,
-                    &format!("folder.{}", tidied(relative).replace('/', ".")),
-                    SIZE,
-                );
+                let folder = tidied(relative);
+                let name = format!("folder.{}", folder.replace('/', "."));
+                self.persistent(item, &format!("./{folder}"), &name, SIZE)?;
                 Some(Problem::BecomesVolume(source.into()))
             }
         };

@@ -48,6 +48,19 @@ fn relative_paths_become_config_files_or_volumes() {
 }
 
 #[test]
+fn two_paths_never_become_one_volume() {
+    for (mounts, words) in [
+        ("['/a/b', '/a_b']", "the volume `a.a-b` with `/a/b`"),
+        ("['/srv/数据', '/srv/日志']", "the volume `a.srv` with `/srv/数据`"),
+        ("['./x/y:/1', './x.y:/2']", "the volume `folder.x.y` with `./x/y`"),
+    ] {
+        let error = of(&file(&format!("volumes: {mounts}"))).error();
+        assert!(error.contains(words), "{error}");
+    }
+    assert!(of(&file("volumes: ['./x:/1', './x/:/2']")).project.is_ok());
+}
+
+#[test]
 fn a_volume_has_its_size_or_its_driver() {
     let all = of(&(file("volumes: ['a:/a', 'b:/b']")
         + "volumes: {a: {x-ekiden: {size: 20g}}, b: {driver_opts: {type: nfs}}}"));
