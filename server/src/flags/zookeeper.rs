@@ -203,7 +203,7 @@ mod tests {
         assert_eq!(host("master-1:2888:3888:participant;2181").as_deref(), Some("master-1"));
         assert_eq!(host("[::1]:2888:3888").as_deref(), Some("::1"));
         assert_eq!(host("master-1"), None);
-        assert_eq!(server("0", "a:1:2"), None);
+        assert_eq!(server("0", "a:1:2").map(|server| server.0), Some(255));
         assert_eq!(server("256", "a:1:2"), None);
     }
 

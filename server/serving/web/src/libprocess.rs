@@ -74,6 +74,11 @@ impl Peer {
         self.address.ip()
     }
 
+    /// `ID@IP:PORT`. Whoever knows it can pose as this process from the same machine.
+    pub fn pid(&self) -> String {
+        format!("{}@{}", self.id, self.address)
+    }
+
     fn at(ip: IpAddr, pid: &str, has_tls: bool) -> Result<Self, Rejection> {
         // The id becomes part of a request line.
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"()-_.".contains(&byte);

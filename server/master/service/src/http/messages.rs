@@ -156,7 +156,7 @@ impl Sender {
         self.leading.sessions.check_room().map_err(bad)?;
         let (leading, subscribe) = (Arc::clone(&self.leading), call.subscribe.unwrap_or_default());
         // After a login, the pid is all that sets this scheduler apart from other processes of its machine.
-        let pid = (caller.identity == Identity::Anonymous).then(|| self.peer.to_string());
+        let pid = (caller.identity == Identity::Anonymous).then(|| self.peer.pid());
         let command = |stream| Command::Subscribe { stream, subscribe: Box::new(subscribe), pid };
         let opening = Subscription::open(leading, |streams| &streams.frameworks, command);
         let mut subscription = opening.await.map_err(unavailable)?;
