@@ -73,6 +73,8 @@ struct Inner {
     program: PathBuf,
     cgroups: Cgroups,
     output_limits: [Option<u64>; 2],
+    /// Where the executors read how much room volumes have reserved.
+    reserved: PathBuf,
 }
 
 impl Process {
@@ -92,7 +94,8 @@ impl Process {
         // large number of commands are running.
         let _ = setrlimit(Resource::Nofile, Rlimit { current: original.maximum, ..*original });
         let cgroups = Cgroups::find(&config.cgroup);
-        Ok(Self(Arc::new(Inner { tasks, program, cgroups, output_limits: config.output_limits })))
+        let (output_limits, reserved) = (config.output_limits, config.folder.join("reserved"));
+        Ok(Self(Arc::new(Inner { tasks, program, cgroups, output_limits, reserved })))
     }
 
     /// Lists this agent's command tasks, including those that have ended.
@@ -112,6 +115,16 @@ impl Process {
         let stops = found.iter().map(|found| self.stop_command(&found.name, Duration::ZERO));
         futures_util::future::try_join_all(stops).await?;
         Ok(found.iter().filter(|found| found.state == FoundState::Running).count())
+    }
+
+    /// Has the output of all commands leave so many bytes of the disk free, also while the agent is down. May block.
+    ///
+    /// # Errors
+    /// When the note cannot be written. The former one then holds.
+    pub fn reserve(&self, bytes: u64) -> std::io::Result<()> {
+        let draft = self.0.reserved.with_extension("new");
+        std::fs::write(&draft, bytes.to_string())?;
+        std::fs::rename(draft, &self.0.reserved)
     }
 
     /// Divides the processors between all commands and the cgroup `containers`, by their `cpus` in that order. May block.
@@ -154,6 +167,7 @@ impl Process {
             .arg(folder.path())
             .env_clear()
             .envs(limits.filter_map(|(name, limit)| Some((name, limit?.to_string()))))
+            .env(executor::RESERVED_BYTES, &self.0.reserved)
             .current_dir("/")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

@@ -56,6 +56,9 @@ pub mod file {
 /// [`Spec`], which an agent that goes back to an earlier version must still be able to read.
 pub const OUTPUT_LIMITS: [&str; 2] = ["MAX_STDOUT_BYTES", "MAX_STDERR_BYTES"];
 
+/// The variable that names the file in which the agent notes how many bytes output must leave free for volumes.
+pub const RESERVED_BYTES: &str = "RESERVED_BYTES_FILE";
+
 /// What the executor prints to stdout once the task's program is running. Any other output is an error message.
 pub const STARTED: &str = "started";
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
-use executor::{OUTPUT_LIMITS, Spec, sandbox};
+use executor::{OUTPUT_LIMITS, RESERVED_BYTES, Spec, sandbox};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
 use trimming::STEP;
@@ -114,6 +114,10 @@ fn copy(mut streams: Vec<Stream>, folder: &Path) {
     }
 }
 
+fn reserved_bytes() -> Option<u64> {
+    std::fs::read_to_string(std::env::var_os(RESERVED_BYTES)?).ok()?.parse().ok()
+}
+
 impl Stream {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.unchecked += bytes.len() as u64;
@@ -129,7 +133,8 @@ impl Stream {
     fn make_room(&self, limit: u64) -> io::Result<bool> {
         let [size, free] = trimming::size_and_free(&rustix::fs::fstatvfs(&self.file)?);
         let stored = trimming::stored(&self.file.metadata()?);
-        let room = stored.saturating_add(free).saturating_sub(size / 10 + 3 * STEP);
+        let floor = reserved_bytes().unwrap_or(0).max(size / 10);
+        let room = stored.saturating_add(free).saturating_sub(floor).saturating_sub(3 * STEP);
         trimming::kept(stored, limit, room)
             .map_or(Ok(false), |kept| trimming::trim(&self.file, kept))
     }

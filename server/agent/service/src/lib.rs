@@ -186,6 +186,7 @@ async fn recover_and_start(
     let sessions = Sessions::new(Arc::clone(&task_access), tracker.clone(), stop.clone());
     let [meter, sampling] =
         [docker.clone(), docker.clone()].map(|it| Meter::new(it, process.clone()));
+    let talkers = process.clone();
     let weights = process.clone().map(|it| (it, format!("agent-{}", work_dir.identity())));
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
@@ -194,7 +195,8 @@ async fn recover_and_start(
     let disk = full_disk::report_use(work_dir.path().to_owned(), inbox.clone());
     tracker.spawn(until_stopped(disk, stop.clone()));
     let pressure = watch::Sender::default();
-    let bounds = output_bounds::run(config.output_bounds, snapshot.clone(), pressure.clone());
+    let bounds =
+        output_bounds::run(config.output_bounds, talkers, snapshot.clone(), pressure.clone());
     tracker.spawn(until_stopped(bounds, stop.clone()));
     if let Some((commands, containers)) = weights {
         tracker.spawn(until_stopped(

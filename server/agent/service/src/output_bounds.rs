@@ -1,7 +1,7 @@
 //! Keeps the output of tasks from filling the disk, by deleting its oldest part.
 //!
 //! Only the agent knows all streams and the room of volumes, so it decides whose output goes. The less room the disk has,
-//! the more often it looks. A command can outrun or outlive the agent, so its executor guards the last tenth as well.
+//! the more often it looks. A command can outrun or outlive the agent, so its executor guards the same room.
 
 mod plan;
 
@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use agent_core::container::Kind;
 use agent_core::{Executor, Snapshot};
+use containerizer::Process;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::logs::Stream;
@@ -36,7 +37,8 @@ pub struct OutputBounds {
 #[derive(Debug, Default)]
 pub(crate) struct Pressure {
     /// The bytes that volumes on this disk have reserved, and do not use yet.
-    pub(crate) reserved: u64,
+    /// `None` until they have been measured.
+    pub(crate) reserved: Option<u64>,
     squeezed: Option<(String, Instant)>,
 }
 
@@ -52,6 +54,9 @@ struct Watcher {
     pressure: watch::Sender<Pressure>,
     /// The most room that the disk has had since the files were looked at, and when that was.
     looked: (u64, Instant),
+    commands: Option<Process>,
+    /// The room of volumes that the executors know.
+    announced: Option<u64>,
     has_warned: bool,
 }
 
@@ -65,11 +70,13 @@ struct Output<'a> {
 /// Watches until the core has stopped.
 pub(crate) async fn run(
     bounds: OutputBounds,
+    commands: Option<Process>,
     mut state: watch::Receiver<Arc<Snapshot>>,
     pressure: watch::Sender<Pressure>,
 ) {
+    let looked = (u64::MAX, Instant::now());
     let mut watcher =
-        Watcher { bounds, pressure, looked: (u64::MAX, Instant::now()), has_warned: false };
+        Watcher { bounds, pressure, looked, commands, announced: None, has_warned: false };
     while let Ok(snapshot) =
         state.wait_for(|it| !it.executors.is_empty()).await.map(|it| Arc::clone(&it))
     {
@@ -85,7 +92,7 @@ impl Watcher {
     fn round(&mut self, snapshot: &Snapshot) -> Duration {
         let Ok(space) = rustix::fs::statvfs(&snapshot.settings.work_dir) else { return REVIEW };
         let [size, free] = trimming::size_and_free(&space);
-        let disk = Disk { size, free, reserved: self.pressure.borrow().reserved };
+        let disk = Disk { size, free, reserved: self.follow_volumes() };
         if !disk.has_filled_since(self.looked.0) && self.looked.1.elapsed() < REVIEW {
             self.looked.0 = self.looked.0.max(free);
             return disk.pause();
@@ -109,6 +116,18 @@ impl Watcher {
             }
         }
         disk.pause().max(rest.min(Duration::from_millis(200)))
+    }
+
+    /// Returns the room of volumes, and passes a change on to the executors.
+    fn follow_volumes(&mut self) -> u64 {
+        let Some(reserved) = self.pressure.borrow().reserved else { return 0 };
+        if self.announced != Some(reserved) {
+            // Output may be in the way although the disk has not become fuller.
+            self.looked.0 = u64::MAX;
+            let noted = self.commands.iter().try_for_each(|it| it.reserve(reserved));
+            self.announced = noted.ok().map(|()| reserved);
+        }
+        reserved
     }
 
     fn note_trimmed(&mut self, output: &Output<'_>, is_for_room: bool) {

@@ -57,7 +57,8 @@ pub(super) async fn run(
             (report(&snapshot, &before, &now, &sizes), reserved(&snapshot, &sizes), now, sizes)
         });
         let Ok((mut report, reserved, now, advanced)) = sampling.await else { return };
-        pressure.send_modify(|it| (it.reserved, report.noisy_task) = (reserved, it.noisy_task()));
+        pressure
+            .send_modify(|it| (it.reserved, report.noisy_task) = (Some(reserved), it.noisy_task()));
         (before, sizes) = (now, advanced);
         if inbox.send(Command::UseMeasured(report)).await.is_err() {
             return;

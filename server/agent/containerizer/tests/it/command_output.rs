@@ -13,7 +13,12 @@ struct Ran(World);
 
 impl Ran {
     async fn new(script: &str) -> Self {
+        Self::beside_volumes(0, script).await
+    }
+
+    async fn beside_volumes(reserved: u64, script: &str) -> Self {
         let ran = Self(World::new());
+        ran.0.process.reserve(reserved).expect("the folder is writable");
         let (world, mut mount) = (&ran.0, Command::new("mount"));
         mount.args(["-t", "tmpfs", "-o", "size=50m", "tmpfs"]).arg(world.sandbox());
         assert!(mount.status().expect("mount is installed").success());
@@ -55,6 +60,13 @@ async fn the_fastest_writer_stays_within_its_limit_and_out_of_the_last_tenth() {
     );
     assert_eq!(stdout.metadata().unwrap().len(), 100 << 20);
     assert!(trimming::note_offset(&stdout).is_some() && ran.file("stdout.incomplete").is_none());
+}
+
+#[tokio::test]
+async fn output_leaves_the_room_of_volumes_free() {
+    let ran = Ran::beside_volumes(30 << 20, "yes | head -c 60M").await;
+    let stored = trimming::stored(&ran.file("stdout").unwrap().metadata().unwrap()) >> 20;
+    assert!((15..20).contains(&stored), "{stored} MiB");
 }
 
 #[tokio::test]
