@@ -174,6 +174,9 @@ async fn remove(client: &Client, which: &str) -> Result<String> {
             tables::state(&it),
             id = it.id
         ),
+        _ if volume.copies.snapshots > 0 => {
+            "The volume and its snapshots are deleted as soon as its agent offers it.\n".to_owned()
+        }
         _ => "The volume is deleted as soon as its agent offers it.\n".to_owned(),
     })
 }
@@ -232,11 +235,18 @@ fn choose(all: Vec<Volume>, which: &str) -> Result<Volume> {
 
 async fn give(client: &Client, volume: &str, app: &str, replace: Option<String>) -> Result<String> {
     let all = list(client, None).await?;
-    let replace = replace.map(|it| choose(all.clone(), &it)).transpose()?.map(|it| it.id);
+    let replaced = replace.map(|it| choose(all.clone(), &it)).transpose()?;
+    let replace = replaced.as_ref().map(|it| it.id.clone());
     let given = choose(all, volume)?;
     client
         .send(Method::POST, &url(&given, "/give"), &Give { app: app.to_owned(), replace })
         .await?;
+    if let Some(it) = replaced.filter(|it| it.copies.snapshots > 0) {
+        crate::output::warn(&format!(
+            "the snapshots so far stay with the replaced volume {:.8}, and are deleted with it",
+            it.id
+        ));
+    }
     let mut all = list(client, None).await?;
     if let Some(own) = all.iter().find(|it| it.id == given.id)
         && let Some(other) = all.iter().find(|it| work::is_beside(it, own) && it.agent != own.agent)

@@ -6,7 +6,7 @@ use end2end::cluster::Cluster;
 use crate::additions::succeeds;
 use crate::command_line::shell::Shell;
 
-const STEPS: [(&str, &str); 10] = [
+const STEPS: [(&str, &str); 12] = [
     ("ekiden deploy --dry-run compose.yaml", "New, empty volumes: /shop/"),
     ("tar -c compose.yaml | head -c 600 | ekiden volume import /shop/more - || ekiden volume list /shop/more", "kept"),
     (
@@ -31,6 +31,13 @@ const STEPS: [(&str, &str); 10] = [
          ekiden volume export /shop/more out; cd out; cat 目录/f; stat -c '%u:%g %a' 目录/f; readlink link",
         "old\nnew\n70:71 640\n/etc",
     ),
+    (
+        "ekiden volume snapshot /shop/more; ekiden volume import /shop/more in
+         until ekiden volume list --json /shop/more | grep -q '\"snapshots\": 2'; do sleep 0.2; done
+         ekiden volume restore /shop/more",
+        "/shop/data is mounted beside this volume",
+    ),
+    ("ekiden volume export /shop/more again; echo [$(cat again/目录/f)]", "[old]"),
     (
         "sed 's/SIGKILL/&, mem_limit: 900g, mem_reservation: 900g/' compose.yaml > big.yaml; ekiden deploy --dry-run big.yaml",
         "/shop/db would not fit beside its volumes",

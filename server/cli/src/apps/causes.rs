@@ -87,7 +87,9 @@ fn cure(concern: &Concern) -> String {
             Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } | Fix::Move { .. } => {
                 "ekiden volume list".to_owned()
             }
-            Fix::Restore { volume } => format!("ekiden volume restore {volume}"),
+            Fix::Restore { volume } => format!(
+                "ekiden volume restore {volume}, with --machine_is_off once you are sure of that"
+            ),
             Fix::SeeQuota { .. } => "ekiden roles list".to_owned(),
             Fix::MarkGone => format!("ekiden agents gone {id}, if it will never return"),
             Fix::CancelDrain => format!("ekiden agents cancel-drain {id}"),

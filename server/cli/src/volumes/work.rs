@@ -62,6 +62,9 @@ pub(super) async fn begin(client: &Client, of: &Lasting, mut work: Work) -> Resu
             restore.together |= chosen.len() > 1 && named(&all, which).is_none();
             chosen.sort_by_key(|it| it.copies.latest.is_none());
             chosen.truncate(1);
+            if !restore.together && restore.to.is_none() && restore.app.is_none() {
+                chosen.iter().for_each(|it| warn_of_linked(&all, it));
+            }
         }
     }
     let mut said = String::new();
@@ -69,6 +72,18 @@ pub(super) async fn begin(client: &Client, of: &Lasting, mut work: Work) -> Resu
         said += &carry_out(client, &all, volume, &work, of.no_wait).await?;
     }
     Ok(said)
+}
+
+/// A program would otherwise start on data of two moments without anybody noticing. Lost volumes are restored together anyway.
+fn warn_of_linked(all: &[Volume], restored: &Volume) {
+    let linked = all.iter().filter(|it| {
+        it.state.is_held() && !it.copies.is_lost && it.id != restored.id && is_beside(it, restored)
+    });
+    for path in linked.filter_map(|it| it.path.as_ref()) {
+        crate::output::warn(&format!(
+            "{path} is mounted beside this volume, and keeps its present data; --together restores both"
+        ));
+    }
 }
 
 pub(super) async fn carry_out(

@@ -317,6 +317,13 @@ impl Volumes {
             ..Copies::default()
         };
         self.keep(&VolumeSet { copies: Arc::new(copies), ..set.clone() }, reason);
+        // All snapshots so far show the data that has been replaced, and a rescue would bring that back.
+        if transfer.purpose == Purpose::Import
+            && let Some(new) = transfer.target.as_ref().and_then(|(label, _)| self.set(label))
+            && new.copies.series.is_some()
+        {
+            self.wish_together(&new, false, None);
+        }
     }
 
     /// Ends a transfer that has not been committed. Its volumes have never been used, so they go at once.
