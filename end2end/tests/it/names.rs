@@ -195,7 +195,7 @@ async fn restarts_break_nothing(cluster: &mut TwoAgents) -> Result<()> {
     two.exec("blog/db", "wget -qO- db").await.context("without any agent")?;
 
     let vandalism = "ip link delete ekvc000020c13bb; nft delete table inet ekiden_c000020c13bb
-                     iptables -F DOCKER-USER; iptables -A DOCKER-USER -j RETURN";
+                     iptables -S DOCKER-USER | sed -n '/ACCEPT/s/^-A/iptables -D/p' | sh";
     two.host.run(vandalism).await?;
     one.host.start("ekiden agent")?;
     one.sees(WEB, "nslookup -type=a db.", "10.81.").await?;
