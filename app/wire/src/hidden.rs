@@ -9,10 +9,10 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 pub use in_files::{has_hidden_line, masked_file};
-pub use in_values::masked_text;
+pub use in_values::{masked_line, masked_text};
 
 /// If an environment variable's name contains one of these words, the variable's value is hidden.
-const SECRETS: [&str; 7] = ["PASS", "_PWD", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
+const SECRETS: [&str; 7] = ["PASS", "_PW", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
 /// Shown in place of a hidden value.
 pub const HIDDEN: &str = "•••";
 
@@ -71,6 +71,9 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
             Value::Array(items.iter().enumerate().map(item).collect())
         }
         Value::String(text) if file_of(path).is_some() => masked_file(text, None).into(),
+        Value::String(text) if let Some(name) = in_workload(path).strip_prefix("labels.") => {
+            masked_label(name, text).into()
+        }
         // `--env NAME=VALUE` among the options of `docker run` sets a variable too.
         Value::String(text) if path.starts_with("container.docker.parameters.") => {
             match text.split_once('=') {
@@ -81,6 +84,16 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
         Value::String(text) => masked_text(text).into(),
         Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
     }
+}
+
+/// The value of a label without its passwords.
+pub fn masked_label(name: &str, value: &str) -> String {
+    if is_secret_label(name) { HIDDEN.to_owned() } else { masked_text(value) }
+}
+
+/// The words for variables would also hide `partition-key` and `passHostHeader`.
+fn is_secret_label(name: &str) -> bool {
+    in_files::names_secret(name) || (name.starts_with("HAPROXY_") && name.ends_with("_AUTH"))
 }
 
 /// The JSON pointer of the first value in which a mask stands where [`without_secrets`] would put one.
@@ -101,7 +114,7 @@ fn mask_below(name: &str, json: &Value) -> Option<String> {
         Value::String(text) if text.contains(HIDDEN) => {
             let text = text.replace("••••", HIDDEN);
             let is_mask = match text.strip_suffix(HIDDEN) {
-                Some("") => is_secret(name) || name.starts_with('-'),
+                Some("") => is_secret(name) || is_secret_label(name) || name.starts_with('-'),
                 Some("-p" | "-u" | "-a") => true,
                 Some(setting) if setting.ends_with('=') && is_secret(setting) => true,
                 _ => has_hidden_line(&text) || in_values::has_mask(&text),
@@ -174,7 +187,10 @@ mod tests {
         for app in [
             json!({"env": {"DATABASE_URL": url}}),
             json!({"env": {"PASS": "hunter2"}}),
+            json!({"env": {"DB_PW": "hunter2"}}),
             json!({"labels": {"a": url}}),
+            json!({"labels": {"db.password": "hunter2"}}),
+            json!({"labels": {"HAPROXY_0_AUTH": "ann:hunter2"}}),
             json!({"fetch": [{"uri": url}]}),
             json!({"cmd": "PGPASSWORD=hunter2 psql"}),
             json!({"args": ["redis-server", "--requirepass", "hunter2"]}),

@@ -84,13 +84,21 @@ pub fn doubt(lang: Lang, line: &str) -> Option<String> {
             "没有这一天的月份不会运行。若指每月最后一天，请写 L。"
         )
     } else {
-        let step = uneven(it.minute, 60).or(uneven(it.hour, 24))?;
+        let days = step(it.day).filter(|it| *it > 1);
+        let step =
+            uneven(it.minute, 60).or(uneven(it.hour, 24)).or(days).or(uneven(it.month, 12))?;
         say!(
             lang,
-            "*/{step} counts from 0 again in each hour or day. For a fixed period, use `every`.",
-            "*/{step} 在每小时或每天都从 0 重新计数。若需固定间隔，请使用 `every`。"
+            "*/{step} begins anew in each hour, day, month or year. For a fixed period, use `every`.",
+            "*/{step} 在每小时、每天、每月或每年都会重新计数。若需固定间隔，请使用 `every`。"
         )
     })
+}
+
+/// All that is doubtful about a schedule, each with the line or the zone that it is about.
+pub fn doubts(lang: Lang, Schedule { cron, timezone, .. }: &Schedule) -> Vec<String> {
+    let of_line = cron.as_ref().and_then(|it| Some(format!("`{it}`: {}", doubt(lang, it)?)));
+    of_line.into_iter().chain(timezone.as_ref().and_then(|it| doubt_of_zone(lang, it))).collect()
 }
 
 /// The names `Etc/GMT+N` have POSIX's sign, which is the opposite of the usual one.
@@ -254,6 +262,8 @@ mod tests {
             ("0 0 4 * * *", "seconds"),
             ("0 9 1-7 * 1", "+1"),
             ("*/45 * * * *", "`every`"),
+            ("0 0 */7 * *", "`every`"),
+            ("0 0 1 */5 *", "`every`"),
             ("* 9 * * *", "60 times"),
             ("0 0 31 * *", "write L"),
         ] {

@@ -25,7 +25,9 @@ pub(super) fn outlook(typed: Trigger) -> AnyView {
                 let runs = Vec::from_iter(it.iter().map(|it| unbroken(it)));
                 let doubt =
                     doubt(lang, cron).or_else(|| doubt_of_zone(lang, timezone)).unwrap_or_default();
-                [words(lang, &schedule), upcoming(lang, &runs), doubt.replace('`', "\"")]
+                let zone = if timezone.is_empty() { "UTC" } else { timezone };
+                let meaning = format!("{} ({zone})", words(lang, &schedule));
+                [meaning, upcoming(lang, &runs), doubt.replace('`', "\"")]
             });
             // Answers may overtake each other.
             if asked.try_get_value() == Some(now) {
@@ -42,7 +44,7 @@ pub(super) fn outlook(typed: Trigger) -> AnyView {
     .into_any()
 }
 
-/// "2030-01-31 02:30", with joiners that keep it on one line. The form shows the zone.
+/// "2030-01-31 02:30", with joiners that keep it on one line.
 fn unbroken(time: &str) -> String {
     time.get(..16).unwrap_or(time).replace('T', "\u{a0}").replace('-', "-\u{2060}")
 }

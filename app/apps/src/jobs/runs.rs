@@ -45,7 +45,7 @@ pub(super) fn panel(id: String, job: Memo<Job>) -> AnyView {
                 <span class="grow"></span>
                 {id.with_value(|id| viewer::may_deploy(id).then(|| actions(id, job)))}
             </div>
-            {move || definition.with(|it| it.description.clone()).map(|it| view! { <p class="about-job">{it}</p> })}
+            {move || definition.with(|it| it.description.as_deref().map(wire::hidden::masked_text)).map(|it| view! { <p class="about-job">{it}</p> })}
             <div class="run-view">
                 <div class="scroll">
                     <table class="tbl" data-testid="table-runs">

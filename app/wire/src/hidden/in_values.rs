@@ -7,6 +7,8 @@ use super::in_files::names_secret;
 
 /// How far a URL's user and password are looked for. It keeps the cost in proportion to the text.
 const MAX_LOGIN_BYTES: usize = 2_048;
+/// A URL's user without a password is taken for a token from this length on.
+const MIN_TOKEN_BYTES: usize = 20;
 
 /// `text` without its passwords. A reference such as `$PASSWORD` stays.
 pub fn masked_text(text: &str) -> String {
@@ -16,6 +18,19 @@ pub fn masked_text(text: &str) -> String {
         done = secret.end;
     }
     shown + &text[done..]
+}
+
+/// A program and its arguments as one line without passwords. Quotes show where an argument with spaces ends.
+pub fn masked_line(words: &[String]) -> String {
+    let shown = words.iter().enumerate().map(|(at, word)| {
+        let word = masked_argument(&words[0], words[..at].last().map_or("", String::as_str), word);
+        if word.is_empty() || word.contains(char::is_whitespace) {
+            format!("'{}'", word.replace('\'', r"'\''"))
+        } else {
+            word
+        }
+    });
+    Vec::from_iter(shown).join(" ")
 }
 
 pub(super) fn has_mask(text: &str) -> bool {
@@ -73,7 +88,8 @@ pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
             continue;
         }
         let found = match mark {
-            ':' if rest.starts_with("//") => in_url(rest),
+            ':' if rest.starts_with("//") => in_url(rest).or_else(|| token_in_url(rest)),
+            ':' if matches!(name, "thin" | "oci") => in_oracle_address(rest),
             ':' | '"' | '\\' if names_secret(name) => after_colon(mark, rest),
             ':' => before_go_address(rest),
             '=' if names_secret(name) => Some(word(rest)),
@@ -123,6 +139,19 @@ fn before_go_address(text: &str) -> Option<Range<usize>> {
     Some(0..rest.find("@tcp(").or((rest == HIDDEN).then_some(rest.len()))?)
 }
 
+/// The password in `jdbc:oracle:thin:user/…@db`.
+fn in_oracle_address(text: &str) -> Option<Range<usize>> {
+    let (user, password) = text.split(['@', ' ', ':', '\n']).next()?.split_once('/')?;
+    Some(user.len() + 1..user.len() + 1 + password.len())
+}
+
+/// The user in `https://…@host`, which is how Git's hosts take a token.
+fn token_in_url(text: &str) -> Option<Range<usize>> {
+    let user = text[2..].split(['@', '/', ':', ' ', '\n']).next()?;
+    let is_token = user.len() >= MIN_TOKEN_BYTES && text[2 + user.len()..].starts_with('@');
+    (is_token || user == HIDDEN).then_some(2..2 + user.len())
+}
+
 /// People leave `/` and `@` in a password unescaped.
 fn in_url(text: &str) -> Option<Range<usize>> {
     let url = text[..text.floor_char_boundary(MAX_LOGIN_BYTES)].split([' ', '\n', '"']).next()?;
@@ -169,6 +198,8 @@ mod tests {
             ),
             (r#"{"password":"a b","user":"c"}"#, r#"{"password":"•••","user":"c"}"#),
             ("Uid=a;Pwd=b; u:c@tcp(db:1)/x", "Uid=a;Pwd=•••; u:•••@tcp(db:1)/x"),
+            ("jdbc:oracle:thin:scott/a@db:1/x", "jdbc:oracle:thin:scott/•••@db:1/x"),
+            ("https://0123456789abcdefghij@git/x", "https://•••@git/x"),
             ("--token 'a", "--token '•••"),
             ("run --db-password 'a b' --api_key=c -v", "run --db-password '•••' --api_key=••• -v"),
         ] {
@@ -186,5 +217,11 @@ mod tests {
         ] {
             assert_eq!(masked_text(text), text);
         }
+    }
+
+    #[test]
+    fn a_line_keeps_the_bounds_of_its_arguments() {
+        let words = ["run", "--password", "a b", "it's c", ""].map(str::to_owned);
+        assert_eq!(masked_line(&words), r"run --password ••• 'it'\''s c' ''");
     }
 }

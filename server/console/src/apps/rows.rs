@@ -7,7 +7,7 @@ use marathon_core::instance::Condition;
 use marathon_core::run_spec::{Command, RunSpec, Workload, render};
 use marathon_core::snapshot::{App, Snapshot};
 use model::{AppId, Instant};
-use wire::hidden::masked_text;
+use wire::hidden::{masked_label, masked_line, masked_text};
 
 use super::trouble::trouble;
 use super::waits::activity;
@@ -79,7 +79,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         labels: spec
             .labels()
             .iter()
-            .map(|(key, value)| label(&shortened(key), &shortened(&masked_text(value))))
+            .map(|(key, value)| label(&shortened(key), &shortened(&masked_label(key, value))))
             .collect(),
         cpus,
         mem,
@@ -135,9 +135,7 @@ pub(super) fn each(spec: &RunSpec) -> Amount {
 pub(super) fn command(workload: &Workload) -> Option<Cow<'_, str>> {
     match &workload.command {
         Command::Shell(shell) => Some(masked_text(shell).into()),
-        Command::Arguments(args) | Command::Program(args) => {
-            Some(masked_text(&args.join(" ")).into())
-        }
+        Command::Arguments(args) | Command::Program(args) => Some(masked_line(args).into()),
         Command::ImageDefault => None,
     }
 }

@@ -8,6 +8,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::{Json, Router};
 use console_data::escape;
 use console_data::forms::{Accepted, Rejected};
+use jobs_core::dialect;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};
 use kit::say;
@@ -25,6 +26,7 @@ pub(super) async fn post(
     fields: &Fields,
 ) -> Response {
     let (method, path, body) = request(action, fields);
+    let posted: Value = body.as_ref().and_then(|it| it.parse().ok()).unwrap_or_default();
     match exchange(marathon, method, path, body, &head).await {
         Ok(reply) => {
             let reply: Value = reply.parse().unwrap_or_default();
@@ -35,7 +37,9 @@ pub(super) async fn post(
             if !is_scripted(&head) {
                 return Redirect::to(&next).into_response();
             }
-            let notice = Some(notice(boot.lang, action, &id));
+            let done = vec![notice(boot.lang, action, &id)];
+            let said = [done, dialect::warnings(&posted), dialect::doubts(boot.lang, &posted)];
+            let notice = Some(said.concat().join(" · "));
             Json(Accepted { next: Some(next), notice, ..Accepted::default() }).into_response()
         }
         Err(refusal) => {

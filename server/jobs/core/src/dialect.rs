@@ -11,6 +11,7 @@ use run_spec::InvalidDefinition;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 use wire::jobs as json;
+use wording::Lang;
 
 use crate::{Job, JobId};
 
@@ -74,6 +75,14 @@ pub fn warnings(posted: &Value) -> Vec<String> {
     } else {
         Vec::new()
     }
+}
+
+/// What is doubtful about the schedules of a job in our own form.
+pub fn doubts(lang: Lang, posted: &Value) -> Vec<String> {
+    let own = items(&posted["schedules"]).filter(|_| Dialect::of(posted) == Some(Dialect::Own));
+    own.flat_map(typed::<json::Schedule>)
+        .flat_map(|it| wording::schedules::doubts(lang, &it))
+        .collect()
 }
 
 /// An id with dots between its groups: `shop.export`.

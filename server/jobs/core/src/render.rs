@@ -2,7 +2,7 @@
 
 use model::Timestamp;
 use run_spec::Command;
-use wire::hidden::masked_text;
+use wire::hidden::{masked_line, masked_text};
 use wire::jobs::{self as json, State};
 use wording::Lang;
 use wording::format::clipped;
@@ -48,9 +48,7 @@ pub fn command(job: &Job) -> String {
     let workload = job.definition.spec().workload();
     match &workload.command {
         Command::Shell(line) => clipped(&masked_text(line), 200),
-        Command::Arguments(words) | Command::Program(words) => {
-            clipped(&masked_text(&words.join(" ")), 200)
-        }
+        Command::Arguments(words) | Command::Program(words) => clipped(&masked_line(words), 200),
         Command::ImageDefault => workload.image().map(|it| it.image.clone()).unwrap_or_default(),
     }
 }

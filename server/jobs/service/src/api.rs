@@ -6,12 +6,15 @@ use axum::Json;
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
-use jobs_core::{Defaults, Definition, Expected, Job, JobId, Refusal, Request, Run, Snapshot};
+use jobs_core::{
+    Defaults, Definition, Expected, Job, JobId, Refusal, Request, Run, Snapshot, dialect,
+};
 use model::Timestamp;
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use web::query::Query;
 use wire::jobs as json;
+use wording::Lang;
 
 use crate::error::{Error, Result};
 
@@ -20,7 +23,7 @@ const MAX_ROUNDS: usize = 20;
 
 /// Clients limit the size of headers.
 const MAX_WARNINGS: usize = 10;
-const MAX_WARNING_CHARS: usize = 100;
+const MAX_WARNING_CHARS: usize = 200;
 
 /// The leader, as one caller may use it.
 pub trait Backend: std::fmt::Debug + Send + Sync {
@@ -172,9 +175,10 @@ pub(crate) fn created(body: impl serde::Serialize) -> Response {
     (StatusCode::CREATED, Json(body)).into_response()
 }
 
-/// Names what has no effect in headers, since Chronos' answer has no body.
+/// Names what has no effect or is doubtful in headers, since Chronos' answer has no body.
 pub(crate) fn warned(mut response: Response, call: &Call) -> Response {
-    for text in jobs_core::dialect::warnings(&call.body).iter().take(MAX_WARNINGS) {
+    let all = [dialect::warnings(&call.body), dialect::doubts(Lang::En, &call.body)].concat();
+    for text in all.iter().take(MAX_WARNINGS) {
         let text: String =
             text.chars().take(MAX_WARNING_CHARS).flat_map(char::escape_default).collect();
         if let Ok(value) = HeaderValue::try_from(format!("299 - \"{text}\"")) {

@@ -81,14 +81,8 @@ impl Source {
 }
 
 fn without_password(uri: &str) -> String {
-    match Url::parse(uri) {
-        Ok(mut url) if url.password().is_some() => {
-            // This fails only for URLs without a host, which have no password.
-            let _ = url.set_password(Some("***"));
-            url.to_string()
-        }
-        Ok(_) | Err(_) => uri.to_owned(),
-    }
+    // Parsing escapes what would hide the end of a password.
+    wire::hidden::masked_text(Url::parse(uri).as_ref().map_or(uri, Url::as_str))
 }
 
 #[cfg(test)]
@@ -143,8 +137,8 @@ mod tests {
 
     #[test]
     fn a_password_is_not_shown() {
-        let source = read("http://me:secret@h/a").unwrap();
-        assert_eq!(source.display_uri(), "http://me:***@h/a");
+        let source = read("http://me:secret@h/a?token=secret").unwrap();
+        assert_eq!(source.display_uri(), "http://me:•••@h/a?token=•••");
         let refused = read("ftp://me:secret@h/a").unwrap_err().to_string();
         assert!(!refused.contains("secret"), "{refused}");
     }

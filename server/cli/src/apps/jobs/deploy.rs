@@ -3,14 +3,14 @@
 use anyhow::{Context as _, Result, anyhow, bail};
 use host::clock::Clock;
 use http::Method;
-use jobs_core::dialect::{self, Dialect};
+use jobs_core::dialect::{self, Dialect, chronos};
 use marathon_core::difference::between;
 use model::PathId;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Update};
 use wire::jobs::{Definition, Job, PATH};
 use wording::Lang::En;
-use wording::schedules::{doubt, doubt_of_zone, upcoming, words};
+use wording::schedules::{doubts, upcoming, words};
 
 use super::tables;
 use crate::apps::{Api, diff};
@@ -84,15 +84,13 @@ impl Plan {
             json
         };
         let outlook = outlook(&new, old.as_ref());
+        let namesake = old.as_ref().and_then(|it| namesake(it, &new));
         let (kind, before) = old.map_or((Create, json!({})), |it| (Update, flat(it)));
         self.diffs +=
             &diff::render(&format!("job {}", job.id), kind, &between(&before, &flat(new)));
         self.diffs += &outlook;
-        let lines = job.schedules.iter().filter_map(|it| it.cron.as_ref());
-        self.doubts
-            .extend(lines.filter_map(|it| Some(format!("{}: `{it}`: {}", job.id, doubt(En, it)?))));
-        let zones = job.schedules.iter().filter_map(|it| doubt_of_zone(En, it.timezone.as_ref()?));
-        self.doubts.extend(zones.map(|it| format!("{}: {it}", job.id)));
+        let all = job.schedules.iter().flat_map(|it| doubts(En, it)).chain(namesake);
+        self.doubts.extend(all.map(|it| format!("{}: {it}", job.id)));
         self.changed.push(job);
     }
 
@@ -113,6 +111,14 @@ impl Plan {
         }
         Ok(())
     }
+}
+
+/// Several of Chronos' names have one id, so a file can replace a job that its author knows by another name.
+fn namesake(old: &Definition, new: &Definition) -> Option<String> {
+    let [old, new] = [old, new]
+        .map(|it| jobs_core::Definition::of_client(it.clone()).map(|it| chronos::name(&it)));
+    let (old, _) = old.zip(new).filter(|(old, new)| old != new)?;
+    Some(format!("this replaces the job `{old}`, which has the same id"))
 }
 
 /// A line for each schedule, with its meaning and its next runs.

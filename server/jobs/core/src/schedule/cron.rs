@@ -83,8 +83,11 @@ fn parser() -> CronParser {
     CronParser::builder().sloppy_ranges(true).build()
 }
 
-/// Other schedulers write into the line what has a member of its own here.
+/// Other keyboards have commas of their own, and other schedulers write into the line what has a member here.
 fn cure_of_foreign(text: &str) -> Option<String> {
+    if let Some(odd) = text.chars().find(|it| !it.is_ascii()) {
+        return Some(format!("replace `{odd}` with a character of ASCII"));
+    }
     if let Some(period) = text.strip_prefix("@every ") {
         return Some(format!("write `every: {}` in place of `cron`", period.trim()));
     }
@@ -136,6 +139,7 @@ mod tests {
             ("0 30 9 ? * MON-FRI *", "seconds"),
             ("0 3 * * * /bin/backup -v", "`cmd`"),
             ("@daily backup", "`cmd`"),
+            ("0 9，17 * * *", "replace `，`"),
         ] {
             assert!(Line::parse(line).unwrap_err().contains(cure), "{line}");
         }
