@@ -96,7 +96,7 @@ impl History {
         .bind(filter.until_ms)
         .bind(page.limit() + 1)
         .bind(&filter.without_change)
-        .fetch_all(&self.readers()?)
+        .fetch_all(&self.readers().await?)
         .await;
         self.page(rows, page, |last| format!("{}-{}", last.recorded_ms, last.id))
     }

@@ -145,7 +145,7 @@ impl History {
         // If the clock was set back, `read_ms` may be later than the timestamps of the newest records. Clamp `read_ms`,
         // so that the export does not skip those records.
         let from = Bookmark { read_ms: from.read_ms.min(round.stored_ms), ..from };
-        read(&self.readers()?, from, round).await.map_err(|error| self.failed(error))
+        read(&self.readers().await?, from, round).await.map_err(|error| self.failed(error))
     }
 }
 

@@ -4,6 +4,7 @@
 //! do not shift the following pages. Readers cannot write, and never block the writer (WAL mode).
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use sqlx::sqlite::SqlitePool;
 
@@ -15,6 +16,8 @@ use crate::writer::History;
 const DEFAULT_LIMIT: u32 = 100;
 /// Maximum number of rows per page.
 const MAX_LIMIT: u32 = 1_000;
+/// How long a read waits for the writer to open the file.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Which page to return.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -146,7 +149,7 @@ impl History {
         .bind(filter.until_ms)
         .bind(filter.before_epoch)
         .bind(page.limit() + 1)
-        .fetch_all(&self.readers()?)
+        .fetch_all(&self.readers().await?)
         .await;
         self.page(rows, page, |last| format!("{}-{}", last.epoch, last.sequence))
     }
@@ -174,7 +177,7 @@ impl History {
         .bind(prefix)
         .bind(limit.min(MAX_LIMIT))
         .bind(until_ms)
-        .fetch_all(&self.readers()?)
+        .fetch_all(&self.readers().await?)
         .await
         .map_err(|error| self.failed(error))
     }
@@ -202,7 +205,7 @@ impl History {
         .bind(period_ms.start)
         .bind(period_ms.end)
         .bind(limit.min(MAX_LIMIT))
-        .fetch_all(&self.readers()?)
+        .fetch_all(&self.readers().await?)
         .await
         .map_err(|error| self.failed(error))
     }
@@ -229,7 +232,7 @@ impl History {
         .bind(filter.since_ms)
         .bind(filter.until_ms)
         .bind(page.limit() + 1)
-        .fetch_all(&self.readers()?)
+        .fetch_all(&self.readers().await?)
         .await;
         self.page(rows, page, |last| format!("{}-{}", last.version_ms, last.app_id))
     }
@@ -262,7 +265,7 @@ impl History {
         .bind(&filter.id)
         .bind(page.limit() + 1)
         .bind(&filter.within)
-        .fetch_all(&self.readers()?)
+        .fetch_all(&self.readers().await?)
         .await;
         self.page(rows, page, |last| format!("{}-{}", last.version_ms, last.deployment_id))
     }
@@ -273,10 +276,18 @@ impl History {
     /// If the file cannot be read.
     pub async fn newest_version(&self) -> Result<Option<i64>, ReadError> {
         let newest = sqlx::query_scalar("SELECT max(version_ms) FROM app_versions");
-        newest.fetch_one(&self.readers()?).await.map_err(|error| self.failed(error))
+        newest.fetch_one(&self.readers().await?).await.map_err(|error| self.failed(error))
     }
 
-    pub(crate) fn readers(&self) -> Result<SqlitePool, ReadError> {
+    /// The read connections. The ports of a master answer before its writer has opened the file, so a read waits for
+    /// the file unless the writer has reported a problem.
+    pub(crate) async fn readers(&self) -> Result<SqlitePool, ReadError> {
+        let mut status = self.status();
+        tokio::select! {
+            () = self.opened() => {}
+            _ = status.wait_for(|status| status.problem.is_some()) => {}
+            () = tokio::time::sleep(OPEN_TIMEOUT) => {}
+        }
         self.shared.readers().ok_or(ReadError::Closed)
     }
 

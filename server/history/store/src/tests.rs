@@ -431,6 +431,19 @@ async fn waiting_for_capacity_reserves_no_queue_slots() {
 }
 
 #[tokio::test]
+async fn a_read_right_after_the_start_waits_for_the_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let earlier = start(settings(folder.path()));
+    earlier.history.record(task(1, 0, "a"));
+    earlier.stop().await;
+    // This runtime has one thread, so the read is polled before the writer.
+    let running = start(settings(folder.path()));
+    let page = running.history.tasks(&TaskFilter::default(), &PageQuery::default()).await;
+    assert_eq!(page.unwrap().rows[0].task_id, "a");
+    running.stop().await;
+}
+
+#[tokio::test]
 async fn records_are_skipped_until_a_missing_folder_appears() {
     let folder = tempfile::tempdir().unwrap();
     let missing = folder.path().join("later");
