@@ -115,7 +115,7 @@ fn mask_below(name: &str, json: &Value) -> Option<String> {
             let text = text.replace("••••", HIDDEN);
             let is_mask = match text.strip_suffix(HIDDEN) {
                 Some("") => is_secret(name) || is_secret_label(name) || name.starts_with('-'),
-                Some("-p" | "-u" | "-a") => true,
+                Some("-p" | "-u" | "-a" | "--user=") => true,
                 Some(setting) if setting.ends_with('=') && is_secret(setting) => true,
                 _ => has_hidden_line(&text) || in_values::has_mask(&text),
             };
@@ -196,6 +196,8 @@ mod tests {
             json!({"args": ["redis-server", "--requirepass", "hunter2"]}),
             json!({"args": ["/bin/mysql", "db", "-phunter2"]}),
             json!({"args": ["curl", "-s", "-u", "a:hunter2"]}),
+            json!({"args": ["curl", "-sSu", "a:hunter2"]}),
+            json!({"args": ["curl", "--user=a:hunter2"]}),
             json!({"env": {"MYSQL_PWD": "hunter2"}}),
             json!({"configFiles": {"/a": "#!/bin/sh\nmysql -phunter2 db\n"}}),
             json!({"configFiles": {"/a": url}}),

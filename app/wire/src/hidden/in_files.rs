@@ -25,12 +25,11 @@ pub fn masked_file(text: &str, other: Option<&str>) -> String {
     let (mut shown, mut is_in_key) = (String::new(), false);
     // The indentation of a secret setting whose value follows on deeper lines, as after `|` in YAML.
     let mut block = None;
-    for whole in text.split_inclusive('\n') {
-        let line = whole.lines().next().unwrap_or_default();
+    for Line { whole, line, secret } in lines(text) {
         is_in_key &= !line.contains("-----END");
         let indent = line.len() - line.trim_start().len();
         block = block.filter(|outer| indent > *outer);
-        match if is_in_key || block.is_some() { Some(0) } else { start_of_secret(line) } {
+        match if is_in_key || block.is_some() { Some(0) } else { secret } {
             Some(start) => {
                 block = block.or(line[start..].starts_with('|').then_some(indent));
                 let is_new = known.as_ref().is_some_and(|it| !it.contains(line));
@@ -50,8 +49,8 @@ pub fn masked_file(text: &str, other: Option<&str>) -> String {
 
 /// Whether `text` has lost something to [`masked_file`].
 pub fn has_hidden_line(text: &str) -> bool {
-    text.lines().any(|line| {
-        let value = &line[start_of_secret(line).unwrap_or(0)..];
+    lines(text).any(|Line { line, secret, .. }| {
+        let value = &line[secret.unwrap_or(0)..];
         matches!(value.strip_prefix(HIDDEN), Some("" | "•"))
     })
 }
@@ -61,9 +60,25 @@ pub(super) fn names_secret(setting: &str) -> bool {
     ENDINGS.iter().any(|it| name.ends_with(it))
 }
 
-fn start_of_secret(line: &str) -> Option<usize> {
-    let inside = || Some(super::in_values::secrets(line).first()?.start);
-    after_name(line).into_iter().chain(in_url(line)).min().or_else(inside)
+struct Line<'a> {
+    /// With its line break.
+    whole: &'a str,
+    line: &'a str,
+    /// Where its first secret begins.
+    secret: Option<usize>,
+}
+
+fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
+    // A command may go on over several lines, so its options are looked for in the whole text.
+    let (inside, mut end) = (super::in_values::secrets(text), 0);
+    text.split_inclusive('\n').map(move |whole| {
+        let (start, line) = (end, whole.lines().next().unwrap_or_default());
+        end += whole.len();
+        let next = inside.get(inside.partition_point(|it| it.start < start));
+        let inside = next.map(|it| it.start - start).filter(|it| *it < line.len());
+        let secret = after_name(line).into_iter().chain(in_url(line)).min().or(inside);
+        Line { whole, line, secret }
+    })
 }
 
 /// Where the password of `scheme://user:password@host` begins, also if it is hidden already.
@@ -109,6 +124,8 @@ mod tests {
             ("url=postgres://u:p@db/x", "url=postgres://u:•••"),
             ("secret: |\n  a\n  b\nport: 1", "secret: •••\n•••\n•••\nport: 1"),
             ("<Token>x</Token>", "<Token>•••"),
+            ("mysql \\\r\n  -pa db\r\nmkdir -pv b", "mysql \\\r\n  -p•••\r\nmkdir -pv b"),
+            ("dsn = u:a@tcp(db)/x\r\n", "dsn = u:•••\r\n"),
             (
                 "-----BEGIN PRIVATE KEY-----\nx\n-----END PRIVATE KEY-----\ny",
                 "-----BEGIN PRIVATE KEY-----\n•••\n-----END PRIVATE KEY-----\ny",

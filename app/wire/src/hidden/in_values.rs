@@ -48,10 +48,12 @@ fn is_secret_argument(option: &str, text: &str) -> bool {
 pub(super) fn masked_argument(program: &str, before: &str, argument: &str) -> String {
     let program = program.rsplit('/').next().unwrap_or_default();
     let option = short_option(program).filter(|_| !argument.contains('$'));
+    let named = argument.split_once('=').map(|it| it.0).filter(|it| takes_password(program, it));
     match option {
         _ if is_secret_argument(before, argument) => HIDDEN.to_owned(),
-        Some(it) if it == before && !is_mysql(program) => HIDDEN.to_owned(),
+        Some(_) if takes_password(program, before) => HIDDEN.to_owned(),
         Some(it) if argument.starts_with(it) && argument != it => [it, HIDDEN].concat(),
+        Some(_) if let Some(name) = named => format!("{name}={HIDDEN}"),
         _ => masked_text(argument),
     }
 }
@@ -69,14 +71,13 @@ pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
     let mut program = "";
     let is_in_name = |it: char| it.is_ascii_alphanumeric() || matches!(it, '_' | '-');
     while let Some((length, mark)) = text[at..].char_indices().find(|(_, it)| !is_in_name(*it)) {
-        let name = &text[at..at + length];
+        let (before, name) = (&text[..at], &text[at..at + length]);
         at += length + mark.len_utf8();
         let rest = &text[at..];
-        if short_option(name).is_some() {
-            program = name;
-        }
-        let option = short_option(program);
-        if matches!(mark, ';' | '|' | '&') {
+        program = program_at(before, name).unwrap_or(program);
+        let (option, takes_password) = (short_option(program), takes_password(program, name));
+        let is_continued = name.is_empty() && (before.ends_with('\\') || before.ends_with("\\\r"));
+        if matches!(mark, ';' | '|' | '&') || (mark == '\n' && !is_continued) {
             program = "";
         }
         // MySQL's clients take the password without a space.
@@ -91,10 +92,13 @@ pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
             ':' if rest.starts_with("//") => in_url(rest).or_else(|| token_in_url(rest)),
             ':' if matches!(name, "thin" | "oci") => in_oracle_address(rest),
             ':' | '"' | '\\' if names_secret(name) => after_colon(mark, rest),
+            '"' | '\\' if name == "pass" => after_colon(mark, rest),
             ':' => before_go_address(rest),
+            '>' if before.ends_with('<') && names_secret(name) => in_element(rest),
             '=' if names_secret(name) => Some(word(rest)),
             ' ' if is_secret_argument(name, rest) => Some(word(rest)),
-            ' ' if option == Some(name) && !is_mysql(program) => Some(word(rest)),
+            ' ' if is_keyword(before, name) => Some(word(rest)),
+            ' ' | '=' if takes_password => Some(word(rest)),
             _ => None,
         };
         at = found.map_or(at, |it| note(at, it));
@@ -102,12 +106,43 @@ pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
     all
 }
 
+/// The well-known program that the word `name` starts. The folder `/var/lib/mysql` is none.
+fn program_at<'a>(before: &str, name: &'a str) -> Option<&'a str> {
+    if name == "login" && before.ends_with("docker ") {
+        return Some("docker login");
+    }
+    let is_folder = before.ends_with('/') && !before.ends_with("bin/") && !before.ends_with("./");
+    short_option(name).filter(|_| !is_folder).map(|_| name)
+}
+
+/// Whether `program` takes a password as the value of `option`. With MySQL's clients, a word after `-p` is a database.
+fn takes_password(program: &str, option: &str) -> bool {
+    let is_cluster = |letters: &str| letters.bytes().all(|it| b"fiIkLsSv".contains(&it));
+    match option.strip_prefix('-').and_then(|it| it.strip_suffix('u')) {
+        Some(letters) if program == "curl" => is_cluster(letters),
+        _ if program == "curl" => option == "--user",
+        _ => short_option(program) == Some(option) && !is_mysql(program),
+    }
+}
+
+/// Redis' configuration and SQL have a password after a plain word.
+fn is_keyword(before: &str, name: &str) -> bool {
+    let is_identified = before.ends_with("IDENTIFIED ") || before.ends_with("identified ");
+    name == "requirepass" || (is_identified && name.eq_ignore_ascii_case("by"))
+}
+
+/// The text in `<password>…</password>`.
+fn in_element(text: &str) -> Option<Range<usize>> {
+    text.find(['<', '\n']).filter(|end| text[*end..].starts_with("</")).map(|end| 0..end)
+}
+
 /// The option with which a well-known program takes a password, or for `curl` a user with one.
 fn short_option(program: &str) -> Option<&'static str> {
     match program {
         "curl" => Some("-u"),
         "redis-cli" | "valkey-cli" => Some("-a"),
-        "mongo" | "mongosh" | "mongodump" | "mongorestore" | "sshpass" => Some("-p"),
+        "mongo" | "mongosh" | "mongodump" | "mongorestore" => Some("-p"),
+        "sshpass" | "docker login" => Some("-p"),
         _ => is_mysql(program).then_some("-p"),
     }
 }
@@ -121,7 +156,7 @@ fn after_colon(mark: char, text: &str) -> Option<Range<usize>> {
     let value = match mark {
         // Without the space, this is an image and its tag.
         ':' => text.strip_prefix(' ')?,
-        _ => text.trim_start_matches('"').strip_prefix(':')?,
+        _ => text.trim_start_matches('"').strip_prefix(':')?.trim_start(),
     };
     let value = value.trim_start_matches([' ', '\\']);
     let value = ["Bearer ", "Basic ", "Token ", "token "]
@@ -134,7 +169,7 @@ fn after_colon(mark: char, text: &str) -> Option<Range<usize>> {
 
 /// The password in `user:…@tcp(db:3306)/name`.
 fn before_go_address(text: &str) -> Option<Range<usize>> {
-    let rest = text.split([' ', ':', '\n']).next()?;
+    let rest = text.split([' ', ':', '\r', '\n']).next()?;
     // A config file's line ends with the mask.
     Some(0..rest.find("@tcp(").or((rest == HIDDEN).then_some(rest.len()))?)
 }
@@ -147,7 +182,7 @@ fn in_oracle_address(text: &str) -> Option<Range<usize>> {
 
 /// The user in `https://…@host`, which is how Git's hosts take a token.
 fn token_in_url(text: &str) -> Option<Range<usize>> {
-    let user = text[2..].split(['@', '/', ':', ' ', '\n']).next()?;
+    let user = text[2..].split(['@', '/', ':', ' ', '\r', '\n']).next()?;
     let is_token = user.len() >= MIN_TOKEN_BYTES && text[2 + user.len()..].starts_with('@');
     (is_token || user == HIDDEN).then_some(2..2 + user.len())
 }
@@ -164,9 +199,18 @@ fn in_url(text: &str) -> Option<Range<usize>> {
     Some(start..start + length)
 }
 
+/// The value at the start of `text`. Only a key spans lines, since a mask must not hide commands from a reviewer.
 fn word(text: &str) -> Range<usize> {
     match text.chars().next() {
-        Some(quote @ ('"' | '\'')) => 1..text[1..].find(quote).map_or(text.len(), |it| it + 1),
+        Some(quote @ ('"' | '\'')) => {
+            let inside = &text[1..];
+            // This quote closes a text, such as "Enter password: ".
+            if inside.starts_with(char::is_whitespace) || inside.starts_with("; ") {
+                return 0..0;
+            }
+            let ends = if inside.starts_with("-----BEGIN") { [quote; 2] } else { [quote, '\n'] };
+            1..inside.find(ends).map_or(text.len(), |it| it + 1)
+        }
         _ => 0..text.find([' ', '\n', '\t', '&', ';', '"', '\'']).unwrap_or(text.len()),
     }
 }
@@ -201,6 +245,17 @@ mod tests {
             ("jdbc:oracle:thin:scott/a@db:1/x", "jdbc:oracle:thin:scott/•••@db:1/x"),
             ("https://0123456789abcdefghij@git/x", "https://•••@git/x"),
             ("--token 'a", "--token '•••"),
+            ("--token 'a\nrm 'b'", "--token '•••\nrm 'b'"),
+            ("A_SECRET='-----BEGIN\na' b", "A_SECRET='•••' b"),
+            ("curl -sSu a:b; curl --user=c:d", "curl -sSu •••; curl --user=•••"),
+            ("/usr/bin/curl \\\n --user 'a:b'", "/usr/bin/curl \\\n --user '•••'"),
+            ("curl a\ndocker login -u b -p c", "curl a\ndocker login -u b -p •••"),
+            ("{\"pass\":\"a\",\"token\":\n \"b\"}", "{\"pass\":\"•••\",\"token\":\n \"•••\"}"),
+            (
+                "<password>a b</password>\nrequirepass c",
+                "<password>•••</password>\nrequirepass •••",
+            ),
+            ("CREATE USER a IDENTIFIED BY 'b';", "CREATE USER a IDENTIFIED BY '•••';"),
             ("run --db-password 'a b' --api_key=c -v", "run --db-password '•••' --api_key=••• -v"),
         ] {
             assert_eq!(masked_text(text), shown);
@@ -211,6 +266,11 @@ mod tests {
             "acme/token:1.2",
             "docker run -u 1:1 -p80:80 mysql",
             "curl -H \"Authorization: Bearer $T\"",
+            "echo \"Enter password: \"\nrm -r /old\necho \"done\"",
+            "grep 'token=' a; rm -r /old; echo 'done'",
+            "mysql -e x\nssh -p2222 h\ncurl a\r\ndocker run -u 1:1 b",
+            "find /var/lib/mysql -print",
+            "usage: a <token> b",
             "ssh://git@host:22",
             "db://u:$PW@db",
             "a --no-password db --token \"$T\"",
