@@ -22,13 +22,15 @@ pub(super) struct Copier {
     /// Where the file is downloaded from, once the task has a sandbox.
     address: Option<String>,
     pub(super) offset: u64,
+    /// How many bytes the agent had deleted before they were read.
+    missed: u64,
     /// Why the copy may differ from what the task wrote.
     pub(super) flaw: Option<String>,
 }
 
 impl Copier {
     pub(super) fn new(stream: Stream) -> Self {
-        Self { stream, address: None, offset: 0, flaw: None }
+        Self { stream, address: None, offset: 0, missed: 0, flaw: None }
     }
 
     /// Copies what is there. Only the last read has to reach the agent, since any other is followed by one more.
@@ -73,7 +75,10 @@ impl Copier {
                 .status()
                 .is_success()
             {
-                self.flaw = Some("its agent was interrupted, or its disk was full".to_owned());
+                self.flaw = Some(
+                    "bytes may be missing or altered, because its agent was interrupted or its disk was full"
+                        .to_owned(),
+                );
             }
         }
         Ok(())
@@ -102,10 +107,7 @@ impl Copier {
             return Ok(size);
         }
         if start > self.offset {
-            self.flaw = Some(format!(
-                "its agent had deleted bytes {} to {start} before they were read; see --max_output_size, and the agent's disk",
-                self.offset
-            ));
+            self.skip_to(start);
         }
         match self.stream {
             Stream::Stdout => print_bytes(bytes)?,
@@ -113,6 +115,14 @@ impl Copier {
         }
         self.offset = start + bytes.len() as u64;
         Ok(size)
+    }
+
+    fn skip_to(&mut self, start: u64) {
+        self.missed += start - std::mem::replace(&mut self.offset, start);
+        self.flaw = Some(format!(
+            "its agent had deleted {} bytes before they were read; see --max_output_size, and the agent's disk",
+            self.missed
+        ));
     }
 }
 
@@ -138,4 +148,19 @@ fn range(response: &Response<Bytes>) -> Option<(Option<u64>, u64)> {
         .strip_prefix("bytes ")?
         .split_once('/')?;
     Some((part.split('-').next()?.parse().ok(), size.parse().ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_error_counts_the_bytes_of_all_gaps() {
+        let mut copier = Copier::new(Stream::Stdout);
+        copier.skip_to(100);
+        copier.offset += 50;
+        copier.skip_to(170);
+        let flaw = copier.flaw.unwrap();
+        assert!(flaw.contains("deleted 120 bytes"), "{flaw}");
+    }
 }
