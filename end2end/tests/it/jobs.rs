@@ -111,6 +111,10 @@ async fn create_and_run(browser: &Browser) -> Result<()> {
     browser.click(&hook("dialog-confirm")).await?;
     browser.attribute("#job-cron", "aria-invalid", "true", TIMEOUT).await?;
     axe::check(browser).await?;
+    browser.type_into("#job-cron", "* 9 * * *").await?;
+    browser.type_into("#job-timezone", "Etc/GMT+8").await?;
+    let has_both = |text: &str| text.contains("60 times") && text.contains("means UTC-8");
+    browser.text(&hook("job-outlook"), has_both).await?;
     browser.type_into("#job-cron", "0 2 29 2 *").await?;
     let is_told = |text: &str| {
         text.contains("at 02:00, in February")

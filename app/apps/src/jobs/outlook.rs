@@ -23,8 +23,8 @@ pub(super) fn outlook(typed: Trigger) -> AnyView {
             let schedule = Schedule { cron: Some(cron.clone()), ..Schedule::default() };
             let said = times.map(|it| {
                 let runs = Vec::from_iter(it.iter().map(|it| unbroken(it)));
-                let doubt =
-                    doubt(lang, cron).or_else(|| doubt_of_zone(lang, timezone)).unwrap_or_default();
+                let doubts = doubt(lang, cron).into_iter().chain(doubt_of_zone(lang, timezone));
+                let doubt = Vec::from_iter(doubts).join(" ");
                 let zone = if timezone.is_empty() { "UTC" } else { timezone };
                 let meaning = format!("{} ({zone})", words(lang, &schedule));
                 [meaning, upcoming(lang, &runs), doubt.replace('`', "\"")]
