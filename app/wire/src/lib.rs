@@ -25,6 +25,7 @@ pub mod certificates;
 pub mod changes;
 pub mod compose;
 pub mod consumers;
+pub mod content;
 pub mod directory;
 pub mod hidden;
 pub mod history;

@@ -137,6 +137,9 @@ pub struct AgentDescription {
     /// Whether the agent knows borrowed volumes and Docker's defaults. Versions before 0.21.0 do not.
     #[prost(bool, optional, tag = "12")]
     pub shares_volumes: ::core::option::Option<bool>,
+    /// Whether the agent has a content store. Versions before 0.27.0 have none.
+    #[prost(bool, optional, tag = "13")]
+    pub keeps_content: ::core::option::Option<bool>,
 }
 /// Registers an agent that has no id yet.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -13,6 +13,8 @@ use super::{App, Pod};
 pub const DEFINITIONS_PATH: &str = "/ekiden/v1/definitions";
 /// A member of an app, or of a pod's container.
 pub const CONFIG_FILES: &str = "configFiles";
+/// A member of an app.
+pub const FILE_PERMISSIONS: &str = "filePermissions";
 /// A member of an app or a pod.
 pub const ON_EVERY_AGENT: &str = "onEveryAgent";
 
@@ -20,7 +22,7 @@ impl App {
     /// The app as `/v2` shows it.
     #[must_use]
     pub fn without_additions(self) -> Self {
-        Self { config_files: BTreeMap::new(), on_every_agent: false, ..self }
+        Self { config_files: BTreeMap::new(), file_permissions: None, on_every_agent: false, ..self }
     }
 }
 
@@ -54,5 +56,8 @@ pub fn spell_out(definition: &mut Value) {
     }
     if let Some(members) = definition.as_object_mut() {
         fill(members, ON_EVERY_AGENT, false.into());
+        if !members.contains_key("containers") {
+            fill(members, FILE_PERMISSIONS, Map::new().into());
+        }
     }
 }

@@ -117,6 +117,9 @@ pub struct App {
     /// The text of each config file, by its path. One of the [`additions`](super::additions).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub config_files: BTreeMap<String, String>,
+    /// `mode`, `uid` and `gid` of config and secret files, by their paths. One of the additions too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file_permissions: Option<Value>,
     /// Whether every agent that meets the constraints runs one instance. One of the additions too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub on_every_agent: bool,

@@ -86,6 +86,9 @@ pub struct PostedApp {
     /// The text of each config file, by its path. One of the [`additions`](super::additions).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub config_files: Option<BTreeMap<String, String>>,
+    /// `mode`, `uid` and `gid` of config and secret files, by their paths. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file_permissions: Option<Value>,
     /// Whether every agent that meets the constraints runs one instance. One of the [`additions`](super::additions).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_every_agent: Option<bool>,

@@ -137,6 +137,7 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
         runs_task_groups: Some(true),
         joins_network: Some(true),
         shares_volumes: Some(true),
+        keeps_content: Some(true),
         lacks_docker: Some(config.engine == Engine::None),
         lacks_commands: Some(!config.runs_commands()),
         capabilities: vec![

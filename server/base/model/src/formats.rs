@@ -132,8 +132,16 @@ pub const SCHEDULES: Format = Format {
     data_folder: "0.26.0",
 };
 
+/// The content store, and permissions of config files. Masters of earlier versions would take a tree for a path in the sandbox.
+pub const CONTENT: Format = Format {
+    level: 18,
+    since: "0.27.0",
+    feature: "an image or files in the cluster's store, or `filePermissions`",
+    data_folder: "0.27.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 17] = [
+pub const ALL: [Format; 18] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -151,6 +159,7 @@ pub const ALL: [Format; 17] = [
     DISKS,
     NAMES,
     SCHEDULES,
+    CONTENT,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -21,6 +21,8 @@ pub enum Lack {
     Network,
     /// Its version knows neither borrowed volumes nor Docker's defaults.
     Sharing,
+    /// Its version has no content store.
+    Content,
 }
 
 impl Lack {
@@ -32,6 +34,7 @@ impl Lack {
             Self::TaskGroups => "task-groups",
             Self::Network => "network",
             Self::Sharing => "sharing",
+            Self::Content => "content",
         }
     }
 

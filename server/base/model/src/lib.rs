@@ -8,6 +8,7 @@
 
 mod attributes;
 pub mod confinement;
+pub mod content;
 pub mod copying;
 pub mod docker;
 pub mod ended;
@@ -57,5 +58,5 @@ pub const NETWORK_ADDRESSEE: &str = "ekiden.network";
 
 /// Whether messages with this executor id are between Marathon and an agent itself.
 pub fn addresses_agent(executor: &str) -> bool {
-    [copying::ADDRESSEE, NETWORK_ADDRESSEE].contains(&executor)
+    [content::messages::ADDRESSEE, copying::ADDRESSEE, NETWORK_ADDRESSEE].contains(&executor)
 }

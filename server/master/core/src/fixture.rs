@@ -70,6 +70,7 @@ pub(crate) fn description(port: i32, total: &str) -> AgentDescription {
         runs_task_groups: Some(true),
         joins_network: Some(true),
         shares_volumes: Some(true),
+        keeps_content: Some(true),
         ..AgentDescription::default()
     }
 }

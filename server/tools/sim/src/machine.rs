@@ -87,6 +87,7 @@ pub fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             runs_task_groups: Some(true),
             joins_network: Some(true),
             shares_volumes: Some(true),
+            keeps_content: Some(true),
             lacks_docker: None,
             lacks_commands: None,
             boot_id: Some(format!("boot-{machine}-{boot}")),

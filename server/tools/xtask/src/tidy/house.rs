@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 53] = [
+const MAY_USE: [(&str, &[&str]); 55] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -21,7 +21,7 @@ const MAY_USE: [(&str, &[&str]); 53] = [
     ("app", &["apps-pages", "cluster-pages"]),
     ("frontend", &["apps-pages", "cluster-pages"]),
     ("terminal", &["wire"]),
-    // The pure crates. No core knows another, but Marathon's runs those of jobs, volumes and the network.
+    // The pure crates. No core knows another, but Marathon's runs those of jobs, volumes, content and the network.
     ("model", &["proto"]),
     ("runtime", &["model"]),
     ("allocator", &["model"]),
@@ -36,7 +36,8 @@ const MAY_USE: [(&str, &[&str]); 53] = [
     ("compose", &["task-info", "wording"]),
     ("network-core", &["run-spec", "runtime"]),
     ("volumes-core", &["matching"]),
-    ("marathon-core", &["jobs-core", "network-core", "volumes-core"]),
+    ("content-core", &["runtime", "wire"]),
+    ("marathon-core", &["content-core", "jobs-core", "network-core", "volumes-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
     ("trimming", &[]),
@@ -45,20 +46,21 @@ const MAY_USE: [(&str, &[&str]); 53] = [
     ("notation", &[]),
     ("host", &["notation", "runtime"]),
     ("coordination", &["host", "zookeeper-core"]),
+    ("content-store", &["host"]),
     ("nameserver", &["host"]),
     ("net", &["coordination", "wire"]),
     ("containerizer", &["agent-core", "executor", "net"]),
     ("web", &["console-data", "logs", "net", "store", "trimming"]),
     ("driver", &["web"]),
     // The services. None knows another, except through its port, but Marathon's serves the routes of jobs.
-    ("agent-service", &["containerizer", "driver", "nameserver"]),
+    ("agent-service", &["containerizer", "content-store", "driver", "nameserver"]),
     ("jobs-service", &["jobs-core", "web"]),
     ("marathon-service", &["driver", "jobs-service", "marathon-core"]),
     ("master-service", &["driver", "master-core"]),
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),
-    ("cli", &["compose", "marathon-core", "web", "wording"]),
-    ("console", &["app", "compose", "dns", "lb", "marathon-service", "master-service"]),
+    ("cli", &["compose", "content-store", "marathon-core", "web", "wording"]),
+    ("console", &["app", "compose", "content-store", "dns", "lb", "marathon-service", "master-service"]),
     ("program", &["agent-service", "cli", "console"]),
     ("ekiden", &["program"]),
     // It runs in other people's processes.
