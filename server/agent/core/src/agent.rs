@@ -28,6 +28,7 @@ mod mounts;
 mod network;
 mod operations;
 mod recovery;
+mod store;
 mod supply;
 mod updates;
 
@@ -200,6 +201,7 @@ impl Agent {
             }
             Command::NetworkSetUp(condition) => self.network_set_up(now, condition),
             Command::ProbeRelayed(report) => Vec::from_iter(self.tell_keeper(&report)),
+            Command::FromStore(framework, data) => self.send_report_of_store(&framework, data),
             Command::TimerFired(timer) => self.timer_fired(now, timer),
         }
     }

@@ -1,7 +1,8 @@
 //! Commands: the inputs to the agent's state machine. They are events from the connection to the master, from the
 //! container engine, from executors, and from timers.
 
-use model::{RequestId, Timestamp};
+use bytes::Bytes;
+use model::{FrameworkId, RequestId, Timestamp};
 use overlay::messages::{Condition, Report};
 use proto::link::{MasterFrame, UseReport};
 
@@ -67,7 +68,7 @@ pub enum Command {
     /// The folder of a destroyed volume is gone.
     FolderDeleted(Folder),
     /// A framework's inspection has ended.
-    Inspected(model::FrameworkId, model::copying::Findings),
+    Inspected(FrameworkId, model::copying::Findings),
     /// An errand has got on.
     ErrandNews(ErrandId, News),
     /// The guard knows of the lease on a volume, or else why it cannot enforce it.
@@ -91,6 +92,8 @@ pub enum Command {
     NetworkSetUp(Condition),
     /// A probe for Marathon has ended.
     ProbeRelayed(Report),
+    /// The content store has a report for a framework.
+    FromStore(FrameworkId, Bytes),
     /// A timer fired.
     TimerFired(Timer),
 }
@@ -127,6 +130,7 @@ impl Command {
             Self::NamesakeFound(_) => "NamesakeFound",
             Self::NetworkSetUp(_) => "NetworkSetUp",
             Self::ProbeRelayed(_) => "ProbeRelayed",
+            Self::FromStore(..) => "FromStore",
             Self::TimerFired(_) => "TimerFired",
         }
     }

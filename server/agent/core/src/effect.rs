@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use model::probe::ProbeRequest;
-use model::{Instant, RequestId};
+use model::{FrameworkId, Instant, RequestId};
 use overlay::Plan;
 use proto::link::AgentFrame;
 use proto::mesos::v1::executor::Event;
@@ -107,6 +108,8 @@ pub enum Effect {
     },
     /// Probe a container for the leader of Marathon with this number. The answer is `ProbeRelayed`.
     RelayProbe(u64, ProbeRequest),
+    /// Hand a framework's request to the content store, which answers with `FromStore`.
+    ForStore(FrameworkId, Bytes),
     /// Deliver `timer` to the agent as a `TimerFired` command at time `at`.
     ArmTimer {
         /// When it fires.

@@ -417,6 +417,7 @@ impl Agent {
                 name.map(|name| self.end_custom(now, &name, Ending::Shutdown)).unwrap_or_default()
             }
             Some(master_frame::Body::ExecutorMessage(it)) => match &*it.executor_id.value {
+                model::content::messages::ADDRESSEE => Self::request_for_store(it),
                 copying::ADDRESSEE => self.request_arrived(now, &it),
                 model::NETWORK_ADDRESSEE => self.notice_arrived(now, &it),
                 _ => self.message_to_executor(it),
