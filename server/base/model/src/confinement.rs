@@ -8,6 +8,9 @@ use proto::mesos::v1::{
     CommandInfo, ContainerInfo, LinuxInfo, Resource, Volume, container_info, volume,
 };
 
+use crate::content::{COPY_PREFIX, FILES_PREFIX};
+use crate::docker::VOLUME_PREFIX;
+
 /// Docker parameters that affect only the container, whatever their value. Only operators may use any other parameter.
 const CONFINED: &[&str] = &[
     "add-host",
@@ -53,7 +56,7 @@ pub struct DockerSettings<'a> {
     pub is_privileged: bool,
     /// Whether it chooses its seccomp profile or its capabilities, or shares the host's IPC or PID namespace.
     pub is_unconfined: bool,
-    /// The sources of its volumes, except for secret files, borrowed volumes and those of its group.
+    /// The sources of its volumes, except for secret files, borrowed volumes, those of its group and those of the content store.
     pub volumes: Vec<&'a str>,
     /// Where in the sandbox its persistent volumes are.
     pub persistent: Vec<&'a str>,
@@ -107,7 +110,11 @@ impl<'a> DockerSettings<'a> {
             is_unconfined: container.linux_info.as_ref().is_some_and(|it| is_unconfined(it, group)),
             volumes: volumes
                 .map(source_of)
-                .filter(|it| !it.starts_with(crate::docker::VOLUME_PREFIX))
+                .filter(|it| {
+                    ![VOLUME_PREFIX, FILES_PREFIX, COPY_PREFIX]
+                        .iter()
+                        .any(|own| it.starts_with(own))
+                })
                 .collect(),
             persistent: resources
                 .iter()
@@ -163,7 +170,10 @@ pub fn host_access(docker: Option<&DockerSettings<'_>>) -> Option<String> {
     if let Some(volume) = docker.volumes.iter().find(|it| !docker.persistent.contains(it)) {
         return Some(format!("the host volume `{volume}`"));
     }
-    let is_download = |uri: &&str| matches!(uri.split_once("://"), Some(("http" | "https", _)));
+    let is_download = |uri: &&str| {
+        uri.starts_with(FILES_PREFIX)
+            || matches!(uri.split_once("://"), Some(("http" | "https", _)))
+    };
     if !docker.uris.iter().all(is_download) {
         return Some("a `fetch` that is not an http or https URL".to_owned());
     }

@@ -22,6 +22,7 @@ pub(crate) fn objection(spec: &RunSpec, attributes: &Attributes) -> Option<Rejec
     } else if (lacks(Lack::TaskGroups) && spec.needs_task_groups())
         || (lacks(Lack::Network) && spec.is_attached())
         || (lacks(Lack::Sharing) && spec.needs_sharing())
+        || (lacks(Lack::Content) && spec.needs_content())
     {
         Some(RejectReason::AgentTooOld)
     } else if spec.is_attached() && attributes.get(DETACHED).is_some() {

@@ -12,11 +12,13 @@ mod cluster_network;
 mod config_files;
 mod constraint;
 mod container;
+mod content;
 mod default_network;
 pub mod difference;
 mod every_agent;
 mod executor;
 mod fetch;
+mod file_permissions;
 mod health_check;
 mod invalid;
 mod limits;
@@ -51,9 +53,11 @@ pub use container::{
     Container, ContainerNetwork, Containerizer, Docker, Ipc, Linux, Networking, Parameter,
     PortDefinition, PortMapping, Protocol, Seccomp,
 };
+pub use content::{OwnCopy, Root, Tree, spell_out_relative_paths};
 pub use default_network::{name_networks, name_pod_networks};
 pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};
 pub use fetch::Fetch;
+pub use file_permissions::FilePermissions;
 pub use health_check::{CheckPort, HealthCheck, IpProtocol, Probe, Prober, Scheme};
 pub use invalid::{InvalidDefinition, Violations};
 pub use limits::MAX_ID;
@@ -275,7 +279,9 @@ impl RunSpec {
 
     /// Whether it has any of the [`additions`](wire::marathon::additions).
     pub fn has_additions(&self) -> bool {
-        self.is_on_every_agent || self.workloads().iter().any(|it| !it.config_files.is_empty())
+        let has_any =
+            |it: &Workload| !it.config_files.is_empty() || !it.file_permissions.is_empty();
+        self.is_on_every_agent || self.workloads().iter().any(has_any)
     }
 
     /// Whether it has an image, a network or a volume that the Docker Engine provides.

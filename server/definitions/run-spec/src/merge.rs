@@ -26,6 +26,13 @@ impl RunSpec {
     pub fn keep_additions(&self, app: &mut PostedApp) {
         app.on_every_agent.get_or_insert(self.is_on_every_agent);
         app.config_files.get_or_insert_with(|| self.workload().config_files.to_map());
+        self.keep_permissions(app);
+    }
+
+    fn keep_permissions(&self, app: &mut PostedApp) {
+        if app.file_permissions.is_none() {
+            app.file_permissions = self.workload().file_permissions.kept_in(app);
+        }
     }
 
     /// The same for a pod, whose containers are recognised by their names, or by their places if they are renamed.
@@ -79,7 +86,9 @@ impl RunSpec {
         if update.executor.as_deref().is_some_and(Executor::is_built_in) {
             old.executor_resources = None;
         }
-        let spec = Self::parse_without_limits(overlay(old, update))?;
+        let mut new = overlay(old, update);
+        self.keep_permissions(&mut new);
+        let spec = Self::parse_without_limits(new)?;
         // The app may already contain values that exceed the length limits, because an earlier release accepted them.
         // Tolerate those values if the update leaves them unchanged. That way the app can still be scaled to 0, and the
         // values can be fixed one at a time.

@@ -1,5 +1,6 @@
 //! Mounts of volumes that a definition only names.
 
+use model::content::Digest;
 use model::docker::{HOLDER_IMAGE, VOLUME_PREFIX};
 use model::{AppId, PathId, VolumePath};
 
@@ -13,12 +14,14 @@ pub struct Mount {
     pub app: Option<String>,
     /// With this, the volume is created if it does not exist, and grows if it is smaller.
     pub demand: Option<Persistent>,
+    /// What has changed in this tree is copied into the volume before each launch.
+    pub tree: Option<Digest>,
 }
 
 impl Mount {
     pub(crate) fn host_path(&self) -> String {
         let app = self.app.as_ref().map(|it| format!("{it}/")).unwrap_or_default();
-        format!("{VOLUME_PREFIX}{app}{}", self.name)
+        format!("{VOLUME_PREFIX}{app}{}", Digest::join(&self.name, self.tree))
     }
 
     /// The volume of the group that it names in a definition of `user`.
@@ -78,7 +81,12 @@ impl RunSpec {
         let volumes = converted.volumes_of_app()?;
         volumes.retain(|it| !matches!(it.storage, Storage::Persistent(_)));
         for (name, demand) in self.persistent_volumes() {
-            let mount = Mount { name: name.to_owned(), app: None, demand: Some(demand.clone()) };
+            let mount = Mount {
+                name: name.to_owned(),
+                app: None,
+                demand: Some(demand.clone()),
+                tree: None,
+            };
             for alias in
                 volumes.iter_mut().filter(|it| it.storage == Storage::Host(name.to_owned()))
             {

@@ -4,6 +4,7 @@
 mod check;
 mod constraints;
 mod container;
+mod content;
 mod docker;
 mod executor;
 mod fetch;
@@ -17,14 +18,15 @@ pub(crate) mod volumes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use model::content::COPY_PREFIX;
 use model::{AppId, PathId, Role, Scalar};
 use serde_json::Value;
 use wire::marathon::{PostedApp, PostedUnreachableStrategy, PostedVolume};
 
 use super::{
-    Backoff, Body, Command, ConfigFiles, InvalidDefinition, KillSelection, Message, RunSpec,
-    UnreachableStrategy, UpgradeStrategy, Violations, Workload, config_files, every_agent, limits,
-    migrate, schema,
+    Backoff, Body, Command, ConfigFiles, FilePermissions, InvalidDefinition, KillSelection,
+    Message, RunSpec, UnreachableStrategy, UpgradeStrategy, Violations, Workload, config_files,
+    every_agent, limits, migrate, schema,
 };
 
 pub(super) use check::command as exec_command;
@@ -118,6 +120,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         shared_volumes: Vec::new(),
         fetch: fetch::parse(posted, errors),
         config_files: ConfigFiles::of(posted),
+        file_permissions: FilePermissions::parse(posted, errors),
         check,
         env: env_of(posted),
         secrets,
@@ -148,6 +151,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
     config_files::check(spec.workloads(), errors);
     every_agent::check(&spec, errors);
     volumes::check(&spec, posted, errors);
+    content::check_own_copies(&spec, errors);
     spec
 }
 
@@ -230,11 +234,16 @@ fn backoff_of(posted: &PostedApp) -> Backoff {
 }
 
 fn upgrade_strategy_of(posted: &PostedApp) -> UpgradeStrategy {
+    let has_data = |it: &PostedVolume| {
+        it.persistent.is_some()
+            || it.external.is_some()
+            || it.host_path.as_ref().is_some_and(|it| it.starts_with(COPY_PREFIX))
+    };
     let default = if is_single_instance(posted) {
         UpgradeStrategy { minimum_health_capacity: 0.0, maximum_over_capacity: 0.0 }
     } else if posted.on_every_agent == Some(true) {
         every_agent::UPGRADE
-    } else if volumes_of(posted).any(|it| it.persistent.is_some() || it.external.is_some()) {
+    } else if volumes_of(posted).any(has_data) {
         UpgradeStrategy { minimum_health_capacity: 0.5, maximum_over_capacity: 0.0 }
     } else {
         UpgradeStrategy::default()

@@ -4,6 +4,7 @@
 mod additions;
 mod catalogue;
 mod check;
+mod content;
 mod docker;
 mod executor;
 mod explanations;

@@ -6,7 +6,7 @@ use std::path::Path;
 use model::docker::DEFAULTS_LABEL;
 use model::{AppId, Scalar, Source};
 
-use super::{Constraint, InvalidDefinition, Message, Mount, Operator, RunSpec};
+use super::{Constraint, InvalidDefinition, Message, Mount, Operator, OwnCopy, RunSpec, Tree};
 
 /// With this label set to `true`, an app says that any agent has what it needs at its host paths.
 const MAY_MOVE_LABEL: &str = "EKIDEN_MAY_MOVE";
@@ -33,6 +33,9 @@ pub enum Storage {
     Persistent(Persistent),
     External(External),
     Named(Mount),
+    /// In the content store, and read-only.
+    Files(Tree),
+    Copy(OwnCopy),
 }
 
 /// Disk that is reserved for each instance.
@@ -110,7 +113,11 @@ impl RunSpec {
     pub fn persistent_volumes(&self) -> impl Iterator<Item = (&str, &Persistent)> {
         self.volumes().filter_map(|volume| match &volume.storage {
             Storage::Persistent(it) => Some((volume.container_path.as_str(), it)),
-            Storage::Host(_) | Storage::External(_) | Storage::Named(_) => None,
+            Storage::Host(_)
+            | Storage::External(_)
+            | Storage::Named(_)
+            | Storage::Files(_)
+            | Storage::Copy(_) => None,
         })
     }
 
@@ -118,7 +125,11 @@ impl RunSpec {
     pub fn external_volumes(&self) -> impl Iterator<Item = &External> {
         self.volumes().filter_map(|volume| match &volume.storage {
             Storage::External(it) => Some(it),
-            Storage::Host(_) | Storage::Persistent(_) | Storage::Named(_) => None,
+            Storage::Host(_)
+            | Storage::Persistent(_)
+            | Storage::Named(_)
+            | Storage::Files(_)
+            | Storage::Copy(_) => None,
         })
     }
 
@@ -126,7 +137,11 @@ impl RunSpec {
     pub fn host_volumes(&self) -> impl Iterator<Item = (&str, &Volume)> {
         self.volumes().filter_map(|volume| match &volume.storage {
             Storage::Host(path) => Some((path.as_str(), volume)),
-            Storage::Persistent(_) | Storage::External(_) | Storage::Named(_) => None,
+            Storage::Persistent(_)
+            | Storage::External(_)
+            | Storage::Named(_)
+            | Storage::Files(_)
+            | Storage::Copy(_) => None,
         })
     }
 
@@ -148,6 +163,8 @@ impl RunSpec {
     /// Whether an instance has to end before its successor can have its data.
     pub fn has_exclusive_data(&self) -> bool {
         self.is_resident() || self.has_mounts() || self.external_volumes().any(|it| !it.is_shared)
+// No agent runs two instances of such an app anyway.
+|| (self.has_own_copies() && !self.is_on_every_agent())
     }
 
     /// A folder of the agent to which the app writes, although its instances may restart on another agent.

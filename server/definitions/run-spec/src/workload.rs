@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use model::Scalar;
 
-use super::{Check, ConfigFiles, Container, Docker, Fetch, ResourceLimits, Secrets};
+use super::{
+    Check, ConfigFiles, Container, Docker, Fetch, FilePermissions, ResourceLimits, Secrets,
+};
 
 /// What one task runs, and what it takes.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,6 +38,8 @@ pub struct Workload {
     pub fetch: Vec<Fetch>,
     /// Text files that it sees read-only.
     pub config_files: ConfigFiles,
+    /// The modes and owners of config and secret files. Only an app has any.
+    pub file_permissions: FilePermissions,
     /// Not a health check: the agent reports the results but does not act on them.
     pub check: Option<Check>,
     /// The variables of the definition, except those that refer to secrets.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::MESOS_BRIDGE;
+use model::content::{COPY_PREFIX, Digest};
 use model::docker::VOLUME_PREFIX;
 use proto::mesos::v1;
 use proto::mesos::v1::container_info::docker_info::Network;
@@ -198,7 +199,13 @@ fn volume(volume: &Volume, launch: &Launch) -> Option<v1::Volume> {
         Storage::Named(it) => {
             // Without an id the agent fails the task, which must not run without its data.
             let id = launch.mounted.as_ref().and_then(|all| all.id_of(&it.name));
-            (Some(format!("{VOLUME_PREFIX}{}", id.map_or("", |it| it.as_str()))), None)
+            let name = Digest::join(id.map_or("", |it| it.as_str()), it.tree);
+            (Some(format!("{VOLUME_PREFIX}{name}")), None)
+        }
+        Storage::Files(it) => (Some(it.host_path()), None),
+        Storage::Copy(it) => {
+            let (app, name) = (launch.spec().id().safe_path(), Digest::join(&it.name, it.tree));
+            (Some(format!("{COPY_PREFIX}{app}/{name}")), None)
         }
         Storage::Persistent(_) => return None,
     };

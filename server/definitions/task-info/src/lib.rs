@@ -14,6 +14,7 @@ mod launch;
 
 use std::collections::BTreeMap;
 
+use model::content::PERMISSIONS_LABEL;
 use model::v1::resources_to_v1;
 use model::{Resources, TaskId};
 use proto::mesos::v1;
@@ -47,6 +48,13 @@ fn of_workload(
         }),
     });
     let mut own_labels = spec.labels_of(workload);
+    // A label of the definition must not get around the rules for `filePermissions`.
+    own_labels.remove(PERMISSIONS_LABEL);
+    if !workload.file_permissions.is_empty() {
+        let json = model::copying::encode(&workload.permissions());
+        own_labels
+            .insert(PERMISSIONS_LABEL.to_owned(), String::from_utf8_lossy(&json).into_owned());
+    }
     if spec.is_on_every_agent() {
         own_labels.insert(LEAVES_LAST_LABEL.to_owned(), "true".to_owned());
     }

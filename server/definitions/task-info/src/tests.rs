@@ -1,3 +1,5 @@
+mod content;
+
 use std::sync::Arc;
 
 use model::{AgentId, InstanceId, Role, Timestamp, identity};

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use model::content::{Digest, ImageName};
 use model::{PathId, Role, Timestamp};
 use run_spec::{
     InvalidDefinition, RunSpec, VersionedRunSpec, Violations, invalid_id_message, name_networks,
@@ -18,7 +19,7 @@ use crate::dialect::{chronos, metronome};
 use crate::{JobId, Schedule};
 
 /// The members of an app that mean something for a job.
-const TASK_MEMBERS: [&str; 21] = [
+const TASK_MEMBERS: [&str; 22] = [
     "cmd",
     "args",
     "container",
@@ -30,6 +31,7 @@ const TASK_MEMBERS: [&str; 21] = [
     "env",
     "secrets",
     "configFiles",
+    "filePermissions",
     "fetch",
     "networks",
     "portDefinitions",
@@ -150,6 +152,16 @@ impl Definition {
         self.rules == Rules::Outdated
     }
 
+    /// The same job with its image pinned, as by [`RunSpec::pin_images`]; `None` if that changes nothing.
+    pub fn pinned(&self, pushed: impl Fn(&ImageName) -> Option<Digest>) -> Option<Self> {
+        self.spec().stored_images().find(|it| it.digest.is_none())?;
+        let (mut spec, mut json) = (self.spec().clone(), self.json.clone());
+        spec.pin_images(pushed);
+        let image = spec.workload().image().filter(|_| spec != *self.spec())?.image.clone();
+        *json.task.get_mut("container")?.pointer_mut("/docker/image")? = image.into();
+        Self::parse(json, self.defaults.clone(), self.task.version).ok()
+    }
+
     /// Reads the id of a job.
     ///
     /// # Errors
@@ -257,6 +269,11 @@ fn task(job: &json::Definition, defaults: &Defaults) -> Result<RunSpec, InvalidD
         spec.is_resident(),
         "/container/volumes",
         "a job has no persistent volumes; use a named, a host or an external volume",
+    );
+    errors.forbid(
+        spec.has_own_copies(),
+        "/container/volumes",
+        "a job has no `copy:` folders; use a named volume, `volume:NAME@sha256:…`",
     );
     errors.forbid(spec.vips().next().is_some(), "/", "a job has no VIPs; remove their labels");
     for (at, it) in spec.constraints().iter().enumerate() {

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use model::{FrameworkId, RecordWrite, Timestamp};
+use run_spec::{InvalidDefinition, spell_out_relative_paths};
 use serde::{Deserialize, Serialize};
+use wire::jobs as json;
 
 use crate::definition::Rules;
 use crate::job::Ledger;
@@ -80,16 +82,8 @@ impl Snapshot {
         let orphan = "its job has no definition";
         match postcard::from_bytes(value)? {
             Record::Framework(id) => self.framework = Some(id),
-            Record::FormerDefinition(Stored { job, json, defaults, version }) => {
-                let definition =
-                    Definition::parse_former(serde_json::from_str(&json)?, defaults, version)?;
-                self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition))));
-            }
-            Record::Definition(Stored { job, json, defaults, version }) => {
-                let definition =
-                    Definition::parse(serde_json::from_str(&json)?, defaults, version)?;
-                self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition))));
-            }
+            Record::FormerDefinition(it) => self.load_definition(it, Definition::parse_former)?,
+            Record::Definition(it) => self.load_definition(it, Definition::parse)?,
             Record::Ledger(job, ledger) => {
                 Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).ledger = ledger
             }
@@ -97,6 +91,23 @@ impl Snapshot {
                 Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).runs.insert(run.number, run);
             }
         }
+        Ok(())
+    }
+
+    fn load_definition(
+        &mut self,
+        stored: Stored,
+        parse: fn(json::Definition, Defaults, Timestamp) -> Result<Definition, InvalidDefinition>,
+    ) -> Result<(), Box<dyn std::error::Error>> {
+        let Stored { job, json, defaults, version } = stored;
+        let mut definition = parse(serde_json::from_str(&json)?, defaults.clone(), version);
+        if definition.is_err() {
+            let mut former: serde_json::Value = serde_json::from_str(&json)?;
+            if former.get_mut("task").is_some_and(spell_out_relative_paths) {
+                definition = parse(serde_json::from_value(former)?, defaults, version);
+            }
+        }
+        self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition?))));
         Ok(())
     }
 }

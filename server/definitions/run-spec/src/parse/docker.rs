@@ -11,6 +11,7 @@ use crate::{Docker, Parameter, Violations};
 pub(super) fn parse(docker: &PostedDocker, errors: &mut Violations) -> Docker {
     let image = docker.image.clone().unwrap_or_default();
     errors.forbid(image.trim().is_empty(), "/container/docker/image", "must not be empty");
+    super::content::check_image(&image, errors);
     let parameters = docker.parameters.iter().flatten().map(|parameter| Parameter {
         key: parameter.key.clone().unwrap_or_default(),
         value: parameter.value.clone().unwrap_or_default(),

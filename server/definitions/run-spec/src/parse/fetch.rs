@@ -1,5 +1,6 @@
 //! Parses the `fetch` field and its older form, `uris`.
 
+use model::content::Digest;
 use wire::marathon::PostedApp;
 
 use crate::{Fetch, Violations};
@@ -41,7 +42,7 @@ pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Vec<Fetch> {
     }
     for uri in uris {
         check_uri(uri, "/uris", errors);
-        let file = uri.split(['?', '#']).next().unwrap_or_default();
+        let file = Digest::split(uri).0.split(['?', '#']).next().unwrap_or_default();
         all.push(Fetch {
             uri: uri.clone(),
             extract: ARCHIVES.iter().any(|extension| file.ends_with(extension)),
@@ -58,6 +59,7 @@ fn check_uri(uri: &str, path: &str, errors: &mut Violations) {
     let is_invalid = |c: char| c.is_control() || c.is_whitespace() || matches!(c, '\'' | '\\');
     let is_blank = uri.trim().is_empty();
     errors.forbid(is_blank || uri.contains(is_invalid), path, "URI has invalid syntax.");
+    super::content::check_uri(uri, path, errors);
 }
 
 /// Whether a relative path stays inside its folder.

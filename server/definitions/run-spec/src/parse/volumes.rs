@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use model::content::{COPY_PREFIX, Digest};
 use model::docker::VOLUME_PREFIX;
 use model::{PathId, VolumePath};
 use wire::marathon::{ExternalVolume, PersistentVolume, PostedApp, PostedContainer, PostedVolume};
 
 use super::container::is_docker;
-use super::is_blank;
+use super::{content, is_blank};
 use crate::{
     Constraint, Disk, External, Message, Mount, Operator, Pattern, Persistent, RunSpec, Storage,
     UnreachableStrategy, Violations, Volume,
@@ -42,14 +43,16 @@ fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
         (_, None, None, Some(_)) => return None, // It is parsed with the secrets.
         (Some(path), demand, None, None) if demand.is_none() || path.starts_with(VOLUME_PREFIX) => {
             check_path("/hostPath", path, errors);
+            let stored = content::storage(path, is_writable, errors);
             let error = format!(
                 "Both host_path '{path}' and container_path '{container_path}' of a volume are relative"
             );
-            let is_in_sandbox = !path.starts_with('/') && !path.starts_with(VOLUME_PREFIX);
+            let is_in_sandbox =
+                stored.is_none() && !path.starts_with('/') && !path.starts_with(VOLUME_PREFIX);
             errors.forbid(is_in_sandbox && !container_path.starts_with('/'), "/", error);
             match path.strip_prefix(VOLUME_PREFIX) {
                 Some(rest) => Storage::Named(mount(rest, demand.as_ref(), errors)),
-                None => Storage::Host(path.clone()),
+                None => stored.unwrap_or_else(|| Storage::Host(path.clone())),
             }
         }
         (None, Some(given), None, None) => {
@@ -69,6 +72,7 @@ fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
 }
 
 fn mount(text: &str, demand: Option<&PersistentVolume>, errors: &mut Violations) -> Mount {
+    let (text, tree) = Digest::split(text);
     let (app, name) = text.split_once('/').map_or((None, text), |(app, name)| (Some(app), name));
     let is_app = app.is_none_or(|app| PathId::parse(app).is_ok_and(|it| it.name() == Some(app)));
     let error = format!(
@@ -77,8 +81,10 @@ fn mount(text: &str, demand: Option<&PersistentVolume>, errors: &mut Violations)
     errors.forbid(!is_app || name.is_empty() || name.contains('/'), "/hostPath", error);
     let error = "is up to the app that has the volume; remove it here";
     errors.forbid(app.is_some() && demand.is_some(), "/persistent", error);
+    let error = "can have a digest only for a named volume; write `volume:NAME@sha256:…`";
+    errors.forbid(app.is_some() && tree.is_some(), "/hostPath", error);
     let demand = demand.map(|it| persistent(it, errors));
-    Mount { name: name.to_owned(), app: app.map(str::to_owned), demand }
+    Mount { name: name.to_owned(), app: app.map(str::to_owned), demand, tree }
 }
 
 /// Checks the mounts of a whole app or pod.
@@ -88,6 +94,9 @@ pub(crate) fn check_mounts(spec: &RunSpec, field: &str, errors: &mut Violations)
     let names = BTreeSet::from_iter(spec.mounts().filter(|it| it.app.is_none()).map(|it| &it.name));
     let error = format!("may have {MAX_PERSISTENT} named volumes, got {}", names.len());
     errors.forbid(names.len() > MAX_PERSISTENT, field, error);
+    content::check_trees(spec, field, errors);
+    let error = format!("a pod has no `{COPY_PREFIX}` folders; use a persistent or a named volume");
+    errors.forbid(spec.is_pod() && spec.has_own_copies(), field, error);
     let group = spec.id().parent().unwrap_or_else(PathId::root);
     if let Some(invalid) = names.iter().find_map(|it| VolumePath::new(group.clone(), it).err()) {
         errors.add(field, invalid.to_string());

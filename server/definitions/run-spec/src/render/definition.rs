@@ -19,6 +19,7 @@ use crate::{
 pub fn whole_definition(spec: &RunSpec) -> App {
     App {
         config_files: spec.workload().config_files.to_map(),
+        file_permissions: spec.workload().file_permissions.to_json(),
         on_every_agent: spec.is_on_every_agent(),
         ..definition(spec)
     }
@@ -198,6 +199,8 @@ fn volume(volume: &crate::Volume) -> Volume {
     };
     match &volume.storage {
         Storage::Host(path) => Volume { host_path: path.clone(), ..plain },
+        Storage::Files(it) => Volume { host_path: it.host_path(), ..plain },
+        Storage::Copy(it) => Volume { host_path: it.host_path(), ..plain },
         Storage::Named(it) => Volume {
             host_path: it.host_path(),
             persistent: it.demand.as_ref().map(persistent),

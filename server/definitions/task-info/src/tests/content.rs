@@ -1,0 +1,43 @@
+//! What a task says about the content store.
+
+use model::content::{Digest, PERMISSIONS_LABEL};
+use serde_json::json;
+
+use super::launch;
+use crate::task_info;
+
+#[test]
+fn a_task_names_its_trees_and_its_own_copies_with_its_app() {
+    let root = Digest([7; 32]);
+    let mount = |path: String| json!({"containerPath": "/x", "hostPath": path, "mode": "RO"});
+    let volumes =
+        [format!("files:a@{root}"), "copy:b".to_owned(), format!("copy:c@{root}")].map(mount);
+    let app =
+        json!({"id": "/web/nginx", "container": {"docker": {"image": "x"}, "volumes": volumes}});
+    let task = task_info(&launch(app, &[1])).unwrap();
+    let paths =
+        Vec::from_iter(task.container.unwrap().volumes.into_iter().flat_map(|it| it.host_path));
+    assert_eq!(
+        paths,
+        [
+            format!("files:a@{root}"),
+            "copy:web_nginx/b".to_owned(),
+            format!("copy:web_nginx/c@{root}")
+        ]
+    );
+}
+
+#[test]
+fn only_file_permissions_set_their_label() {
+    let label = |permissions| {
+        let app = json!({"id": "/a", "cmd": "x", "labels": {PERMISSIONS_LABEL: "mine"},
+            "configFiles": {"key": "k"}, "filePermissions": permissions});
+        let labels = task_info(&launch(app, &[1])).unwrap().labels.unwrap().labels;
+        labels.into_iter().find(|it| it.key == PERMISSIONS_LABEL)?.value
+    };
+    assert_eq!(label(json!({})), None);
+    assert_eq!(
+        label(json!({"key": {"mode": "600"}})).unwrap(),
+        r#"{"key":{"mode":384,"uid":0,"gid":0}}"#
+    );
+}
