@@ -1,1 +1,21 @@
-//! The pure core of the content store.
+//! The pure core of the content store: which images and trees there are, who may use them, and which agents hold them.
+//!
+//! The core runs inside Marathon's and writes into the same log entries. It never sees a byte of the content. It knows
+//! nothing of Marathon, and learns what is needed through [`Needs`].
+
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
+
+mod content;
+mod effect;
+mod item;
+mod records;
+mod request;
+mod snapshot;
+
+pub use content::{Content, Member, Needs};
+pub use effect::Effect;
+pub use item::{Item, Kind, Name};
+pub use records::{Records, without_machines};
+pub use request::{Change, Refusal};
+pub use snapshot::{Agent, Snapshot};

@@ -7,11 +7,12 @@
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 25] = [
+const LOGGERS: [(&str, &str); 26] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
     ("console::history", "ekiden::history"),
+    ("content_core", "marathon_core::marathon"),
     ("dns", "ekiden::dns"),
     ("driver", "ekiden::driver"),
     ("driver::leader", "ekiden::leader"),

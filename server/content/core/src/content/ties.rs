@@ -1,0 +1,70 @@
+//! What the agents say about writable folders: which named volumes are unwritten, and where written own copies are.
+//!
+//! The first is stored, because it matters when an agent can no longer say it. The second matters only for agents that can.
+
+use std::collections::BTreeSet;
+
+use model::AgentId;
+use model::content::messages::{Copies, Seeded, Writes};
+
+use super::Content;
+use crate::Effect;
+use crate::records::Path;
+
+impl Content {
+    /// The cluster is in this era. What was recorded in another one is from a backup, and may have been written to since.
+    pub fn enter_era(&mut self, era: u64) {
+        self.era = Some(era);
+        for (agent, (recorded, volumes)) in std::mem::take(&mut self.stored_unwritten) {
+            if recorded == era {
+                self.state.unwritten.insert(agent, volumes);
+            } else {
+                self.persist(Path::Unwritten(agent).delete());
+            }
+        }
+    }
+
+    /// None of the volumes that `agent` has reported is of any interest now.
+    pub fn forget_unwritten(&mut self, agent: &AgentId) {
+        if self.state.unwritten.remove(agent).is_some() {
+            self.persist(Path::Unwritten(agent.clone()).delete());
+        }
+    }
+
+    pub(super) fn note_volumes(&mut self, agent: &AgentId, volumes: Vec<Seeded>) {
+        let Some(era) = self.era else {
+            if self.stored_unwritten.remove(agent).is_some() {
+                self.persist(Path::Unwritten(agent.clone()).delete());
+            }
+            return;
+        };
+        let unwritten = volumes.iter().filter(|it| it.state != Writes::Some);
+        let unwritten = BTreeSet::from_iter(unwritten.map(|it| it.id.clone()));
+        if unwritten.is_empty() {
+            return self.forget_unwritten(agent);
+        }
+        if self.state.unwritten.get(agent) != Some(&unwritten) {
+            self.persist(Path::Unwritten(agent.clone()).put((era, &unwritten)));
+            self.state.unwritten.insert(agent.clone(), unwritten);
+        }
+        self.effects.push(Effect::Seeded(agent.clone(), volumes));
+    }
+
+    pub(super) fn note_copies(&mut self, agent: &AgentId, copies: Vec<Copies>) {
+        let (Some(peer), all) = (self.peers.get_mut(agent), &mut self.state.copies) else { return };
+        if peer.apps.iter().filter_map(|app| all.get(app)?.get(agent)).eq(&copies) {
+            return;
+        }
+        for app in
+            std::mem::replace(&mut peer.apps, copies.iter().map(|it| it.app.clone()).collect())
+        {
+            if all.get_mut(&app).is_some_and(|it| it.remove(agent).is_some() && it.is_empty()) {
+                all.remove(&app);
+            }
+        }
+        for it in copies {
+            all.entry(it.app.clone()).or_default().insert(agent.clone(), it);
+        }
+        self.effects.push(Effect::WantOffers);
+    }
+}
