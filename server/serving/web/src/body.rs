@@ -60,8 +60,8 @@ pub(super) fn supervise(mut request: Request, timeouts: Timeouts) -> (Request, A
         return (request, must_close);
     }
     let expects_continue = request.headers().contains_key(EXPECT);
-    let is_endless = IsEndless::default();
-    request.extensions_mut().insert(is_endless.clone());
+    let exemptions = Arc::new(Exemptions::default());
+    request.extensions_mut().insert(Arc::clone(&exemptions));
     let request = request.map(|body| {
         Body::new(Upload {
             remaining: body.size_hint().exact(),
@@ -69,7 +69,7 @@ pub(super) fn supervise(mut request: Request, timeouts: Timeouts) -> (Request, A
             may_send: !expects_continue,
             deadline: Box::pin(tokio::time::sleep(timeouts.whole)),
             stalled: None,
-            is_endless,
+            exemptions,
             timeouts,
             must_close: Arc::clone(&must_close),
             runtime: Handle::current(),
@@ -78,15 +78,25 @@ pub(super) fn supervise(mut request: Request, timeouts: Timeouts) -> (Request, A
     (request, must_close)
 }
 
-/// Request extension: whether the body is exempt from the time limits.
-#[derive(Debug, Clone, Default)]
-struct IsEndless(Arc<AtomicBool>);
+/// Request extension: the time limits from which the body is exempt.
+#[derive(Debug, Default)]
+struct Exemptions {
+    may_stall: AtomicBool,
+    may_be_long: AtomicBool,
+}
 
 /// Lifts the time limits from a request's body, which is a stream such as somebody's keystrokes. The handler must have
 /// another way to end the request.
 pub fn allow_endless_body(request: &Extensions) {
-    if let Some(IsEndless(is_endless)) = request.get() {
-        is_endless.store(true, Ordering::Relaxed);
+    if let Some(exemptions) = request.get::<Arc<Exemptions>>() {
+        exemptions.may_stall.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Lets a request's body, such as the files of a volume, take any time as long as it does not stall.
+pub fn allow_long_body(request: &Extensions) {
+    if let Some(exemptions) = request.get::<Arc<Exemptions>>() {
+        exemptions.may_be_long.store(true, Ordering::Relaxed);
     }
 }
 
@@ -107,7 +117,7 @@ struct Upload {
     deadline: Pin<Box<Sleep>>,
     /// Runs while the handler waits for the next frame.
     stalled: Option<Pin<Box<Sleep>>>,
-    is_endless: IsEndless,
+    exemptions: Arc<Exemptions>,
     timeouts: Timeouts,
     must_close: Arc<AtomicBool>,
     runtime: Handle,
@@ -115,12 +125,14 @@ struct Upload {
 
 impl Upload {
     fn is_overdue(&mut self, context: &mut Context<'_>) -> bool {
-        if self.is_endless.0.load(Ordering::Relaxed) {
+        if self.exemptions.may_stall.load(Ordering::Relaxed) {
             return false;
         }
         let stall = self.timeouts.stall;
         let stalled = self.stalled.get_or_insert_with(|| Box::pin(tokio::time::sleep(stall)));
-        self.deadline.as_mut().poll(context).is_ready() || stalled.as_mut().poll(context).is_ready()
+        let is_limited = !self.exemptions.may_be_long.load(Ordering::Relaxed);
+        (is_limited && self.deadline.as_mut().poll(context).is_ready())
+            || stalled.as_mut().poll(context).is_ready()
     }
 }
 

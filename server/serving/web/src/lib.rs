@@ -37,7 +37,7 @@ mod tls_tests;
 mod workers;
 mod writer;
 
-pub use body::{BodyError, allow_endless_body, read};
+pub use body::{BodyError, allow_endless_body, allow_long_body, read};
 pub use error::ApiError;
 pub(crate) use guard::is_same_origin;
 pub use guard::{Access, forwarded};

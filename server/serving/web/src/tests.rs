@@ -183,6 +183,23 @@ async fn a_handler_can_lift_the_time_limits_from_a_body() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_long_body_may_take_any_time_but_not_stall() {
+    for (is_long, pause, is_read) in [(false, 20, false), (true, 20, true), (true, 40, false)] {
+        let part = move |_| async move {
+            tokio::time::sleep(Duration::from_secs(pause)).await;
+            Ok::<_, std::convert::Infallible>("x")
+        };
+        let parts = futures_util::StreamExt::then(futures_util::stream::iter(0..100), part);
+        let request = Request::new(Body::from_stream(parts));
+        let (head, body) = super::body::supervise(request, Timeouts::default()).0.into_parts();
+        if is_long {
+            super::allow_long_body(&head.extensions);
+        }
+        assert_eq!(read(body, 100).await.is_ok(), is_read);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn slow_requests_do_not_block_other_requests() {
     let (started, has_started) = mpsc::channel();

@@ -100,6 +100,7 @@ impl Repositories {
     pub(crate) async fn answer(&self, path: &str, request: Request) -> Response {
         let (name, rest) = path.split_once('/').unwrap_or((path, ""));
         if rest == STREAM {
+            web::allow_long_body(request.extensions());
             return self.streams.answer(name, request).await;
         }
         if !request.headers().get(TOKEN).is_some_and(|it| self.admits(name, it.as_bytes())) {
