@@ -220,7 +220,8 @@ impl Bench {
             | Call::Acknowledge { .. }
             | Call::SetRoles(_)
             | Call::Volumes { .. }
-            | Call::Network { .. }
+            | Call::Content { .. }
+                | Call::Network { .. }
             | Call::Reconcile(_) => {}
         }
     }

@@ -308,6 +308,7 @@ impl Bench {
             | Call::Acknowledge { .. }
             | Call::SetRoles(_)
             | Call::Volumes { .. }
+            | Call::Content { .. }
             | Call::Network { .. }
             | Call::Reconcile(_) => {}
         }

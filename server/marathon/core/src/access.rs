@@ -4,6 +4,7 @@
 //! The plan lists every affected app, so it does not matter how the request refers to those apps. The check and the
 //! change happen in one step, so no other request can run between them.
 
+mod content;
 mod host;
 mod view;
 
@@ -119,10 +120,13 @@ impl Scope {
             Command::ChangeApps(request) => {
                 request.changes.iter().try_for_each(|change| self.check_id(change.app()))?;
                 let planned = Edit::of_apps(request.changes.clone()).dry_run(state)?;
-                self.check_plan(state, &planned, request.force)
+                self.check_plan(state, &planned, request.force)?;
+                self.check_roots(state, planned.plan.targets())
             }
             Command::ChangeGroup(request) => {
-                self.check_group(state, &request.id, &request.change, request.force)
+                let planned =
+                    self.plan_group(state, &request.id, &request.change, request.force)?;
+                self.check_roots(state, planned.plan.targets())
             }
             Command::CancelDeployment { deployment, force: false, .. } => {
                 self.check_deployment(state, deployment)?;
@@ -136,7 +140,12 @@ impl Scope {
             Command::SetStrategy { app, .. }
             | Command::SetProtection { app, .. }
             | Command::ResetDelay { app, .. } => self.check_id(app),
-            Command::Job { change, .. } => self.check_job(state, change),
+            Command::Job { change, .. } => {
+                self.check_job(state, change)?;
+                let Request::Put { definition, .. } = change else { return Ok(()) };
+                self.check_roots(state, [definition.spec()].into_iter())
+            }
+            Command::Content { change, .. } => self.check_content(state, change),
             Command::KillTasks(kill) => self.check_kill(state, kill),
             Command::ChangeVolume { volume, change, .. } => {
                 self.check_volume(state, volume, change)
@@ -160,9 +169,19 @@ impl Scope {
         change: &GroupChange,
         force: bool,
     ) -> Result<(), Refusal> {
+        self.plan_group(state, id, change, force).map(drop)
+    }
+
+    fn plan_group(
+        &self,
+        state: &Snapshot,
+        id: &PathId,
+        change: &GroupChange,
+        force: bool,
+    ) -> Result<Planned, Refusal> {
         require(self.overlaps(id), || Forbidden::Outside(id.clone(), self.clone()))?;
         match Edit::of_group(state, id, change.clone()).and_then(|edit| edit.dry_run(state)) {
-            Ok(planned) => self.check_plan(state, &planned, force),
+            Ok(planned) => self.check_plan(state, &planned, force).map(|()| planned),
             Err(refusal) if self.contains(id) => Err(refusal),
             // Hide the real reason, which might name an app outside the scope.
             Err(_) => Err(Forbidden::ScopeTooWide(self.clone()).into()),

@@ -66,6 +66,8 @@ pub enum Command {
     },
     /// A client changes, runs or stops a job. Answered by `Reply::Job` or `Reply::Refused`.
     Job { request: RequestId, change: jobs_core::Request },
+    /// A client changes the content store. Answered by `Reply::Done` or `Reply::Refused`.
+    Content { request: RequestId, change: content_core::Change },
     /// One of the master's messages below, from the subscription of jobs.
     ForJobs(Box<Self>),
     /// A request from a user with the deployer role. `command` is carried out if it affects nothing outside `scope`,
@@ -103,6 +105,8 @@ pub enum Command {
     Reported(AgentId, Report),
     /// An agent reports on the cluster's network.
     NetworkReported(AgentId, overlay::messages::Report),
+    /// An agent reports on its content store.
+    ContentReported(AgentId, model::content::messages::Report),
     /// The time requested by the last `Effect::WakeAt` has come. A tick at any other time is harmless.
     Tick,
     /// The result of an `Effect::Probe`. Ignored if the probe is no longer outstanding.
@@ -120,6 +124,8 @@ pub enum Command {
     RehearsalEnded,
     /// The off-site repository has got another location.
     OffsiteMoved,
+    /// The fingerprint of its location, or that there is none. The content store records where it has saved what.
+    OffsiteIs(Option<String>),
     /// A new reading of the wall clock.
     WallClockRead(Timestamp),
 }

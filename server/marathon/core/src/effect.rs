@@ -100,6 +100,8 @@ pub enum Call {
     Volumes { agent: AgentId, request: Request },
     /// Tell an agent about the cluster's network.
     Network { agent: AgentId, notice: overlay::messages::Notice },
+    /// Tell an agent what is wanted of its content store. The driver adds the keys.
+    Content { agent: AgentId, request: model::content::messages::Request },
     /// Request the states of the listed tasks, or of all tasks if the list is empty.
     Reconcile(Vec<(TaskId, Option<AgentId>)>),
 }
@@ -168,6 +170,9 @@ pub enum Refusal {
     /// The same.
     #[error(transparent)]
     Job(#[from] jobs_core::Refusal),
+    /// The same.
+    #[error(transparent)]
+    Content(#[from] content_core::Refusal),
     /// HTTP 422.
     #[error("'{0}' may have the role {2}, got `{1}`")]
     Role(AppId, Role, String),
@@ -348,6 +353,7 @@ impl Refusal {
             | Self::OtherKind(_)
             | Self::Volume(_)
             | Self::Copy(_) | Self::Job(_)
+            | Self::Content(_)
             | Self::Forbidden(_)
             | Self::GroupCreated(_)
             | Self::GroupUnknown(_)

@@ -8,6 +8,7 @@ pub mod access;
 mod backoff;
 pub mod change;
 pub mod command;
+mod content_rules;
 pub mod deployment;
 pub mod document;
 pub mod edit;
@@ -41,6 +42,7 @@ pub mod tree;
 mod wall_clock;
 
 pub use command::{Command, Framework};
+pub use content_core as content;
 pub use effect::Effect;
 pub use entropy::Entropy;
 pub use identity::DeploymentId;

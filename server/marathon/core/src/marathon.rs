@@ -5,6 +5,7 @@
 //! the caller to perform; durable writes come before the effects that depend on them.
 
 mod changes;
+mod content;
 mod conversion;
 mod deployments;
 mod documents;
@@ -19,6 +20,7 @@ mod mounts;
 mod network;
 mod offers;
 mod overdue;
+mod own_copies;
 mod pending;
 mod probing;
 mod rebalancing;
@@ -76,6 +78,7 @@ pub struct Marathon {
     following: every_agent::Following,
     volumes: Volumes,
     network: network_core::Network,
+    content: content_core::Content,
     jobs: jobs_core::Jobs,
     probes: probing::Probes,
     subscription: subscription::Subscription,
@@ -164,6 +167,9 @@ impl Marathon {
                 self.confirm(request, |core| core.balancer_reported(&name, report));
             }
             Command::Job { request, change } => self.change_job(request, change),
+            Command::Content { request, change } => {
+                self.confirm(request, |core| core.change_content(change))
+            }
             Command::ForJobs(command) => self.pass_to_jobs(*command),
             Command::ResetDelay { request, app } => self.reset_delay(request, &app),
             Command::Subscribed { framework, master } => self.subscribed(framework, &master),
@@ -181,15 +187,20 @@ impl Marathon {
             Command::StatusUpdate(update) => self.status_update(&update),
             Command::Reported(agent, report) => self.with_volumes(|it| it.reported(&agent, report)),
             Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
+            Command::ContentReported(agent, report) => {
+                self.with_content(|it, _| it.reported(&agent, report))
+            }
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
             Command::DisksEnabled { generation } => {
                 self.with_volumes(|it| it.enter_era(generation));
+                self.with_content(|it, _| it.enter_era(generation));
                 if self.volumes.is_hearing() {
                     self.skip_unknown_runs();
                 }
             }
             Command::NamesEnabled => self.with_volumes(Volumes::enable_names),
             Command::OffsiteMoved => self.with_volumes(Volumes::offsite_moved),
+            Command::OffsiteIs(location) => self.with_content(|it, _| it.offsite_is(location)),
             Command::RehearsalEnded => self.rehearse(false),
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
         }
@@ -243,6 +254,7 @@ impl Marathon {
         self.volumes.review_copies(app);
         self.review_role(app);
         self.review_network_of(app);
+        self.review_content_of(app);
     }
 
     fn fire_timers(&mut self) {
@@ -272,12 +284,16 @@ impl Marathon {
         if self.network.next_timer().is_some_and(|at| at <= self.now) {
             self.with_network(|network, apps| network.tick(apps));
         }
+        if self.content.next_timer().is_some_and(|at| at <= self.now) {
+            self.with_content(|content, needs| content.tick(needs));
+        }
     }
 
     fn set_alarm(&mut self) {
         let timers = [
             self.timers.next(),
             self.jobs.next_timer(),
+            self.content.next_timer(),
             self.network.next_timer(),
             self.volumes.next_timer(),
         ];

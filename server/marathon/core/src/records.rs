@@ -34,7 +34,9 @@ pub const FOLDERS: [&str; 3] = [jobs_core::records::PREFIX, PREFIX, extensions::
 
 /// What becomes of a record when all machines are lost, if it has to change.
 pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
-    volumes_core::without_machines(path, value).or_else(|| network_core::without_machines(path))
+    volumes_core::without_machines(path, value)
+        .or_else(|| network_core::without_machines(path))
+        .or_else(|| content_core::without_machines(path, value))
 }
 
 /// A record that cannot be read.

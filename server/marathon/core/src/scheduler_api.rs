@@ -5,7 +5,7 @@ use std::sync::Arc;
 use model::v1::{attributes_from_v1, resources_from_v1};
 use model::{
     AgentId, AttributeValue, Attributes, OfferId, Resources, Role, TaskId, TaskState, Timestamp,
-    copying, roster,
+    content, copying, roster,
 };
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
@@ -79,6 +79,10 @@ pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::
         }
         Call::Network { agent, notice } => {
             message.message = Some(to_agent(agent, model::NETWORK_ADDRESSEE, notice));
+            Type::Message
+        }
+        Call::Content { agent, request } => {
+            message.message = Some(to_agent(agent, content::messages::ADDRESSEE, request));
             Type::Message
         }
         Call::Reconcile(tasks) => {
@@ -255,6 +259,9 @@ pub fn report_from_v1(
     match &*message.executor_id.value {
         roster::SENDER => Some(roster_from_v1(copying::decode(data)?, home)),
         copying::ADDRESSEE => Some(Command::Reported(agent, copying::decode(data)?)),
+        content::messages::ADDRESSEE => {
+            Some(Command::ContentReported(agent, copying::decode(data)?))
+        }
         model::NETWORK_ADDRESSEE => Some(Command::NetworkReported(agent, copying::decode(data)?)),
         _ => None,
     }

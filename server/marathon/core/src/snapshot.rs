@@ -64,6 +64,8 @@ pub struct Snapshot {
     pub roster: Roster,
     /// The cluster's network.
     pub network: network_core::Snapshot,
+    /// The images and trees in the content store.
+    pub content: content_core::Snapshot,
     /// The jobs and their runs.
     pub jobs: jobs_core::Snapshot,
     /// Stored documents, such as webhooks and certificates.

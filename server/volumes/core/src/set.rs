@@ -67,6 +67,9 @@ pub struct VolumeSet {
     pub descent: Descent,
     #[serde(default)]
     pub disk: Disk,
+    /// Whether it is kept because it had no writes, and its name has gone on elsewhere without it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_given_up: bool,
 }
 
 /// Whether a set belongs to its app.
@@ -105,6 +108,7 @@ impl VolumeSet {
             copies: Arc::default(),
             descent: Descent::default(),
             disk: Disk::default(),
+            is_given_up: false,
         }
     }
 

@@ -12,6 +12,7 @@ mod mounting;
 mod requests;
 mod room;
 mod succession;
+mod unwritten;
 mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};

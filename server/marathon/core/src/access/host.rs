@@ -27,7 +27,11 @@ fn settings_of<'a>(spec: &'a RunSpec, workload: &'a Workload) -> Option<DockerSe
     };
     let paths = container.volumes.iter().filter_map(|volume| match &volume.storage {
         Storage::Host(path) => Some(path.as_str()),
-        Storage::Persistent(_) | Storage::External(_) | Storage::Named(_) => None,
+        Storage::Persistent(_)
+        | Storage::External(_)
+        | Storage::Named(_)
+        | Storage::Files(_)
+        | Storage::Copy(_) => None,
     });
     // The persistent volumes of a pod are not in the sandboxes of its containers.
     let persistent = spec.persistent_volumes().map(|(name, _)| name).filter(|_| !spec.is_pod());

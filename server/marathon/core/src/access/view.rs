@@ -52,6 +52,7 @@ impl Scope {
             roster: state.roster.clone(),
             // Its apps are only ever looked up by those above.
             network: state.network.clone(),
+            content: self.content(state),
             jobs: jobs_core::Snapshot {
                 is_held: state.jobs.is_held,
                 framework: state.jobs.framework.clone(),

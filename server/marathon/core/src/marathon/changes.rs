@@ -110,6 +110,9 @@ impl Marathon {
         }
         let planned = edit.plan(&self.state, DeploymentId::generate(&mut self.entropy), version)?;
         self.state.check_secrets_exist(edit, &planned.plan)?;
+        if edit.reverts.is_none() {
+            planned.plan.targets().try_for_each(|it| self.state.check_content(it, |_| true))?;
+        }
         self.require_roster(&planned.plan)?;
         let conflicts = self.state.conflicts_of(&planned.plan);
         if force || conflicts.is_empty() {

@@ -57,6 +57,7 @@ impl Marathon {
         let hosts =
             agents.iter().map(|(id, it)| (id.clone(), it.as_ref().map(|it| it.host.clone())));
         self.with_volumes(|it| it.agents_listed(hosts.collect(), is_complete));
+        let members = super::content::members(&agents);
         for (id, agent) in agents {
             match agent {
                 Some(agent) => self.state.roster.agents.insert(id, agent),
@@ -65,6 +66,7 @@ impl Marathon {
         }
         self.state.roster.is_complete = is_complete;
         self.following.roster_deadline = None;
+        self.list_stores(members, is_complete);
         self.touch_followers();
     }
 

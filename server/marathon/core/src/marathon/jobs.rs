@@ -23,6 +23,7 @@ impl Marathon {
         let outcome = self
             .state
             .check_job(&change, self.wall())
+            .and_then(|()| self.state.check_content_of_job(&change))
             .and_then(|()| Ok(self.jobs.request(change)?));
         self.reply(request, outcome.map_or_else(Reply::Refused, Reply::Job));
     }
@@ -95,6 +96,7 @@ impl Marathon {
                     self.copy_dependencies(&id);
                     self.review_mounts(&id);
                     self.review_network_of(&id);
+                    self.review_content_of(&id);
                     self.review_gates_with(&id);
                 }
             }

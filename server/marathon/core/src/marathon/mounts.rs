@@ -56,6 +56,7 @@ impl Marathon {
             }));
         }
         self.with_volumes(|it| it.note_user(id, user));
+        self.loosen_tie(id);
         // Such an instance waits for its machine only as long as its data is there.
         let is_left_behind = |it: &&Arc<Instance>| {
             it.is_wanted()

@@ -14,6 +14,7 @@ use volumes_core::Prepared;
 
 use super::Marathon;
 use super::instances::Write;
+use super::own_copies::Vacancies;
 use crate::effect::{Call, Launch};
 use crate::health::Checks;
 use crate::instance::{Condition, Instance, Run, Task};
@@ -36,6 +37,8 @@ struct Launching<'a> {
     role: &'a Role,
     /// For each app that has been tried, the version that was, and the spread for its constraints.
     spreads: BTreeMap<AppId, (Timestamp, Spread)>,
+    /// For each app with own copies that has been tried, where its instances are awaited.
+    vacancies: BTreeMap<AppId, Vacancies>,
     operations: &'a mut Operations,
 }
 
@@ -101,6 +104,12 @@ impl Queue for Launching<'_> {
         if role_of(&definition.spec) != *self.role {
             return Some(Err(vec![RejectReason::UnfulfilledRole]));
         }
+        let mut vacancies = Vacancies::apply_to(&definition.spec).then(|| {
+            self.vacancies.entry(app.clone()).or_insert_with(|| core.vacancies(&definition.spec))
+        });
+        if vacancies.as_ref().is_some_and(|it| !it.admits(&offer.agent)) {
+            return Some(Err(reasons));
+        }
         if self.spreads.get(app).is_none_or(|(version, _)| *version != definition.version) {
             self.spreads.insert(app.clone(), (definition.version, core.spread(&definition)));
         }
@@ -108,6 +117,7 @@ impl Queue for Launching<'_> {
         match matching::place(&definition, offer, left, spread, &mut core.entropy) {
             Ok(placement) => {
                 spread.add(&definition, &offer.host, &offer.attributes);
+                vacancies.iter_mut().for_each(|it| it.fill(&offer.agent));
                 self.launch(&instance, &definition, offer, placement)
             }
             Err(reasons) => Some(Err(reasons)),
@@ -184,8 +194,13 @@ impl Marathon {
         };
         let owners: Vec<_> = offers.iter().map(bound).collect();
         let mut pass = Pass::new(offers, limits.max_match_attempts, limits.max_instances_per_offer);
-        let mut queue =
-            Launching { core: self, role, spreads: BTreeMap::new(), operations: &mut operations };
+        let mut queue = Launching {
+            core: self,
+            role,
+            spreads: BTreeMap::new(),
+            vacancies: BTreeMap::new(),
+            operations: &mut operations,
+        };
         for (at, apps) in owners.iter().enumerate() {
             apps.iter().for_each(|app| pass.out_of_turn(at, app, &mut queue));
         }

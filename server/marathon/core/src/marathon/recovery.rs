@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use content_core::Content;
 use jobs_core::Jobs;
 use model::{AppId, Instant, Timestamp};
 use network_core::Network;
@@ -53,6 +54,7 @@ pub(super) struct Records {
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
     extensions: records::extensions::Extensions,
     network: network_core::Records,
+    content: content_core::Records,
     volumes: volumes_core::Records,
     jobs: jobs_core::Snapshot,
     heads: BTreeMap<DeploymentId, Head>,
@@ -74,6 +76,7 @@ impl Marathon {
         let volumes =
             Volumes::new(start.settings.of_volumes(), start.seed ^ u128::from(seeds.next_u64()));
         let network = Network::new(start.settings.network_ranges, seeds.next_u64());
+        let content = Content::new(start.settings.keep_volumes_for, seeds.next_u64());
         Self {
             settings: start.settings,
             entropy: Entropy::new(start.seed),
@@ -94,6 +97,7 @@ impl Marathon {
             vacating: Default::default(),
             following: Default::default(),
             volumes,
+            content,
             network,
             jobs: Jobs::new(
                 Default::default(),
@@ -142,6 +146,7 @@ impl Marathon {
         core.restore_vacating(&vacating);
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));
+        core.with_content(|it, _| it.restore(records.content));
         core.restore_jobs(records.jobs, seed);
         core.with_network(|network, apps| network.restore(records.network, apps));
         let Snapshot { instances, versions, locks, .. } = &core.state;
@@ -162,6 +167,7 @@ impl Marathon {
         }
         if path.starts_with(records::extensions::PREFIX) {
             records.network.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
+            records.content.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
             records.volumes.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
             return records.extensions.add(path, value);
         }

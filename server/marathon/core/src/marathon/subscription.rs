@@ -79,6 +79,7 @@ impl Marathon {
         self.await_roster();
         self.with_volumes(|it| it.subscribed(framework));
         self.with_network(|network, _| network.connected());
+        self.with_content(|it, _| it.connected());
         self.resend_kills();
         self.watch_launches();
         self.reconcile_tasks();
@@ -90,6 +91,7 @@ impl Marathon {
         }
         self.subscription.is_connected = false;
         self.network.disconnected();
+        self.content.disconnected();
         self.volumes.disconnected();
         self.subscription.launch_timeouts_from = None;
         self.state.master = None;

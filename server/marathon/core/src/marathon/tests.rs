@@ -5,6 +5,7 @@ mod change_history;
 mod changing;
 mod checking;
 mod conditions;
+mod content;
 mod converting;
 mod copying;
 mod creating;

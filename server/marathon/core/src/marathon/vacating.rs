@@ -163,6 +163,7 @@ impl Marathon {
             self.pending.touch(app);
         }
         self.vacating.agents.extend(found);
+        self.revive_for_copies();
         self.release_empty_agents();
     }
 

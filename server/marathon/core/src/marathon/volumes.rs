@@ -52,6 +52,7 @@ impl Marathon {
     /// whatever jobs work on. It has to begin before the first command.
     pub fn rehearse(&mut self, is_on: bool) {
         self.jobs.set_held(is_on);
+        self.with_content(|it, _| it.rehearse(is_on));
         self.with_volumes(|it| it.rehearse(is_on));
     }
 

@@ -78,6 +78,7 @@ impl Volumes {
             copies: Arc::default(),
             descent: Descent::default(),
             disk: Disk { is_unheard: true, ..Disk::default() },
+            is_given_up: false,
         });
         self.survey();
     }

@@ -232,6 +232,7 @@ impl Volumes {
         tracing::info!("keeping the volumes of {} on {} until {end}", set.instance, set.host);
         self.store(VolumeSet {
             lifecycle: Lifecycle::Kept { reason, since, until },
+            is_given_up: false,
             ..set.clone()
         });
         self.survey();

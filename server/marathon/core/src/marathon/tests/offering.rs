@@ -18,6 +18,7 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
         | Call::AcceptInverseOffer { .. }
         | Call::SetRoles(_)
         | Call::Volumes { .. }
+        | Call::Content { .. }
         | Call::Network { .. }
         | Call::Revive(_)
         | Call::Suppress(_)
@@ -85,6 +86,7 @@ fn offers_not_tried_with_every_app_are_declined_only_briefly() {
             | Call::AcceptInverseOffer { .. }
             | Call::SetRoles(_)
             | Call::Volumes { .. }
+            | Call::Content { .. }
             | Call::Network { .. }
             | Call::Revive(_)
             | Call::Suppress(_)

@@ -300,7 +300,10 @@ impl World {
                 *self.roles.get_mut(&role).unwrap() = false;
                 self.agents.values_mut().for_each(|agent| drop(agent.filtered.remove(&role)));
             }
-            Call::AcceptInverseOffer { .. } | Call::Shutdown { .. } | Call::Network { .. } => {}
+            Call::AcceptInverseOffer { .. }
+            | Call::Shutdown { .. }
+            | Call::Content { .. }
+            | Call::Network { .. } => {}
             Call::Volumes { agent, request } => self.errands.requests.push_back((agent, request)),
             Call::Suppress(role) => *self.roles.get_mut(&role).unwrap() = true,
             Call::Decline { offers, .. } => {

@@ -1,0 +1,142 @@
+//! Runs the core of the content store, so that its writes are committed with ours, and frees apps from the machines of
+//! folders that they have never written to.
+
+use std::collections::BTreeSet;
+
+use content_core::{Change, Content, Effect, Member, Needs};
+use model::content::Digest;
+use model::content::messages::Writes;
+use model::copying::ROLE;
+use model::lacks::Lack;
+use model::{AgentId, AppId, Role};
+
+use super::Marathon;
+use crate::effect::{Call, Refusal};
+use crate::roster::Agent;
+use crate::run_spec::RunSpec;
+use crate::snapshot::Snapshot;
+
+struct Definitions<'a> {
+    state: &'a Snapshot,
+    is_hearing: bool,
+}
+
+impl Needs for Definitions<'_> {
+    fn roots(&self) -> BTreeSet<Digest> {
+        self.state.stored_specs().flat_map(RunSpec::roots).map(|it| it.digest).collect()
+    }
+
+    fn is_hearing(&self) -> bool {
+        self.is_hearing
+    }
+}
+
+/// The listed agents as the store sees them.
+pub(super) fn members(agents: &[(AgentId, Option<Agent>)]) -> Vec<(AgentId, Option<Member>)> {
+    let member = |it: &Agent| {
+        (!Lack::Content.is_in(&it.attributes))
+            .then(|| Member { host: it.host.clone(), is_deactivated: it.is_deactivated })
+    };
+    agents.iter().map(|(id, it)| (id.clone(), it.as_ref().and_then(member))).collect()
+}
+
+impl Marathon {
+    /// Gives the store a command, and carries out the effects.
+    pub(super) fn with_content<T>(
+        &mut self,
+        command: impl FnOnce(&mut Content, &dyn Needs) -> T,
+    ) -> T {
+        self.content.advance(self.clocks());
+        let needs = Definitions { state: &self.state, is_hearing: self.volumes.is_hearing() };
+        let answer = command(&mut self.content, &needs);
+        let effects = self.content.settle();
+        self.state.content = self.content.snapshot().clone();
+        effects.into_iter().for_each(|it| self.act_for_content(it));
+        answer
+    }
+
+    fn act_for_content(&mut self, effect: Effect) {
+        match effect {
+            Effect::Persist(write) => self.persist(write),
+            Effect::JoinRole => self.join(&Role::from(ROLE)),
+            Effect::Tell(agent, request) => self.call(Call::Content { agent, request }),
+            Effect::WantOffers => self.revive_for_copies(),
+            Effect::Seeded(agent, volumes) => {
+                let is_untouched =
+                    |id: &_| volumes.iter().any(|it| it.id == *id && it.state == Writes::None);
+                self.with_volumes(|it| it.delete_given_up(&agent, is_untouched));
+            }
+            Effect::ReviewTies(agent) => self.review_ties(&agent),
+        }
+    }
+
+    pub(super) fn change_content(&mut self, change: Change) -> Result<(), Refusal> {
+        if let Change::Remove { root, name } = &change
+            && let Some(user) = self.state.user_of_image(name, *root)
+        {
+            return Err(content_core::Refusal::InUse(name.clone(), user.clone()).into());
+        }
+        Ok(self.with_content(|content, needs| content.change(change, needs))?)
+    }
+
+    pub(super) fn list_stores(
+        &mut self,
+        members: Vec<(AgentId, Option<Member>)>,
+        is_complete: bool,
+    ) {
+        let lost =
+            members.iter().filter(|(id, it)| it.is_none() && self.state.content.has_unwritten(id));
+        let lost = Vec::from_iter(lost.map(|(id, _)| id.clone()));
+        self.with_content(|it, _| it.agents_listed(members, is_complete));
+        lost.iter().for_each(|it| self.review_ties(it));
+        self.revive_for_copies();
+    }
+
+    /// Notes that the definition or the instances of an app or a job may have changed.
+    pub(super) fn review_content_of(&mut self, id: &AppId) {
+        let Some(spec) = self.state.present_spec(id) else { return };
+        let (roots, has_copies) =
+            (Vec::from_iter(spec.roots().map(|it| it.digest)), spec.has_own_copies());
+        // One of its instances may have left a copy.
+        self.subscription.wants_offers |= has_copies && self.launches.waiting(id).next().is_some();
+        if has_copies || !roots.is_empty() {
+            self.with_content(|content, _| {
+                content.wake();
+                roots.into_iter().for_each(|it| content.need(it));
+            });
+        }
+    }
+
+    fn review_ties(&mut self, agent: &AgentId) {
+        self.volumes.users_at(agent).iter().for_each(|it| self.loosen_tie(it));
+        if self.volumes.has_given_up(agent) {
+            // Only a report from after the end of the last task counts.
+            self.with_content(|it, _| it.survey(agent));
+        } else if !self.volumes.has_sets_on(agent) {
+            self.with_content(|it, _| it.forget_unwritten(agent));
+        }
+    }
+
+    /// Has the volumes of `user` made anew elsewhere, if they have no writes and their agent is lost or being vacated.
+    pub(super) fn loosen_tie(&mut self, user: &AppId) {
+        let (content, volumes) = (&self.state.content, &self.state.volumes);
+        let is_candidate =
+            |spec| volumes.sets_named_in(spec).iter().any(|it| content.has_unwritten(&it.agent));
+        if !(content.is_awake
+            && self.state.roster.is_complete
+            && self.state.present_spec(user).is_some_and(is_candidate))
+        {
+            return;
+        }
+        let has_room = |home: &AgentId, specs: &[&RunSpec]| {
+            let mut others = content.agents.keys().filter(|it| *it != home);
+            others.any(|agent| specs.iter().all(|it| self.may_run_on(it, agent)))
+        };
+        let sets = self.volumes.dispensable_sets(
+            user,
+            |agent, id| content.is_unwritten(agent, id),
+            has_room,
+        );
+        sets.iter().for_each(|set| self.with_volumes(|it| it.give_up(set)));
+    }
+}

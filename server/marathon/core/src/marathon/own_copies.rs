@@ -1,0 +1,113 @@
+//! Brings instances back to the own copies that their predecessors have written to.
+//!
+//! Nothing of this is stored: the agents say which copies they have. An agent that is lost or drained has no vacancy, so
+//! its instances start on fresh copies elsewhere.
+
+use std::collections::BTreeMap;
+
+use model::AgentId;
+
+use super::Marathon;
+use crate::run_spec::{Operator, RunSpec};
+
+/// Where the waiting instances of one app may go, during one pass.
+#[derive(Debug, Default)]
+pub(super) struct Vacancies {
+    by_agent: BTreeMap<AgentId, Vacancy>,
+    /// How many more instances wait than there are vacancies.
+    unbound: usize,
+}
+
+/// The written copies on one agent that no instance is going to keep.
+#[derive(Debug)]
+struct Vacancy {
+    free: usize,
+    /// Whether an instance has yet to end on one.
+    is_clearing: bool,
+}
+
+impl Vacancies {
+    /// Whether its copies decide where the instances of `spec` run. A volume would decide first.
+    pub(super) fn apply_to(spec: &RunSpec) -> bool {
+        spec.has_own_copies()
+            && !spec.is_on_every_agent()
+            && !spec.has_mounts()
+            && !spec.is_resident()
+    }
+
+    pub(super) fn admits(&self, agent: &AgentId) -> bool {
+        match self.by_agent.get(agent) {
+            Some(Vacancy { free: 1.., .. }) => true,
+            // A fresh copy there would pass for the one that is about to be left.
+            Some(Vacancy { is_clearing: true, .. }) => false,
+            Some(_) | None => self.unbound > 0,
+        }
+    }
+
+    pub(super) fn fill(&mut self, agent: &AgentId) {
+        match self.by_agent.get_mut(agent).filter(|it| it.free > 0) {
+            Some(vacancy) => vacancy.free -= 1,
+            None => self.unbound = self.unbound.saturating_sub(1),
+        }
+    }
+}
+
+impl Marathon {
+    pub(super) fn vacancies(&self, spec: &RunSpec) -> Vacancies {
+        if self.state.content.is_calling {
+            return Vacancies::default();
+        }
+        let (mut staying, mut ending) = (BTreeMap::new(), BTreeMap::new());
+        for it in self.state.instances_of(spec.id()) {
+            if let Some(agent) =
+                it.agent().filter(|_| it.condition.is_active() || it.condition.is_unreachable())
+            {
+                let counts = if it.is_wanted() && !self.is_being_killed(it) {
+                    &mut staying
+                } else {
+                    &mut ending
+                };
+                *counts.entry(agent).or_insert(0) += 1;
+            }
+        }
+        // Such a constraint may allow no second instance there, which would then wait for ever.
+        let is_limited = spec.constraints().iter().any(|it| {
+            matches!(it.operator, Operator::Unique | Operator::MaxPer(_) | Operator::GroupBy(_))
+        });
+        let mut vacancies = Vacancies {
+            by_agent: BTreeMap::new(),
+            unbound: self.launches.waiting(spec.id()).count(),
+        };
+        let copies = self.state.content.copies.get(spec.id()).into_iter().flatten();
+        for (agent, copies) in copies.filter(|(agent, _)| self.may_run_on(spec, agent)) {
+            let count = |all: &BTreeMap<&AgentId, usize>| all.get(agent).copied().unwrap_or(0);
+            let written = if is_limited { 1 } else { copies.written as usize };
+            let vacant = written.saturating_sub(count(&staying));
+            let free = vacant.saturating_sub(count(&ending));
+            vacancies.unbound = vacancies.unbound.saturating_sub(vacant);
+            vacancies.by_agent.insert(agent.clone(), Vacancy { free, is_clearing: free < vacant });
+        }
+        vacancies
+    }
+
+    /// Whether `agent` takes new tasks, and is of the right kind for `spec`.
+    pub(super) fn may_run_on(&self, spec: &RunSpec, agent: &AgentId) -> bool {
+        self.state.roster.agents.get(agent).is_some_and(|it| {
+            let window =
+                it.unavailability.and_then(|it| it.avoided(self.settings.maintenance_lead));
+            !(it.is_deactivated
+                || self.vacating.includes(agent)
+                || window.is_some_and(|it| it.contains(&self.wall())))
+                && self.state.content.agents.contains_key(agent)
+                && matching::belongs_on(spec, &it.host, &it.attributes)
+        })
+    }
+
+    /// Asks again for the offers that waiting instances have declined, since their vacancies may have changed.
+    pub(super) fn revive_for_copies(&mut self) {
+        let is_bound =
+            |app| self.state.tree.get(app).is_some_and(|it| Vacancies::apply_to(&it.spec));
+        self.subscription.wants_offers |=
+            self.state.content.is_awake && self.launches.apps().any(is_bound);
+    }
+}

@@ -1,0 +1,226 @@
+//! Definitions that use the content store, and the folders that tie them to machines.
+
+use std::time::Duration;
+
+use content_core::{Change, Name, Refusal as Content};
+use model::content::Digest;
+use model::content::calls::Summary;
+use model::content::messages::{Copies, Order, Report, Seeded, Status, Writes};
+use model::{AgentId, Timestamp};
+use serde_json::{Value, json};
+use wire::volumes::Reason;
+
+use super::world::{World, app, id};
+use crate::Command;
+use crate::command::AppChange;
+use crate::effect::{Call, Refusal, Reply};
+use crate::run_spec::RunSpec;
+
+const TREE: Digest = Digest([1; 32]);
+const NEWER: Digest = Digest([2; 32]);
+
+fn mounting(instances: u32, volume: Value, mark: &str) -> RunSpec {
+    let container = json!({"docker": {"image": "web"}, "volumes": [volume]});
+    app("/shop/web", instances, json!({"container": container, "env": {"MARK": mark}}))
+}
+
+fn site(root: Digest) -> RunSpec {
+    mounting(
+        1,
+        json!({"containerPath": "/srv", "hostPath": format!("files:site@{root}"), "mode": "RO"}),
+        "",
+    )
+}
+
+fn folder() -> RunSpec {
+    let volume = json!({"containerPath": "/srv", "hostPath": format!("volume:site@{TREE}"), "mode": "RW", "persistent": {"size": 10}});
+    mounting(1, volume, "")
+}
+
+fn replicas(instances: u32, mark: &str) -> RunSpec {
+    mounting(
+        instances,
+        json!({"containerPath": "/data", "hostPath": "copy:data", "mode": "RW"}),
+        mark,
+    )
+}
+
+impl World {
+    /// Has `agent` do all jobs of its latest request, and say `report` besides.
+    fn store_reports(&mut self, agent: &str, report: Report) {
+        let (agent, content) = (AgentId::named(agent).unwrap(), &self.core.state.content);
+        let request = self.calls.iter().rev().find_map(|it| {
+            if let Call::Content { agent: to, request } = it {
+                (*to == agent).then_some(request)
+            } else {
+                None
+            }
+        });
+        let found = Status::Found(content.held_by(&agent).map(|it| (*it, 1)).collect());
+        let jobs = request.into_iter().flat_map(|it| &it.jobs);
+        let jobs = jobs.map(|it| {
+            (it.id, if it.order == Order::Survey { found.clone() } else { Status::Done })
+        });
+        let report = Report { jobs: jobs.collect(), ..report };
+        self.send(Command::ContentReported(agent, report));
+        self.settle();
+    }
+
+    /// Has every agent report, and `written` say that it has one written copy.
+    fn stores_report(&mut self, written: &str) {
+        for agent in self.core.state.content.agents.clone().keys() {
+            let copy = Copies { app: id("/shop/web"), written: 1, folder: "/copies".to_owned() };
+            let copies = Vec::from_iter((agent.as_str() == written).then_some(copy));
+            self.store_reports(agent.as_str(), Report { copies, ..Report::default() });
+        }
+    }
+
+    fn upload(&mut self, root: Digest) {
+        let name = Name {
+            group: id("/shop"),
+            text: "site".to_owned(),
+            is_pushed: false,
+            source: None,
+            at: Timestamp::default(),
+        };
+        let upload = Some((AgentId::named("S0").unwrap(), Summary { bytes: 1, image: None }));
+        let change = Change::Claim { root, name, upload };
+        assert_eq!(
+            self.send_request(|request| Command::Content { request, change }),
+            Some(Reply::Done)
+        );
+        (0..3).for_each(|_| self.stores_report(""));
+    }
+
+    /// Returns the agent of the folder, and its report with this state.
+    fn with_folder(state: Writes) -> (Self, String, impl Fn(Writes) -> Report) {
+        let mut world = Self::with_names();
+        world.upload(TREE);
+        world.roll_out(folder());
+        let set = world.named("site");
+        let (home, id) = (set.agent.to_string(), set.volumes[0].id.clone());
+        let report = move |state| Report {
+            volumes: vec![Seeded { id: id.clone(), state }],
+            ..Report::default()
+        };
+        world.store_reports(&home, report(state));
+        world.checks_capacity = false;
+        (world, home, report)
+    }
+
+    fn given_up(&self) -> usize {
+        self.core.state.volumes.all().filter(|it| it.reason() == Some(Reason::Replaced)).count()
+    }
+}
+
+#[test]
+fn a_change_may_newly_name_only_what_the_store_has() {
+    let mut world = World::with_names();
+    let missing = Content::Missing(id("/shop/web"), format!("site@{TREE}"));
+    assert_eq!(world.create(site(TREE)).unwrap_err(), Refusal::Content(missing));
+    world.upload(TREE);
+    world.roll_out(site(TREE));
+    let image =
+        json!({"container": {"docker": {"image": format!("ekiden.invalid/shop/a@{TREE}")}}});
+    let refusal = world.create(app("/shop/a", 1, image)).unwrap_err();
+    assert!(matches!(refusal, Refusal::Content(Content::NoImage(_))), "{refusal}");
+
+    world.records.retain(|path, _| !path.contains("/content/"));
+    world.restart();
+    world.scale("/shop/web", 2).unwrap();
+}
+
+#[test]
+fn a_tree_stays_while_a_rollback_may_need_it() {
+    let mut world = World::with_names();
+    world.settings.keep_volumes_for = Duration::from_secs(20);
+    world.restart();
+    for root in [TREE, NEWER] {
+        world.upload(root);
+        world.roll_out(site(root));
+    }
+    world.change(vec![AppChange::Delete(id("/shop/web"))], false).unwrap();
+    world.wait(60);
+    assert_eq!(world.core.state.content.items.len(), 2);
+    world.expire_changes();
+    world.wait(60);
+    assert!(world.core.state.content.items.is_empty());
+}
+
+#[test]
+fn an_unwritten_folder_is_made_anew_when_its_machine_is_lost_and_deleted_when_that_confirms_it() {
+    let (mut world, home, report) = World::with_folder(Writes::NoneSoFar);
+    world.restart();
+    world.switch_off(&home);
+    world.wait(15);
+    assert_ne!(world.named("site").agent.as_str(), home);
+    world.switch_on(&home);
+    world.wait(15);
+    assert_eq!(world.running_on(), [world.named("site").agent.as_str()]);
+    for (state, kept) in [(Writes::NoneSoFar, 1), (Writes::Some, 1), (Writes::None, 0)] {
+        world.store_reports(&home, report(state));
+        assert_eq!(world.given_up(), kept, "{state:?}");
+    }
+}
+
+#[test]
+fn an_unwritten_folder_is_not_moved_but_left_behind_by_a_drain() {
+    let (mut world, home, _) = World::with_folder(Writes::NoneSoFar);
+    world.drain(&home);
+    world.wait(15);
+    assert_eq!(
+        (world.given_up(), world.running_on()),
+        (1, vec![world.named("site").agent.as_str()])
+    );
+    assert!(world.has_accepted() && world.named("site").agent.as_str() != home);
+}
+
+#[test]
+fn a_written_folder_and_one_that_a_restored_backup_calls_unwritten_wait_for_their_machine() {
+    for is_restored in [false, true] {
+        let (mut world, home, _) =
+            World::with_folder(if is_restored { Writes::NoneSoFar } else { Writes::Some });
+        if is_restored {
+            world.restore_masters(&world.records.clone());
+            world.wait(70);
+        }
+        world.switch_off(&home);
+        world.wait(120);
+        assert_eq!((world.given_up(), world.named("site").agent.as_str()), (0, &*home));
+    }
+}
+
+#[test]
+fn a_successor_goes_to_the_written_copy_also_under_a_new_leader() {
+    for written in ["S0", "S1"] {
+        let mut world = World::with_names();
+        world.create(replicas(1, "a")).unwrap();
+        world.settle();
+        assert!(world.live_tasks().is_empty(), "it waits for the reports");
+        world.stores_report(written);
+        world.wait(1);
+        assert_eq!(world.running_on(), [written]);
+        world.restart();
+        world.put(replicas(1, "b")).unwrap();
+        world.wait(1);
+        world.stores_report(written);
+        world.wait(1);
+        assert_eq!((world.running_on(), world.deployments().len()), (vec![written], 0));
+    }
+}
+
+#[test]
+fn only_as_many_instances_wait_as_there_are_written_copies_on_usable_agents() {
+    let mut world = World::with_names();
+    world.checks_capacity = false;
+    world.create(replicas(0, "a")).unwrap();
+    world.stores_report("S1");
+    // The roster still lists it, but it makes no offers.
+    world.set_reachable("S1", false);
+    world.scale("/shop/web", 3).unwrap();
+    world.wait(1);
+    assert_eq!(world.live_tasks().len(), 2);
+    world.switch_off("S1");
+    world.wait(1);
+    assert_eq!(world.live_tasks().len(), 3);
+}

@@ -1,0 +1,125 @@
+//! Lets a named volume that has only the files of its tree stay behind, so that its users need not wait for its machine.
+//!
+//! **Invariant:** such a set is kept without a time limit. It is deleted only on its agent's word that it has no writes,
+//! because a program may have written after the last report.
+
+use std::sync::Arc;
+
+use model::{AgentId, AppId, VolumeId};
+use run_spec::RunSpec;
+use wire::volumes::Reason;
+
+use crate::{NewVolume, Presence, VolumeSet, Volumes};
+
+impl Volumes {
+    /// The volumes of `user` that may be given up now: all, if their agent is lost or being vacated and `is_unwritten` accepts all that
+    /// are linked with them. `has_room` says whether an agent other than the given one suits these definitions.
+    pub fn dispensable_sets(
+        &self,
+        user: &AppId,
+        is_unwritten: impl Fn(&AgentId, &VolumeId) -> bool,
+        has_room: impl Fn(&AgentId, &[&RunSpec]) -> bool,
+    ) -> Vec<Arc<VolumeSet>> {
+        let Some(first) = self
+            .inventory
+            .used_by(user)
+            .into_iter()
+            .find_map(|it| self.inventory.held_by(it).cloned())
+        else {
+            return Vec::new();
+        };
+        let is_lost = self.is_out_of_reach(&first);
+        if !(is_lost || self.vacated.contains(&first.agent)) || self.is_hearing() {
+            return Vec::new();
+        }
+        let mut sets = self.inventory.linked_sets(&first.owner);
+        sets.push(Arc::clone(&first));
+        let is_dispensable = |set: &Arc<VolumeSet>| {
+            set.owner.is_name()
+                && set.agent == first.agent
+                && set.copies.transfer.is_none()
+                && set.doubt().is_none()
+                && set.volumes.iter().all(|it| is_unwritten(&set.agent, &it.id))
+        };
+        if !sets.iter().all(is_dispensable) {
+            return Vec::new();
+        }
+        let users = Vec::from_iter(
+            sets.iter().flat_map(|it| self.inventory.users_of(&it.owner)).map(|(_, it)| it),
+        );
+        // Nothing evicts a run, which may still write.
+        let has_run = users
+            .iter()
+            .any(|it| it.is_job && it.tasks_on(&first.agent).any(|it| it != Presence::Unreachable));
+        let specs = Vec::from_iter(users.iter().flat_map(|it| &it.definition).map(|it| &it.spec));
+        // Without a tree, nothing would fill the new volume.
+        let has_tree = |set: &Arc<VolumeSet>| {
+            let mut mounts = specs.iter().flat_map(|it| it.mounts());
+            mounts.any(|it| it.tree.is_some() && set.volume(&it.name).is_some())
+        };
+        if !has_run && sets.iter().all(has_tree) && has_room(&first.agent, &specs) {
+            sets
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// Keeps one of those sets, which evicts its users and has its name made anew.
+    pub fn give_up(&mut self, set: &VolumeSet) {
+        let Some(path) = set.owner.path() else { return };
+        tracing::info!("{path} has no writes, so it is made anew away from {}", set.host);
+        if self.inventory.demand(path).is_none() {
+            let (size, role) = (set.whole_size(), set.role.clone());
+            self.store_request(path, Some(NewVolume { size, host: None, role }));
+        }
+        self.evict_users(set);
+        self.store(VolumeSet {
+            lifecycle: self.kept(Reason::Replaced),
+            is_given_up: true,
+            ..set.clone()
+        });
+        self.survey();
+    }
+
+    /// The apps and jobs that mount a volume of `agent`.
+    pub fn users_at(&self, agent: &AgentId) -> Vec<AppId> {
+        self.users_on(agent).into_keys().collect()
+    }
+
+    /// Whether any set is on `agent`.
+    pub fn has_sets_on(&self, agent: &AgentId) -> bool {
+        !self.sets_on(agent).is_empty()
+    }
+
+    /// Whether `agent` has a set that was given up, and that no task may have any more.
+    pub fn has_given_up(&self, agent: &AgentId) -> bool {
+        !self.given_up_on(agent).is_empty()
+    }
+
+    /// Deletes those of them whose volumes `is_untouched` accepts.
+    pub fn delete_given_up(&mut self, agent: &AgentId, is_untouched: impl Fn(&VolumeId) -> bool) {
+        for set in self.given_up_on(agent) {
+            if set.volumes.iter().all(|it| is_untouched(&it.id)) {
+                self.delete(&set);
+            }
+        }
+    }
+
+    fn given_up_on(&self, agent: &AgentId) -> Vec<Arc<VolumeSet>> {
+        let has_task = |set: &VolumeSet| {
+            self.inventory
+                .users_of(&set.owner)
+                .iter()
+                .any(|(_, it)| it.tasks_on(agent).next().is_some())
+        };
+        let mut sets = self.sets_on(agent);
+        sets.retain(|it| {
+            it.is_given_up
+                && it.agent == *agent
+                && it.reason() == Some(Reason::Replaced)
+                && it.copies.transfer.is_none()
+                && !(it.disk.is_unheard || self.is_hearing() || has_task(it))
+        });
+        sets
+    }
+}
