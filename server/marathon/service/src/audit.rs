@@ -97,6 +97,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         },
         Command::ChangeVolume { volume, change, .. } => volume_note(change).with_subject(volume),
         Command::Job { change, .. } => job_note(change).with_subject(change.job()),
+        Command::Content { change, .. } => content_note(change, state),
         Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
         Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
@@ -115,6 +116,29 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
             }
         }
         _ => Note::default(),
+    }
+}
+
+fn content_note(change: &content_core::Change, state: &Snapshot) -> Note {
+    use content_core::Change;
+    match change {
+        Change::Wake => Note::default(),
+        Change::Claim { root, name, upload } => {
+            let mut known = state.content.items.get(root).into_iter().flat_map(|it| &it.names);
+            // Every deploy claims again what it has uploaded before.
+            if upload.is_none()
+                && known.any(|it| (&it.group, &it.text) == (&name.group, &name.text))
+            {
+                return Note::default();
+            }
+            Note::new(if name.is_pushed { "PUSH_IMAGE" } else { "UPLOAD_CONTENT" })
+                .with_subject(&name.group)
+                .with_subject(&name.text)
+                .with_subject(root)
+        }
+        Change::Remove { root, name } => {
+            Note::new("REMOVE_IMAGE").with_subject(name).with_subject(root)
+        }
     }
 }
 

@@ -15,6 +15,7 @@ mod body;
 mod certificates;
 mod change;
 mod change_records;
+mod content;
 mod copies;
 mod definitions;
 mod deployments;
@@ -240,6 +241,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/volumes/{id}/move", any(copies::relocate))
         .route("/ekiden/v1/volumes/{id}/cancel", any(copies::cancel))
         .route("/ekiden/v1/protection/{*rest}", any(copies::protection))
+        .route(content::ITEM_ROUTE, any(content::member))
         .merge(
             jobs_service::routes()
                 .route_layer(middleware::from_fn_with_state(api.clone(), jobs::connect)),
@@ -250,6 +252,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
             full_disk::refuse::<Api>,
         ))
         .route("/ekiden/v1/volumes/{id}/key", any(copies::key))
+        .merge(content::routes())
         .route("/ekiden/v1/changes", any(change_records::collection))
         .route("/ekiden/v1/changes/{version}", any(change_records::member))
         .route("/ekiden/v1/deployments", any(progress::collection))

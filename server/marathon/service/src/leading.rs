@@ -22,7 +22,7 @@ use super::event_stream::Events;
 use super::handle::Replies;
 use super::metrics::Metrics;
 use super::scheduler::{self, Scheduler};
-use super::{prober, webhooks};
+use super::{prober, secrets, webhooks};
 
 /// Capacity of the core's command queue. Senders wait while it is full.
 const INBOX: usize = 4_096;
@@ -115,8 +115,18 @@ impl Candidate {
     /// Tells the core of each new location of the off-site repository. Never returns.
     async fn follow_offsite(&self, core: &driver::Handle<Marathon>) {
         let location = || Some(self.config.offsite.as_ref()?.remote()?.location);
-        let mut known = location();
+        let (mut known, mut told) = (location(), None);
         loop {
+            let fingerprint = self
+                .config
+                .seal
+                .as_ref()
+                .zip(location())
+                .map(|(seal, it)| secrets::fingerprint_of(seal, &it));
+            if told != fingerprint {
+                told.clone_from(&fingerprint);
+                let _stopped = core.send(Command::OffsiteIs(fingerprint)).await;
+            }
             tokio::time::sleep(LEVEL_POLL).await;
             if let Some(new) = location().filter(|it| known.as_ref() != Some(it)) {
                 known = Some(new);

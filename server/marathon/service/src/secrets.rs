@@ -8,6 +8,7 @@ use marathon_core::document::DocumentKey;
 use marathon_core::effect::Call;
 use marathon_core::secret::SecretPath;
 use model::Timestamp;
+use model::content::messages::{self, Keys};
 use model::copying::Order;
 use net::certificate::seal::{Purpose, Seal};
 use proto::mesos::v1;
@@ -45,8 +46,30 @@ pub(super) fn token_of(seal: &Seal, repository: &str) -> String {
     seal.password(&format!("token {repository}"))
 }
 
+/// What admits to the content store of every agent.
+pub(super) fn content_token(seal: &Seal) -> String {
+    seal.password("content store")
+}
+
+/// Tells the locations of the off-site repository apart in records, which must not have the password in one.
+pub(super) fn fingerprint_of(seal: &Seal, location: &str) -> String {
+    seal.password(&format!("content location {location}"))[..16].to_owned()
+}
+
+fn content_keys(seal: &Seal, offsite: Option<&Offsite>) -> Keys {
+    let offsite = offsite.and_then(Offsite::remote).map(|remote| {
+        let repository = format!("content-{}", &seal.password("content repository")[..16]);
+        messages::Offsite { remote, password: password_of(seal, &repository), repository }
+    });
+    Keys { token: content_token(seal), offsite }
+}
+
 /// Adds to each job the keys that it needs. Without a cluster secret there are none, and the agent says so.
 pub(super) fn add_keys(call: &mut Call, seal: Option<&Seal>, offsite: Option<&Offsite>) {
+    if let (Call::Content { request, .. }, Some(seal)) = (&mut *call, seal) {
+        let goes_offsite = request.jobs.iter().any(|it| it.order.goes_offsite());
+        request.keys = content_keys(seal, offsite.filter(|_| goes_offsite));
+    }
     let (Call::Volumes { request, .. }, Some(seal)) = (call, seal) else { return };
     for job in &mut request.jobs {
         job.keys.token = token_of(seal, &job.repository);

@@ -19,9 +19,9 @@ use marathon_core::{Command, Snapshot};
 use model::PathId;
 use web::auth::{Caller, Role};
 
-use super::Api;
 use super::backend::MakeCommand;
 use super::error::ApiError;
+use super::{Api, content};
 use crate::AskError;
 
 /// Routes that users of every role may read. Users with the deployer role may also use these routes to change the
@@ -55,6 +55,12 @@ const DEPLOYABLE: &[&str] = &[
     "/ekiden/v1/volumes/{id}/move",
     "/ekiden/v1/volumes/{id}/cancel",
     "/ekiden/v1/protection/{*rest}",
+    content::ITEM_ROUTE,
+    content::UPLOAD_ROUTE,
+    content::BLOB_ROUTE,
+    wire::content::LOOKUP_PATH,
+    wire::content::ADOPT_PATH,
+    wire::content::COMPARE_PATH,
 ];
 
 /// Routes that every role may read.
@@ -78,6 +84,7 @@ const READABLE: &[&str] = &[
     "/ekiden/v1/history/deployments",
     "/ekiden/v1/history/versions",
     "/ekiden/v1/openapi.json",
+    wire::content::PATH,
     wire::network::PATH,
     wire::routes::ROUTES_PATH,
     wire::secrets::PATH,
@@ -115,6 +122,9 @@ pub(super) async fn check(mut request: Request, next: Next) -> Result<Response, 
         } else if !is_read {
             let name = caller.name().unwrap_or_default();
             return refuse(format!("`{name}` is a viewer, and may not change anything"));
+        } else if route == content::BLOB_ROUTE {
+            let name = caller.name().unwrap_or_default();
+            return refuse(format!("`{name}` is a viewer, and may not read the files of apps"));
         }
     }
     Ok(next.run(request).await)
@@ -152,8 +162,9 @@ impl Api {
     pub(super) async fn preview(
         &self,
         id: &PathId,
-        change: GroupChange,
+        mut change: GroupChange,
     ) -> Result<Preview, ApiError> {
+        self.pin_group(&mut change).await?;
         let unfiltered = self.unfiltered_snapshot().await?;
         if let Some(scope) = &self.scope {
             scope.check_group(&unfiltered, id, &change, true)?;

@@ -36,11 +36,12 @@ impl Api {
     /// Makes the changes in one deployment.
     pub(super) async fn change(
         &self,
-        changes: Vec<AppChange>,
+        mut changes: Vec<AppChange>,
         force: bool,
         caller: Caller,
     ) -> Result<Outcome, ApiError> {
         changes.iter().filter_map(AppChange::spec).try_for_each(|app| self.check_format(app))?;
+        self.pin_apps(&mut changes).await?;
         let caller = Some(caller);
         let command =
             move |request| Command::ChangeApps(ChangeApps { request, changes, force, caller });
@@ -71,7 +72,7 @@ impl Api {
     pub(super) async fn change_group(
         &self,
         id: PathId,
-        change: GroupChange,
+        mut change: GroupChange,
         force: bool,
         caller: Caller,
     ) -> Result<Deploying, ApiError> {
@@ -79,6 +80,7 @@ impl Api {
         if let GroupChange::Create(update) | GroupChange::Update(update) = &change {
             self.check_formats(update)?;
         }
+        self.pin_group(&mut change).await?;
         let caller = Some(caller);
         let command =
             move |request| Command::ChangeGroup(ChangeGroup { request, id, change, force, caller });
@@ -101,7 +103,9 @@ impl Api {
         {
             return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
         }
-        let format = if app.needs_names() {
+        let format = if app.needs_content() {
+            formats::CONTENT
+        } else if app.needs_names() {
             formats::NAMES
         } else if app.needs_sharing() {
             formats::SHARING

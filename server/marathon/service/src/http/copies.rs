@@ -123,13 +123,14 @@ async fn copy_user(
             Persistent { size: other.whole_size(), disk: Disk::Root, constraints: Vec::new() };
         mounts.insert(
             &volume.name,
-            Mount { name: path.name().to_owned(), app: None, demand: Some(demand) },
+            Mount { name: path.name().to_owned(), app: None, demand: Some(demand), tree: None },
         );
         restores.push((volume.uuid().to_owned(), restore));
     }
     let copy = source.copy_as(app, &state.tree.default_role(app))?;
-    let copy =
-        copy.with_mounts(|it| mounts.get(&it.name).unwrap_or(it).clone()).ok_or_else(no_app)?;
+    let copy = copy
+        .with_mounts(|it| Mount { tree: it.tree, ..mounts.get(&it.name).unwrap_or(it).clone() })
+        .ok_or_else(no_app)?;
     api.check_copying()?;
     api.deploy(AppChange::Create(copy), false, caller).await?;
     for (volume, restore) in restores {

@@ -39,6 +39,15 @@ impl ApiError {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
 
+    /// 502, for an agent that fails us.
+    pub(super) fn bad_gateway(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_GATEWAY, message)
+    }
+
+    pub(super) const fn status(&self) -> StatusCode {
+        self.status
+    }
+
     /// 404 for a write request.
     pub(super) fn not_found(message: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, message)
@@ -133,6 +142,7 @@ impl From<AskError> for ApiError {
 
 impl From<effect::Refusal> for ApiError {
     fn from(refusal: effect::Refusal) -> Self {
+        use content_core::Refusal as S;
         use effect::{CopyRefusal as C, Refusal as R, VolumeRefusal as V};
         let (message, validation_message) = (refusal.to_string(), refusal.message());
         match refusal {
@@ -141,6 +151,7 @@ impl From<effect::Refusal> for ApiError {
             }
             R::AppExists(_)
             | R::OtherKind(_)
+            | R::Content(S::InUse(..))
             | R::Copy(_)
             | R::Job(_)
             | R::Outdated(_)
@@ -164,6 +175,7 @@ impl From<effect::Refusal> for ApiError {
             | R::NotQueued(_)
             | R::GroupUnknown(_)
             | R::ChangeUnknown(_)
+            | R::Content(S::Unknown(_) | S::NotPushed(_))
             | R::Volume(V::Unknown(_)) => Self::not_found(message),
             R::TaskUnknown(_) | R::DeploymentUnknown(_) => Self::missing(message),
             R::Locked(deployments) => {
@@ -178,6 +190,7 @@ impl From<effect::Refusal> for ApiError {
             | R::TooManyDocuments(_)
             | R::OnEveryAgent(..)
             | R::NoRoster(_)
+            | R::Content(S::TooManyNames | S::Missing(..) | S::NoImage(_) | S::NoTree(_))
             | R::Volume(V::NotOwn(..) | V::Unsuitable(..) | V::Strategy(..)) => {
                 Self::unprocessable(message)
             }

@@ -39,6 +39,10 @@ impl Api {
             *definition =
                 Arc::new(former.ok_or_else(|| ApiError::unprocessable(error.to_string()))?);
         }
+        if definition.spec().needs_content() {
+            (self.require)(formats::CONTENT)
+                .map_err(|it| ApiError::unprocessable(it.to_string()))?;
+        }
         if definition.spec().needs_sharing() {
             (self.require)(if definition.spec().needs_names() {
                 formats::NAMES
@@ -72,7 +76,7 @@ impl Backend for Api {
     fn check(&self, request: jobs_core::Request) -> Answer<'_, ()> {
         Box::pin(async move {
             let state = self.unfiltered_snapshot().await?;
-            let request = self.in_known_format(request)?;
+            let request = self.in_known_format(self.pin_job(request).await?)?;
             self.scope.iter().try_for_each(|it| it.check_job(&state, &request)).map_err(refused)?;
             state.check_job(&request, self.wall()).map_err(refused)
         })
@@ -81,7 +85,7 @@ impl Backend for Api {
     fn ask(&self, change: jobs_core::Request) -> Answer<'_, Arc<Job>> {
         Box::pin(async {
             self.unfiltered_snapshot().await?;
-            let change = self.in_known_format(change)?;
+            let change = self.in_known_format(self.pin_job(change).await?)?;
             match Self::ask(self, Box::new(|request| Command::Job { request, change }))
                 .await
                 .map_err(ApiError::from)?

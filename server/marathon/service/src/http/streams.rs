@@ -33,6 +33,7 @@ pub(super) async fn import(
 ) -> Result<StatusCode, ApiError> {
     require(request.method(), &Method::POST)?;
     let stream = Stream::begin(&api, id, CopyChange::Import).await?;
+    web::allow_long_body(request.extensions());
     let is_over = async || {
         let set = stream.set().await?;
         Ok::<_, ApiError>(
@@ -100,10 +101,10 @@ pub(super) async fn export(
             .filter(|it| it.stream == stream.name)
             .cloned();
         match export
-            .ok_or_else(|| bad_gateway("the export has been interrupted; try again"))?
+            .ok_or_else(|| ApiError::bad_gateway("the export has been interrupted; try again"))?
             .outcome
         {
-            Some(outcome) => break outcome.map_err(bad_gateway)?,
+            Some(outcome) => break outcome.map_err(ApiError::bad_gateway)?,
             None => sleep(POLL).await,
         }
     }
@@ -145,7 +146,7 @@ impl<'a> Stream<'a> {
             return Ok(body);
         }
         let problem = axum::body::to_bytes(body, MAX_PROBLEM_BYTES).await.unwrap_or_default();
-        Err(bad_gateway(format!(
+        Err(ApiError::bad_gateway(format!(
             "the agent has answered {} {}",
             head.status,
             String::from_utf8_lossy(&problem)
@@ -156,8 +157,8 @@ impl<'a> Stream<'a> {
         let (set, token) = (self.set().await?, token_of(self.api.seal()?, &self.name));
         let address =
             self.api.unfiltered_snapshot().await?.volumes.addresses.get(&set.agent).cloned();
-        let address =
-            address.ok_or_else(|| bad_gateway(format!("the agent {} is lost", set.host)))?;
+        let address = address
+            .ok_or_else(|| ApiError::bad_gateway(format!("the agent {} is lost", set.host)))?;
         let request = Request::builder()
             .method(method)
             .uri(format!("{REPOSITORIES}{}/{STREAM}", self.name))
@@ -172,12 +173,8 @@ impl<'a> Stream<'a> {
             )
             .await
         });
-        sent.await
-            .map(|it| it.map(Body::new))
-            .map_err(|error| bad_gateway(format!("no answer from the agent at {address}: {error}")))
+        sent.await.map(|it| it.map(Body::new)).map_err(|error| {
+            ApiError::bad_gateway(format!("no answer from the agent at {address}: {error}"))
+        })
     }
-}
-
-fn bad_gateway(message: impl Into<String>) -> ApiError {
-    ApiError::new(StatusCode::BAD_GATEWAY, message.into())
 }

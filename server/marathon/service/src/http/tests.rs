@@ -6,6 +6,7 @@ mod certificates;
 mod change_records;
 mod changes;
 mod cluster;
+mod content;
 mod cost;
 mod definitions;
 mod description;

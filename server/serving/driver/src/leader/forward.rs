@@ -236,7 +236,9 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
         return forwarder.handle_locally(request, next).await;
     }
     let (head, body) = request.into_parts();
-    if head.uri.path().starts_with(wire::volumes::PATH) && head.uri.path().ends_with("/import") {
+    if is_upload(head.uri.path()) {
+        // The leader decides how long it may take.
+        web::allow_long_body(&head.extensions);
         return Box::pin(forwarder.upload(&head, body)).await;
     }
     let body = match web::read(body, MAX_BODY).await {
@@ -268,6 +270,11 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
     // request body again, and needs a permit of its own to do so.
     drop(body);
     forwarder.handle_locally(request, next).await
+}
+
+fn is_upload(path: &str) -> bool {
+    (path.starts_with(wire::volumes::PATH) && path.ends_with("/import"))
+        || (path.starts_with(wire::content::PATH) && path.ends_with("/blobs"))
 }
 
 fn is_event_stream(response: &Response) -> bool {

@@ -72,7 +72,13 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
     let is_call = is_below_endpoint(path, "api/v1")
         || libprocess::name_in(path, libprocess::MASTER).is_some()
         || (path.starts_with("/ekiden/v1/agents/") && path.ends_with("/api/v1"));
-    if is_dry_run || is_call || [STORE_PATH, ADMIT_PATH, wire::machines::TERMS_PATH].contains(&path)
+    // One upload takes several requests, of which only the last changes anything. A lookup and a comparison only ask.
+    let is_step = (path.starts_with(wire::content::PATH) && *method != Method::DELETE)
+        || [wire::content::LOOKUP_PATH, wire::content::COMPARE_PATH].contains(&path);
+    if is_dry_run
+        || is_call
+        || is_step
+        || [STORE_PATH, ADMIT_PATH, wire::machines::TERMS_PATH].contains(&path)
     {
         AuditMode::IfNoted
     } else {

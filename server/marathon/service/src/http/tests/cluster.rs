@@ -37,6 +37,8 @@ pub(in super::super) struct TestMarathon {
     leads: bool,
     /// If set, every change is rejected for this reason.
     pub(super) no_space: Mutex<Option<NoSpace>>,
+    /// The agents that answer the requests about their content stores at once.
+    pub(super) stores: Mutex<BTreeMap<AgentId, super::content::Store>>,
 }
 
 struct State {
@@ -95,6 +97,7 @@ impl TestMarathon {
             config,
             leads,
             no_space: Mutex::default(),
+            stores: Mutex::default(),
         });
         cluster.apply(Command::Subscribed {
             framework: FrameworkId::from("f-0000"),
@@ -110,10 +113,15 @@ impl TestMarathon {
         let mut state = self.core.lock().unwrap();
         state.now = state.now + std::time::Duration::from_secs(1);
         let now = state.now;
-        let mut answer = None;
+        let (mut answer, mut reports) = (None, Vec::new());
         for effect in state.core.apply(now, command) {
             match effect {
                 Effect::Reply { reply, .. } => answer = Some(reply),
+                Effect::Call(Call::Content { agent, request }) => {
+                    let report =
+                        self.stores.lock().unwrap().get_mut(&agent).map(|it| it.serve(&request));
+                    reports.extend(report.map(|it| Command::ContentReported(agent, it)));
+                }
                 Effect::Call(call) => state.calls.push(call),
                 Effect::Publish(event) => self.events.publish_from(*event, &state.core.snapshot()),
                 Effect::Persist(write) => drop(match write.value {
@@ -123,6 +131,8 @@ impl TestMarathon {
                 Effect::Probe(_) | Effect::JobsCall(_) | Effect::WakeAt(_) => {}
             }
         }
+        drop(state);
+        reports.into_iter().for_each(|it| drop(self.apply(it)));
         answer
     }
 
