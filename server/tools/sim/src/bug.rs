@@ -43,6 +43,8 @@ pub enum Bug {
     NotesNotWritten,
     /// A new leader takes a volume that a restore has replaced for one that was never used.
     ReasonMisread,
+    /// An agent confirms a copy of content that it has not fetched.
+    CopyNotMade,
     /// A voter extends the raft leader's lease, restarts, and then votes for another candidate before that lease has
     /// expired.
     VoterForgetsLease,
@@ -64,7 +66,7 @@ pub enum Bug {
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 26] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -82,6 +84,7 @@ impl Bug {
         Self::LeaseNotGuarded,
         Self::NotesNotWritten,
         Self::ReasonMisread,
+        Self::CopyNotMade,
         Self::VoterForgetsLease,
         Self::WriteRepeated,
         Self::SyncSkipped,

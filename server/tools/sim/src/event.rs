@@ -152,6 +152,8 @@ pub(crate) enum AgentEvent {
     Errand(Arc<agent_core::errand::Errand>),
     /// So does a set-up of the cluster's network.
     SetUp(Option<Arc<overlay::Plan>>),
+    /// And the fetch of the content store's job with this id.
+    Fetched(u64),
 }
 
 #[derive(Debug)]

@@ -2,6 +2,7 @@
 
 mod accounting;
 mod capacity;
+mod content;
 mod convergence;
 pub(crate) mod data;
 mod definitions;
@@ -36,6 +37,7 @@ use crate::world::World;
 /// State that the invariants keep between steps.
 #[derive(Debug, Default)]
 pub(crate) struct Checks {
+    pub(crate) content: Option<content::Content>,
     pub(crate) copies: Copies,
     pub(crate) data: Option<data::Data>,
     pub(crate) epochs: Epochs,
@@ -68,6 +70,7 @@ impl World {
             self.check_capacity(node, before);
             self.check_one_per_agent(node, before);
             self.check_runs(node);
+            self.check_content(node);
         }
     }
 

@@ -12,6 +12,7 @@ mod health;
 pub(crate) mod jobs;
 pub(crate) mod journal;
 pub(crate) mod link;
+pub(crate) mod store;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -40,6 +41,7 @@ pub(crate) struct AgentProcess {
     link: LinkClient,
     jobs: BTreeMap<JobId, Job>,
     last_job_id: JobId,
+    store: Option<store::Talk>,
 }
 
 /// A machine and what runs on it.
@@ -53,6 +55,7 @@ pub(crate) struct Machine {
     pub(crate) crash_countdown: Option<u64>,
     pub(crate) journal: Journal,
     pub(crate) disk: disk::Disk,
+    pub(crate) store: store::Store,
     /// How often its work directory has been emptied.
     pub(crate) installs: u64,
     pub(crate) engine: Engine,
@@ -154,6 +157,7 @@ impl World {
             link: LinkClient::default(),
             jobs: BTreeMap::new(),
             last_job_id: 0,
+            store: None,
         });
         self.agent_event(machine, AgentEvent::Connect);
         self.perform_agent(machine);
@@ -198,6 +202,7 @@ impl World {
             AgentEvent::Engine(job, answer) => self.engine_answered(machine, job, answer),
             AgentEvent::Retry(job) => self.send_engine_call(machine, job),
             AgentEvent::SetUp(plan) => self.end_set_up(machine, plan),
+            AgentEvent::Fetched(job) => self.end_fetch(machine, job),
             AgentEvent::Errand(errand) => self.end_errand(machine, &errand),
         }
     }
@@ -354,6 +359,7 @@ impl World {
             Effect::DeleteFolder(folder) => self.delete_folder(machine, folder),
             Effect::SetUpNetwork { plan, .. } => self.begin_set_up(machine, plan),
             Effect::RelayProbe(term, request) => self.relay_probe(machine, term, &request),
+            Effect::ForStore(framework, data) => self.store_receives(machine, framework, &data),
             Effect::Exit(reason) => {
                 self.fail("agents", format!("agent {machine} exits by itself: {reason}"));
             }

@@ -2,8 +2,9 @@
 //! if it fails. To switch a bug on, put `--bug NAME` before either option. If the first argument is `consensus`, only
 //! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated. With `copies`, an app's
 //! volumes are copied, moved and restored. With `pods`, two of the three apps are pods. With `names`, they are on the
-//! cluster's network. With `every-agent`, two run on every agent. With `apps`, there are only plain apps. Without such
-//! a word, the seed chooses among jobs, volumes, pods and the network.
+//! cluster's network. With `every-agent`, two run on every agent. With `content`, images are uploaded and
+//! swept. With `apps`, there are only plain apps. Without such a word, the seed chooses among jobs, volumes, pods
+//! and the network.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -27,6 +28,9 @@ fn main() -> ExitCode {
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
         ["operator", rest @ ..] => {
             (|seed, options| Ok(sim::run_with_operator(seed, options)?.0), rest)
+        }
+        ["content", rest @ ..] => {
+            (|seed, options| Ok(sim::run_with_content(seed, options)?.0), rest)
         }
         ["jobs", rest @ ..] => (|seed, options| Ok(sim::run_with_jobs(seed, options)?.0), rest),
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
@@ -63,7 +67,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | every-agent | jobs] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | every-agent | jobs | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

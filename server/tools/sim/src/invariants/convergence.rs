@@ -56,6 +56,7 @@ impl World {
         self.check_operations_settled()?;
         self.check_volumes_settled(published)?;
         self.check_names_settled(published)?;
+        self.check_content_settled(published)?;
         self.check_every_agent_settled(published)?;
         self.check_agents_settled()
     }

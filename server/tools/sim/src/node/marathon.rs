@@ -38,8 +38,11 @@ impl World {
         self.last_id += 1;
         let leadership = self.last_id;
         let seed = u128::from(self.random.next()) << 64 | u128::from(self.random.next());
-        let settings =
+        let mut settings =
             Settings { keep_volumes_for: crate::residents::KEPT_FOR, ..Settings::default() };
+        if self.check.content.is_some() {
+            (settings.kept_versions, settings.kept_changes) = (2, 4);
+        }
         let start = Start { settings, seed, now: self.now, wall: self.wall() };
         let own =
             state.iter().filter(|(path, _)| records::FOLDERS.iter().any(|it| path.starts_with(it)));

@@ -3,7 +3,7 @@
 //!
 //! That seed must pass without the injected bug, so that the bug is the cause of the violation.
 
-use sim::{Bug, Options, run, run_with_copies, run_with_operator};
+use sim::{Bug, Options, run, run_with_content, run_with_copies, run_with_operator};
 
 /// Number of seeds within which a bug must be found.
 const SEEDS: u64 = 200;
@@ -113,4 +113,11 @@ fn a_breach_of_each_rule_for_data_is_detected() {
             |seed| run_with_operator(seed, options).is_err_and(|it| it.violation.invariant == rule);
         assert!((likely..SEEDS).any(violates), "{bug:?}");
     }
+}
+
+#[test]
+fn a_copy_of_content_that_was_never_made_is_detected() {
+    let options = Options { bug: Some(Bug::CopyNotMade), ..Options::default() };
+    let failure = (0..SEEDS).find_map(|seed| run_with_content(seed, options).err()).unwrap();
+    assert!(failure.violation.found.contains("is needed"), "{failure}");
 }

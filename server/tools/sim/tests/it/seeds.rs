@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Tally, run_mixed, run_on_every_agent, run_with_borrower, run_with_copies,
-    run_with_drains, run_with_operator, run_with_volumes,
+    Options, Tally, run_mixed, run_on_every_agent, run_with_borrower, run_with_content,
+    run_with_copies, run_with_drains, run_with_operator, run_with_volumes,
 };
 
 /// The least counts are those for the seeds of CI, of which 13 have each feature.
@@ -60,7 +60,29 @@ fn both_rules_for_data_hold_whatever_an_operator_does() {
     assert_data_survives(0..4);
 }
 
+fn assert_content_survives(seeds: Range<u64>) {
+    let run = |seed| match run_with_content(seed, Options::default()) {
+        Ok((_, it)) => [it.deploys, it.rollbacks, it.releases, it.losses],
+        Err(failure) => panic!("{failure} (cargo xtask sim content --seed {seed})"),
+    };
+    let all = Vec::from_iter(seeds.map(run));
+    for (at, what) in ["deploys", "rollbacks", "releases", "losses"].into_iter().enumerate() {
+        let count: usize = all.iter().map(|it| it[at]).sum();
+        assert!(count >= 10, "there were only {count} {what}");
+    }
+}
+
+#[test]
+fn needed_content_is_never_swept_and_returns_to_two_copies() {
+    assert_content_survives(0..6);
+}
+
 mod heavy {
+    #[test]
+    fn needed_content_survives_for_seeds_6_to_99() {
+        super::assert_content_survives(6..100);
+    }
+
     #[test]
     fn both_rules_for_data_hold_for_seeds_4_to_99() {
         super::assert_data_survives(4..100);
