@@ -4,11 +4,15 @@
 #![forbid(unsafe_code)]
 
 pub mod bundle;
+pub mod folder;
 pub mod hash;
 pub mod manifest;
+mod store;
 pub mod tree;
 
 use std::io;
+
+pub use self::store::{Damaged, Known, Store};
 
 /// The error for input that breaks a rule.
 fn invalid(problem: impl Into<String>) -> io::Error {

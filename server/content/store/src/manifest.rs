@@ -65,7 +65,9 @@ impl Manifest {
         let wrong = |why: String| invalid(format!("this is no manifest of an image: {why}"));
         let manifest: Self = serde_json::from_slice(json).map_err(|it| wrong(it.to_string()))?;
         if manifest.media_type != MEDIA_TYPE || manifest.config.size > MAX_JSON {
-            return Err(wrong(format!("it must be {MEDIA_TYPE}, with a configuration of at most 4 MiB")));
+            return Err(wrong(format!(
+                "it must be {MEDIA_TYPE}, with a configuration of at most 4 MiB"
+            )));
         }
         Ok(manifest)
     }

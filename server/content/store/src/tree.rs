@@ -52,7 +52,10 @@ pub struct Entry {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Kind {
     Folder,
-    File { digest: Digest, size: u64 },
+    File {
+        digest: Digest,
+        size: u64,
+    },
     /// A symbolic link, which is never followed here.
     Link(PathBuf),
 }
@@ -93,7 +96,9 @@ impl Tree {
     pub fn parse(list: &[u8]) -> io::Result<Self> {
         let text = str::from_utf8(list).ok().and_then(|it| it.strip_prefix(HEAD));
         let mut entries = BTreeMap::new();
-        for (line, number) in text.ok_or_else(|| invalid("this is no list of files"))?.lines().zip(2..) {
+        for (line, number) in
+            text.ok_or_else(|| invalid("this is no list of files"))?.lines().zip(2..)
+        {
             let malformed = || invalid(format!("line {number} of the list of files is malformed"));
             let (path, entry) = Entry::parse(line).ok_or_else(malformed)?;
             check_path(&path).map_err(about(&path))?;
@@ -119,7 +124,8 @@ impl Tree {
 
     /// The list, whose digest is the tree's root.
     pub fn list(&self) -> Vec<u8> {
-        let escaped = |path: &Path| percent_encode(path.as_os_str().as_bytes(), ESCAPED).to_string();
+        let escaped =
+            |path: &Path| percent_encode(path.as_os_str().as_bytes(), ESCAPED).to_string();
         let mut text = HEAD.to_owned();
         for (path, Entry { kind, permissions: Permissions { mode, uid, gid } }) in &self.0 {
             let path = if path.as_os_str().is_empty() { ".".to_owned() } else { escaped(path) };
@@ -256,7 +262,8 @@ mod tests {
             ("d 755 0 0 a\nl 777 0 0 a/ /etc", "line 4"),
             ("c 666 0 0 null", "line 3"),
         ] {
-            let error = Tree::parse(format!("{HEAD}d 755 0 0 .\n{lines}\n").as_bytes()).unwrap_err();
+            let error =
+                Tree::parse(format!("{HEAD}d 755 0 0 .\n{lines}\n").as_bytes()).unwrap_err();
             assert!(error.to_string().contains(problem), "{lines}: {error}");
         }
         assert!(Tree::parse(format!("{HEAD}l 777 0 0 . /etc\n").as_bytes()).is_err());

@@ -1,0 +1,263 @@
+//! Brings a folder that a program may write to up to date with a tree.
+//!
+//! A ledger beside the folder has the tree that was applied last. So three versions of each path can be compared: that
+//! one, the new one, and what is there.
+//!
+//! **Invariants:**
+//! * Nothing that a program has written is removed or replaced, unless [`Folder::overwrite`] is called.
+//! * No link is followed, since the program may have made it, and may still be running.
+
+mod ledger;
+mod place;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown, lchown};
+use std::path::{Path, PathBuf};
+
+use model::Timestamp;
+use model::content::{Digest, Permissions};
+use walkdir::WalkDir;
+
+use self::ledger::Ledger;
+use self::place::Place;
+use crate::tree::{Entry, Kind, Tree};
+use crate::{Store, about};
+
+/// What a tree of a single file is called in its folder.
+pub const FILE: &str = "file";
+
+/// A folder and its ledger. Only one operation at a time may change it.
+#[derive(Debug, Clone)]
+pub struct Folder {
+    pub data: PathBuf,
+    /// A file that is out of the program's reach.
+    pub ledger: PathBuf,
+}
+
+/// What has to happen to one path.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Step {
+    Nothing,
+    SetPermissions,
+    /// Make it what the new tree has there, or remove it.
+    Replace,
+    /// Both have changed it.
+    Conflict,
+}
+
+/// `is_pending` says that an earlier change of this path was left out.
+fn step(
+    old: Option<&Entry>,
+    new: Option<&Entry>,
+    present: Option<&Kind>,
+    is_pending: bool,
+) -> Step {
+    let [old_kind, new_kind] = [old, new].map(|it| it.map(|it| &it.kind));
+    let is_rechmodded = old.zip(new).is_some_and(|(old, new)| old.permissions != new.permissions);
+    // Mounting something inside the folder leaves an empty file behind.
+    let is_mount_point = old.is_none() && matches!(present, Some(Kind::File { size: 0, .. }));
+    if present == new_kind {
+        if is_rechmodded { Step::SetPermissions } else { Step::Nothing }
+    } else if old_kind == new_kind && !is_pending {
+        Step::Nothing
+    } else if present.is_none() || (!is_pending && (present == old_kind || is_mount_point)) {
+        Step::Replace
+    } else {
+        Step::Conflict
+    }
+}
+
+impl Folder {
+    /// Copies in what has changed since the last tree. Returns whether the tree is a single file, which is then [`FILE`].
+    ///
+    /// # Errors
+    /// If the disk fails or is nearly full. Another call goes on from there.
+    pub fn apply(&self, store: &Store, root: Digest) -> io::Result<bool> {
+        let (tree, top) = (store.tree(root)?, File::open(&self.data)?);
+        let (is_file, new) = (tree.is_file(), as_folder(tree));
+        let old = Ledger::read(self, store)?;
+        if old.is_stored && old.root == Some(root) {
+            return Ok(is_file);
+        }
+        let [before, after] = [&old.entries, &new.0].map(|it| it.get(Path::new("")));
+        let is_unused = before.is_none() && fs::read_dir(&self.data)?.next().is_none();
+        if let Some(after) = after.filter(|it| is_unused || before.is_some_and(|old| old != *it)) {
+            set_permissions(&top, after.permissions)?;
+        }
+        let mut pending = BTreeSet::new();
+        for path in changes(&old, &new) {
+            let changed = change(store, &top, &old, &new, path).map_err(about(path))?;
+            pending.extend((!changed).then(|| path.to_owned()));
+        }
+        rustix::fs::syncfs(&top)?;
+        Ledger::write(self, root, &new, &pending).map(|()| is_file)
+    }
+
+    /// The paths that both the program and the tree have changed.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn conflicts(&self, store: &Store, root: Digest) -> io::Result<Vec<PathBuf>> {
+        let (old, new) = (Ledger::read(self, store)?, as_folder(store.tree(root)?));
+        let (top, mut all) = (File::open(&self.data)?, Vec::new());
+        for path in changes(&old, &new) {
+            if judge(&top, &old, &new, path).map_err(about(path))? == Step::Conflict {
+                all.push(path.to_owned());
+            }
+        }
+        Ok(all)
+    }
+
+    /// Makes these paths what the tree has there.
+    ///
+    /// # Errors
+    /// If the disk fails or is nearly full.
+    pub fn overwrite(&self, store: &Store, root: Digest, paths: &[PathBuf]) -> io::Result<()> {
+        let (new, top) = (as_folder(store.tree(root)?), File::open(&self.data)?);
+        for path in paths {
+            let replaced = match new.0.get(path) {
+                Some(entry) => {
+                    Place::make(&top, path, &new, true).and_then(|it| it.force(store, entry))
+                }
+                None => Place::open(&top, path).and_then(|it| it.clear()),
+            };
+            replaced.map_err(about(path))?;
+        }
+        rustix::fs::syncfs(&top)?;
+        // No launch applies this tree again, so its conflicts would outlive their settling.
+        let mut ledger = Ledger::read(self, store)?;
+        if ledger.root == Some(root) && paths.iter().any(|it| ledger.pending.contains(it)) {
+            ledger.pending.retain(|it| !paths.contains(it));
+            Ledger::write(self, root, &new, &ledger.pending)?;
+        }
+        Ok(())
+    }
+
+    /// Whether it has anything but what was copied in. Owners, modes, and new files or folders that are empty do not count.
+    /// A file of the right size is read only if it has changed since `checked`, or else since it was copied in.
+    ///
+    /// # Errors
+    /// If that cannot be told.
+    pub fn is_written(&self, store: &Store, checked: Option<Timestamp>) -> io::Result<bool> {
+        let (ledger, top) = (Ledger::read(self, store)?, File::open(&self.data)?);
+        let since = checked.map_or(ledger.seconds, |it| it.as_millis() / 1_000);
+        let mut unseen = ledger.entries.len().saturating_sub(1);
+        for item in WalkDir::new(&self.data).min_depth(1) {
+            let (facts, path) = item.and_then(|it| Ok((it.metadata()?, it.into_path())))?;
+            let name = path.strip_prefix(&self.data).unwrap_or(&path);
+            let entry = ledger.entries.get(name);
+            unseen -= usize::from(entry.is_some());
+            let is_same = match entry.map(|it| &it.kind) {
+                None => !facts.is_symlink() && (!facts.is_file() || facts.len() == 0),
+                Some(Kind::File { size, .. }) if facts.len() != *size => false,
+                Some(Kind::File { .. }) if facts.is_file() && facts.ctime() < since - 1 => true,
+                kind => Place::open(&top, name)?.look()?.as_ref() == kind,
+            };
+            if !is_same {
+                return Ok(true);
+            }
+        }
+        Ok(unseen > 0)
+    }
+}
+
+/// Copies a tree to `name` in a folder that no program has yet. `owner` takes the place of the tree's owners.
+///
+/// # Errors
+/// If the disk fails or is nearly full, or something is in the way.
+pub fn copy_into(
+    store: &Store,
+    root: Digest,
+    folder: &Path,
+    name: &Path,
+    owner: [u32; 2],
+) -> io::Result<()> {
+    let (top, [uid, gid]) = (File::open(folder)?, owner);
+    let open = Entry { kind: Kind::Folder, permissions: Permissions { mode: 0o755, uid, gid } };
+    let mut all = BTreeMap::from_iter(name.ancestors().map(|it| (it.to_owned(), open.clone())));
+    for (path, mut entry) in store.tree(root)?.0 {
+        (entry.permissions.uid, entry.permissions.gid) = (uid, gid);
+        all.insert(PathBuf::from_iter(name.iter().chain(&path)), entry);
+    }
+    let tree = Tree(all);
+    let mut below = tree.0.iter().filter(|(path, _)| path.starts_with(name));
+    below.try_for_each(|(path, it)| {
+        Place::make(&top, path, &tree, false)?.force(store, it).map_err(about(path))
+    })
+}
+
+/// Returns whether the path is now as the tree wants it, or rightly not.
+fn change(store: &Store, top: &File, old: &Ledger, new: &Tree, path: &Path) -> io::Result<bool> {
+    let wanted = new.0.get(path);
+    match (judge(top, old, new, path)?, wanted) {
+        (Step::Nothing, _) | (Step::SetPermissions, None) => Ok(true),
+        (Step::Conflict, _) => Ok(false),
+        (Step::SetPermissions, Some(entry)) => {
+            Place::open(top, path)?.set_permissions(entry).map(|()| true)
+        }
+        (Step::Replace, Some(entry)) => match Place::make(top, path, new, false) {
+            Err(error) if place::is_blocked(&error) => Ok(false),
+            place => place?.put(store, entry),
+        },
+        // A folder stays while the program has something in it.
+        (Step::Replace, None) => Place::open(top, path)?.remove().map(|_| true),
+    }
+}
+
+fn judge(top: &File, old: &Ledger, new: &Tree, path: &Path) -> io::Result<Step> {
+    let (before, after) = (old.entries.get(path), new.0.get(path));
+    let present = match Place::open(top, path) {
+        Ok(place) => place.look()?,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+        Err(error) if place::is_blocked(&error) => {
+            // A link or a file is in the place of a folder above. It is the program's, unless it is about to be replaced.
+            let above = path.parent().filter(|_| after.is_some());
+            return Ok(match above.map(|it| judge(top, old, new, it)).transpose()? {
+                None => Step::Nothing,
+                Some(Step::Replace) => Step::Replace,
+                Some(_) => Step::Conflict,
+            });
+        }
+        Err(error) => return Err(error),
+    };
+    Ok(step(before, after, present.as_ref(), old.pending.contains(path)))
+}
+
+/// The paths to look at: first those that go, from the inside out, and then the others.
+fn changes<'a>(old: &'a Ledger, new: &'a Tree) -> impl Iterator<Item = &'a Path> {
+    let gone = BTreeSet::from_iter(old.entries.keys().chain(&old.pending));
+    let gone = gone.into_iter().rev().filter(|it| !new.0.contains_key(*it));
+    let differs = |(path, it): &(&PathBuf, &Entry)| {
+        old.entries.get(*path) != Some(*it) || old.pending.contains(*path)
+    };
+    let all = gone.chain(new.0.iter().filter(differs).map(|(path, _)| path));
+    all.map(PathBuf::as_path).filter(|it| !it.as_os_str().is_empty())
+}
+
+fn as_folder(tree: Tree) -> Tree {
+    let Some(file) = tree.0.get(Path::new("")).filter(|_| tree.is_file()) else { return tree };
+    let mut folder = Tree::empty(Permissions { mode: 0o755, uid: 0, gid: 0 });
+    folder.0.insert(FILE.into(), file.clone());
+    folder
+}
+
+/// Only root can give files away. Any other agent stays their owner, so it opens them for the user whom they are meant for.
+pub(crate) fn set_permissions(file: &File, wanted: Permissions) -> io::Result<()> {
+    let (Permissions { mut mode, uid, gid }, own) = (wanted, rustix::process::geteuid());
+    if own.is_root() {
+        fchown(file, Some(uid), Some(gid))?;
+    } else {
+        let of_owner = if uid == 0 || uid == own.as_raw() { 0 } else { (mode & 0o700) >> 6 };
+        mode |= of_owner | if file.metadata()?.is_dir() { 0o700 } else { 0o400 };
+    }
+    file.set_permissions(fs::Permissions::from_mode(mode))
+}
+
+pub(crate) fn give_link(path: &Path, Permissions { uid, gid, .. }: Permissions) -> io::Result<()> {
+    if rustix::process::geteuid().is_root() { lchown(path, Some(uid), Some(gid)) } else { Ok(()) }
+}
+
+#[cfg(test)]
+mod tests;

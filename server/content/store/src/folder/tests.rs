@@ -1,0 +1,110 @@
+//! Deploys into a folder on a real disk, with a program that writes in between.
+
+use super::*;
+use crate::store::tests::Disk;
+
+const SHOW: &str =
+    "find . -type f | sort | while read name; do echo $name=$(cat $name); done | xargs";
+
+struct Volume(Disk, Folder);
+
+impl Volume {
+    fn new() -> Self {
+        let disk = Disk::new();
+        disk.shell("", "mkdir data outside");
+        let [data, ledger] = ["data", "ledger"].map(|it| disk.top.path().join(it));
+        Self(disk, Folder { data, ledger })
+    }
+
+    /// Returns the conflicts.
+    fn deploy(&self, script: &str, overwrites: bool) -> String {
+        let Self(disk @ Disk { store, .. }, folder) = self;
+        let root = disk.upload(script, "s", &[]).0;
+        let conflicts = folder.conflicts(store, root).unwrap();
+        folder.overwrite(store, root, if overwrites { &conflicts } else { &[] }).unwrap();
+        folder.apply(store, root).unwrap();
+        Vec::from_iter(conflicts.iter().map(|it| it.display().to_string())).join(" ")
+    }
+
+    fn program(&self, script: &str) -> String {
+        self.0.shell("data", script).trim().to_owned()
+    }
+
+    fn is_written(&self) -> bool {
+        self.1.is_written(&self.0.store, None).unwrap()
+    }
+}
+
+#[test]
+fn a_deploy_brings_the_clients_changes_and_leaves_the_programs_until_it_is_told_otherwise() {
+    let volume = Volume::new();
+    volume.deploy(
+        "mkdir d; for it in both dropped edited gone install own d/old; do echo 1 > $it; done",
+        false,
+    );
+    volume
+        .program("for it in both dropped own new same d/upload; do echo p > $it; done; rm install");
+    let edits = "rm -r gone dropped d; for it in both edited new added; do echo 2 > $it; done; echo p > same";
+    assert_eq!(volume.deploy(edits, false), "dropped both new");
+    let kept = "./added=2 ./both=p ./d/upload=p ./dropped=p ./edited=2 ./new=p ./own=p ./same=p";
+    assert_eq!(volume.program(SHOW), kept);
+    assert_eq!(volume.deploy("chmod 600 edited", false), "dropped both new");
+    assert_eq!(
+        (volume.program(SHOW), volume.program("stat -c %a edited")),
+        (kept.into(), "600".into())
+    );
+    volume.deploy("true", true);
+    assert_eq!(
+        volume.program(SHOW),
+        "./added=2 ./both=2 ./d/upload=p ./edited=2 ./new=2 ./own=p ./same=p"
+    );
+    assert_eq!(volume.deploy("echo 3 > both", false), "");
+    assert_eq!(volume.program("cat both"), "3");
+}
+
+#[test]
+fn files_and_folders_take_each_others_place() {
+    let volume = Volume::new();
+    volume.deploy("mkdir a c; echo 1 | tee a/x b c/x", false);
+    volume.program("rm -r c");
+    assert_eq!(volume.deploy("rm -r a b; mkdir -p b/y; echo 2 | tee a b/y/z c/new", false), "");
+    assert_eq!(volume.program(SHOW), "./a=2 ./b/y/z=2 ./c/new=2");
+}
+
+#[test]
+fn a_link_of_the_program_leads_no_deploy_out_of_the_folder() {
+    let volume = Volume::new();
+    volume.deploy("mkdir d; echo 1 | tee d/x d/y f", false);
+    volume.program("cp -r d/. f ../outside; rm -r d f; ln -s ../outside d; ln -s ../outside/f f");
+    assert_eq!(volume.deploy("rm d/y; echo 2 | tee d/x f", false), "d/x f");
+    volume.deploy("true", true);
+    assert_eq!(volume.program(SHOW), "./d/x=2 ./f=2");
+    assert_eq!(volume.0.shell("outside", SHOW).trim(), "./f=1 ./x=1 ./y=1");
+}
+
+#[test]
+fn only_data_counts_as_a_write() {
+    for (script, is_write) in [
+        ("touch a point; chmod 600 a; mkdir cache; mkfifo pipe", false),
+        ("echo 2 > a", true),
+        ("rm a", true),
+        ("mkdir d; echo x > d/new", true),
+        ("ln -sfn b link", true),
+    ] {
+        let volume = Volume::new();
+        volume.deploy("echo 1 > a; ln -s a link", false);
+        assert!(!volume.is_written());
+        volume.program(script);
+        assert_eq!(volume.is_written(), is_write, "{script}");
+    }
+}
+
+#[test]
+fn a_moved_volume_goes_on_without_its_ledger_and_an_imported_one_only_gains_files() {
+    let volume = Volume::new();
+    volume.program("echo imported > a");
+    assert_eq!(volume.deploy("echo 1 | tee a b install", false), "a");
+    volume.program("rm install ../ledger");
+    assert_eq!(volume.deploy("echo 2 > b", false), "");
+    assert_eq!(volume.program(SHOW), "./a=imported ./b=2");
+}
