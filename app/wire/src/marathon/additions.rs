@@ -22,7 +22,12 @@ impl App {
     /// The app as `/v2` shows it.
     #[must_use]
     pub fn without_additions(self) -> Self {
-        Self { config_files: BTreeMap::new(), file_permissions: None, on_every_agent: false, ..self }
+        Self {
+            config_files: BTreeMap::new(),
+            file_permissions: None,
+            on_every_agent: false,
+            ..self
+        }
     }
 }
 

@@ -14,6 +14,7 @@ mod holder;
 mod hung;
 mod images;
 mod inspect;
+mod keepers;
 mod live;
 mod log;
 mod mesos_defaults;

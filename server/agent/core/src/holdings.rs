@@ -129,6 +129,12 @@ pub struct Holdings {
 }
 
 impl Holdings {
+    /// Whether some container may be using a folder.
+    #[must_use]
+    pub fn is_mounted(&self, folder: &Folder) -> bool {
+        self.mounts.values().any(|it| it.contains(folder))
+    }
+
     /// The agent's resources, given those that it declares.
     ///
     /// # Errors

@@ -11,6 +11,7 @@ use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
 pub(crate) use self::sources::borrowed;
 use crate::container::{ContainerName, ContainerSpec, Kind, Limits, ProcessSpec};
+use crate::content::{self, ContentMount, Source};
 use crate::docker_task::{self, Unrunnable};
 use crate::engine_options::Gpus;
 use crate::executor::Executor;
@@ -54,6 +55,8 @@ pub struct Launch {
     pub fetch: Vec<FetchItem>,
     /// Files that `spec` mounts. They are removed with the container.
     pub secret_files: Vec<SecretFile>,
+    /// What `spec` mounts from the content store.
+    pub content: Vec<ContentMount>,
     /// The folders of the persistent volumes that `spec` mounts.
     pub volumes: Vec<String>,
     /// Folders to create in the sandbox of its default executor, for any user to write to.
@@ -152,6 +155,9 @@ impl Launch {
         check::validate(&program).map_err(Unrunnable::Unsupported)?;
         let folder = format!("{}/{}/{name}", settings.work_dir, secrets::FOLDER);
         let secret_files = secrets::take_files(&mut program, &folder)?;
+        let folder =
+            format!("{}/{}/{}/{name}", settings.work_dir, content::FOLDER, content::MOUNTS);
+        let content = content::take_mounts(&mut program, &folder)?;
         let (mut volumes, mut shared_folders) = (Vec::new(), Vec::new());
         if let Some(parent) = context.parent {
             sources::join(&mut program, parent)?;
@@ -173,7 +179,16 @@ impl Launch {
         if let Spec::Docker(spec) = &mut spec
             && labels.any(|it| it.key == DEFAULTS_LABEL && it.value() == "true")
         {
-            spec.options.seeded_folders.clone_from(&volumes);
+            let has_tree = |folder: &String| {
+                content
+                    .iter()
+                    .any(|it| matches!(&it.source, Source::Volume(own, _) if own == folder))
+            };
+            spec.options.seeded_folders.extend(volumes.iter().filter(|it| !has_tree(it)).cloned());
+        }
+        if let Spec::Docker(spec) = &mut spec {
+            let of_image = content.iter().filter(|it| it.source.tree().is_none());
+            spec.options.seeded_folders.extend(of_image.map(|it| it.path.clone()));
         }
         let fetch = FetchItem::all_of(program.command.as_ref())
             .map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))?;
@@ -185,7 +200,7 @@ impl Launch {
             spec.set_gpus(&executor.gpus);
         }
         let needs_token = custom.is_some();
-        Ok(Self { name, fetch, secret_files, volumes, shared_folders, spec, needs_token })
+        Ok(Self { name, fetch, secret_files, content, volumes, shared_folders, spec, needs_token })
     }
 
     /// Absolute path of the sandbox.
@@ -206,7 +221,8 @@ impl Launch {
 
     /// Whether [`Step::Pull`] is among its steps.
     pub(crate) fn pulls(&self) -> bool {
-        matches!(&self.spec, Spec::Docker(spec) if !spec.options.never_pulls)
+        let is_stored = |image| model::content::ImageName::of(image).is_some();
+        matches!(&self.spec, Spec::Docker(spec) if !spec.options.never_pulls || is_stored(&spec.image))
     }
 }
 

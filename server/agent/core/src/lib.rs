@@ -15,6 +15,7 @@ mod agent;
 pub mod check;
 mod command;
 pub mod container;
+pub mod content;
 pub mod description;
 pub mod docker_task;
 mod effect;

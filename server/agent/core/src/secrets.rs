@@ -3,9 +3,11 @@
 //! Invariant: secret values pass only from the master's launch request to the steps of that launch. They never appear
 //! in the agent's snapshot, its journal or any message.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
+use model::content::{PERMISSIONS_LABEL, Permissions};
 use proto::mesos::v1::environment::{Variable, variable};
 use proto::mesos::v1::volume::{Mode, Source, source};
 use proto::mesos::v1::{Secret, TaskInfo};
@@ -26,6 +28,8 @@ pub struct SecretFile {
     pub target: String,
     /// The value of the secret.
     pub content: Bytes,
+    /// Those that its task asks for.
+    pub permissions: Option<Permissions>,
 }
 
 impl fmt::Debug for SecretFile {
@@ -39,7 +43,7 @@ impl fmt::Debug for SecretFile {
 /// Compat: Mesos skips the secret volumes of Docker tasks.
 pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<SecretFile>, Unrunnable> {
     let is_secret = |it: &Source| it.secret.is_some() || it.r#type() == source::Type::Secret;
-    let mut files = Vec::new();
+    let (mut files, asked) = (Vec::new(), permissions_of(task)?);
     for volume in task.container.iter_mut().flat_map(|container| &mut container.volumes) {
         let Some(source) = volume.source.take_if(|it| is_secret(it)) else { continue };
         let what = format!("volume `{}`", volume.container_path);
@@ -49,9 +53,20 @@ pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<Secret
         let content = data(source.secret.as_ref(), &what)?;
         let path = format!("{folder}/{}", files.len());
         volume.host_path = Some(path.clone());
-        files.push(SecretFile { path, target: volume.container_path.clone(), content });
+        let target = volume.container_path.clone();
+        let permissions = asked.get(&target).map(|it| Permissions { mode: it.mode & 0o777, ..*it });
+        files.push(SecretFile { path, target, content, permissions });
     }
     Ok(files)
+}
+
+fn permissions_of(task: &TaskInfo) -> Result<BTreeMap<String, Permissions>, Unrunnable> {
+    let label = task.labels.iter().flat_map(|it| &it.labels).find(|it| it.key == PERMISSIONS_LABEL);
+    serde_json::from_str(label.map_or("{}", |it| it.value())).map_err(|error| {
+        Unrunnable::Unsupported(format!(
+            "the label {PERMISSIONS_LABEL} must have `mode`, `uid` and `gid` by path: {error}"
+        ))
+    })
 }
 
 /// The value of a variable, whether it is secret or not.

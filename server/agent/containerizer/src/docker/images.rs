@@ -1,11 +1,18 @@
 //! Finds and removes images, so that the agent can clean up what it has pulled.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use bollard::models::SystemInfo;
 use bollard::query_parameters::RemoveImageOptionsBuilder;
+use bytes::Bytes;
+use http::{Method, StatusCode};
+use model::content::Digest;
+use model::content::calls::{Found, ImageFacts};
+use serde_json::Value;
 
 use super::Docker;
+use super::exchange::encoded;
 use crate::Error;
 
 /// The socket, the default data folder and the configuration file of the system's own containerd.
@@ -69,6 +76,23 @@ impl Docker {
         }
     }
 
+    /// What the engine knows of an image that it has.
+    ///
+    /// # Errors
+    /// When the engine does not answer.
+    pub async fn describe_image(&self, name: &str) -> Result<Option<Found>, Error> {
+        let operation = format!("look up image `{name}`");
+        let path = format!("/images/{}/json", encoded(name));
+        match self.send_versioned(&operation, Method::GET, &path, Bytes::new()).await? {
+            (StatusCode::NOT_FOUND, _) => Ok(None),
+            (StatusCode::OK, body) => match serde_json::from_slice(&body) {
+                Ok(image) => Ok(Some(found(name, &image))),
+                Err(error) => Err(Error::Malformed { operation, message: error.to_string() }),
+            },
+            (status, body) => Err(self.refused(&operation, status, &body)),
+        }
+    }
+
     /// Removes an image unless it is in use. The engine checks for use at the moment of removal.
     ///
     /// # Errors
@@ -87,6 +111,30 @@ impl Docker {
             Err(other) => Err(other),
         }
     }
+}
+
+/// Only a digest from the repository of `name` counts, since another engine could not pull any other by that name.
+fn found(name: &str, image: &Value) -> Found {
+    let known = image["RepoDigests"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let mut own = known.filter(|it| repository(it) == repository(name));
+    let text = |key| image[key].as_str().unwrap_or_default();
+    let volumes = image["Config"]["Volumes"].as_object().into_iter().flat_map(|it| it.keys());
+    let platform = format!("{}/{}", text("Os"), text("Architecture"));
+    Found {
+        digest: Digest::split(name).1.or_else(|| own.find_map(|it| Digest::split(it).1)),
+        facts: ImageFacts {
+            platform,
+            volumes: BTreeSet::from_iter(volumes).into_iter().cloned().collect(),
+        },
+    }
+}
+
+/// The name of an image without its tag and its digest, spelt as the engine does for Docker Hub.
+fn repository(image: &str) -> &str {
+    let name = super::pull::with_tag(Digest::split(image).0).0;
+    let hub = ["docker.io/", "index.docker.io/"].iter().find_map(|it| name.strip_prefix(it));
+    let name = hub.unwrap_or(name);
+    name.strip_prefix("library/").unwrap_or(name)
 }
 
 /// The folder in which images are stored. This is the engine's data root, unless the engine uses the containerd image
@@ -122,6 +170,15 @@ fn configured_root(text: &str) -> Option<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_tag_is_pinned_only_to_a_digest_of_its_own_repository() {
+        let [ours, other] = [1, 2].map(|it| Digest([it; 32]));
+        let image = serde_json::json!({"RepoDigests": [format!("a.example:5000/web@{other}"), format!("nginx@{ours}")]});
+        let digests = ["docker.io/library/nginx:1.27", "a.example:5000/web", "web"]
+            .map(|it| found(it, &image).digest);
+        assert_eq!(digests, [Some(ours), Some(other), None]);
+    }
 
     /// The test data are responses from different engines, reduced to the relevant fields.
     #[test]

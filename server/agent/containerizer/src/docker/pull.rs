@@ -164,7 +164,7 @@ fn as_pull(image: &str, error: Error) -> Error {
 
 /// Splits an image reference into its name and the tag to pull. If the reference has neither a tag nor a digest, the
 /// tag is `latest`.
-fn with_tag(image: &str) -> (&str, Option<&str>) {
+pub(super) fn with_tag(image: &str) -> (&str, Option<&str>) {
     let last = image.rfind('/').map_or(0, |slash| slash + 1);
     if image[last..].contains('@') {
         return (image, None);

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use model::content::Digest;
 use model::docker::{SOLE_WRITER_LABEL, VOLUME_PREFIX};
 use model::identity::{app_of, instance_of};
 use model::v1::resources_from_v1;
@@ -81,10 +82,15 @@ impl Agent {
         let mut folders = Vec::new();
         for volume in program.container.iter_mut().flat_map(|it| &mut it.volumes) {
             let Some(id) = volume.host_path().strip_prefix(VOLUME_PREFIX) else { continue };
+            let (id, tree) = Digest::split(id);
             let unknown = || Unrunnable::Unsupported(format!("this agent has no volume `{id}`"));
             let folder =
                 VolumeId::named(id).and_then(|it| self.folder_of(&it)).ok_or_else(unknown)?;
-            volume.host_path = Some(folder.path(&self.settings.work_dir));
+            let path = folder.path(&self.settings.work_dir);
+            volume.host_path = Some(match tree {
+                Some(tree) => format!("{VOLUME_PREFIX}{path}@{tree}"),
+                None => path,
+            });
             folders.push(folder.clone());
         }
         Ok(folders)

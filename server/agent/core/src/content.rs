@@ -1,0 +1,114 @@
+//! What a task mounts from the content store. Only the driver knows where that will lie.
+
+use model::content::{COPY_PREFIX, Digest, FILES_PREFIX};
+use model::docker::VOLUME_PREFIX;
+use proto::mesos::v1::TaskInfo;
+use proto::mesos::v1::volume::Mode;
+
+use crate::docker_task::Unrunnable;
+
+/// The folder of the store in the work directory.
+pub const FOLDER: &str = "content";
+/// The folder in that with one for each container, which says what the container uses.
+pub const MOUNTS: &str = "mounts";
+
+/// Something that the driver provides before a container is created.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ContentMount {
+    /// Stands for it in the container's specification. The driver makes a link there.
+    pub path: String,
+    /// What it is.
+    pub source: Source,
+}
+
+/// What a [`ContentMount`] is.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Source {
+    /// A tree as it is, which all its users share.
+    Files(Digest),
+    /// The volume in this folder, once it is up to date with a tree.
+    Volume(String, Digest),
+    /// A folder of the instance's own.
+    Copy {
+        /// The safe path of its app.
+        app: String,
+        /// What the app calls it.
+        name: String,
+        /// Without one, the image fills it.
+        tree: Option<Digest>,
+    },
+}
+
+impl Source {
+    /// The tree that it needs.
+    #[must_use]
+    pub fn tree(&self) -> Option<Digest> {
+        match self {
+            Self::Files(tree) | Self::Volume(_, tree) => Some(*tree),
+            Self::Copy { tree, .. } => *tree,
+        }
+    }
+
+    /// `None` for an ordinary host path. A named volume has its folder in the place of its id by now.
+    fn of(host_path: &str) -> Option<Self> {
+        let (name, tree) = Digest::split(host_path);
+        if let Some(folder) = name.strip_prefix(VOLUME_PREFIX) {
+            return Some(Self::Volume(folder.to_owned(), tree?));
+        }
+        let Some(copy) = name.strip_prefix(COPY_PREFIX) else {
+            return name.strip_prefix(FILES_PREFIX).and(tree).map(Self::Files);
+        };
+        let is_name = |it: &str| !matches!(it, "" | "." | "..") && !it.contains(['/', '\0']);
+        let (app, name) = copy.split_once('/').filter(|(app, it)| is_name(app) && is_name(it))?;
+        Some(Self::Copy { app: app.to_owned(), name: name.to_owned(), tree })
+    }
+}
+
+/// Gives the task's mounts of content host paths in `folder`, and returns those mounts.
+pub(crate) fn take_mounts(
+    task: &mut TaskInfo,
+    folder: &str,
+) -> Result<Vec<ContentMount>, Unrunnable> {
+    let mut mounts = Vec::new();
+    for volume in task.container.iter_mut().flat_map(|it| &mut it.volumes) {
+        let Some(source) = Source::of(volume.host_path()) else { continue };
+        if matches!(source, Source::Files(_)) && volume.mode() != Mode::Ro {
+            return Err(Unrunnable::Unsupported(format!(
+                "the files at `{}` are shared with other tasks, so their mode must be RO",
+                volume.container_path
+            )));
+        }
+        let path = format!("{folder}/{}", mounts.len());
+        volume.host_path = Some(path.clone());
+        mounts.push(ContentMount { path, source });
+    }
+    Ok(mounts)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_well_formed_names_are_content_and_shared_files_are_never_writable() {
+        let tree = Digest([7; 32]);
+        let take = |path: &str, mode: &str| {
+            let volume = json!({"container_path": "/a", "host_path": path, "mode": mode});
+            let container = serde_json::from_value(json!({"type": "MESOS", "volumes": [volume]}));
+            take_mounts(
+                &mut TaskInfo { container: container.unwrap(), ..TaskInfo::default() },
+                "/m",
+            )
+        };
+        let files = format!("files:site@{tree}");
+        assert_eq!(take(&files, "RO").unwrap()[0].source, Source::Files(tree));
+        assert!(take(&files, "RW").is_err());
+        let copy = Source::Copy { app: "a_b".into(), name: "x".into(), tree: None };
+        assert_eq!(take("copy:a_b/x", "RW").unwrap()[0].source, copy);
+        for plain in ["files:site", "copy:x", "copy:../x", "copy:a/../b", &format!("/a@{tree}")] {
+            assert_eq!(take(plain, "RW").unwrap(), [], "{plain}");
+        }
+    }
+}
