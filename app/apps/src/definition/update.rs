@@ -54,7 +54,9 @@ pub fn update(original: &str, latest: &str, edited: &str) -> Option<Update> {
     }
     let mut body = format!("{{{}}}", members.join(", "));
     // Marathon keeps an addition that even a whole definition leaves out.
-    if is_whole && [CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT].iter().any(|it| latest.contains(it)) {
+    if is_whole
+        && [CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT].iter().any(|it| latest.contains(it))
+    {
         let mut whole = serde_json::from_str(&body).ok()?;
         spell_out(&mut whole);
         body = whole.to_string();

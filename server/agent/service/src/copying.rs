@@ -6,6 +6,7 @@ mod filling;
 mod gateway;
 mod guarding;
 mod mirror;
+mod of_content;
 mod reading;
 mod repositories;
 mod restic;
@@ -48,7 +49,7 @@ pub(crate) struct Copier {
     pub(crate) repositories: Arc<Repositories>,
     pub(crate) workshops: Arc<Workshops>,
     /// `host:port` of this agent.
-    address: String,
+    pub(crate) address: String,
     inbox: mpsc::Sender<Command>,
     background: Semaphore,
     /// One container may have two volumes, and the end of one pause would end the other too.

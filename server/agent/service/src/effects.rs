@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::ShutDownByMaster;
+use super::content::Content;
 use super::copying::Copier;
 use super::engine::Containers;
 use super::executor_calls::ExecutorCalls;
@@ -25,6 +26,7 @@ pub(super) struct EffectRunner {
     pub(super) network: Network,
     pub(super) deleter: Deleter,
     pub(super) copier: Arc<Copier>,
+    pub(super) content: Arc<Content>,
     pub(super) executors: ExecutorCalls,
     /// Name and value of the label that identifies this work directory's containers in the engine.
     pub(super) label: (&'static str, String),
@@ -69,6 +71,7 @@ impl EffectRunner {
             Effect::Unguard(folder) => self.copier.guards.release(folder),
             Effect::SetUpNetwork { plan, is_review } => self.network.set_up(plan, is_review),
             Effect::RelayProbe(term, request) => self.network.probe(term, request),
+            Effect::ForStore(framework, data) => self.content.request(framework, &data),
             Effect::Exit(message) => {
                 self.shutdown_reason.get_or_init(|| ShutDownByMaster(message));
                 self.stop.cancel();

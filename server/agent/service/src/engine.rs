@@ -22,6 +22,7 @@ use tracing::{debug, warn};
 
 pub(super) use self::secret_files::SecretFolder;
 use super::activity::Activity;
+use super::content::Content;
 use super::images::Images;
 use super::line_times::LineTimes;
 use super::sandbox_access::SandboxAccess;
@@ -47,6 +48,7 @@ const COPY_RETRY: Duration = Duration::from_secs(5);
 pub(super) struct Containers {
     engines: Engines,
     fetcher: Arc<Fetcher>,
+    content: Arc<Content>,
     images: Option<Images>,
     activity: Activity,
     secrets: SecretFolder,
@@ -65,6 +67,8 @@ pub(super) struct Containers {
 pub(super) struct LaunchServices {
     /// Downloads files into sandboxes.
     pub(super) fetcher: Arc<Fetcher>,
+    /// Provides the images and files of the store.
+    pub(super) content: Arc<Content>,
     /// Remembers which images were pulled.
     pub(super) images: Option<Images>,
     /// Counts fetches, pulls and failures.
@@ -90,6 +94,7 @@ impl Containers {
         Self {
             engines,
             fetcher: services.fetcher,
+            content: services.content,
             activity: services.activity,
             images: services.images,
             secrets: services.secrets,

@@ -44,6 +44,7 @@ pub(super) use self::executor_api::ExecutorApi;
 use self::usage::Sampler;
 use super::activity::Activity;
 use super::config::{AgentConfig, Retention};
+use super::content::Content;
 use super::copying::Repositories;
 use super::libprocess::Adapter;
 use super::line_times::LineTimes;
@@ -62,6 +63,7 @@ pub(super) struct Instruments {
     pub(super) activity: Activity,
     pub(super) line_times: LineTimes,
     pub(super) repositories: Arc<Repositories>,
+    pub(super) content: Arc<Content>,
 }
 
 /// The state that the handlers read.
@@ -85,6 +87,7 @@ struct Shared {
     file_limits: files::Limits,
     line_times: LineTimes,
     repositories: Arc<Repositories>,
+    content: Arc<Content>,
     scanning: Arc<Semaphore>,
     /// Limits how many clients can follow containers at the same time.
     following: Arc<Semaphore>,
@@ -121,6 +124,7 @@ impl Api {
             file_limits: files::Limits::default(),
             line_times: instruments.line_times,
             repositories: instruments.repositories,
+            content: instruments.content,
             scanning: Arc::new(Semaphore::new(lines::MAX_SCANNING)),
             following: Arc::new(Semaphore::new(MAX_FOLLOWING)),
             sampler: Mutex::new(Sampler { meter: instruments.meter, latest: None }),
@@ -149,6 +153,11 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
     }
     if let Some(path) = request.uri().path().strip_prefix(REPOSITORIES).map(str::to_owned) {
         return Box::pin(api.shared.repositories.answer(&path, request)).await;
+    }
+    if let Some(name) =
+        request.uri().path().strip_prefix(model::content::calls::PATH).map(str::to_owned)
+    {
+        return Box::pin(api.shared.content.answer(&name, request)).await;
     }
     let path = endpoint(request.uri().path());
     let endpoint = Endpoint::at(&path);

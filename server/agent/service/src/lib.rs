@@ -8,6 +8,7 @@
 
 mod activity;
 mod config;
+mod content;
 mod copying;
 mod driver;
 mod effects;
@@ -62,6 +63,7 @@ pub use self::work_dir::admitted_ip;
 use host::clock::Clock;
 
 use self::activity::Activity;
+use self::content::Content;
 use self::copying::Copier;
 use self::driver::Driver;
 use self::effects::EffectRunner;
@@ -223,7 +225,27 @@ async fn recover_and_start(
     };
     let (line_times, noting) = LineTimes::new(clock);
     tracker.spawn(until_stopped(noting, stop.clone()));
+    let copier = Copier::start(
+        &config,
+        &core,
+        snapshot.clone(),
+        inbox.clone(),
+        (tracker.clone(), stop.clone()),
+    );
+    let surroundings = content::Surroundings {
+        work_dir: work_dir.path().to_owned(),
+        docker: docker.is_some().then(|| {
+            let (socket, credentials) = (config.docker_socket.clone(), config.credentials.clone());
+            Docker::new(DockerConfig { socket, credentials, ..DockerConfig::default() })
+        }),
+        images: images.clone(),
+        copier: Arc::clone(&copier),
+        snapshot: snapshot.clone(),
+        stop: stop.clone(),
+    };
+    let content = Content::start(surroundings, inbox.clone(), &tracker);
     let services = LaunchServices {
+        content: Arc::clone(&content),
         line_times: line_times.clone(),
         tokens: executors.tokens.clone(),
         fetcher: Arc::clone(&fetcher),
@@ -233,13 +255,6 @@ async fn recover_and_start(
         access,
     };
     tracker.spawn(until_stopped(volumes::follow(snapshot.clone()), stop.clone()));
-    let copier = Copier::start(
-        &config,
-        &core,
-        snapshot.clone(),
-        inbox.clone(),
-        (tracker.clone(), stop.clone()),
-    );
     let repositories = Arc::clone(&copier.repositories);
     let deleter = volumes::Deleter {
         workshops: Arc::clone(&copier.workshops),
@@ -262,6 +277,7 @@ async fn recover_and_start(
         network,
         deleter,
         copier,
+        content: Arc::clone(&content),
         executors: executors.calls.clone(),
         label,
         shutdown_reason: Arc::clone(&shutdown_reason),
@@ -295,6 +311,7 @@ async fn recover_and_start(
         activity,
         line_times,
         repositories,
+        content,
     };
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {

@@ -1,18 +1,19 @@
 //! The files that back secret volumes, in which Marathon also sends config files.
 //!
 //! Secret files are stored outside the sandboxes and mounted only inside their container, so the file API cannot read
-//! them. Folder permissions keep other users out. The files themselves are world-readable, because an image may run as
+//! them. Folder permissions keep other users out. The files themselves are world-readable unless their task says otherwise, because an image may run as
 //! any user.
 
 use std::fs::{self, DirBuilder, Permissions};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 use std::sync::Arc;
 
 use agent_core::container::VolumeMount;
 use agent_core::secrets::{FOLDER, SecretFile};
 use agent_core::{LaunchFailure, Snapshot};
+use model::content;
 use tracing::warn;
 
 use super::mount_points;
@@ -78,7 +79,12 @@ fn write_one(file: &SecretFile) -> io::Result<()> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     }
     fs::write(path, &file.content)?;
-    let mode = if file.content.starts_with(b"#!") { 0o755 } else { 0o644 };
+    // An agent that is not root cannot give a file away, and its mode would then shut its owner out.
+    let given = file.permissions.filter(|it| rustix::process::geteuid().is_root() || it.uid == 0);
+    let mode = given.unwrap_or(content::Permissions::default_for(&file.content)).mode;
+    if let Some(it) = given.filter(|_| rustix::process::geteuid().is_root()) {
+        chown(path, Some(it.uid), Some(it.gid))?;
+    }
     fs::set_permissions(path, Permissions::from_mode(mode))
 }
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use agent_core::container::{ContainerName, ContainerSpec, Kind, ProcessSpec};
+use agent_core::engine_options::Credentials;
 use agent_core::{Command, Launch, LaunchFailure, Spec, Step};
 use containerizer::{Error, Owner, Pull, PullOutcome};
 use futures_util::future::OptionFuture;
@@ -16,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::{Containers, secret_files};
+use crate::content::Fetches;
 use crate::images::Held;
 use crate::{tokens, volumes, work_dir};
 
@@ -37,13 +39,7 @@ impl Containers {
     pub(crate) fn take_step(&self, step: Step, launch: Arc<Launch>) {
         let cancel = matches!(step, Step::Prepare | Step::Pull).then(|| {
             let mut preparations = self.preparations();
-            let preparation = preparations.entry(launch.name.clone()).or_default();
-            if let (Step::Pull, Spec::Docker(spec), Some(images)) =
-                (step, &launch.spec, &self.images)
-            {
-                preparation.image = Some(images.hold(&spec.image));
-            }
-            preparation.cancel.clone()
+            preparations.entry(launch.name.clone()).or_default().cancel.clone()
         });
         let this = self.clone();
         self.spawn(async move {
@@ -77,16 +73,21 @@ impl Containers {
                 return prepared
                     .map_err(|text| LaunchFailure::Failed(self.note_failure(launch, text)));
             }
-            (Step::Pull, Spec::Docker(spec)) => self.pull(&launch.name, spec).await,
+            (Step::Pull, Spec::Docker(spec)) => self.provide_image(&launch.name, spec).await,
             (Step::Pull, Spec::Process(_) | Spec::Sandbox(_)) => Ok(()),
             (Step::Create, _) => {
-                let volumes = match &launch.spec {
+                let spec = self.spec_with_token(launch).await.map_err(LaunchFailure::Failed)?;
+                let spec =
+                    Box::pin(self.content.complete(launch, spec)).await.map_err(|error| {
+                        LaunchFailure::Failed(self.note_failure(launch, format!("{error:#}")))
+                    })?;
+                let volumes = match spec.as_ref() {
                     Spec::Docker(spec) => &spec.volumes[..],
                     Spec::Process(spec) => &spec.volumes,
                     Spec::Sandbox(_) => &[],
                 };
                 secret_files::write(&launch.secret_files, volumes).await?;
-                match self.spec_with_token(launch).await.map_err(LaunchFailure::Failed)?.as_ref() {
+                match spec.as_ref() {
                     Spec::Docker(spec) => engine.create(spec).await,
                     Spec::Process(spec) => self.create_process(spec).await,
                     Spec::Sandbox(_) => Ok(()),
@@ -169,17 +170,27 @@ impl Containers {
             let create = move || work_dir::create_shared_folder(Path::new(&folder));
             tokio::task::spawn_blocking(create).await.map_err(text)?.map_err(text)?;
         }
+        let provided = tokio::select! {
+            provided = Box::pin(self.content.provide(launch)) => provided,
+            never = self.report_store(&launch.name) => match never {},
+        };
+        let Fetches { files, folders } = provided.map_err(|error| format!("{error:#}"))?;
         if launch.fetch.is_empty() {
             return Ok(());
         }
-        let owner = owner.map(|(uid, gid)| Owner { uid, gid });
+        let (sandbox, owner) =
+            (Path::new(launch.sandbox()), owner.map(|(uid, gid)| Owner { uid, gid }));
+        let fetch = async {
+            self.fetcher.fetch(&files, sandbox, owner).await.map_err(text)?;
+            self.content.copy_folders(folders, sandbox, owner).await.map_err(|it| format!("{it:#}"))
+        };
         let fetched = tokio::select! {
-            fetched = self.fetcher.fetch(&launch.fetch, Path::new(launch.sandbox()), owner) => fetched,
+            fetched = fetch => fetched,
             never = self.report_fetch(launch) => match never {},
         };
         self.activity.counts().fetches_succeeded += u64::from(fetched.is_ok());
         self.activity.counts().fetches_failed += u64::from(fetched.is_err());
-        fetched.map_err(text)?;
+        fetched?;
         self.on_sandbox(launch, |_| Ok(())).await
     }
 
@@ -208,6 +219,45 @@ impl Containers {
         let text = format!("Fetching {count} {}", if count == 1 { "file" } else { "files" });
         self.report(Command::LaunchProgress(launch.name.clone(), text)).await;
         std::future::pending().await
+    }
+
+    /// Reports again and again, so that Marathon does not take a long copy for a launch that is stuck.
+    async fn report_store(&self, name: &ContainerName) -> Infallible {
+        for round in 1.. {
+            tokio::time::sleep(PROGRESS_INTERVAL).await;
+            let seconds = (PROGRESS_INTERVAL * round).as_secs();
+            let text = format!("Fetching from the cluster's store for {seconds} s");
+            self.report(Command::LaunchProgress(name.clone(), text)).await;
+        }
+        std::future::pending().await
+    }
+
+    /// Pulls an image of the store from this agent's own registry, and any other from where it says.
+    async fn provide_image(&self, name: &ContainerName, spec: &ContainerSpec) -> Result<(), Error> {
+        let failed = |error: anyhow::Error| Error::Pull {
+            image: spec.image.clone(),
+            message: format!("{error:#}"),
+        };
+        let served = self.content.served(&spec.image).await.map_err(failed)?;
+        let held = self
+            .images
+            .as_ref()
+            .map(|it| it.hold(served.as_ref().map_or(&spec.image, |it| &it.name)));
+        if let Some(preparation) = self.preparations().get_mut(name) {
+            preparation.image = held;
+        }
+        let Some(served) = served else { return self.pull(name, spec).await };
+        let must_pull = tokio::select! {
+            fetched = Box::pin(self.content.fetch_image(&served)) => fetched.map_err(failed)?,
+            never = self.report_store(name) => match never {},
+        };
+        let mut local = ContainerSpec { image: served.name, force_pull: false, ..spec.clone() };
+        local.options.credentials = Some(Credentials(served.credentials));
+        let pulled = if must_pull { self.pull(name, &local).await } else { Ok(()) };
+        if matches!(pulled, Err(Error::Pull { .. })) {
+            self.content.doubt(served.root).await;
+        }
+        pulled
     }
 
     /// Makes sure that the image is present, and reports the progress of a pull.

@@ -7,12 +7,13 @@
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 26] = [
+const LOGGERS: [(&str, &str); 27] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
     ("console::history", "ekiden::history"),
     ("content_core", "marathon_core::marathon"),
+    ("content_store", "ekiden::agent::content"),
     ("dns", "ekiden::dns"),
     ("driver", "ekiden::driver"),
     ("driver::leader", "ekiden::leader"),

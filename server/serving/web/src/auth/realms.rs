@@ -82,7 +82,9 @@ impl Rules {
 
     fn is_public(&self, method: &Method, path: &str) -> bool {
         let has_console = self.service != Service::Agent;
-        if !has_console && path.starts_with(REPOSITORIES) {
+        if !has_console
+            && [REPOSITORIES, model::content::calls::PATH].iter().any(|it| path.starts_with(it))
+        {
             return true;
         }
         if self.service == Service::Master && OF_NODES.contains(&path) {

@@ -60,7 +60,10 @@ const MAY_USE: [(&str, &[&str]); 55] = [
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),
     ("cli", &["compose", "content-store", "marathon-core", "web", "wording"]),
-    ("console", &["app", "compose", "content-store", "dns", "lb", "marathon-service", "master-service"]),
+    (
+        "console",
+        &["app", "compose", "content-store", "dns", "lb", "marathon-service", "master-service"],
+    ),
     ("program", &["agent-service", "cli", "console"]),
     ("ekiden", &["program"]),
     // It runs in other people's processes.

@@ -1,0 +1,150 @@
+//! Where the writable folders are that trees are copied into, and which container has which.
+//!
+//! | path | is |
+//! |---|---|
+//! | `content/ledgers/VOLUME` | the ledger of a named volume |
+//! | `volumes/copies/APP/SLOT/NAME/data`, `…/ledger` | an own copy. One instance at a time has a slot, with all copies in it |
+//! | `content/mounts/CONTAINER/slot` | a link to the slot that a container has for as long as it is live |
+//!
+//! **Invariant:** no copy that has been written to is ever deleted.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt as _, symlink};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use agent_core::content::MOUNTS;
+use agent_core::holdings::VOLUMES;
+use anyhow::Result;
+use content_store::folder::Folder;
+use host::private::{CLOSED, set_mode};
+use model::content::calls::{self, Compare, Comparison};
+
+use super::Content;
+
+pub(super) const LEDGERS: &str = "ledgers";
+const SLOT: &str = "slot";
+const MAX_NAMED: usize = 100;
+
+impl Content {
+    /// The named volume whose data is in `data`.
+    pub(super) fn volume(&self, data: &Path) -> Folder {
+        let ledger = self.folder.join(LEDGERS).join(data.file_name().unwrap_or_default());
+        Folder { data: data.to_owned(), ledger }
+    }
+
+    /// The folder with a folder of slots for each app.
+    pub(super) fn copies(&self) -> PathBuf {
+        self.agent.work_dir.join(VOLUMES).join("copies")
+    }
+
+    /// The folders that say what the live containers use.
+    pub(super) fn live_mounts(&self) -> Vec<PathBuf> {
+        let (mut all, state) = (entries(&self.folder.join(MOUNTS)), self.state());
+        let live = BTreeSet::from_iter(state.live_executors().map(|it| it.name.as_str()));
+        all.retain(|it| {
+            it.file_name().and_then(|it| it.to_str()).is_some_and(|it| live.contains(it))
+        });
+        all
+    }
+
+    pub(super) fn taken_slots(&self) -> BTreeSet<PathBuf> {
+        self.live_mounts().iter().flat_map(|it| it.join(SLOT).read_link()).collect()
+    }
+
+    /// Gives a slot to the container that `mounts` belongs to: if possible, one with writes that no instance has now. The
+    /// caller has the app's turn.
+    pub(super) fn take_slot(&self, app: &Path, mounts: &Path) -> io::Result<PathBuf> {
+        let taken = self.taken_slots();
+        let mut free = entries(app).into_iter().filter(|it| !taken.contains(it));
+        let unused = || (1_u32..).map(|it| app.join(it.to_string())).find(|it| !taken.contains(it));
+        let slot =
+            free.find(|it| self.has_writes(it)).or_else(unused).ok_or(io::ErrorKind::Other)?;
+        make_closed(&slot)?;
+        symlink(&slot, mounts.join(SLOT)).map(|()| slot)
+    }
+
+    pub(super) fn has_writes(&self, slot: &Path) -> bool {
+        copies_in(slot).any(|it| it.is_written(&self.store, None).unwrap_or(true))
+    }
+
+    pub(super) async fn compare(
+        self: &Arc<Self>,
+        Compare { folder, tree, overwrites }: Compare,
+    ) -> Result<Comparison> {
+        let (turn, folders) = match &folder {
+            calls::Folder::Volume(id) => {
+                let state = self.state();
+                let found = state.holdings.folders.iter().find(|((_, it), _)| it == id);
+                let Some((_, found)) = found else { return Ok(Comparison::default()) };
+                let data = PathBuf::from(found.path(&state.settings.work_dir));
+                (data.clone(), vec![self.volume(&data)])
+            }
+            calls::Folder::Copies(app, name) => {
+                let app = self.copies().join(app.safe_path());
+                let is_meant = |it: &Folder| {
+                    it.data.parent().and_then(Path::file_name).is_some_and(|it| it == &**name)
+                };
+                let all =
+                    entries(&app).iter().flat_map(|it| copies_in(it)).filter(is_meant).collect();
+                (app, all)
+            }
+        };
+        let is_written =
+            |this: &Self, it: &Folder| it.is_written(&this.store, None).unwrap_or(true);
+        let written = self.blocking(move |this| {
+            Ok(Vec::from_iter(folders.into_iter().filter(|it| is_written(this, it))))
+        });
+        let written = written.await?;
+        if written.is_empty() {
+            return Ok(Comparison::default());
+        }
+        self.stirred.notify_one();
+        self.ensure(tree).await?;
+        let turn = self.changing.take(turn).await;
+        let compare = move |Self { store, .. }: &Self| {
+            let (_turn, mut all) = (turn, BTreeSet::new());
+            for folder in written {
+                let conflicts = folder.conflicts(store, tree)?;
+                folder.overwrite(store, tree, if overwrites { &conflicts } else { &[] })?;
+                all.extend(conflicts);
+            }
+            let conflicts = all.iter().take(MAX_NAMED).map(|it| it.display().to_string()).collect();
+            Ok(Comparison { is_written: true, conflicts, count: all.len() })
+        };
+        Ok(self.blocking(compare).await?)
+    }
+}
+
+fn copy_at(folder: &Path) -> Folder {
+    Folder { data: folder.join("data"), ledger: folder.join("ledger") }
+}
+
+pub(super) fn copies_in(slot: &Path) -> impl Iterator<Item = Folder> + use<> {
+    entries(slot).into_iter().map(|it| copy_at(&it)).filter(|it| it.data.exists())
+}
+
+/// Creates a copy unless it exists. Like a new volume, it is open to the user of any image.
+pub(super) fn make_copy(slot: &Path, name: &str) -> io::Result<Folder> {
+    let copy = copy_at(&slot.join(name));
+    if !copy.data.try_exists()? {
+        make_closed(&copy.data)?;
+        set_mode(&copy.data, 0o777)?;
+        host::durable::remove_if_exists(&copy.ledger)?;
+    }
+    Ok(copy)
+}
+
+pub(super) fn make_closed(folder: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(CLOSED).create(folder)
+}
+
+/// In order. A folder that cannot be read has none.
+pub(super) fn entries(folder: &Path) -> Vec<PathBuf> {
+    let mut all =
+        Vec::from_iter(fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path()));
+    all.sort();
+    all
+}
