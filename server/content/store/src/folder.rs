@@ -81,6 +81,7 @@ impl Folder {
         if old.is_stored && old.root == Some(root) {
             return Ok(is_file);
         }
+        let was_written = old.is_stored && self.is_written(store, None)?;
         let [before, after] = [&old.entries, &new.0].map(|it| it.get(Path::new("")));
         let is_unused = before.is_none() && fs::read_dir(&self.data)?.next().is_none();
         if let Some(after) = after.filter(|it| is_unused || before.is_some_and(|old| old != *it)) {
@@ -92,7 +93,8 @@ impl Folder {
             pending.extend((!changed).then(|| path.to_owned()));
         }
         rustix::fs::syncfs(&top)?;
-        Ledger::write(self, root, &new, &pending).map(|()| is_file)
+        Ledger::write(self, root, &new, &pending, was_written || !old.is_stored && !is_unused)
+            .map(|()| is_file)
     }
 
     /// The paths that both the program and the tree have changed.
@@ -130,7 +132,7 @@ impl Folder {
         let mut ledger = Ledger::read(self, store)?;
         if ledger.root == Some(root) && paths.iter().any(|it| ledger.pending.contains(it)) {
             ledger.pending.retain(|it| !paths.contains(it));
-            Ledger::write(self, root, &new, &ledger.pending)?;
+            Ledger::write(self, root, &new, &ledger.pending, true)?;
         }
         Ok(())
     }

@@ -29,7 +29,7 @@ pub(super) struct Ledger {
     pub(super) entries: BTreeMap<PathBuf, Entry>,
     /// The paths whose change was left out, because the program had changed them too.
     pub(super) pending: BTreeSet<PathBuf>,
-    /// When it was written, since 1970.
+    /// A file that has not changed since then is as the entries say.
     pub(super) seconds: i64,
     /// Whether it comes from its file.
     pub(super) is_stored: bool,
@@ -39,6 +39,8 @@ pub(super) struct Ledger {
 struct Head {
     root: Digest,
     pending: Vec<Vec<u8>>,
+    /// Whether writes of the program may be older than the ledger.
+    is_mixed: bool,
 }
 
 impl Ledger {
@@ -52,12 +54,12 @@ impl Ledger {
         };
         let (head, list) =
             bytes.split_at(bytes.iter().position(|it| *it == b'\n').map_or(0, |at| at + 1));
-        let Head { root, pending } = serde_json::from_slice(head)?;
+        let Head { root, pending, is_mixed } = serde_json::from_slice(head)?;
         Ok(Self {
             root: Some(root),
             entries: Tree::parse(list)?.0,
             pending: pending.into_iter().map(|it| OsString::from_vec(it).into()).collect(),
-            seconds: fs::metadata(&folder.ledger)?.mtime(),
+            seconds: if is_mixed { 0 } else { fs::metadata(&folder.ledger)?.mtime() },
             is_stored: true,
         })
     }
@@ -67,10 +69,12 @@ impl Ledger {
         root: Digest,
         tree: &Tree,
         pending: &BTreeSet<PathBuf>,
+        is_mixed: bool,
     ) -> io::Result<()> {
         let pending = pending.iter().map(|it| it.as_os_str().as_bytes().to_vec()).collect();
         let bytes =
-            [serde_json::to_vec(&Head { root, pending })?, vec![b'\n'], tree.list()].concat();
+            [serde_json::to_vec(&Head { root, pending, is_mixed })?, vec![b'\n'], tree.list()]
+                .concat();
         let _unsupported = setxattr(&folder.data, ATTRIBUTE, &root.0, XattrFlags::empty());
         durable::replace(&folder.ledger, &bytes, durable::PRIVATE).map(drop)
     }

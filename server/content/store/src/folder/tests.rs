@@ -100,6 +100,16 @@ fn only_data_counts_as_a_write() {
 }
 
 #[test]
+fn a_write_of_the_same_size_still_counts_after_the_next_deploy() {
+    let volume = Volume::new();
+    volume.deploy("echo 1 | tee a b", false);
+    volume.program("echo p > a");
+    volume.deploy("echo 2 > b", false);
+    volume.program("touch -d tomorrow ../ledger");
+    assert!(volume.is_written());
+}
+
+#[test]
 fn a_moved_volume_goes_on_without_its_ledger_and_an_imported_one_only_gains_files() {
     let volume = Volume::new();
     volume.program("echo imported > a");
