@@ -66,6 +66,13 @@ impl Tree {
         Self([(PathBuf::new(), Entry { kind: Kind::Folder, permissions })].into())
     }
 
+    /// The same tree with other permissions for its top.
+    #[must_use]
+    pub fn with_top(mut self, permissions: Permissions) -> Self {
+        self.0.entry(PathBuf::new()).and_modify(|it| it.permissions = permissions);
+        self
+    }
+
     /// Reads a file or a folder. Only a link at `top` itself is followed. Devices, pipes, sockets and `.git` are left out.
     ///
     /// # Errors

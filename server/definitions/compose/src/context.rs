@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexSet;
+use model::content::Permissions;
 
 use crate::node::Node;
-use crate::{Entry, Input, Place, Problem, Project, Remark, Result, Translation};
+use crate::service::Usage;
+use crate::{Entry, Input, Place, Problem, Project, Remark, Result, Summary, Translation};
 
 pub(crate) const MAX_SERVICES: usize = 500;
 /// Each service follows all of them once.
@@ -16,6 +18,10 @@ pub(crate) const MAX_MIB: usize = 32;
 
 pub(crate) struct Context<'a> {
     pub(crate) input: &'a Input<'a>,
+    /// As [`Input::is_current`] says.
+    pub(crate) is_current: bool,
+    /// How the user's paths are mounted, by the names that their volumes would have.
+    pub(crate) usage: BTreeMap<String, Usage>,
     /// Those of `.env`.
     pub(crate) variables: BTreeMap<String, String>,
     /// The first required variable without a value. Reading goes on, to find the others.
@@ -37,6 +43,8 @@ impl<'a> Context<'a> {
         let (variables, secrets, volumes, files, asked, warnings) = Default::default();
         Self {
             input,
+            is_current: input.is_current(),
+            usage: BTreeMap::new(),
             variables,
             lack: None,
             working_directory: None,
@@ -107,6 +115,11 @@ impl<'a> Context<'a> {
             }
         };
         self.spend(bytes, place).map(|()| entry)
+    }
+
+    pub(crate) fn tree(&self, path: &str, top: Option<Permissions>, at: &Place) -> Result<Summary> {
+        let unreadable = |reason| at.has(Problem::Unreadable { path: path.to_owned(), reason });
+        self.input.disk.tree(tidied(path), top).map_err(unreadable)
     }
 
     /// A file that has to exist.

@@ -45,8 +45,8 @@ impl Problem {
             ),
             Self::NeedsBuild => say!(
                 lang,
-                "images are not built here; add `image: REGISTRY/NAME`, run `docker compose build --push`, and deploy again",
-                "这里不构建镜像。请添加 `image: REGISTRY/NAME`，运行 `docker compose build --push`，然后重新部署"
+                "images are not built here; run `ekiden deploy` with this file, which builds and uploads them",
+                "这里不构建镜像。请用 `ekiden deploy` 部署此文件，它会构建并上传镜像"
             ),
             Self::Required { variable, message } => say!(
                 lang,
@@ -103,8 +103,8 @@ impl Problem {
             }
             Self::NotBuilt => say!(
                 lang,
-                "images are not built here; push this one first",
-                "这里不构建镜像，请先推送该镜像"
+                "this image is not built; push it first, or run `ekiden deploy --build`",
+                "不会构建该镜像；请先推送它，或运行 `ekiden deploy --build`"
             ),
             Self::NotIncluded => say!(
                 lang,
@@ -130,6 +130,21 @@ impl Problem {
                 lang,
                 "`{path}` becomes a read-only copy, and nothing written there is kept; add `:ro`, or use a named volume for data",
                 "`{path}` 将成为只读副本，写入的内容不会保留。请加上 `:ro`，或用命名卷保存数据"
+            ),
+            Self::Writable(path) => say!(
+                lang,
+                "`{path}` becomes a volume, which ties the service to its machine once it is written to; `:ro` avoids that",
+                "`{path}` 将成为卷，一旦写入，服务就会固定在所在的机器上；加上 `:ro` 可以避免"
+            ),
+            Self::CopiesKeepData(path) => say!(
+                lang,
+                "`{path}` becomes one shared volume; what the instances have written stays in their own copies, on their machines",
+                "`{path}` 将成为一个共用的卷；各实例已写入的内容仍留在各自机器上的副本中"
+            ),
+            Self::VolumeKeepsData { path, name } => say!(
+                lang,
+                "each instance now gets its own `{path}`, fresh from the image; the data so far stays in the volume `{name}`",
+                "每个实例将各有一份来自镜像的 `{path}`；此前的数据仍保留在卷 `{name}` 中"
             ),
             Self::OnAgent(path) => say!(
                 lang,

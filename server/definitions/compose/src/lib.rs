@@ -3,6 +3,9 @@
 //! `load` makes one tree of the files. `service` reads each service from it, `order` and `sharing` settle what concerns
 //! several, and `project` writes the definitions. Only the cluster validates those.
 //!
+//! A caller with a content store translates twice: the first outcome says which images are wanted, and the second is told
+//! what they are.
+//!
 //! **Invariants:**
 //! * The same input gives the same definitions, so deploying it again restarts nothing.
 //! * No key is dropped silently: the tree remembers what was read, and each of the rest becomes a warning.
@@ -10,7 +13,10 @@
 
 mod context;
 mod dotenv;
+mod folders;
+mod generation;
 mod i18n;
+mod image;
 mod interpolation;
 mod load;
 mod node;
@@ -26,8 +32,13 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use model::PathId;
+use model::content::Permissions;
+use wire::content::Tie;
 
 use self::context::Context;
+pub use self::folders::{CLUTTER, Form, Mount, Summary, Writable, files_name, folder_name};
+pub use self::generation::{Difference, GENERATION_LABEL, Store, task_of};
+pub use self::image::{Build, BuildSecret, Policy, Resolved, Wanted, image_volumes};
 pub use self::project::{Member, Project, Published};
 pub use self::remark::{Place, Problem, Remark};
 pub use self::service::Kind;
@@ -57,6 +68,16 @@ pub struct Input<'a> {
     pub name: Option<String>,
     /// The definitions of the apps that the group has now, by the last parts of their ids. Their data stays with them.
     pub deployed: BTreeMap<String, serde_json::Value>,
+    /// The same for its jobs that have come from a compose file.
+    pub deployed_jobs: BTreeMap<String, serde_json::Value>,
+    /// Whether images and files can be uploaded.
+    pub store: Store,
+    /// Whether a project with the former behaviour takes on the present one.
+    pub adopt: bool,
+    /// What the image of each service is, by the last part of its id.
+    pub images: BTreeMap<String, Resolved>,
+    /// The data that keeps the group's apps on their machines.
+    pub ties: Vec<Tie>,
 }
 
 impl<'a> Input<'a> {
@@ -74,6 +95,11 @@ impl<'a> Input<'a> {
             parent: PathId::root(),
             name: None,
             deployed: BTreeMap::new(),
+            deployed_jobs: BTreeMap::new(),
+            store: Store::Unused,
+            adopt: false,
+            images: BTreeMap::new(),
+            ties: Vec::new(),
         }
     }
 }
@@ -85,6 +111,14 @@ pub trait Disk: Debug + Sync {
     /// # Errors
     /// With the reason why it cannot be read.
     fn read(&self, path: &str) -> std::result::Result<Entry, String>;
+
+    /// The same as a tree, perhaps with other permissions for its top. Only a translation with a store asks for it.
+    ///
+    /// # Errors
+    /// With the reason why it cannot be read.
+    fn tree(&self, _path: &str, _top: Option<Permissions>) -> std::result::Result<Summary, String> {
+        Err("only `ekiden deploy` uploads files".to_owned())
+    }
 }
 
 /// What a path leads to.

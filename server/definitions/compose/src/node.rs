@@ -65,7 +65,12 @@ impl Node {
         Ok(self.map()?.and_then(|it| it.get(name)).inspect(|it| it.is_read.set(true)))
     }
 
-    /// All members, likewise.
+    /// Whether it has this member, which does not count as read for that.
+    pub(crate) fn has(&self, name: &str) -> bool {
+        matches!(&self.value, Value::Map(members) if members.contains_key(name))
+    }
+
+    /// All members. They count as read.
     pub(crate) fn members(&self) -> Result<Vec<(&str, &Self)>> {
         let all = self.map()?.into_iter().flatten().inspect(|(_, it)| it.is_read.set(true));
         Ok(all.map(|(name, it)| (name.as_str(), it)).collect())

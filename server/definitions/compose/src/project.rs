@@ -7,13 +7,15 @@ use std::net::IpAddr;
 use model::PathId;
 use model::docker::DEFAULTS_LABEL;
 use serde_json::{Value, json};
+use wire::marathon::additions::FILE_PERMISSIONS;
 
 use crate::context::{Context, MAX_SERVICES};
+use crate::generation::GENERATION;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::order::{self, Services};
-use crate::service::{OF_BALANCERS, Service, id_of, slug};
-use crate::{Kind, Place, Problem, Result};
+use crate::service::{OF_BALANCERS, Service, count_mounts, id_of, slug};
+use crate::{Difference, GENERATION_LABEL, Kind, Place, Problem, Result, Store, Wanted};
 
 const PROFILES: &str = "COMPOSE_PROFILES";
 
@@ -38,6 +40,11 @@ pub struct Member {
     pub is_awaited: bool,
     pub definition: Value,
     pub published: Vec<Published>,
+    pub image: Wanted,
+    /// The `VOLUME`s of its image that have got a lasting place.
+    pub image_volumes: Vec<String>,
+    /// Empty if it has the present behaviour.
+    pub differences: BTreeSet<Difference>,
 }
 
 /// A port that is reached from outside.
@@ -92,6 +99,12 @@ impl Project {
         let name = path.rsplit('/').next().unwrap_or_default();
         for Member { kind, definition, .. } in &mut self.members {
             let task = if kind.is_job() { &mut definition["task"] } else { definition };
+            let volumes = task["container"]["volumes"].as_array().into_iter().flatten();
+            let files = volumes.filter(|it| it["secret"] == name);
+            let files = Vec::from_iter(files.map(|it| it["containerPath"].clone()));
+            if let Some(Value::Object(all)) = task.get_mut(FILE_PERMISSIONS) {
+                all.retain(|path, _| files.iter().all(|it| it != path));
+            }
             for list in ["/secrets", "/env", "/container/volumes"] {
                 match task.pointer_mut(list) {
                     Some(Value::Object(all)) => {
@@ -109,8 +122,14 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     read_head(root, cx)?;
     let nodes = chosen(root, cx)?;
     let (awaited, mut all) = (order::awaited(&nodes)?, Services::new());
+    if cx.input.store != Store::Unused {
+        nodes.iter().try_for_each(|(_, node)| count_mounts(node, cx))?;
+    }
     for &(name, node) in &nodes {
-        let service = Service::read((name, node), awaited.contains(name), root, cx)?;
+        let mut service = Service::read((name, node), awaited.contains(name), root, cx)?;
+        if cx.is_current {
+            service.own["labels"][GENERATION_LABEL] = GENERATION.into();
+        }
         if let Some(namesake) = all.insert(service.id.clone(), service) {
             return Err(node.place.has(Problem::Twice(namesake.id)));
         }
@@ -230,5 +249,8 @@ fn member(service: &Service, group: &PathId, is_awaited: bool) -> Result<Member>
         is_awaited,
         definition,
         published: published.clone(),
+        image: service.wanted.clone(),
+        image_volumes: service.image_volumes.clone(),
+        differences: service.differences.clone(),
     })
 }

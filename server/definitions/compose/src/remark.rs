@@ -72,6 +72,12 @@ pub enum Problem {
     LeftOut(String),
     BecomesVolume(String),
     ReadOnly(String),
+    Writable(String),
+    CopiesKeepData(String),
+    VolumeKeepsData {
+        path: String,
+        name: String,
+    },
     OnAgent(String),
     Undeclared(String),
     NotIsolated,

@@ -1,10 +1,13 @@
 //! One service on its way to an app or a job. Each module reads the keys of one concern.
 
+mod build;
 mod deploy;
 mod environment;
 mod files;
 mod health;
+mod image;
 mod lifetime;
+mod local;
 mod mounts;
 mod network;
 pub(crate) mod options;
@@ -16,10 +19,12 @@ use indexmap::IndexSet;
 use serde_json::{Value, json};
 
 pub use self::lifetime::Kind;
+pub(crate) use self::local::Usage;
+pub(crate) use self::mounts::count_mounts;
 pub(crate) use self::ports::OF_BALANCERS;
 use crate::context::Context;
 use crate::node::Node;
-use crate::{Place, Problem, Published, Result};
+use crate::{Difference, Place, Problem, Published, Result, Wanted};
 
 #[derive(Debug, Default)]
 pub(crate) struct Service {
@@ -47,6 +52,11 @@ pub(crate) struct Service {
     pub(crate) published: Vec<Published>,
     /// Whether an instance has something that its successor needs.
     pub(crate) stops_first: bool,
+    /// Whether each instance has a lasting folder of its own.
+    pub(crate) has_copies: bool,
+    pub(crate) wanted: Wanted,
+    pub(crate) image_volumes: Vec<String>,
+    pub(crate) differences: BTreeSet<Difference>,
 }
 
 /// Reads one service.
@@ -77,6 +87,7 @@ impl Service {
         reader.mounts()?;
         reader.configs()?;
         reader.secrets()?;
+        reader.image_volumes()?;
         reader.network(name)?;
         reader.resources()?;
         reader.placement()?;
@@ -92,24 +103,9 @@ impl Service {
 impl Reader<'_, '_> {
     fn program(&mut self) -> Result<()> {
         let node = self.node;
-        let image = node.read("image", Node::text)?.filter(|it| !it.is_empty());
-        match (image, node.at("build")?) {
-            (None, None) => return Err(node.place.has(Problem::NoImage)),
-            (None, Some(build)) => return Err(build.place.has(Problem::NeedsBuild)),
-            (Some(_), Some(build)) => self.cx.skip(build, Problem::NotBuilt),
-            (Some(_), None) => {}
-        }
-        let mut docker = json!({"image": image});
+        let mut docker = self.image()?;
         if node.read("privileged", Node::switch)? == Some(true) {
             docker["privileged"] = true.into();
-        }
-        if let Some(policy) = node.at("pull_policy")? {
-            match policy.text()? {
-                "always" => docker["forcePullImage"] = true.into(),
-                "never" => self.parameter("pull", "never"),
-                "missing" | "if_not_present" => {}
-                _ => self.cx.warn(policy, Problem::NoEffect),
-            }
         }
         self.service.task["container"] = json!({"type": "DOCKER", "docker": docker});
         let (entrypoint, command) =

@@ -1,7 +1,9 @@
 //! Whole files go in. Every definition that comes out is checked as the cluster would check it.
 
 mod files;
+mod images;
 mod services;
+mod trees;
 mod volumes;
 
 use jobs_core::dialect::typed;
@@ -17,8 +19,11 @@ fn pairs(all: &[(&str, &str)]) -> BTreeMap<String, String> {
 }
 
 fn with(text: &str, disk: &[(&str, &str)], change: impl FnOnce(&mut Input<'_>)) -> Translation {
-    let disk = pairs(disk);
-    let mut input = Input::new(vec![("c.yaml".to_owned(), text.to_owned())], &disk);
+    on(text, &pairs(disk), change)
+}
+
+fn on(text: &str, disk: &dyn Disk, change: impl FnOnce(&mut Input<'_>)) -> Translation {
+    let mut input = Input::new(vec![("c.yaml".to_owned(), text.to_owned())], disk);
     input.name = Some("Shop".to_owned());
     change(&mut input);
     let translation = translate(&input);
@@ -114,7 +119,7 @@ fn what_cannot_work_is_refused_with_its_place_and_the_cure() {
     for (text, words) in [
         (
             "services:\n  a:\n    build: .".to_owned(),
-            "c.yaml:3: services.a.build: images are not built here; add `image",
+            "c.yaml:3: services.a.build: images are not built here; run `ekiden deploy`",
         ),
         ("services: {a: }".to_owned(), "has no image"),
         ("services:".to_owned(), "no service to run"),

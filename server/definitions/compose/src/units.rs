@@ -24,6 +24,22 @@ impl Node {
         self.parsed("2", |text| text.parse().ok())
     }
 
+    /// As in YAML, it is octal only with a leading `0` or `0o`.
+    pub(crate) fn mode(&self) -> Result<u32> {
+        self.parsed("0440", |text| {
+            let (digits, base) = (
+                text.strip_prefix("0o").unwrap_or(text),
+                if text.starts_with('0') { 8 } else { 10 },
+            );
+            u32::from_str_radix(digits, base).ok().filter(|it| *it <= 0o777)
+        })
+    }
+
+    /// The number of a user or a group. To `chown`, the highest means none.
+    pub(crate) fn owner(&self) -> Result<u32> {
+        self.parsed("1000", |text| text.parse().ok().filter(|it| *it != u32::MAX))
+    }
+
     pub(crate) fn cpus(&self) -> Result<f64> {
         self.parsed("0.5", |text| text.parse().ok().filter(|it: &f64| it.is_finite() && *it >= 0.0))
     }

@@ -86,7 +86,9 @@ impl Reader<'_, '_> {
         // With one instance on each agent, there may be no place for a further one.
         let is_spread =
             service.constraints.iter().any(|it| matches!(&*it[1], "UNIQUE" | "MAX_PER"));
-        let has_no_choice = !service.mounts.is_empty() || service.own.get("onEveryAgent").is_some();
+        let has_no_choice = !service.mounts.is_empty()
+            || service.has_copies
+            || service.own.get("onEveryAgent").is_some();
         if let Some(order) = self
             .node
             .at("deploy.update_config.order")?
@@ -99,7 +101,7 @@ impl Reader<'_, '_> {
         }
         if has_no_choice || order.unwrap_or(service.stops_first || is_spread) {
             // Half of one instance is rounded up, unless it has volumes.
-            let share = if has_no_choice || service.instances > 1 { 0.5 } else { 0.0 };
+            let share = if !service.mounts.is_empty() || service.instances > 1 { 0.5 } else { 0.0 };
             service.own["upgradeStrategy"] =
                 json!({"minimumHealthCapacity": share, "maximumOverCapacity": 0});
         }

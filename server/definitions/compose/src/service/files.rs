@@ -2,38 +2,113 @@
 
 use std::collections::BTreeMap;
 
+use model::content::Permissions;
 use serde_json::json;
+use wire::marathon::additions::FILE_PERMISSIONS;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Problem, Result};
+use crate::{Difference, Problem, Result, Store};
+
+/// An item of a service's `configs` or `secrets`.
+#[derive(Clone, Copy)]
+struct Grant<'a> {
+    name: &'a str,
+    item: &'a Node,
+    /// Its declaration.
+    source: &'a Node,
+}
 
 impl<'a> Reader<'a, '_> {
     pub(super) fn configs(&mut self) -> Result<()> {
-        for (target, (_, source)) in self.granted("configs", "")? {
-            let text = if let Some(path) = source.read("file", Node::text)? {
-                self.cx.text(path, &source.place)?
+        for (target, grant @ Grant { source, .. }) in self.granted("configs", "")? {
+            let file = source.read("file", Node::text)?;
+            let text = if let Some(path) = file {
+                let Some(text) = self.config_file(&target, grant, path)? else { continue };
+                text
             } else if let Some(content) = source.read("content", Node::text)? {
                 content.to_owned()
             } else {
                 self.variable_of(source)?
             };
             self.cx.spend(text.len(), &source.place)?;
+            self.grant(&target, grant, file, text.as_bytes())?;
             self.service.task["configFiles"][target] = text.into();
         }
         Ok(())
     }
 
+    /// Its text; or `None`, if it has been mounted from the store instead.
+    fn config_file(
+        &mut self,
+        target: &str,
+        grant: Grant<'_>,
+        path: &str,
+    ) -> Result<Option<String>> {
+        let place = &grant.source.place;
+        let text = self.cx.text(path, place);
+        let stays =
+            !self.cx.is_current && self.deployed_at(target).is_some_and(|it| it.tree.is_some());
+        let fits = text.as_ref().is_ok_and(|it| self.has_room(1, it.len()));
+        if self.cx.input.store == Store::Unused || (fits && !stays) {
+            return text.map(Some);
+        }
+        let own = self.cx.tree(path, None, place)?;
+        if !own.exists {
+            return Err(place.has(Problem::MissingFile(path.to_owned())));
+        }
+        let tree = self.cx.tree(path, Some(overridden(own.permissions, grant.item)?), place)?;
+        self.files(target, grant.name, &tree);
+        Ok(None)
+    }
+
+    /// Gives a config or a secret the permissions of its file, and those that its item states.
+    fn grant(
+        &mut self,
+        target: &str,
+        grant: Grant<'_>,
+        file: Option<&str>,
+        content: &[u8],
+    ) -> Result<()> {
+        if !self.cx.is_current {
+            let differs =
+                file.is_some() || ["mode", "uid", "gid"].iter().any(|it| grant.item.has(it));
+            self.service.differences.extend(differs.then(|| Difference::AsItIs(target.to_owned())));
+            return Ok(());
+        }
+        let own = file.map(|it| self.cx.tree(it, None, &grant.source.place)).transpose()?;
+        let own = own.map_or(Permissions::default_for(content), |it| it.permissions);
+        self.permit(target, overridden(own, grant.item)?, content);
+        Ok(())
+    }
+
+    /// States what differs from the default for a config or secret file with this content.
+    pub(super) fn permit(&mut self, target: &str, wanted: Permissions, content: &[u8]) {
+        let (default, mode) = (Permissions::default_for(content), wanted.mode & 0o777);
+        let all = [
+            ("mode", mode != default.mode, json!(format!("{mode:03o}"))),
+            ("uid", wanted.uid != default.uid, json!(wanted.uid)),
+            ("gid", wanted.gid != default.gid, json!(wanted.gid)),
+        ];
+        for (key, _, value) in all.into_iter().filter(|it| it.1) {
+            self.service.task[FILE_PERMISSIONS][target][key] = value;
+        }
+    }
+
     pub(super) fn secrets(&mut self) -> Result<()> {
-        for (target, (key, source)) in self.granted("secrets", "/run/secrets")? {
-            let name = source.read("name", Node::text)?.unwrap_or(key);
+        for (target, grant @ Grant { source, .. }) in self.granted("secrets", "/run/secrets")? {
+            let name = source.read("name", Node::text)?.unwrap_or(grant.name);
             if source.read("external", Node::switch)? == Some(true) {
                 self.service.secrets.insert(name.to_owned());
+                self.grant(&target, grant, None, &[])?;
             } else {
-                let value = match source.read("file", Node::text)? {
+                let file = source.read("file", Node::text)?;
+                let value = match file {
                     Some(path) => self.cx.bytes(path, &source.place)?,
                     None => self.variable_of(source)?.into(),
                 };
+                // A secret file is not executable by default, whatever it begins with.
+                self.grant(&target, grant, file, &[])?;
                 self.store_secret(name, value, source)?;
             }
             self.service.volumes.push(json!({"containerPath": target, "secret": name}));
@@ -60,12 +135,8 @@ impl<'a> Reader<'a, '_> {
         Ok(())
     }
 
-    /// The name and the declaration of each item of `list`, by its path in the container.
-    fn granted(
-        &self,
-        list: &'static str,
-        folder: &str,
-    ) -> Result<BTreeMap<String, (&'a str, &'a Node)>> {
+    /// The items of `list`, by their paths in the container.
+    fn granted(&self, list: &'static str, folder: &str) -> Result<BTreeMap<String, Grant<'a>>> {
         let grant = |item: &'a Node| {
             let name = item.detail("source")?.unwrap_or(item).text()?;
             let source = self
@@ -77,7 +148,7 @@ impl<'a> Reader<'a, '_> {
             } else {
                 format!("{folder}/{target}")
             };
-            Ok((target, (name, source)))
+            Ok((target, Grant { name, item, source }))
         };
         self.node.list(list)?.iter().map(grant).collect()
     }
@@ -86,7 +157,7 @@ impl<'a> Reader<'a, '_> {
         self.root.at(list)?.map_or(Ok(None), |it| it.member(name))
     }
 
-    fn variable_of(&mut self, source: &Node) -> Result<String> {
+    pub(super) fn variable_of(&mut self, source: &Node) -> Result<String> {
         let name = source
             .read("environment", Node::text)?
             .ok_or_else(|| source.expected("file: ./path"))?;
@@ -97,4 +168,12 @@ impl<'a> Reader<'a, '_> {
         };
         self.cx.ask(name, &source.place).ok_or_else(lack)
     }
+}
+
+fn overridden(own: Permissions, item: &Node) -> Result<Permissions> {
+    Ok(Permissions {
+        mode: item.detail("mode")?.map_or(Ok(own.mode), Node::mode)?,
+        uid: item.detail("uid")?.map_or(Ok(own.uid), Node::owner)?,
+        gid: item.detail("gid")?.map_or(Ok(own.gid), Node::owner)?,
+    })
 }

@@ -3,66 +3,36 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use model::docker::VOLUME_PREFIX;
 use serde_json::{Value, json};
 
 use super::{Reader, slug};
-use crate::context::{decoded, tidied};
+use crate::context::Context;
+use crate::folders::SIZE;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
-use crate::{Entry, Problem, Result};
+use crate::{Form, Mount, Problem, Result, folder_name};
 
-/// In MiB. It is reserved, but not enforced.
-const SIZE: u32 = 1_024;
-/// These do not make a folder's content.
-const CLUTTER: [&str; 5] = [".DS_Store", ".gitignore", ".gitkeep", ".keep", "Thumbs.db"];
 /// Whoever mounts these means the machine that the container is on.
 const OF_MACHINE: [&str; 7] =
     ["/dev", "/etc/localtime", "/etc/timezone", "/proc", "/run", "/sys", "/var/run"];
 
 /// One item of `volumes`.
-struct Item<'a> {
-    node: &'a Node,
+pub(super) struct Item<'a> {
+    pub(super) node: &'a Node,
     kind: &'a str,
-    source: &'a str,
-    target: &'a str,
-    is_writable: bool,
+    pub(super) source: &'a str,
+    pub(super) target: &'a str,
+    pub(super) is_writable: bool,
 }
 
-impl Item<'_> {
-    fn json(&self) -> Value {
-        json!({"containerPath": self.target, "mode": if self.is_writable { "RW" } else { "RO" }})
-    }
-}
-
-impl<'a> Reader<'a, '_> {
-    pub(super) fn mounts(&mut self) -> Result<()> {
-        let mut by_target = BTreeMap::new();
-        for node in self.node.list("volumes")? {
-            let item = self.item(node)?;
-            by_target.insert(item.target, item);
-        }
-        for item @ Item { node, source, target, .. } in by_target.values() {
-            match item.kind {
-                "volume" if source.is_empty() => {
-                    let name = format!("{}.{}", self.service.id, slug(target));
-                    self.persistent(item, target, &name, SIZE)?;
-                }
-                "volume" => self.named(item)?,
-                "bind" if !source.is_empty() => self.bind(item)?,
-                "tmpfs" => {
-                    let size =
-                        node.read("tmpfs.size", Node::mebibytes)?.map(|it| format!(",size={it}m"));
-                    let mode = if item.is_writable { "rw" } else { "ro" };
-                    self.parameter("tmpfs", format!("{target}:{mode}{}", size.unwrap_or_default()));
-                }
-                _ => return Err(node.place.has(Problem::Unsupported)),
-            }
-        }
-        Ok(())
+impl<'a> Item<'a> {
+    /// The last for each path in the container.
+    fn all(service: &'a Node, cx: &mut Context<'_>) -> Result<BTreeMap<&'a str, Self>> {
+        let all = service.list("volumes")?.iter();
+        all.map(|it| Self::read(it, cx).map(|it| (it.target, it))).collect()
     }
 
-    fn item(&mut self, node: &'a Node) -> Result<Item<'a>> {
+    fn read(node: &'a Node, cx: &mut Context<'_>) -> Result<Self> {
         if let Some(subpath) = node.detail("volume.subpath")? {
             return Err(subpath.place.has(Problem::Unsupported));
         }
@@ -85,7 +55,7 @@ impl<'a> Reader<'a, '_> {
             }
         };
         for option in options.split(',').filter(|it| !matches!(*it, "ro" | "rw")) {
-            self.cx.warn(node, Problem::OptionIgnored(option.to_owned()));
+            cx.warn(node, Problem::OptionIgnored(option.to_owned()));
         }
         let is_path = source.starts_with(['.', '~']) || source.contains('/');
         let kind =
@@ -93,7 +63,7 @@ impl<'a> Reader<'a, '_> {
         let target = Some(target.trim_end_matches('/'))
             .filter(|it| it.starts_with('/'))
             .ok_or_else(malformed)?;
-        Ok(Item {
+        Ok(Self {
             node,
             kind,
             source,
@@ -102,18 +72,86 @@ impl<'a> Reader<'a, '_> {
         })
     }
 
-    /// Mounts the volume `name`, which the file calls `written`. A name has fewer characters than a path, so two can meet.
-    fn persistent(&mut self, item: &Item<'_>, written: &str, name: &str, size: u32) -> Result<()> {
+    /// Its source from the project's folder; `None` for a path of the agent.
+    fn relative(&self, cx: &Context<'_>) -> Option<&'a str> {
+        let (source, folder) = (self.source, cx.working_directory.as_ref());
+        let within = folder.and_then(|it| Path::new(source).strip_prefix(it).ok()?.to_str());
+        within.or((!source.starts_with('/')).then_some(source))
+    }
+
+    pub(super) fn json(&self) -> Value {
+        json!({"containerPath": self.target, "mode": if self.is_writable { "RW" } else { "RO" }})
+    }
+}
+
+/// Notes who mounts which of the user's paths, since a path that is shared has one form for all.
+pub(crate) fn count_mounts(service: &Node, cx: &mut Context<'_>) -> Result<()> {
+    for item in Item::all(service, cx)?.values().filter(|it| it.kind == "bind") {
+        if let Some(relative) = item.relative(cx) {
+            let usage = cx.usage.entry(folder_name(relative)).or_default();
+            usage.mounts += 1;
+            usage.has_writer |= item.is_writable;
+        }
+    }
+    Ok(())
+}
+
+impl Reader<'_, '_> {
+    pub(super) fn mounts(&mut self) -> Result<()> {
+        let by_target = Item::all(self.node, self.cx)?;
+        for item @ Item { node, source, target, .. } in by_target.values() {
+            match item.kind {
+                "volume" if source.is_empty() => {
+                    let name = format!("{}.{}", self.service.id, slug(target));
+                    self.persistent(item, target, &name, SIZE)?;
+                }
+                "volume" => self.named(item)?,
+                "bind" if !source.is_empty() => self.bind(item)?,
+                "tmpfs" => {
+                    let size =
+                        node.read("tmpfs.size", Node::mebibytes)?.map(|it| format!(",size={it}m"));
+                    let mode = if item.is_writable { "rw" } else { "ro" };
+                    self.parameter("tmpfs", format!("{target}:{mode}{}", size.unwrap_or_default()));
+                }
+                _ => return Err(node.place.has(Problem::Unsupported)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Mounts the volume `name`, which the file calls `written`.
+    pub(super) fn persistent(
+        &mut self,
+        item: &Item<'_>,
+        written: &str,
+        name: &str,
+        size: u32,
+    ) -> Result<()> {
+        self.take_name(item, written, name)?;
+        self.mount(item.json(), Mount { form: Form::Volume, name, tree: None }, size);
+        Ok(())
+    }
+
+    /// A name has fewer characters than a path, so two can meet.
+    pub(super) fn take_name(&mut self, item: &Item<'_>, written: &str, name: &str) -> Result<()> {
         let first = self.cx.volumes.entry(name.to_owned()).or_insert_with(|| written.to_owned());
         if first != written {
             let problem = Problem::SameVolume { other: first.clone(), name: name.to_owned() };
             return Err(item.node.place.has(problem));
         }
-        let mut mount = item.json();
-        (mount["hostPath"], mount["persistent"]) =
-            ((VOLUME_PREFIX.to_owned() + name).into(), json!({"size": size}));
-        self.service.mounts.push(mount);
         Ok(())
+    }
+
+    /// Completes an item of the container's `volumes`. Only a named volume has a size.
+    pub(super) fn mount(&mut self, mut json: Value, mount: Mount<'_>, size: u32) {
+        json["hostPath"] = mount.host_path().into();
+        self.service.has_copies |= mount.form == Form::Copy;
+        if mount.form == Form::Volume {
+            json["persistent"] = json!({"size": size});
+            self.service.mounts.push(json);
+        } else {
+            self.service.volumes.push(json);
+        }
     }
 
     fn named(&mut self, item: &Item<'_>) -> Result<()> {
@@ -159,64 +197,13 @@ impl<'a> Reader<'a, '_> {
 
     fn bind(&mut self, item: &Item<'_>) -> Result<()> {
         let Item { node, source, .. } = *item;
-        let within = self
-            .cx
-            .working_directory
-            .as_ref()
-            .and_then(|it| Path::new(source).strip_prefix(it).ok()?.to_str());
-        if within.is_some() || !source.starts_with('/') {
-            return self.local(item, within.unwrap_or(source));
+        if let Some(relative) = item.relative(self.cx) {
+            return self.local(item, relative);
         }
         if !OF_MACHINE.iter().any(|it| Path::new(source).starts_with(it)) {
             self.cx.warn(node, Problem::OnAgent(source.to_owned()));
         }
         self.outside(item, "hostPath", source.into());
-        Ok(())
-    }
-
-    /// A path on the user's disk. `relative` is the same wherever the project is checked out.
-    fn local(&mut self, item: &Item<'_>, relative: &str) -> Result<()> {
-        let Item { node, source, target, is_writable, .. } = *item;
-        let mut entry = self.cx.entry(source, &node.place)?;
-        if let Entry::Folder(files) = &mut entry {
-            files.retain(|path, _| !CLUTTER.iter().any(|it| Path::new(path).ends_with(it)));
-        }
-        let is_file = |path| {
-            Path::new(path).extension().is_some_and(|it| it != "d")
-                || [".env", "file"].iter().any(|it| str::ends_with(path, it))
-        };
-        let problem = match entry {
-            Entry::File(bytes) => {
-                self.cx.files.insert(tidied(source).to_owned());
-                self.service.task["configFiles"][target] =
-                    decoded(&bytes, source, &node.place)?.into();
-                is_writable.then_some(Problem::ReadOnly(source.into()))
-            }
-            Entry::Folder(files) if !files.is_empty() => {
-                // As under Docker, the folder hides all that the image has there.
-                self.parameter("tmpfs", target);
-                for (path, bytes) in files {
-                    if Path::new(&path).ends_with(".env") {
-                        self.cx.warn(node, Problem::NotSecret(path.clone()));
-                    }
-                    self.cx.spend(target.len(), &node.place)?;
-                    let text = decoded(&bytes, &format!("{}/{path}", tidied(source)), &node.place)?;
-                    self.service.task["configFiles"][format!("{target}/{path}")] = text.into();
-                }
-                is_writable.then_some(Problem::ReadOnly(source.into()))
-            }
-            Entry::Missing if is_file(source) && is_file(target) => {
-                self.cx.files.insert(tidied(source).to_owned());
-                Some(Problem::LeftOut(source.into()))
-            }
-            Entry::Missing | Entry::Folder(_) => {
-                let folder = tidied(relative);
-                let name = format!("folder.{}", folder.replace('/', "."));
-                self.persistent(item, &format!("./{folder}"), &name, SIZE)?;
-                Some(Problem::BecomesVolume(source.into()))
-            }
-        };
-        problem.into_iter().for_each(|it| self.cx.warn(node, it));
         Ok(())
     }
 }

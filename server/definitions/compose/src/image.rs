@@ -1,0 +1,127 @@
+//! What a service asks of its image, and what the caller has found out about that.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use crate::{Form, Mount, task_of};
+
+/// The name that the file has for a pinned image.
+pub(crate) const NAME_LABEL: &str = "EKIDEN_IMAGE";
+/// The paths of its `VOLUME`s as JSON, if it has any.
+pub(crate) const VOLUMES_LABEL: &str = "EKIDEN_IMAGE_VOLUMES";
+
+/// The image of a service, as the file has it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Wanted {
+    /// `None` if it has only `build`.
+    pub name: Option<String>,
+    pub build: Option<Build>,
+    pub policy: Policy,
+    pub platform: Option<String>,
+}
+
+/// `pull_policy`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Policy {
+    #[default]
+    Missing,
+    Never,
+    /// Each deploy looks the tag up again.
+    Always,
+    Build,
+}
+
+/// What `docker build` is told. Paths start from the project's folder.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Build {
+    /// A folder, or a URL.
+    pub context: String,
+    /// Its path from the context.
+    pub dockerfile: Option<String>,
+    /// The text of a Dockerfile.
+    pub inline: Option<String>,
+    /// Such as `--target=web`.
+    pub options: Vec<String>,
+    /// By their ids.
+    pub secrets: Vec<(String, BuildSecret)>,
+}
+
+/// Where a build gets a secret from.
+#[derive(Clone, PartialEq, Eq)]
+pub enum BuildSecret {
+    File(String),
+    Value(String),
+}
+
+/// Arguments may be passwords too.
+impl fmt::Debug for Build {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Build").field("context", &self.context).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for BuildSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("BuildSecret")
+    }
+}
+
+/// What the name of an image has turned out to mean.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Resolved {
+    /// As in the file or on the command line.
+    pub written: String,
+    /// For the definition. It has a digest if the image has one.
+    pub name: String,
+    /// The paths of its `VOLUME`s; `None` if nobody has seen the image.
+    pub volumes: Option<Vec<String>>,
+}
+
+impl Resolved {
+    /// A name that is left to the agents.
+    pub fn unseen(written: &str) -> Self {
+        Self { written: written.to_owned(), name: written.to_owned(), volumes: None }
+    }
+
+    /// What an earlier deploy has recorded in a definition.
+    pub fn recorded(definition: &Value) -> Option<Self> {
+        Some(Self {
+            written: definition["labels"][NAME_LABEL].as_str()?.to_owned(),
+            name: task_of(definition)["container"]["docker"]["image"].as_str()?.to_owned(),
+            volumes: Some(recorded_volumes(definition)),
+        })
+    }
+}
+
+pub(crate) fn recorded_volumes(definition: &Value) -> Vec<String> {
+    let label = definition["labels"][VOLUMES_LABEL].as_str();
+    label.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default()
+}
+
+/// The paths and the mounts that an app has only for the `VOLUME`s of its image, or as anonymous volumes in their place.
+pub fn image_volumes(definition: &Value) -> Vec<(&str, Mount<'_>)> {
+    let paths = Vec::from_iter(recorded_volumes(definition).iter().map(|it| cleaned(it)));
+    let own = format!(
+        "{}.",
+        definition["id"].as_str().and_then(|it| it.rsplit('/').next()).unwrap_or_default()
+    );
+    let all =
+        Mount::all(definition).filter_map(|(it, json)| Some((json["containerPath"].as_str()?, it)));
+    all.filter(|(_, it)| it.form != Form::Files && it.tree.is_none() && it.name.starts_with(&own))
+        .filter(|(path, _)| paths.iter().any(|it| it == path))
+        .collect()
+}
+
+/// A path as the engine takes it. The root becomes empty.
+pub(crate) fn cleaned(path: &str) -> String {
+    let mut names = Vec::new();
+    for name in path.split('/') {
+        match name {
+            "" | "." => {}
+            ".." => _ = names.pop(),
+            _ => names.push(name),
+        }
+    }
+    names.into_iter().flat_map(|it| ["/", it]).collect()
+}

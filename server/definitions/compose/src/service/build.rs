@@ -1,0 +1,79 @@
+//! `build`.
+
+use super::Reader;
+use crate::node::Node;
+use crate::{Build, BuildSecret, Problem, Result};
+
+impl Reader<'_, '_> {
+    pub(super) fn build(&mut self, node: &Node) -> Result<Build> {
+        if !node.is_map() {
+            return Ok(Build { context: node.text()?.to_owned(), ..Build::default() });
+        }
+        let text = |key| Ok(node.read(key, Node::text)?.filter(|it| !it.is_empty()));
+        let mut options = Vec::new();
+        for (name, value) in pairs(node.at("args")?)? {
+            let value = value.or(self.cx.variable(name).map(String::as_str));
+            options.extend(value.map(|it| format!("--build-arg={name}={it}")));
+        }
+        for (key, option, separator) in [
+            ("labels", "label", '='),
+            ("ssh", "ssh", '='),
+            ("additional_contexts", "build-context", '='),
+            ("extra_hosts", "add-host", ':'),
+        ] {
+            options.extend(pairs(node.at(key)?)?.into_iter().map(|(name, value)| match value {
+                Some(value) => format!("--{option}={name}{separator}{value}"),
+                None => format!("--{option}={name}"),
+            }));
+        }
+        for item in node.list("cache_from")? {
+            options.push(format!("--cache-from={}", item.text()?));
+        }
+        for key in ["target", "network"] {
+            options.extend(text(key)?.map(|it| format!("--{key}={it}")));
+        }
+        for (key, option) in [("no_cache", "--no-cache"), ("pull", "--pull")] {
+            options
+                .extend((node.read(key, Node::switch)? == Some(true)).then(|| option.to_owned()));
+        }
+        let secrets = node.list("secrets")?.iter().map(|it| self.build_secret(it));
+        Ok(Build {
+            secrets: secrets.collect::<Result<_>>()?,
+            context: text("context")?.unwrap_or(".").to_owned(),
+            dockerfile: text("dockerfile")?.map(str::to_owned),
+            inline: text("dockerfile_inline")?.map(str::to_owned),
+            options,
+        })
+    }
+
+    fn build_secret(&mut self, item: &Node) -> Result<(String, BuildSecret)> {
+        let (name, list) = (item.detail("source")?.unwrap_or(item).text()?, "secrets");
+        let source = self
+            .declared(list, name)?
+            .ok_or_else(|| item.place.has(Problem::Unknown { name: name.to_owned(), list }))?;
+        let secret = match source.read("file", Node::text)? {
+            Some(path) => BuildSecret::File(path.to_owned()),
+            None => BuildSecret::Value(self.variable_of(source)?),
+        };
+        Ok((item.detail("target")?.map_or(Ok(name), Node::text)?.to_owned(), secret))
+    }
+}
+
+/// A map, or a list of `name=value`. A name may stand alone.
+fn pairs(node: Option<&Node>) -> Result<Vec<(&str, Option<&str>)>> {
+    let mut all = Vec::new();
+    match node {
+        Some(map) if map.is_map() => {
+            for (name, value) in map.members()? {
+                all.push((name, (!value.is_null()).then(|| value.text()).transpose()?));
+            }
+        }
+        _ => {
+            for item in node.into_iter().flat_map(Node::items) {
+                let text = item.text()?;
+                all.push(text.split_once('=').map_or((text, None), |it| (it.0, Some(it.1))));
+            }
+        }
+    }
+    Ok(all)
+}

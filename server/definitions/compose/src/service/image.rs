@@ -1,0 +1,141 @@
+//! `image` and `pull_policy`, and the `VOLUME`s of the image.
+
+use std::collections::BTreeSet;
+
+use model::content::{Digest, ImageName};
+use serde_json::{Value, json};
+
+use super::{Reader, slug};
+use crate::folders::{MAX_NAME, SIZE};
+use crate::image::{NAME_LABEL, VOLUMES_LABEL, cleaned, recorded_volumes};
+use crate::node::Node;
+use crate::{Difference, Form, Mount, Policy, Problem, Result, Store, Wanted};
+
+impl Reader<'_, '_> {
+    /// The members of `container.docker` that concern the image.
+    pub(super) fn image(&mut self) -> Result<Value> {
+        let (node, input) = (self.node, self.cx.input);
+        let name = node.read("image", Node::text)?.filter(|it| !it.is_empty());
+        let resolved = input.images.get(&self.service.id);
+        let seen = resolved.filter(|it| it.volumes.is_some());
+        let is_as_before = !self.cx.is_current && name.is_some() && seen.is_none();
+        let build = match (name, node.at("build")?) {
+            (None, None) => return Err(node.place.has(Problem::NoImage)),
+            (None, Some(build)) if input.store == Store::Unused => {
+                return Err(build.place.has(Problem::NeedsBuild));
+            }
+            (_, None) => None,
+            (_, Some(build)) if !is_as_before => Some(self.build(build)?),
+            (_, Some(build)) => {
+                self.cx.skip(build, Problem::NotBuilt);
+                self.service.differences.insert(Difference::Built);
+                // A flag may still ask for it, but a mistake in it must not stop a file that does not need it.
+                (input.store != Store::Unused).then(|| self.build(build).ok()).flatten()
+            }
+        };
+        self.service.differences.extend(is_as_before.then_some(Difference::Pinned));
+        // Until it is built, the service's own name stands in for an image without one.
+        let image = resolved.map(|it| &*it.name).or(name).unwrap_or(&self.service.id).to_owned();
+        let is_pinned = seen.is_some() && Digest::split(&image).1.is_some();
+        let (mut docker, mut policy) = (json!({"image": image}), Policy::Missing);
+        if let Some(given) = node.at("pull_policy")? {
+            let text = given.text()?;
+            policy = policy_of(text).unwrap_or_default();
+            match text {
+                "always" if !is_pinned => docker["forcePullImage"] = true.into(),
+                "never" if ImageName::of(&image).is_none() => self.parameter("pull", "never"),
+                "always" | "never" | "missing" | "if_not_present" => {}
+                _ if policy_of(text).is_some() && !is_as_before => {}
+                _ => self.cx.warn(given, Problem::NoEffect),
+            }
+        }
+        if let Some(seen) = seen {
+            self.service.own["labels"][NAME_LABEL] = seen.written.as_str().into();
+        }
+        let platform = node.read("platform", Node::text)?.filter(|it| !it.is_empty());
+        let [name, platform] = [name, platform].map(|it| it.map(str::to_owned));
+        self.service.wanted = Wanted { name, build, policy, platform };
+        Ok(docker)
+    }
+
+    /// Gives each `VOLUME` at which nothing is mounted a lasting place. An image that nobody has seen is taken to have
+    /// those of its predecessor, so that the service stays with its data.
+    pub(super) fn image_volumes(&mut self) -> Result<()> {
+        let seen = self.cx.input.images.get(&self.service.id).and_then(|it| it.volumes.clone());
+        let before = self.deployed().filter(|_| self.cx.is_current).map(recorded_volumes);
+        let paths = seen.or(before).unwrap_or_default();
+        if !paths.is_empty() {
+            self.service.own["labels"][VOLUMES_LABEL] = json!(paths).to_string().into();
+        }
+        if !self.cx.is_current || self.service.kind.is_job() {
+            return Ok(());
+        }
+        let taken = self.targets();
+        let paths = BTreeSet::from_iter(paths.iter().map(|it| cleaned(it)));
+        for path in paths.into_iter().filter(|it| !it.is_empty() && !taken.contains(it)) {
+            let own = format!("{}.", self.service.id);
+            let before =
+                self.deployed_at(&path).filter(|it| it.tree.is_none() && it.name.starts_with(&own));
+            let name = self.volume_name(&path, before)?;
+            let was = |form| before.is_some_and(|it| it.form == form);
+            let form = if self.is_spread() || was(Form::Copy) { Form::Copy } else { Form::Volume };
+            if form == Form::Copy && was(Form::Volume) {
+                let problem = Problem::VolumeKeepsData { path: path.clone(), name: name.clone() };
+                self.cx.warn(self.node, problem);
+            }
+            let json = json!({"containerPath": path, "mode": "RW"});
+            self.mount(json, Mount { form, name: &name, tree: None }, SIZE);
+            self.cx.volumes.insert(name, path.clone());
+            self.service.image_volumes.push(path);
+        }
+        Ok(())
+    }
+
+    /// That of an anonymous volume at `path`, unless something else has it. The user cannot rename a `VOLUME`.
+    fn volume_name(&self, path: &str, before: Option<Mount<'_>>) -> Result<String> {
+        let is_free = |name: &str| {
+            let mut deployed = self.deployed().into_iter().flat_map(Mount::all);
+            Ok(!self.cx.volumes.contains_key(name)
+                && !self.cx.usage.contains_key(name)
+                && !deployed.any(|(it, json)| it.name == name && json["containerPath"] != path)
+                && self.root.at("volumes")?.is_none_or(|it| !it.has(name)))
+        };
+        let plain = format!("{}.{}", self.service.id, slug(path));
+        let is_plain = plain.len() <= MAX_NAME && !plain.ends_with('.');
+        for name in before.map(|it| it.name).into_iter().chain(is_plain.then_some(&*plain)) {
+            if is_free(name)? {
+                return Ok(name.to_owned());
+            }
+        }
+        Ok(format!("{}.{:016x}", format!("{plain:.MAX_NAME$}").trim_end_matches('.'), fnv(path)))
+    }
+
+    /// The paths at which the service mounts something.
+    fn targets(&self) -> BTreeSet<String> {
+        let service = &self.service;
+        let volumes = service.volumes.iter().chain(&service.mounts);
+        let files = service.task["configFiles"].as_object().into_iter().flatten();
+        let in_memory = service.parameters.iter().filter(|it| it.0 == "tmpfs");
+        let all = volumes
+            .filter_map(|it| it["containerPath"].as_str())
+            .chain(files.map(|it| it.0.as_str()))
+            .chain(in_memory.filter_map(|it| it.1.split(':').next()));
+        all.map(cleaned).collect()
+    }
+}
+
+fn policy_of(text: &str) -> Option<Policy> {
+    match text {
+        "missing" | "if_not_present" => Some(Policy::Missing),
+        "never" => Some(Policy::Never),
+        "build" => Some(Policy::Build),
+        "always" | "daily" | "weekly" => Some(Policy::Always),
+        _ => text.starts_with("every_").then_some(Policy::Always),
+    }
+}
+
+/// FNV-1a. Names depend on it, so it must be the same in every version.
+fn fnv(text: &str) -> u64 {
+    let step = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, step)
+}
