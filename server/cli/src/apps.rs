@@ -6,6 +6,7 @@ mod causes;
 mod changes;
 pub(crate) mod completion;
 mod compose;
+pub(crate) mod content;
 mod definition;
 pub(crate) mod deploy;
 mod diff;

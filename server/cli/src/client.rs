@@ -1,7 +1,7 @@
 //! The HTTP client used by all commands that manage a running cluster.
 //!
-//! Invariant: a change goes to a second server only if the first server redirects it. Only [`Client::read`] repeats a
-//! request, so no change is made twice.
+//! Invariant: a change goes to a second server only if the first server redirects it. Only [`Client::read`] and
+//! [`Client::repeat`] repeat a request, so no change is made twice.
 
 mod failure;
 
@@ -110,6 +110,26 @@ impl Client {
             match response {
                 Err(error) if is_patient && Failure::is_passing(&error) => sleep(RETRY_PAUSE).await,
                 response => return parse(path, response?.body()),
+            }
+        }
+    }
+
+    /// Like [`Self::read`], for a request that may take long. So the time for a failover counts from the first failure.
+    pub(crate) async fn repeat(
+        &self,
+        request: Request<Full<Bytes>>,
+        limit: Duration,
+    ) -> Result<Response<Bytes>> {
+        let mut failed = None;
+        loop {
+            match Box::pin(self.respond(request.clone(), limit)).await {
+                Err(error)
+                    if Failure::is_passing(&error)
+                        && failed.get_or_insert_with(Instant::now).elapsed() < FAILOVER =>
+                {
+                    sleep(RETRY_PAUSE).await;
+                }
+                response => return response,
             }
         }
     }

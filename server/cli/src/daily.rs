@@ -52,6 +52,9 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
         DailyCommand::Job { command, target } => {
             Box::pin(apps::jobs::run(&Api::connect(target).await?, command)).await
         }
+        DailyCommand::Image { command, target } => {
+            Box::pin(apps::content::commands::run(&Api::connect(target).await?, command)).await
+        }
         DailyCommand::Logs { flags, target } => {
             apps::logs::run(&Api::connect(target).await?, &flags).await
         }

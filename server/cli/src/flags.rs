@@ -4,6 +4,7 @@ mod ca;
 mod cluster;
 mod daily;
 mod examples;
+mod image;
 mod job;
 mod login;
 mod machine;
@@ -26,6 +27,7 @@ pub(crate) use self::daily::{
     AppCommand, Changing, ComposeFlags, DeployFlags, ExecFlags, LogsFlags, Waiting,
 };
 pub use self::examples::with_examples;
+pub(crate) use self::image::{ImageCommand, ImageFlags};
 pub(crate) use self::job::JobCommand;
 pub(crate) use self::login::{ContextCommand, LoginFlags};
 pub(crate) use self::machine::{MachineCommand, TokenCommand};

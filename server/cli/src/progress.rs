@@ -1,16 +1,22 @@
 //! Progress on standard error: on a terminal one line that changes, and elsewhere a line for each change.
 
 use std::io::{IsTerminal as _, stderr};
+use std::time::Duration;
 
 use crossterm::cursor::MoveToColumn;
 use crossterm::execute;
 use crossterm::style::Print;
 use crossterm::terminal::{Clear, ClearType, DisableLineWrap, EnableLineWrap};
 use host::text::inert;
+use tokio::time::{Instant, timeout};
 
 use crate::output::note;
 
 const SPINNER: [char; 10] = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
+
+const REDRAW: Duration = Duration::from_millis(200);
+/// How often a log gets a line.
+const REPORT_SECONDS: u64 = 10;
 
 /// Dropping it erases the line.
 pub(crate) struct Progress {
@@ -23,6 +29,28 @@ impl Progress {
     pub(crate) fn new() -> Self {
         let is_dumb = std::env::var_os("TERM").is_some_and(|it| it == "dumb");
         Self { is_live: stderr().is_terminal() && !is_dumb, shown: String::new(), turns: 0 }
+    }
+
+    /// Shows `text` until `work` is done.
+    pub(crate) fn during<T>(
+        work: impl Future<Output = T>,
+        text: impl Fn() -> String,
+    ) -> impl Future<Output = T> {
+        let (mut work, mut progress, began, mut reports) =
+            (Box::pin(work), Self::new(), Instant::now(), 0);
+        async move {
+            loop {
+                if let Ok(outcome) = timeout(REDRAW, &mut work).await {
+                    return outcome;
+                }
+                let seconds = began.elapsed().as_secs();
+                if std::mem::replace(&mut reports, seconds / REPORT_SECONDS) < reports {
+                    progress.show(text(), seconds);
+                } else {
+                    progress.show_live(text(), seconds);
+                }
+            }
+        }
     }
 
     pub(crate) fn show(&mut self, text: String, seconds: u64) {

@@ -1,6 +1,6 @@
 //! `ekiden volume`: lists, copies and deletes persistent volumes through Marathon's API.
 
-mod creation;
+pub(crate) mod creation;
 mod engine;
 pub(crate) mod recovery;
 mod streams;

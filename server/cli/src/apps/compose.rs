@@ -2,18 +2,21 @@
 
 mod addresses;
 mod disk;
+mod generation;
 mod present;
 
 use std::path::absolute;
 
-use anyhow::{Context as _, Result};
-use compose::{Input, Kind, Project, Translation, translate};
+use anyhow::{Context as _, Result, bail};
+use compose::{
+    GENERATION_LABEL, Input, Kind, Member, Project, Resolved, Store, Translation, Wanted, translate,
+};
 use http::Method;
-use model::Timestamp;
+use model::{PathId, Timestamp};
 use wire::jobs::State;
 use wire::secrets;
 
-use self::disk::Folder;
+use super::content::{self, Release, Trees, Wish};
 use super::definition::{Definition, Source};
 use super::{Api, deploy, jobs};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
@@ -25,33 +28,119 @@ pub(super) async fn run(
     flags: &DeployFlags,
 ) -> Result<()> {
     let first = absolute(sources[0].path)?;
-    let folder = Folder(first.parent().unwrap_or(&first).canonicalize()?);
-    let input = input(sources, &folder, &flags.compose)?;
-    // Mistakes in the file need no cluster.
-    let group = match translate(&input) {
-        Translation { project: Ok(project), .. } => project.group,
-        failed => return told(failed).map(drop),
-    };
-    let definition = |project: &Project| {
-        let mut definition = Definition::new(project.definition())?;
-        flags.image.iter().try_for_each(|it| definition.set_image(it)).map(|()| definition)
-    };
+    let trees = Trees::new(first.parent().unwrap_or(&first).canonicalize()?);
+    let mut input = input(sources, &trees, &flags.compose)?;
+    let group = group(&mut input)?;
     let api = &Api::connect(target).await?;
-    let input = Input { deployed: present::apps(api, &group).await?, ..input };
+    let mut release = Release::new(api, &trees, content::listing(api).await?);
+    Box::pin(learn(api, &group, &mut input, &mut release)).await?;
+    let draft = match translate(&input) {
+        Translation { project: Ok(project), .. } => project,
+        failed => told(failed)?,
+    };
+    Box::pin(present::check(api, &draft, &input.deployed, flags.force)).await?;
+    release.check(&Definition::new(draft.definition())?)?;
+    let wishes = wishes(&draft, &input, &flags.image)?;
+    let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
+    input.images = wishes.iter().map(|it| name(&it.id).to_owned()).zip(images).collect();
     let project = told(translate(&input))?;
-    Box::pin(present::check(api, &project, &input.deployed, flags.force)).await?;
+    release.check(&Definition::new(project.definition())?)?;
+    match &release.listing.unavailable {
+        _ if input.is_current() => {}
+        Some(reason) => warn(&format!(
+            "{group} is deployed without the cluster's store, so writable folders are read-only and tags are not pinned: {reason}"
+        )),
+        None => generation::notice(&project).iter().for_each(|it| note(it)),
+    }
+    // An adoption that has failed half-way may have marked only the jobs.
+    let is_adopted = |it: &&Member| {
+        let before = input.deployed.get(name(&it.id));
+        !it.image_volumes.is_empty()
+            && before.is_some_and(|it| it["labels"][GENERATION_LABEL].is_null())
+    };
+    let adopted = project.members.iter().filter(is_adopted);
+    release.adoptions = adopted.map(|it| (it.id.clone(), it.image_volumes.clone())).collect();
+    Box::pin(carry_out(api, &project, flags, &release)).await
+}
+
+/// Mistakes in the file need no cluster. The former behaviour finds them without reading whole folders.
+fn group(input: &mut Input<'_>) -> Result<PathId> {
+    input.store = Store::Unavailable;
+    if let Ok(project) = translate(input).project {
+        return Ok(project.group);
+    }
+    input.store = Store::Available;
+    told(translate(input)).map(|it| it.group)
+}
+
+/// Reads what the cluster has of the project.
+async fn learn(
+    api: &Api,
+    group: &PathId,
+    input: &mut Input<'_>,
+    release: &mut Release<'_>,
+) -> Result<()> {
+    input.deployed = present::apps(api, group).await?;
+    input.deployed_jobs = present::jobs(api, group).await?;
+    for (name, json) in input.deployed.iter().chain(&input.deployed_jobs) {
+        release.deployed.insert(PathId::resolve(name, group)?, json.clone());
+    }
+    let is_own = |app: &str| PathId::parse(app).is_ok_and(|it| it.parent().as_ref() == Some(group));
+    input.ties = release.listing.ties.iter().filter(|it| is_own(&it.app)).cloned().collect();
+    let reason = release.listing.unavailable.as_ref();
+    input.store = if reason.is_some() { Store::Unavailable } else { Store::Available };
+    match reason {
+        Some(reason) if input.adopt && !input.is_current() => {
+            bail!("--adopt needs the cluster's store, but {reason}")
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The images of the services, with those of `--image` in their places.
+fn wishes(project: &Project, input: &Input<'_>, choices: &[String]) -> Result<Vec<Wish>> {
+    let mut chosen = Definition::new(project.definition())?;
+    for member in &project.members {
+        chosen.image_mut(&member.id).into_iter().for_each(|it| *it = false.into());
+    }
+    choices.iter().try_for_each(|it| chosen.set_image(it))?;
+    let wish = |Member { id, image, .. }: &Member| Wish {
+        id: id.clone(),
+        wanted: match chosen.image_mut(id).and_then(|it| it.as_str()) {
+            Some(name) => Wanted { name: Some(name.to_owned()), build: None, ..image.clone() },
+            None => image.clone(),
+        },
+        before: input.member(name(id)).and_then(Resolved::recorded),
+        is_former: !input.is_current(),
+    };
+    Ok(project.members.iter().map(wish).collect())
+}
+
+fn name(id: &PathId) -> &str {
+    id.name().unwrap_or_default()
+}
+
+async fn carry_out(
+    api: &Api,
+    project: &Project,
+    flags: &DeployFlags,
+    release: &Release<'_>,
+) -> Result<()> {
+    let definition = Definition::new(project.definition())?;
     let (mut trial, stored) =
         (project.clone(), api.get::<secrets::List>(secrets::PATH).await?.secrets);
     for path in project.secrets.keys().filter(|path| stored.iter().all(|it| it.path != **path)) {
         trial.forgo_secret(path);
     }
+    let trial = Definition::new(trial.definition())?;
     if flags.dry_run {
-        Box::pin(deploy::deploy(api, &definition(&trial)?, flags)).await?;
+        Box::pin(deploy::deploy(api, &trial, flags, release)).await?;
         return project.secrets.keys().try_for_each(|it| print(&format!("secret {it} is set\n")));
     }
-    if !project.secrets.is_empty() {
-        deploy::check(api, &definition(&trial)?).await?;
+    if !project.secrets.is_empty() || release.has_news(&definition) {
+        deploy::check(api, &trial).await?;
     }
+    release.upload(&definition).await?;
     for (path, value) in &project.secrets {
         let stored = api
             .client
@@ -64,22 +153,22 @@ pub(super) async fn run(
         stored.with_context(|| format!("cannot store the secret {path}"))?;
         note(&format!("Stored the secret {path}, for the instances that start from now on."));
     }
-    Box::pin(deploy::deploy(api, &definition(&project)?, flags)).await?;
-    Box::pin(run_jobs(api, &project, flags)).await?;
-    if flags.waiting.detach { Ok(()) } else { Box::pin(addresses::show(api, &project)).await }
+    Box::pin(deploy::deploy(api, &definition, flags, release)).await?;
+    Box::pin(run_jobs(api, project, flags)).await?;
+    if flags.waiting.detach {
+        return Ok(());
+    }
+    Box::pin(release.tell_ties(&definition)).await;
+    Box::pin(addresses::show(api, project)).await
 }
 
-fn input<'a>(
-    sources: &[Source<'_>],
-    folder: &'a Folder,
-    flags: &ComposeFlags,
-) -> Result<Input<'a>> {
+fn input<'a>(sources: &[Source<'_>], trees: &'a Trees, flags: &ComposeFlags) -> Result<Input<'a>> {
     let mut env_files = flags
         .env_file
         .iter()
         .map(|it| Ok(absolute(it)?.display().to_string()))
         .collect::<Result<Vec<_>>>()?;
-    if env_files.is_empty() && folder.0.join(".env").is_file() {
+    if env_files.is_empty() && trees.folder.join(".env").is_file() {
         env_files.push(".env".to_owned());
     }
     let variables = std::env::vars_os()
@@ -88,9 +177,10 @@ fn input<'a>(
         environment: variables.collect(),
         env_files,
         profiles: flags.profile.clone(),
+        adopt: flags.adopt,
         group: flags.project_name.clone(),
-        name: folder.0.file_name().map(|it| it.to_string_lossy().into_owned()),
-        ..Input::new(sources.iter().map(|it| (it.name.clone(), it.text.clone())).collect(), folder)
+        name: trees.folder.file_name().map(|it| it.to_string_lossy().into_owned()),
+        ..Input::new(sources.iter().map(|it| (it.name.clone(), it.text.clone())).collect(), trees)
     })
 }
 
@@ -124,4 +214,27 @@ async fn run_jobs(api: &Api, project: &Project, flags: &DeployFlags) -> Result<(
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn an_image_from_the_command_line_takes_the_place_of_a_build() {
+        let (disk, text) =
+            (BTreeMap::new(), "name: shop\nservices: {a: {build: .}, b: {build: .}}");
+        let input = Input {
+            store: Store::Available,
+            ..Input::new(vec![(String::new(), text.to_owned())], &disk)
+        };
+        let all =
+            wishes(&translate(&input).project.unwrap(), &input, &["b=nginx".to_owned()]).unwrap();
+        let all = Vec::from_iter(
+            all.iter().map(|it| (it.wanted.name.as_deref(), it.wanted.build.is_some())),
+        );
+        assert_eq!(all, [(None, true), (Some("nginx"), false)]);
+    }
 }

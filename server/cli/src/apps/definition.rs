@@ -1,6 +1,7 @@
 //! The definition of an app, a pod, a group or a job on its way to a cluster. It stays JSON: only the cluster validates it.
 
 mod file;
+mod local;
 mod yaml;
 
 use std::collections::BTreeMap;
@@ -136,6 +137,11 @@ impl Definition {
     /// The apps and pods.
     pub(super) fn apps(&self) -> impl Iterator<Item = &Part> {
         self.parts.iter().filter(|it| matches!(it.kind, Kind::App | Kind::Pod))
+    }
+
+    /// The apps, pods and jobs.
+    pub(super) fn runnables(&self) -> impl Iterator<Item = (&PathId, &Value)> {
+        self.parts.iter().filter(|it| it.kind != Kind::Group).map(|it| (&it.id, self.json_of(it)))
     }
 
     pub(super) fn jobs(&self) -> Vec<(&PathId, &Value)> {

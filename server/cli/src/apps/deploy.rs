@@ -1,20 +1,25 @@
 //! `ekiden deploy`: has the cluster check a definition, shows what changes, and sends it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::absolute;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use console_data::{AppRow, Fit, Review};
-use http::Method;
+use http::{Method, StatusCode};
 use marathon_core::difference::between;
+use model::PathId;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
+use wire::content::Listing;
 use wire::marathon::additions::spell_out;
 
+use super::content::{self, Release, Trees};
 use super::definition::{Definition, Part, Source};
 use super::jobs::deploy::{Plan, warn_of_others};
 use super::order::Order;
 use super::wait::Wait;
 use super::{Api, Kind, diff};
+use crate::client::Failure;
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, print, warn};
 use crate::volumes::warnings::{before_deploy, has_data};
@@ -33,40 +38,109 @@ pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()
     }
     ensure!(
         sources.len() == 1 && flags.compose == ComposeFlags::default(),
-        "several files, --project-name, --env-file and --profile are for compose files, but {} has no `services`",
+        "several files, --project-name, --env-file, --profile and --adopt are for compose files, but {} has no `services`",
         sources[0].name
     );
-    let mut definition = Definition::read(&sources[0])?;
-    definition.warnings().iter().for_each(|it| warn(it));
-    let api = Api::connect(target).await?;
-    definition.merge_with_stored(&api).await?;
+    Box::pin(run_plain(target, &sources[0], &flags)).await
+}
+
+async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFlags) -> Result<()> {
+    let (mut definition, path) = (Definition::read(source)?, absolute(source.path)?);
+    let trees = Trees::new(path.parent().unwrap_or(&path).to_owned());
+    let local =
+        definition.take_local(&trees).with_context(|| format!("cannot read {}", source.name))?;
+    definition.warnings().iter().chain(&local.warnings).for_each(|it| warn(it));
+    let api = &Api::connect(target).await?;
+    definition.merge_with_stored(api).await?;
     flags.image.iter().try_for_each(|it| definition.set_image(it))?;
-    deploy(&api, &definition, &flags).await
+    let needs_store = !local.users.is_empty() || definition.has_unpinned();
+    let listing = if needs_store { content::listing(api).await? } else { Listing::default() };
+    let mut release = Release::new(api, &trees, listing);
+    for (id, kind) in &local.users {
+        release.deployed.extend(deployed(api, id, *kind).await?.map(|it| (id.clone(), it)));
+    }
+    definition.settle(&local, |id| release.deployed.get(id), &release.listing.ties)?;
+    release.check(&definition)?;
+    let mut wishes = definition.wishes(&local, |id| release.deployed.get(id));
+    if let Some(reason) = release.listing.unavailable.as_ref().filter(|_| !wishes.is_empty()) {
+        warn(&format!(
+            "without the cluster's store, an `image` beside `build` is left to the agents: {reason}"
+        ));
+        wishes.iter_mut().for_each(|it| it.is_former = true);
+    }
+    let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
+    for (wish, image) in wishes.iter().zip(images) {
+        if let Some(place) = definition.image_mut(&wish.id) {
+            *place = image.name.into();
+        }
+    }
+    definition.pin_pushed(&release.listing);
+    release.check(&definition)?;
+    if !flags.dry_run {
+        if release.has_news(&definition) {
+            check(api, &definition).await?;
+        }
+        release.upload(&definition).await?;
+    }
+    Box::pin(deploy(api, &definition, flags, &release)).await?;
+    if !flags.dry_run && !flags.waiting.detach && needs_store {
+        Box::pin(release.tell_ties(&definition)).await;
+    }
+    Ok(())
 }
 
-/// Has the cluster check a group, and prints nothing.
+/// The definition that the cluster has, but for its additions.
+pub(super) async fn deployed(api: &Api, id: &PathId, kind: Kind) -> Result<Option<Value>> {
+    if kind == Kind::Job {
+        return Ok(api.find_job(id).await?.and_then(|it| it.definition).map(|it| json!(it)));
+    }
+    match api.get::<Value>(&kind.path(id)).await {
+        Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => Ok(None),
+        json => json.map(|mut it| Some(if kind == Kind::App { it["app"].take() } else { it })),
+    }
+}
+
+/// Has the cluster check a definition, and prints nothing.
 pub(super) async fn check(api: &Api, definition: &Definition) -> Result<()> {
+    let Part { id, kind, .. } = &definition.parts[0];
     Box::pin(Plan::of(api, definition.jobs())).await?;
-    Box::pin(plan(api, definition))
-        .await
-        .map(drop)
-        .with_context(|| format!("cannot deploy {}", definition.parts[0].id))
+    if *kind != Kind::Job {
+        Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
+    }
+    Ok(())
 }
 
-pub(super) async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
+/// What the definition names in the store is there, unless this is a dry run.
+pub(super) async fn deploy(
+    api: &Api,
+    definition: &Definition,
+    flags: &DeployFlags,
+    release: &Release<'_>,
+) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
     definition.broken_scripts().iter().for_each(|it| warn(it));
     let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
     Box::pin(warn_of_missing(api, definition)).await;
-    if *kind == Kind::Job {
-        return Box::pin(jobs.carry_out(api, flags.dry_run)).await;
+    let mut diffs = BTreeMap::new();
+    if *kind != Kind::Job {
+        diffs =
+            Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
     }
-    let diffs =
-        Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
-    if flags.dry_run && *kind != Kind::Group {
+    if flags.dry_run && matches!(kind, Kind::App | Kind::Pod) {
         check_in_group(api, definition).await.with_context(|| format!("cannot deploy {id}"))?;
     }
+    let files = Box::pin(release.file_diffs(definition)).await;
+    if !flags.dry_run {
+        // The user sees what changes in a folder before being asked about it.
+        files.lines().for_each(note);
+        Box::pin(release.settle(definition, flags.overwrite)).await?;
+        // A job that is stored can run at once, and would have a shared volume made on any machine.
+        Box::pin(release.adopt(definition)).await?;
+    }
     Box::pin(jobs.carry_out(api, flags.dry_run)).await?;
+    if *kind == Kind::Job {
+        return if flags.dry_run { print(&files) } else { Ok(()) };
+    }
     if *kind == Kind::Group {
         warn_of_others(api, id, |job| definition.parts.iter().any(|it| it.id.as_str() == job))
             .await;
@@ -88,15 +162,26 @@ pub(super) async fn deploy(api: &Api, definition: &Definition, flags: &DeployFla
         Box::pin(warn_of_no_room(api, id.as_str(), json)).await;
     }
     if flags.dry_run {
-        return print(&text);
+        return print(&(text + &files));
     }
+    Box::pin(send(api, definition, flags, diffs.into_keys().collect())).await
+}
+
+/// Sends the definition, and waits for the apps. `changed` has the ids of those that change.
+async fn send(
+    api: &Api,
+    definition: &Definition,
+    flags: &DeployFlags,
+    changed: BTreeSet<String>,
+) -> Result<()> {
+    let Part { id, kind, .. } = &definition.parts[0];
     let whole = if *kind == Kind::App { "&partialUpdate=false" } else { "" };
     let order = Order::new(Method::PUT, format!("{}?force={}{whole}", kind.path(id), flags.force))
         .with(&definition.body());
     let mut wait = Wait::new(api, id, flags.waiting);
     wait.apps = definition.apps().map(|it| it.id.to_string()).collect();
-    if !diffs.is_empty() {
-        (wait.apps, wait.rolls_back) = (diffs.into_keys().collect(), flags.rollback);
+    if !changed.is_empty() {
+        (wait.apps, wait.rolls_back) = (changed, flags.rollback);
         return wait.carry_out(&order).await;
     }
     let running = api.deployments(id).await?.into_iter().next();

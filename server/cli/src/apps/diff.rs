@@ -1,6 +1,7 @@
 //! Prints what a change does to an app. The differences come with their secrets hidden.
 
-use serde_json::Value;
+use marathon_core::difference::between;
+use serde_json::{Value, json};
 use wire::changes::{Difference, Kind};
 use wire::hidden::file_of;
 use wording::diff::{Line, lines};
@@ -27,6 +28,15 @@ pub(super) fn render(id: &str, kind: Kind, differences: &[Difference]) -> String
         }
     }
     text
+}
+
+/// The same for any text, with its passwords hidden as in a config file.
+pub(super) fn of_texts(path: &str, before: &str, after: &str) -> String {
+    let [before, after] = [before, after].map(|it| json!({"configFiles": {path: it}}));
+    let lines = |Difference { before, after, .. }: Difference| {
+        file(path, [&before, &after].map(|it| it.as_ref().and_then(Value::as_str)))
+    };
+    between(&before, &after).into_iter().map(lines).collect()
 }
 
 /// The lines of a config file that change, with their numbers and neighbours.
@@ -58,9 +68,6 @@ fn file(path: &str, sides: [Option<&str>; 2]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use marathon_core::difference::between;
-    use serde_json::json;
-
     use super::*;
 
     #[test]

@@ -10,7 +10,10 @@ use clap::{Args, Subcommand};
 use host::duration::FlagDuration;
 use model::{PathId, Timestamp};
 
-use super::{ContextCommand, Format, JobCommand, LoginFlags, MarathonTarget, whole_number};
+use super::{
+    ContextCommand, Format, ImageCommand, ImageFlags, JobCommand, LoginFlags, MarathonTarget,
+    whole_number,
+};
 
 #[derive(Debug, Subcommand)]
 pub enum DailyCommand {
@@ -42,6 +45,13 @@ pub enum DailyCommand {
     Job {
         #[command(subcommand)]
         command: JobCommand,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Lists, uploads and removes the images that the cluster keeps itself.
+    Image {
+        #[command(subcommand)]
+        command: ImageCommand,
         #[command(flatten)]
         target: MarathonTarget,
     },
@@ -196,6 +206,11 @@ pub struct DeployFlags {
     /// Replaces the image in the file. If there are several, name the app or the container. May be repeated.
     #[arg(long, value_name = "[NAME=]IMAGE")]
     pub image: Vec<String>,
+    #[command(flatten)]
+    pub images: ImageFlags,
+    /// Replaces the files in writable folders that both you and the program have changed, without asking.
+    #[arg(long)]
+    pub overwrite: bool,
     /// Takes the change back if it fails or times out.
     #[arg(long, conflicts_with = "detach")]
     pub rollback: bool,
@@ -219,6 +234,9 @@ pub struct ComposeFlags {
     /// Also deploys the compose services with this profile. May be repeated.
     #[arg(long, value_name = "NAME")]
     pub profile: Vec<String>,
+    /// Gives a project from before 0.27 pinned images, lasting VOLUMEs and writable folders. Its services restart.
+    #[arg(long)]
+    pub adopt: bool,
 }
 
 #[derive(Debug, Args)]

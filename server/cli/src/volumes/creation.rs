@@ -19,7 +19,7 @@ const POLL: Duration = Duration::from_millis(200);
 const PATIENCE: Duration = Duration::from_secs(30);
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "sizes are whole MiB")]
-pub(super) async fn ensure(
+pub(crate) async fn ensure(
     client: &Client,
     path: &VolumePath,
     NewDisk { size, host }: NewDisk,

@@ -17,7 +17,6 @@ use http::{Method, Request};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::Frame;
 use model::VolumePath;
-use tokio::time::Instant;
 use wire::volumes::{TAR, Volume};
 
 use super::engine::EngineVolume;
@@ -29,9 +28,6 @@ use crate::progress::Progress;
 
 /// The answer to an import begins only when all of it has arrived.
 const LONGEST: Duration = Duration::from_secs(7 * 86_400);
-const REDRAW: Duration = Duration::from_millis(200);
-/// How often a log gets a line.
-const REPORT_SECONDS: u64 = 10;
 
 type Source = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 type Sink = Box<dyn FnOnce(&mut dyn Read) -> io::Result<()> + Send>;
@@ -211,19 +207,7 @@ impl Meter {
         format!("{:.1} MiB", self.0.load(Relaxed) as f64 / f64::from(1 << 20))
     }
 
-    async fn during<T>(&self, work: impl Future<Output = T>) -> T {
-        let (mut work, mut progress, began, mut reports) =
-            (Box::pin(work), Progress::new(), Instant::now(), 0);
-        loop {
-            if let Ok(outcome) = tokio::time::timeout(REDRAW, &mut work).await {
-                return outcome;
-            }
-            let seconds = began.elapsed().as_secs();
-            if std::mem::replace(&mut reports, seconds / REPORT_SECONDS) < reports {
-                progress.show(self.total(), seconds);
-            } else {
-                progress.show_live(self.total(), seconds);
-            }
-        }
+    fn during<T>(&self, work: impl Future<Output = T>) -> impl Future<Output = T> {
+        Progress::during(work, || self.total())
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use model::content::Digest;
 use model::docker::VOLUME_PREFIX;
 use model::{PathId, VolumePath};
 use serde_json::Value;
@@ -23,9 +24,9 @@ pub(crate) async fn before_deploy(
             .iter()
             .chain(&of_names(&all, group, definitions))
             .for_each(|it| warn(it));
-        let new = Vec::from_iter(
-            paths_in(definitions).iter().filter(|it| is_new(&all, it)).map(ToString::to_string),
-        );
+        let empty = paths_of(definitions, |it| Digest::split(it).1.is_none());
+        let new =
+            Vec::from_iter(empty.iter().filter(|it| is_new(&all, it)).map(ToString::to_string));
         if !new.is_empty() {
             crate::output::note(&format!(
                 "New, empty volumes: {}",
@@ -36,8 +37,17 @@ pub(crate) async fn before_deploy(
 }
 
 fn paths_in(definitions: &[(&PathId, &Value)]) -> BTreeSet<VolumePath> {
+    paths_of(definitions, |_| true)
+}
+
+/// The named volumes of those mounts that are wanted. A mount may end in the digest of a tree.
+fn paths_of(
+    definitions: &[(&PathId, &Value)],
+    is_wanted: fn(&str) -> bool,
+) -> BTreeSet<VolumePath> {
     let paths = definitions.iter().flat_map(|(app, it)| {
-        mounts_in(it).filter_map(|name| VolumePath::new(app.parent()?, name).ok())
+        let mounts = mounts_in(it).filter(move |it| is_wanted(it));
+        mounts.filter_map(|it| VolumePath::new(app.parent()?, Digest::split(it).0).ok())
     });
     paths.collect()
 }

@@ -3,22 +3,23 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Result, ensure};
-use compose::{Disk, Entry};
+use compose::{Disk, Entry, Summary};
 use marathon_core::run_spec::{MAX_CONFIG_BYTES, MAX_CONFIG_FILES};
+use model::content::Permissions;
 use walkdir::WalkDir;
 
-/// That of the project.
-#[derive(Debug)]
-pub(super) struct Folder(pub(super) PathBuf);
+use crate::apps::content::Trees;
 
-impl Disk for Folder {
+impl Disk for Trees {
     fn read(&self, path: &str) -> Result<Entry, String> {
-        let at_home = Path::new(path).strip_prefix("~").ok().zip(std::env::home_dir());
-        entry(&at_home.map_or_else(|| self.0.join(path), |(rest, home)| home.join(rest)))
-            .map_err(|it| it.to_string())
+        entry(&self.locate(path)).map_err(|it| it.to_string())
+    }
+
+    fn tree(&self, path: &str, top: Option<Permissions>) -> Result<Summary, String> {
+        self.scan(path, top).map_err(|it| it.to_string())
     }
 }
 
@@ -57,7 +58,7 @@ mod tests {
     #[test]
     fn a_folder_is_read_whole_or_refused() {
         let root = tempfile::tempdir().unwrap();
-        let folder = Folder(root.path().into());
+        let folder = Trees::new(root.path().into());
         for path in ["site/a/b.txt", "site/.git/HEAD"].map(|it| root.path().join(it)) {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, "x").unwrap();

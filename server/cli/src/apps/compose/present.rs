@@ -9,7 +9,7 @@ use model::docker::DEFAULTS_LABEL;
 use serde_json::Value;
 use wire::routes::{ROUTES_PATH, Routes};
 
-use crate::apps::Api;
+use crate::apps::{Api, Kind, deploy};
 
 /// The definitions of the apps directly in `group`, by the last parts of their ids.
 pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
@@ -28,6 +28,21 @@ pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
             "{id} is from no compose file, and would be lost; destroy it, or choose another group with --project-name"
         );
         all.insert(id.rsplit('/').next().unwrap_or_default().to_owned(), app);
+    }
+    Ok(all)
+}
+
+/// The same for the jobs that have come from a compose file.
+pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
+    let mut all = BTreeMap::new();
+    for job in api.jobs_within(group).await? {
+        let id = PathId::parse(&job.id)?;
+        if id.parent().as_ref() == Some(group)
+            && let Some(json) = deploy::deployed(api, &id, Kind::Job).await?
+            && json["labels"][DEFAULTS_LABEL] == "true"
+        {
+            all.insert(id.name().unwrap_or_default().to_owned(), json);
+        }
     }
     Ok(all)
 }

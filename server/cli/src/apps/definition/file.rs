@@ -52,11 +52,10 @@ fn read(path: &Path) -> Result<String> {
 pub(super) fn read_text(path: &Path) -> Result<String> {
     let (mut source, mut bytes) = (File::open(path)?.take(MAX_CONFIG_BYTES as u64 + 1), Vec::new());
     source.read_to_end(&mut bytes)?;
-    ensure!(
-        source.limit() > 0,
-        "it must have at most {MAX_CONFIG_BYTES} bytes; use `fetch` or the image for it"
-    );
-    decode(&bytes)
+    let cure =
+        "mount it as a volume instead: {containerPath: PATH, file: FILE} in `container.volumes`";
+    ensure!(source.limit() > 0, "it must have at most {MAX_CONFIG_BYTES} bytes; {cure}");
+    decode(&bytes).map_err(|error| anyhow!("{error}, or {cure}"))
 }
 
 fn decode(bytes: &[u8]) -> Result<String> {

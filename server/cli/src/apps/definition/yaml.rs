@@ -9,12 +9,12 @@ use granit_parser::{Event, Parser, ScalarStyle};
 use serde_json::{Map, Value};
 
 /// The members whose own members have the user's names, and are text.
-const DICTIONARIES: [&str; 5] = ["env", "environment", "labels", "configFiles", "options"];
+const DICTIONARIES: [&str; 6] = ["args", "env", "environment", "labels", "configFiles", "options"];
 /// The members that are text, or lists of it, in any kind of definition.
-const TEXTS: &str = "acceptedResourceRoles after args arguments argv at attribute cmd command constraints containerPath cron \
-    dependencies description destPath endpoint every executor fieldName file groups host hostPath id image key mountPath name \
-    networkName networkNames owner ownerName parents path portName principal profileName role runAsUser secret shell source timezone uri \
-    uris user value";
+const TEXTS: &str = "acceptedResourceRoles after args arguments argv at attribute build cmd command constraints containerPath \
+    context cron dependencies description destPath dockerfile endpoint every executor fieldName file groups host hostPath id image \
+    key mode mountPath name networkName networkNames owner ownerName parents path portName principal profileName role runAsUser \
+    secret shell source target timezone uri uris user value";
 const MAX_DEPTH: usize = 64;
 /// How much memory the copies of anchors may take.
 const MAX_COPIED_BYTES: usize = 256 << 20;
@@ -254,6 +254,12 @@ labels: &l {STICKY: true, mem: 0x10}\nenv: {<<: *l, V: *n, mem: 8080, S: {secret
             "env": {"STICKY": "true", "V": "1.10", "mem": "8080", "S": {"secret": "1"}}, "schedules": null,
         });
         assert_eq!(documents(text).unwrap(), [expected]);
+    }
+
+    #[test]
+    fn a_mode_keeps_its_octal_digits() {
+        let expected = json!({"filePermissions": {"/k": {"mode": "0600", "uid": 70}}});
+        assert_eq!(documents("filePermissions: {/k: {mode: 0600, uid: 70}}").unwrap(), [expected]);
     }
 
     #[test]

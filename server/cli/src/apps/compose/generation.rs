@@ -1,0 +1,52 @@
+//! Tells the user of a project with the former behaviour what the present one would change.
+
+use std::collections::BTreeSet;
+
+use compose::{Difference, Project};
+
+use crate::output::inert_lines;
+
+/// A line for each service that would differ, and the flag.
+pub(super) fn notice(project: &Project) -> Option<String> {
+    let differing = project.members.iter().filter(|it| !it.differences.is_empty());
+    let lines = String::from_iter(
+        differing.map(|it| format!("  {}: {}\n", it.id, words(&it.differences, it.kind.is_job()))),
+    );
+    (!lines.is_empty()).then(|| {
+        inert_lines(&format!(
+            "{} keeps the behaviour with which it was first deployed. --adopt restarts its services with these differences:\n{lines}",
+            project.group
+        ))
+    })
+}
+
+fn words(all: &BTreeSet<Difference>, is_job: bool) -> String {
+    let words = all.iter().map(|it| match it {
+        Difference::Pinned if is_job => "its image is pinned".to_owned(),
+        Difference::Pinned => "its image is pinned, and the data in its VOLUMEs lasts".to_owned(),
+        Difference::Built => "it is built unless a registry has it".to_owned(),
+        Difference::Writable(path) => format!("{path} is a writable volume with your files"),
+        Difference::AsItIs(path) => format!("{path} keeps its modes and owners"),
+    });
+    Vec::from_iter(words).join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use compose::{Input, translate};
+
+    use super::*;
+
+    #[test]
+    fn the_notice_names_the_flag_and_each_difference() {
+        let disk = BTreeMap::from([("site/a".to_owned(), "a".to_owned())]);
+        let text = "name: shop\nservices: {web: {image: i, volumes: ['./site:/s']}}".to_owned();
+        let project = translate(&Input::new(vec![(String::new(), text)], &disk)).project.unwrap();
+        let notice = notice(&project).unwrap();
+        for words in ["--adopt", "/shop/web: its image is pinned", "./site is a writable volume"] {
+            assert!(notice.contains(words), "{notice}");
+        }
+    }
+}

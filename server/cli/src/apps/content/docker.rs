@@ -1,0 +1,211 @@
+//! Runs the user's `docker`, which brings its contexts, credentials and builders.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::stderr;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use compose::{Build, BuildSecret};
+use model::content::Digest;
+use serde_json::Value;
+use tokio::io::AsyncWriteExt as _;
+use tokio::process::Command;
+use tokio::time::timeout;
+use wire::content::Claim;
+
+use super::Trees;
+use super::names::{repository, tag};
+
+/// An engine that takes longer for a question counts as down.
+const PATIENCE: Duration = Duration::from_secs(20);
+/// From this version on, the client chooses BuildKit by itself, and needs a plugin for it.
+const WITH_PLUGIN: u32 = 23;
+const MISSING: &str = "cannot run the program `docker`; install it, or add its folder to PATH";
+
+/// An image of the user's engine.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Image {
+    pub(super) id: String,
+    /// Such as `nginx@sha256:…`.
+    pub(super) repo_digests: Vec<String>,
+    pub(super) platform: String,
+    pub(super) volumes: Vec<String>,
+}
+
+impl Image {
+    /// What the registry in `name` calls it.
+    pub(super) fn digest_at(&self, name: &str) -> Option<Digest> {
+        let own = self.repo_digests.iter().filter(|it| repository(it) == repository(name));
+        own.filter_map(|it| Digest::split(it).1).next()
+    }
+
+    pub(super) fn claim(&self, claim: Claim) -> Claim {
+        Claim { platform: Some(self.platform.clone()), source: Some(self.id.clone()), ..claim }
+    }
+}
+
+pub(super) async fn inspect(name: &str) -> Result<Image> {
+    let json: Value = serde_json::from_str(&ask(&["image", "inspect", "--", name]).await?)?;
+    image_of(&json[0], name).with_context(|| format!("docker has no image `{name}`"))
+}
+
+fn image_of(json: &Value, name: &str) -> Option<Image> {
+    let texts = |key: &str| json[key].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let id = json["Id"].as_str()?;
+    // The engine also takes a name such as `db` for the beginning of an id.
+    let is_chance = name.len() < 12
+        && name.bytes().all(|it| it.is_ascii_hexdigit())
+        && !texts("RepoTags").any(|it| (repository(it), tag(it)) == (name, tag(name)));
+    let volumes = json["Config"]["Volumes"].as_object().into_iter().flatten();
+    let mut volumes = Vec::from_iter(volumes.map(|it| it.0.clone()));
+    volumes.sort();
+    (!is_chance).then_some(Image {
+        id: id.to_owned(),
+        repo_digests: texts("RepoDigests").map(str::to_owned).collect(),
+        platform: format!("{}/{}", json["Os"].as_str()?, json["Architecture"].as_str()?),
+        volumes,
+    })
+}
+
+/// Builds an image and gives it the name `tag`. The output goes to standard error.
+pub(super) async fn build(
+    build: &Build,
+    tag: &str,
+    platform: Option<&str>,
+    trees: &Trees,
+) -> Result<Image> {
+    let has_own_buildkit = major(&ask(&["--version"]).await?).is_some_and(|it| it < WITH_PLUGIN);
+    let private = tempfile::tempdir()?;
+    let id_file = private.path().join("id");
+    let (arguments, variables) = arguments(build, trees);
+    let mut command = docker(&["build", &format!("--tag={tag}")]);
+    command.arg("--iidfile").arg(&id_file).args(platform.map(|it| format!("--platform={it}")));
+    // An attestation has the time in it, so that every build would be a change.
+    command.args(arguments).envs(variables).env("BUILDX_NO_DEFAULT_ATTESTATIONS", "1");
+    if has_own_buildkit && std::env::var_os("DOCKER_BUILDKIT").is_none() {
+        command.env("DOCKER_BUILDKIT", "1");
+    }
+    command.current_dir(&trees.folder).stdin(Stdio::piped()).stdout(stderr());
+    let mut child = command.spawn().context(MISSING)?;
+    if let Some((mut input, text)) = child.stdin.take().zip(build.inline.as_ref()) {
+        // If it has ended already, its status says why.
+        let _ = input.write_all(text.as_bytes()).await;
+    }
+    if !child.wait().await?.success() {
+        ensure!(
+            has_own_buildkit || ask(&["buildx", "version"]).await.is_ok(),
+            "`docker build` has failed, so nothing has changed. If it needs BuildKit, as `secrets`, `ssh`, `additional_contexts` and `RUN --mount` do, install Docker's buildx plugin"
+        );
+        bail!("`docker build` has failed, so nothing has changed");
+    }
+    // With containerd's store, some builders write an id that the engine does not know the image by.
+    match inspect(std::fs::read_to_string(&id_file).unwrap_or_default().trim()).await {
+        Ok(image) => Ok(image),
+        Err(_) => inspect(tag).await.context("the builder has not loaded the image into the engine; choose one that does with `docker buildx use default`"),
+    }
+}
+
+/// What follows `docker build`, and the variables that hold its secrets.
+fn arguments(build: &Build, trees: &Trees) -> (Vec<String>, BTreeMap<String, String>) {
+    let (mut all, mut variables) = (build.options.clone(), BTreeMap::new());
+    let located = |path: &str| trees.locate(path).display().to_string();
+    for (at, (id, secret)) in build.secrets.iter().enumerate() {
+        all.push(match secret {
+            BuildSecret::File(path) => format!("--secret=id={id},src={}", located(path)),
+            BuildSecret::Value(value) => {
+                variables.insert(format!("EKIDEN_BUILD_SECRET_{at}"), value.clone());
+                format!("--secret=id={id},env=EKIDEN_BUILD_SECRET_{at}")
+            }
+        });
+    }
+    let is_url = build.context.contains("://")
+        || ["git@", "github.com/"].iter().any(|it| build.context.starts_with(it));
+    let context = if is_url { build.context.clone() } else { located(&build.context) };
+    all.extend(match (&build.inline, &build.dockerfile) {
+        (Some(_), _) => Some("--file=-".to_owned()),
+        (None, Some(path)) if is_url => Some(format!("--file={path}")),
+        (None, path) => {
+            path.as_ref().map(|it| format!("--file={}", Path::new(&context).join(it).display()))
+        }
+    });
+    all.extend(["--".to_owned(), context]);
+    (all, variables)
+}
+
+/// Pushes an image, and returns what its registry calls it.
+pub(super) async fn push(image: &Image, name: &str) -> Result<Digest> {
+    // Another build may have taken the name since.
+    ask(&["tag", "--", &image.id, name]).await?;
+    let status = docker(&["push", "--", name]).stdout(stderr()).status().await.context(MISSING)?;
+    ensure!(status.success(), "`docker push {name}` has failed, so nothing has changed");
+    let digest = inspect(&image.id).await?.digest_at(name);
+    digest.with_context(|| format!("docker has pushed {name}, but knows no digest for it"))
+}
+
+pub(super) async fn save(id: &str, to: File) -> Result<()> {
+    finish(docker(&["save", "--", id]).stdout(to)).await.map(drop)
+}
+
+async fn ask(arguments: &[&str]) -> Result<String> {
+    let answer = timeout(PATIENCE, finish(docker(arguments).stdout(Stdio::piped()))).await;
+    answer
+        .ok()
+        .with_context(|| format!("docker has not answered within {} s", PATIENCE.as_secs()))?
+}
+
+async fn finish(command: &mut Command) -> Result<String> {
+    let child = command.stderr(Stdio::piped()).spawn().context(MISSING)?;
+    let output = Box::pin(child.wait_with_output()).await?;
+    ensure!(output.status.success(), "docker: {}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+fn docker(arguments: &[&str]) -> Command {
+    let mut command = Command::new("docker");
+    command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
+    command
+}
+
+/// Of `Docker version 20.10.24+dfsg1, build 297e128`.
+fn major(version: &str) -> Option<u32> {
+    version.strip_prefix("Docker version ")?.split('.').next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn paths_start_from_the_project_and_secrets_stay_off_the_command_line() {
+        let trees = Trees::new("/p".into());
+        let secrets =
+            [("a", BuildSecret::File("key".into())), ("b", BuildSecret::Value("pw".into()))];
+        let mut build = Build {
+            context: "web".into(),
+            dockerfile: Some("D".into()),
+            secrets: secrets.map(|(id, it)| (id.to_owned(), it)).into(),
+            ..Build::default()
+        };
+        let (words, variables) = arguments(&build, &trees);
+        assert_eq!(
+            words.join(" "),
+            "--secret=id=a,src=/p/key --secret=id=b,env=EKIDEN_BUILD_SECRET_1 --file=/p/web/D -- /p/web"
+        );
+        assert_eq!(variables["EKIDEN_BUILD_SECRET_1"], "pw");
+        build.context = "https://example.com/a.git#main".into();
+        assert_eq!(arguments(&build, &trees).0[2..], ["--file=D", "--", &build.context]);
+    }
+
+    #[test]
+    fn a_name_is_not_the_beginning_of_an_id() {
+        let json = |tag| json!({"Id": "sha256:db01", "RepoTags": [tag], "Os": "linux", "Architecture": "arm64"});
+        assert_eq!(image_of(&json("other:1"), "db"), None);
+        assert_eq!(image_of(&json("db:latest"), "db").unwrap().platform, "linux/arm64");
+        assert_eq!(major("Docker version 20.10.24+dfsg1, build 297e128"), Some(20));
+    }
+}

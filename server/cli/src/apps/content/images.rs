@@ -1,0 +1,249 @@
+//! Builds, looks up and pushes images, until each has the name that goes into its definition.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use compose::Resolved;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use http::{Method, StatusCode};
+use model::content::{Digest, ImageName};
+use wire::content::{Found, LOOKUP_PATH, Lookup};
+
+use super::choice::Step;
+use super::docker::{self, Image};
+use super::names::{repository, tag};
+use super::{Release, Wish, home, pushed};
+use crate::client::{Failure, request};
+use crate::flags::ImageFlags;
+use crate::output::{inert_lines, note, warn};
+use crate::progress::Progress;
+
+/// An agent may have to pull the image first.
+const LONGEST: Duration = Duration::from_secs(3_600);
+const AT_ONCE: usize = 4;
+
+/// What the agents have found, or why they have not.
+type Outcome = std::result::Result<Found, String>;
+
+/// One wish on its way.
+struct Case<'a> {
+    wish: &'a Wish,
+    step: Step,
+    /// What the user's engine has under its name.
+    local: Option<Image>,
+}
+
+impl Release<'_> {
+    /// The outcomes, in the order of the wishes. Nothing is uploaded yet.
+    pub(in crate::apps) async fn resolve(
+        &mut self,
+        wishes: &[Wish],
+        flags: ImageFlags,
+        is_dry_run: bool,
+    ) -> Result<Vec<Resolved>> {
+        let cases =
+            wishes.iter().map(|wish| Case { wish, step: wish.step(flags, None), local: None });
+        // One service may run the image that another builds, so those come first.
+        let (mut built, mut others): (Vec<_>, Vec<_>) =
+            cases.partition(|it| it.wish.wanted.build.is_some());
+        self.look_up(&mut built).await?;
+        self.build(&mut built, flags).await?;
+        find_locally(&mut others, &built, flags).await;
+        self.look_up(&mut others).await?;
+        let (mut all, mut digests) = (BTreeMap::new(), BTreeMap::new());
+        for Case { wish, step, .. } in built.into_iter().chain(others) {
+            let written = wish.written();
+            let (name, Image { volumes, .. }) = match step {
+                Step::Upload(image) => {
+                    let digest = Some(self.pack(&image, &home(&wish.id)).await?);
+                    (ImageName { path: wish.id.clone(), tag: None, digest }.to_string(), image)
+                }
+                Step::Push(image) => {
+                    let key = (image.id.clone(), Digest::split(&written).0.to_owned());
+                    if is_dry_run {
+                        note(&format!("{} would be pushed.", inert_lines(&key.1)));
+                    } else if !digests.contains_key(&key) {
+                        digests.insert(key.clone(), docker::push(&image, &key.1).await?);
+                    }
+                    let digest = digests.get(&key).copied().or(image.digest_at(&written));
+                    (Digest::join(&key.1, digest), image)
+                }
+                Step::Done(resolved) => {
+                    all.insert(&wish.id, resolved);
+                    continue;
+                }
+                Step::Pushed | Step::Build | Step::LookUp(_) => {
+                    let found = pushed(&self.listing, &written);
+                    all.insert(&wish.id, found.unwrap_or_else(|| Resolved::unseen(&written)));
+                    continue;
+                }
+            };
+            all.insert(&wish.id, Resolved { written, name, volumes: Some(volumes) });
+        }
+        Ok(wishes.iter().filter_map(|it| all.get(&it.id).cloned()).collect())
+    }
+
+    async fn build(&self, cases: &mut [Case<'_>], flags: ImageFlags) -> Result<()> {
+        let mut open = Vec::from_iter(cases.iter_mut().filter(|it| it.step == Step::Build));
+        for Wish { id, wanted, before, .. } in open.iter().map(|it| it.wish) {
+            ensure!(
+                !flags.push || wanted.name.is_some(),
+                "--push needs to know where the image of {id} goes; give it a name such as `image: registry.example.com/shop/web`"
+            );
+            // A build that changes nothing needs no upload.
+            if !flags.push && before.is_none() {
+                self.need_store(&format!("the image of {id}"))?;
+            }
+        }
+        let mut done: Vec<(&Wish, Image)> = Vec::new();
+        for case in &mut open {
+            let (wish @ Wish { id, wanted, .. }, written) = (case.wish, case.wish.written());
+            let Some(build) = &wanted.build else { continue };
+            let twin = done.iter().find(|it| it.0.wanted == *wanted && wanted.name.is_some());
+            let image = if let Some((_, image)) = twin {
+                image.clone()
+            } else {
+                note(&format!("Building the image of {id}."));
+                let (tag, platform) = (Digest::split(&written).0, wanted.platform.as_deref());
+                let image = Box::pin(docker::build(build, tag, platform, self.trees)).await;
+                image.with_context(|| format!("cannot build the image of {id}"))?
+            };
+            done.push((wish, image.clone()));
+            case.step = if flags.push { Step::Push(image) } else { Step::Upload(image) };
+        }
+        Ok(())
+    }
+
+    /// Asks the cluster about each distinct image once.
+    async fn look_up(&self, cases: &mut [Case<'_>]) -> Result<()> {
+        let is_same = |a: &Lookup, b: &Lookup| {
+            (&a.image, &a.platform, a.pull) == (&b.image, &b.platform, b.pull)
+        };
+        let mut questions: Vec<Lookup> = Vec::new();
+        for question in cases.iter().filter_map(Case::question) {
+            if !questions.iter().any(|it| is_same(it, &question)) {
+                questions.push(question);
+            }
+        }
+        let names = Vec::from_iter(questions.iter().map(|it| &*it.image)).join(", ");
+        let text = || format!("the agents look up {}", wording::format::clipped(&names, 200));
+        let asking = stream::iter(&questions).map(|it| Box::pin(self.ask(it))).buffered(AT_ONCE);
+        let outcomes: Vec<Outcome> = Progress::during(asking.try_collect(), text).await?;
+        for case in cases {
+            let Some(own) = case.question() else { continue };
+            if let Some((_, outcome)) =
+                questions.iter().zip(&outcomes).find(|it| is_same(it.0, &own))
+            {
+                let remark;
+                (case.step, remark) = after_lookup(case.wish, outcome, case.local.take());
+                remark.iter().for_each(|it| warn(&format!("{}: {it}", case.wish.id)));
+            }
+        }
+        Ok(())
+    }
+
+    async fn ask(&self, question: &Lookup) -> Result<Outcome> {
+        let request = request(Method::POST, LOOKUP_PATH, serde_json::to_vec(question)?)?;
+        let error = match self.api.client.repeat(request, LONGEST).await {
+            Ok(response) => return Ok(Ok(serde_json::from_slice(response.body())?)),
+            Err(error) => error,
+        };
+        self.need_store(&format!("pinning {}", question.image))?;
+        if Failure::has_status(&error, StatusCode::NOT_FOUND) {
+            return Ok(Err(error.to_string()));
+        }
+        Err(error.context(format!("cannot look up the image {}", question.image)))
+    }
+}
+
+impl Case<'_> {
+    fn question(&self) -> Option<Lookup> {
+        let Step::LookUp(pull) = self.step else { return None };
+        let (app, platform) = (self.wish.id.to_string(), self.wish.wanted.platform.clone());
+        Some(Lookup { app, image: self.wish.written(), platform, pull })
+    }
+}
+
+/// Gives the services without `build` what has just been built, or what the user's engine has. There need be no engine.
+async fn find_locally(cases: &mut [Case<'_>], built: &[Case<'_>], flags: ImageFlags) {
+    let mut known = BTreeMap::new();
+    for case in cases {
+        let name = case.wish.written();
+        let is_namesake = |it: &str| (repository(it), tag(it)) == (repository(&name), tag(&name));
+        let mut builds =
+            built.iter().filter(|it| matches!(it.step, Step::Upload(_) | Step::Push(_)));
+        if Digest::split(&name).1.is_some() {
+            continue;
+        } else if let Some(other) = builds.find(|it| is_namesake(&it.wish.written())) {
+            case.step = other.step.clone();
+        } else if matches!(
+            case.step,
+            Step::LookUp(_) | Step::Done(Resolved { volumes: Some(_), .. })
+        ) {
+            if !known.contains_key(&name) {
+                known.insert(name.clone(), docker::inspect(&name).await.ok());
+            }
+            case.local = known[&name].clone();
+            case.step = case.wish.step(flags, case.local.as_ref());
+        }
+    }
+}
+
+/// The next step, and what to tell the user.
+fn after_lookup(wish: &Wish, outcome: &Outcome, local: Option<Image>) -> (Step, Option<String>) {
+    let written = wish.written();
+    let is_stored = |it: &Resolved| ImageName::of(&it.name).is_some();
+    match (outcome, local, wish.kept()) {
+        (Ok(Found { digest, image }), _, kept) => {
+            let (name, own) = Digest::split(&written);
+            let digest = own.or(digest.as_ref().and_then(|it| it.parse().ok()));
+            let name = Digest::join(name, digest);
+            let remark = (digest.is_none() && kept.is_none_or(|it| it.name != name)).then(|| {
+                format!("{written} has come from no registry, so it cannot be pinned; each agent runs its own image of that name")
+            });
+            (Step::Done(Resolved { written, name, volumes: Some(image.volumes.clone()) }), remark)
+        }
+        (Err(_), ..) if wish.wanted.build.is_some() => (Step::Build, None),
+        // A registry that is down must not put an old image from the user's engine in the place of a pin.
+        (Err(_), Some(local), kept) if kept.is_none_or(is_stored) => (Step::Upload(local), None),
+        (Err(why), _, Some(kept)) => {
+            let remark = format!("{written} is not found, so it stays what it is: {why}");
+            (Step::Done(kept.clone()), Some(remark))
+        }
+        (Err(why), _, None) => {
+            let remark = format!(
+                "{written} is found neither here nor by the agents, so it is not pinned: {why}"
+            );
+            (Step::Done(Resolved::unseen(&written)), Some(remark))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use compose::{Build, Wanted};
+    use model::PathId;
+
+    use super::*;
+
+    #[test]
+    fn what_the_agents_do_not_find_is_built_uploaded_kept_or_left_to_them() {
+        let wanted = Wanted { name: Some("web:1".into()), ..Wanted::default() };
+        let mut wish =
+            Wish { id: PathId::parse("/a").unwrap(), wanted, before: None, is_former: false };
+        let (digest, gone, local) = (Digest([1; 32]), Err("no such image".into()), Image::default);
+        let found = Ok(Found { digest: Some(digest.to_string()), ..Found::default() });
+        let (Step::Done(pin), None) = after_lookup(&wish, &found, None) else { panic!("no pin") };
+        assert_eq!(pin.name, format!("web:1@{digest}"));
+        assert!(
+            after_lookup(&wish, &Ok(Found::default()), None).1.unwrap().contains("no registry")
+        );
+        assert_eq!(after_lookup(&wish, &gone, None).0, Step::Done(Resolved::unseen("web:1")));
+        assert_eq!(after_lookup(&wish, &gone, Some(local())).0, Step::Upload(local()));
+        wish.before = Some(pin.clone());
+        assert_eq!(after_lookup(&wish, &gone, Some(local())).0, Step::Done(pin));
+        wish.wanted.build = Some(Build::default());
+        assert_eq!(after_lookup(&wish, &gone, None).0, Step::Build);
+    }
+}

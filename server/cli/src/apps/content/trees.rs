@@ -1,0 +1,131 @@
+//! The user's files and folders as trees. Each is read once.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use compose::{CLUTTER, Summary};
+use content_store::hash;
+use content_store::tree::Tree;
+use model::content::{Digest, Permissions};
+
+/// Whoever the container runs as can write to a folder that the user has not made.
+const OPEN: Permissions = Permissions { mode: 0o777, uid: 0, gid: 0 };
+
+#[derive(Debug)]
+pub(in crate::apps) struct Trees {
+    /// Where relative paths start.
+    pub(in crate::apps) folder: PathBuf,
+    known: Mutex<Known>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    by_path: BTreeMap<PathBuf, Summary>,
+    by_root: BTreeMap<Digest, Arc<Scanned>>,
+}
+
+/// A tree, and where its files are.
+#[derive(Debug)]
+pub(super) struct Scanned {
+    top: PathBuf,
+    pub(super) tree: Tree,
+}
+
+impl Trees {
+    pub(in crate::apps) fn new(folder: PathBuf) -> Self {
+        Self { folder, known: Mutex::default() }
+    }
+
+    /// Where a path of the user leads.
+    pub(in crate::apps) fn locate(&self, path: &str) -> PathBuf {
+        let at_home = Path::new(path).strip_prefix("~").ok().zip(std::env::home_dir());
+        at_home.map_or_else(|| self.folder.join(path), |(rest, home)| home.join(rest))
+    }
+
+    /// Reads a file or a folder, and perhaps gives its top other permissions.
+    pub(in crate::apps) fn scan(
+        &self,
+        path: &str,
+        top: Option<Permissions>,
+    ) -> io::Result<Summary> {
+        let (path, mut known) = (self.locate(path), self.known());
+        let own = if let Some(own) = known.by_path.get(&path) {
+            *own
+        } else {
+            let exists = path.try_exists()?;
+            let tree = if exists { without_clutter(Tree::scan(&path)?) } else { Tree::empty(OPEN) };
+            let own = Summary { exists, ..known.add(&path, tree) };
+            *known.by_path.entry(path.clone()).or_insert(own)
+        };
+        let Some(top) = top else { return Ok(own) };
+        let tree = known.by_root[&own.digest].tree.clone().with_top(top);
+        Ok(Summary { exists: own.exists, ..known.add(&path, tree) })
+    }
+
+    pub(super) fn get(&self, root: Digest) -> Option<Arc<Scanned>> {
+        self.known().by_root.get(&root).cloned()
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Known {
+    fn add(&mut self, top: &Path, tree: Tree) -> Summary {
+        let (digest, permissions) = (hash::of(&tree.list()), top_of(&tree));
+        let (is_file, bytes) = (tree.is_file(), tree.bytes());
+        self.by_root.insert(digest, Arc::new(Scanned { top: top.to_owned(), tree }));
+        Summary { digest, exists: true, is_file, bytes, permissions }
+    }
+}
+
+impl Scanned {
+    /// Where one of its files is.
+    pub(super) fn locate(&self, path: &Path) -> PathBuf {
+        // Joining the empty path would add a slash, which no file can have.
+        if self.tree.is_file() { self.top.clone() } else { self.top.join(path) }
+    }
+
+    pub(super) fn read(&self, path: &Path, size: u64) -> io::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        File::open(self.locate(path))?.take(size).read_to_end(&mut bytes).map(|_| bytes)
+    }
+}
+
+fn top_of(tree: &Tree) -> Permissions {
+    tree.entries().get(Path::new("")).map_or(OPEN, |it| it.permissions)
+}
+
+/// A database refuses a folder that is not empty, even if a `.gitkeep` is all that it has.
+fn without_clutter(tree: Tree) -> Tree {
+    let mut below = tree.entries().keys().skip(1);
+    let is_clutter = !tree.is_file() && below.all(|path| CLUTTER.iter().any(|it| path == *it));
+    if is_clutter { Tree::empty(top_of(&tree)) } else { tree }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn a_path_is_read_once_and_a_missing_one_is_an_open_folder() {
+        let top = tempfile::tempdir().unwrap();
+        let trees = Trees::new(top.path().into());
+        fs::create_dir(top.path().join("data")).unwrap();
+        ["a", "data/.gitkeep"].iter().for_each(|it| fs::write(top.path().join(it), "x").unwrap());
+        let first = trees.scan("a", None).unwrap();
+        fs::write(top.path().join("a"), "other").unwrap();
+        assert_eq!((trees.scan("./a", None).unwrap(), first.is_file), (first, true));
+        let opened = trees.scan("a", Some(OPEN)).unwrap();
+        assert!(opened.digest != first.digest && trees.get(opened.digest).is_some());
+        let gone = trees.scan("gone", None).unwrap();
+        assert_eq!((gone.exists, gone.permissions), (false, OPEN));
+        assert_eq!(trees.scan("data", None).unwrap().bytes, 0);
+    }
+}
