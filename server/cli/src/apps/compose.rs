@@ -91,7 +91,7 @@ async fn learn(
     input.store = if reason.is_some() { Store::Unavailable } else { Store::Available };
     match reason {
         Some(reason) if input.adopt && !input.is_current() => {
-            bail!("--adopt needs the cluster's store, but {reason}")
+            bail!("--adopt needs the cluster's store: {reason}")
         }
         _ => Ok(()),
     }

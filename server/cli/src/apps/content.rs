@@ -75,7 +75,7 @@ impl<'a> Release<'a> {
 
     fn need_store(&self, name: &str) -> Result<()> {
         match &self.listing.unavailable {
-            Some(reason) => bail!("{name} needs the cluster's store, but {reason}"),
+            Some(reason) => bail!("{name} needs the cluster's store: {reason}"),
             None => Ok(()),
         }
     }

@@ -150,7 +150,9 @@ impl Release<'_> {
             Err(error) => error,
         };
         self.need_store(&format!("pinning {}", question.image))?;
-        if Failure::has_status(&error, StatusCode::NOT_FOUND) {
+        // The second is for a cluster without an engine so far, in which the service waits for one.
+        let statuses = [StatusCode::NOT_FOUND, StatusCode::UNPROCESSABLE_ENTITY];
+        if statuses.iter().any(|it| Failure::has_status(&error, *it)) {
             return Ok(Err(error.to_string()));
         }
         Err(error.context(format!("cannot look up the image {}", question.image)))
