@@ -29,6 +29,7 @@ mod network;
 mod open_tab;
 mod placement;
 mod pods;
+mod release;
 mod reregister;
 mod restarts;
 mod soak;
@@ -90,6 +91,7 @@ fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
         ("app-list", app_list::rows().boxed_local()),
         ("network", network::rows().boxed_local()),
         ("volumes", volumes::rows().boxed_local()),
+        ("release", release::rows().boxed_local()),
         ("upgrade", upgrade::rows().boxed_local()),
         ("soak", soak::rows(size).boxed_local()),
         ("zookeeper", zookeeper::print_tables().map_ok(|()| Vec::new()).boxed_local()),

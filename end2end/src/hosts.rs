@@ -126,6 +126,11 @@ impl Host {
         Ok(())
     }
 
+    /// The ids of the processes that [`Self::start`] has started.
+    pub fn pids(&self) -> Vec<u32> {
+        self.processes.iter().filter_map(|(_, child)| child.id()).collect()
+    }
+
     /// Asks a service to stop, and waits for that.
     pub async fn stop(&mut self, service: &str) -> Result<()> {
         for (_, mut child) in self.processes.extract_if(.., |(name, _)| name == service) {
@@ -145,6 +150,8 @@ impl Host {
             .current_dir(&root)
             .env("EKIDEN_CONFIG_ROOT", &root)
             .env("HOME", &root);
+        // Otherwise `ekiden deploy` would find the images of the real machine's engine.
+        shell.env("DOCKER_HOST", "unix:///nowhere");
         shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH")?));
         Ok(shell)
     }

@@ -40,6 +40,7 @@ pub mod stage;
 pub mod terminal;
 pub mod upgrade;
 pub mod waiting;
+pub mod workshop;
 pub mod zookeeper;
 
 use std::path::{Path, PathBuf};

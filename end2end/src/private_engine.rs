@@ -12,6 +12,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
+use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
@@ -106,6 +107,11 @@ impl PrivateEngine {
     /// configured to keep them alive.
     pub async fn stop(&mut self) -> Result<()> {
         self.signal("-TERM").await
+    }
+
+    /// Replaces its `daemon.json`, which it reads at its next start.
+    pub fn configure(&self, settings: &Value) -> Result<()> {
+        Ok(fs::write(self.file("daemon.json"), settings.to_string())?)
     }
 
     /// Restarts the engine on its data, with the programs in `folder`.
