@@ -5,6 +5,7 @@
 //! `README.md` next to the archives.
 
 mod additions;
+mod content;
 mod groups;
 mod jobs;
 mod machines;
@@ -150,6 +151,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "names": names::describe(cluster).await?,
         "offsite": additions::describe_offsite(cluster).await?,
         "additions": additions::describe(cluster).await?,
+        "content": content::describe(cluster).await?,
         "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
@@ -202,6 +204,7 @@ pub async fn make(name: &str) -> Result<()> {
     pods::create(&cluster, "in-snapshot").await?;
     names::create(&cluster, "in-snapshot").await?;
     additions::create(&cluster, "in-snapshot").await?;
+    content::create(&cluster, "in-snapshot").await?;
     jobs::create(&cluster, "in-snapshot").await?;
     machines::create(&cluster, 50).await?;
     grow_until_snapshot(&cluster, &session).await?;
@@ -219,6 +222,7 @@ pub async fn make(name: &str) -> Result<()> {
     names::create(&cluster, "in-log").await?;
     additions::create(&cluster, "in-log").await?;
     additions::create_offsite(&cluster).await?;
+    content::create(&cluster, "in-log").await?;
     jobs::create(&cluster, "in-log").await?;
     machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;

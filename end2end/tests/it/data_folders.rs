@@ -39,6 +39,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
         "names",
         "additions",
         "offsite",
+        "content",
         "jobs",
     ]
     .into_iter()
@@ -157,5 +158,14 @@ fn the_folder_of_the_format_for_executors_has_an_app_with_one() -> Result<()> {
     let recorded = data_folders::recorded_state(model::formats::EXECUTORS.data_folder)?;
     let app = &recorded["with_executor"];
     ensure!(app["executor"] == "/opt/executor" && app["executorResources"]["mem"] == 64.0, "{app}");
+    Ok(())
+}
+
+#[test]
+fn the_folder_of_the_format_for_content_has_files_and_permissions() -> Result<()> {
+    let recorded = data_folders::recorded_state(model::formats::CONTENT.data_folder)?;
+    let content = &recorded["content"];
+    ensure!(content["trees"].as_array().map(Vec::len) == Some(2), "{content}");
+    ensure!(content["apps"][0]["filePermissions"]["key"]["uid"] == 70, "{content}");
     Ok(())
 }
