@@ -1,11 +1,13 @@
 //! Journeys with other people's programs that take too long to install or to run in CI. `cargo xtask test --all` runs them.
 
+mod adoption;
 mod disaster;
 mod java_drivers;
 mod libprocess;
 mod new_docker;
 mod new_restic;
 mod packages;
+mod pinning;
 mod spark;
 mod toil;
 mod tutorial;

@@ -50,6 +50,7 @@ mod placement;
 mod pods;
 mod pods_console;
 mod registries;
+mod release;
 mod reservations;
 mod residents;
 mod resource_limits;

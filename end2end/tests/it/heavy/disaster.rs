@@ -5,6 +5,7 @@ use end2end::clients;
 use end2end::engine_hosts::{EngineHost, TIMEOUT};
 use end2end::hosts::{Host, Switch, join_line};
 use end2end::waiting::until;
+use wire::content::Listing;
 
 const PAGE: &str = include_str!("../../../../server/docs/disaster.md");
 /// `client` notes each commit that it is told of, on a volume that has no snapshot.
@@ -23,9 +24,13 @@ services:
     user: root
     volumes: ["notes:/notes"]
     command: sh -c 'while :; do n=$$(psql -qAtc "create table if not exists t (n serial); insert into t default values returning n") && echo $$n >> /notes/n; sleep 0.05; done'
+  site: {build: site, volumes: ["./pictures:/pictures:ro"], command: sleep 1000, stop_signal: SIGKILL}
   count: {<<: *client, command: 'psql -Atc "select count(*) from t"', x-ekiden: {schedule: "@yearly"}}
 volumes: {data: {}, notes: {}}
 "#;
+
+/// Reads a file of the built image, and one of the mounted folder.
+const SITE_SUMS: &str = "ekiden exec shop/site -- sha256sum /built /pictures/one";
 
 fn blocks(language: &str) -> Vec<String> {
     let all = PAGE.split("```").filter_map(|it| it.strip_prefix(language)?.strip_prefix('\n'));
@@ -61,6 +66,37 @@ async fn eventually(host: &Host, line: &str) -> Result<String> {
     until(line, TIMEOUT, async || host.run(line).await).await
 }
 
+/// Deploys the project from this machine, and returns [`SITE_SUMS`].
+async fn deploy(EngineHost { host, engine }: &EngineHost) -> Result<String> {
+    host.write("compose.yaml", PROJECT)?;
+    host.write("site/Dockerfile", "FROM busybox\nCOPY built /\n")?;
+    host.run("mkdir pictures; openssl rand 9999 > pictures/one; openssl rand 9999 > site/built")
+        .await?;
+    let docker = format!("DOCKER_HOST=unix://{}", engine.socket().display());
+    host.run(&format!("{docker} DB_PASSWORD=tiger ekiden deploy compose.yaml --timeout 3m"))
+        .await?;
+    host.run(SITE_SUMS).await
+}
+
+/// Reads a URL with the password that `ekiden init` has printed.
+async fn get(host: &Host, founded: &str, url: &str) -> Result<String> {
+    let mut lines = founded.lines();
+    let password =
+        lines.find_map(|it| it.trim().strip_prefix("password")?.split_whitespace().next());
+    host.run(&format!("curl -fsk -u admin:{} https://{url}", password.context("no password")?))
+        .await
+}
+
+async fn content_is_off_site(host: &Host, founded: &str) -> Result<()> {
+    let url = format!("192.0.2.1:8080{}", wire::content::PATH);
+    until("the images and files are off site", TIMEOUT, async || {
+        let Listing { items, .. } = serde_json::from_str(&get(host, founded, &url).await?)?;
+        ensure!(items.len() >= 2 && items.iter().all(|it| it.is_offsite), "{items:?}");
+        Ok(())
+    })
+    .await
+}
+
 /// Waits until the client has been told of more than `least` commits, and returns their number.
 async fn acknowledged(host: &Host, least: u64) -> Result<u64> {
     let line = format!(
@@ -86,14 +122,14 @@ async fn postgresql_comes_back_on_new_machines_with_every_commit_of_its_last_sna
 
     let (old, founded) = site(&switch, 1, "ekiden init", "").await?;
     let desk = &old[0].host;
-    desk.write("compose.yaml", PROJECT)?;
-    desk.run("DB_PASSWORD=tiger ekiden deploy compose.yaml --timeout 3m").await?;
+    let site_sums = deploy(&old[0]).await?;
     desk.run(prepare).await?;
     // Only the second backup, which the first snapshot causes, knows the volume's repository.
     eventually(&storage, "[ $(ls s3/backups/masters-*/snapshots | wc -l) = 2 ]").await?;
     // The masters' backup does not know the last snapshot.
     let saved = acknowledged(desk, acknowledged(desk, 0).await? + 20).await?;
     desk.run("ekiden volume snapshot /shop/data").await?;
+    content_is_off_site(desk, &founded).await?;
     let key = desk.run("cat recovery.key").await?;
     drop(old);
 
@@ -109,14 +145,8 @@ async fn postgresql_comes_back_on_new_machines_with_every_commit_of_its_last_sna
     let count = "ekiden exec shop/db -- psql -h localhost -Atc 'select count(*) from t'";
     let restored: u64 = eventually(desk, count).await?.trim().parse()?;
     ensure!(restored >= saved, "{restored} of {saved} commits are left");
-    let password = founded
-        .lines()
-        .find_map(|it| it.trim().strip_prefix("password")?.split_whitespace().next());
-    desk.run(&format!(
-        "curl -fsk -u admin:{} https://192.0.2.21:8080/v2/apps",
-        password.context("no password")?
-    ))
-    .await?;
+    ensure!(eventually(desk, SITE_SUMS).await? == site_sums, "the site has other bytes");
+    get(desk, &founded, "192.0.2.21:8080/v2/apps").await?;
     desk.refuses("ekiden volume snapshot /shop/data", "only reads").await?;
     ensure!(objects().await? == before, "the rehearsal has written to the repository");
 

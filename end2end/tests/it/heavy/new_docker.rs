@@ -1,8 +1,9 @@
-//! The cluster's network through an upgrade of Docker, and behind a closed port.
+//! The cluster's network through an upgrade of Docker and behind a closed port, and releases with the newest Docker.
 
 use anyhow::{Result, ensure};
 use end2end::clients;
-use end2end::engine_hosts::{TIMEOUT, TwoAgents, web};
+use end2end::engine_hosts::{IMAGE, TIMEOUT, TwoAgents, web};
+use end2end::private_engine::PrivateEngine;
 use end2end::waiting::until;
 use serde_json::json;
 
@@ -39,4 +40,18 @@ async fn apps_reach_each_other_after_an_upgrade_of_docker_and_a_closed_port_is_n
         .await?;
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn a_project_is_released_and_rolled_back_with_containerds_image_store() -> Result<()> {
+    let newest = clients::python_with("newest").await?.with_file_name("");
+    let upgrade = async |engine: &mut PrivateEngine| -> Result<()> {
+        engine.configure(&json!({"features": {"containerd-snapshotter": true}}))?;
+        engine.upgrade(&newest).await?;
+        let facts = engine.docker(&["info"]).await?;
+        ensure!(facts.contains("io.containerd.snapshotter"), "{facts}");
+        // Each store has images of its own.
+        engine.copy_image(IMAGE).await
+    };
+    Box::pin(crate::release::journey(upgrade)).await
 }
