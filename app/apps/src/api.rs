@@ -4,6 +4,7 @@ mod actions;
 pub mod batch;
 pub mod compose;
 pub mod fit;
+pub mod images;
 mod review;
 pub mod secrets;
 pub mod volumes;

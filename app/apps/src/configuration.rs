@@ -1,12 +1,13 @@
 //! The definition of an app, on its "Configuration" tab.
 
-use console_data::{AppDetail, Definition, shortened};
+use console_data::{AppDetail, Definition, shortened, with_short_digests};
 use kit::boot::{Boot, Lang};
 use kit::components::{CopyButton, Icon, Modal, TimeAgo};
 use kit::format;
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 use wire::hidden::is_secret;
+use wire::marathon::additions::FILE_PERMISSIONS;
 use wire::marathon::{App, HealthCheck};
 
 use super::new::text as json;
@@ -56,7 +57,7 @@ fn volumes(app: &App, form: &FormWords) -> String {
             }
             (None, None) => it.host_path.clone(),
         };
-        format!("{} ← {source} {}", it.container_path, it.mode)
+        format!("{} ← {} {}", it.container_path, with_short_digests(&source), it.mode)
     });
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -89,7 +90,7 @@ fn facts(lang: Lang, app: &App) -> Facts {
     let container = app.container.as_ref();
     let image = container
         .and_then(|container| container.docker.as_ref())
-        .map(|docker| docker.image.clone());
+        .map(|docker| with_short_digests(&docker.image));
     let mappings = container.and_then(|container| container.port_mappings.as_ref());
     let mappings = mappings.into_iter().flatten().map(|mapping| {
         let ports = [mapping.container_port, mapping.host_port.unwrap_or(0), mapping.service_port];
@@ -149,6 +150,11 @@ fn rare_facts(lang: Lang, app: &App) -> Facts {
             container["type"] == "MESOS" && docker.is_object(),
         ),
         (words.pull_secret, login, true),
+        (
+            words.file_permissions,
+            &json[FILE_PERMISSIONS],
+            json[FILE_PERMISSIONS] != serde_json::json!({}),
+        ),
         ("linuxInfo", &container["linuxInfo"], true),
         ("tty", &json["tty"], true),
     ];

@@ -13,6 +13,7 @@ mod fix;
 mod form;
 mod lists;
 mod network;
+mod permissions;
 mod problem;
 mod secrets;
 mod summary;

@@ -191,6 +191,7 @@ pub(super) fn AppForm(
             <Sections form_state=form_state/>
             <div class="form">
                 {sections(words).map(section).into_iter().collect_view()}
+                {crate::images::choices()}
                 <p class="fitline"><Icon name="info"/>{words.json_only}</p>
             </div>
             <aside class="aside" aria-label="JSON"><h3>"JSON"</h3><div class="code" tabindex="0" role="group" aria-label="JSON"><JsonLines text=definition/></div></aside>

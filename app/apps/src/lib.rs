@@ -24,6 +24,7 @@ mod form;
 mod health_bar;
 mod history;
 pub mod i18n;
+mod images;
 mod instances;
 pub mod job_form;
 mod jobs;

@@ -5,6 +5,8 @@ use serde_json::{Value, json};
 use wire::attention::{Fix, Resource};
 use wire::marathon::App;
 
+use super::volumes::name_and_tree;
+
 /// `definition` with `fix` applied; `None` if that is no change of a definition.
 pub fn fixed(definition: &Definition, fix: &Fix) -> Option<Definition> {
     match definition {
@@ -13,14 +15,19 @@ pub fn fixed(definition: &Definition, fix: &Fix) -> Option<Definition> {
     }
 }
 
+fn is_named(host_path: &Value, volume: &str) -> bool {
+    name_and_tree(host_path).is_some_and(|(name, _)| name == volume)
+}
+
 /// No amount is proposed for a pod, since a fix does not name a container.
 fn fixed_pod(mut pod: Value, fix: &Fix) -> Option<Value> {
     match fix {
         Fix::Grow { volume, to } => {
-            let volume =
-                pod.get_mut("volumes")?.as_array_mut()?.iter_mut().find(|it| {
-                    it["name"] == **volume || it["host"] == format!("volume:{volume}")
-                })?;
+            let volume = pod
+                .get_mut("volumes")?
+                .as_array_mut()?
+                .iter_mut()
+                .find(|it| it["name"] == **volume || is_named(&it["host"], volume))?;
             volume["persistent"]["size"] = (*to).into();
         }
         Fix::Pin { host } => {
@@ -54,9 +61,9 @@ fn fixed_app(app: &App, fix: &Fix) -> Option<App> {
         }
         Fix::Grow { volume, to } => {
             let volumes = json.pointer_mut("/container/volumes")?.as_array_mut()?;
-            let volume = volumes.iter_mut().find(|it| {
-                it["containerPath"] == **volume || it["hostPath"] == format!("volume:{volume}")
-            })?;
+            let volume = volumes
+                .iter_mut()
+                .find(|it| it["containerPath"] == **volume || is_named(&it["hostPath"], volume))?;
             volume["persistent"]["size"] = (*to).into();
         }
         Fix::Pin { host } => {
@@ -97,6 +104,15 @@ mod tests {
             (&limited["mem"], limited["resourceLimits"]["mem"].as_f64()),
             (&json!(32.0), Some(256.0))
         );
+    }
+
+    #[test]
+    fn a_volume_grows_whatever_files_are_copied_into_it() {
+        let path = format!("volume:folder.data@sha256:{}", "a".repeat(64));
+        let mount = json!({"containerPath": "/data", "hostPath": path, "mode": "RW", "persistent": {"size": 8}});
+        let grow = Fix::Grow { volume: "folder.data".to_owned(), to: 16 };
+        let grown = apply(json!({"container": {"volumes": [mount]}}), &grow);
+        assert_eq!(grown["container"]["volumes"][0]["persistent"]["size"], 16);
     }
 
     #[test]

@@ -6,6 +6,7 @@ use super::arguments;
 use super::fields::{Field, Kind};
 use super::lists::List;
 use super::network;
+use super::permissions;
 use super::problem::{Problem, problem};
 use super::secrets::{self, FILE, KIND, SOURCE, TARGET};
 use super::volumes;
@@ -269,6 +270,7 @@ impl Form {
         // Write the secrets last. The code above rewrites the environment variables and the volumes, and in doing so
         // drops any variable or volume that refers to a secret. This step adds those back.
         let out = secrets::write(out, read.list(List::Secrets), &self.included_rows(List::Secrets));
+        let out = permissions::follow(out, &read.files(), &self.files());
         let is_container_new = self.secret_files().len() != read.secret_files().len()
             || differs(Field::Image)
             || now != before;
@@ -330,6 +332,11 @@ impl Form {
     fn volume_entries(&self) -> Vec<(Place, String)> {
         let rows = |list| self.included_rows(list).into_iter().map(move |row| (list, row));
         volumes::write(volumes::LISTS.into_iter().flat_map(rows), &self.volumes)
+    }
+
+    fn files(&self) -> Vec<permissions::File<'_>> {
+        let configs = self.included_rows(List::Files).into_iter().map(|it| (it, &*it.cells[0]));
+        configs.chain(self.secret_files().into_iter().map(|it| (it, &*it.cells[TARGET]))).collect()
     }
 
     fn secret_files(&self) -> Vec<&Row> {

@@ -45,8 +45,14 @@ fn alias_of(raw: &str, all: &[Entry]) -> Option<usize> {
     all.iter().position(|it| it.value["hostPath"] == name && it.value["mode"] == "RW")
 }
 
+/// The name of a named volume, and what follows it: `@sha256:…` if a deploy copies files into the volume.
+pub(super) fn name_and_tree(host_path: &Value) -> Option<(&str, &str)> {
+    let rest = host_path.as_str()?.strip_prefix(NAMED).filter(|it| !it.contains('/'))?;
+    Some(rest.split_at(rest.rfind("@sha256:").unwrap_or(rest.len())))
+}
+
 fn name_in(entry: &Entry) -> Option<&str> {
-    entry.value["hostPath"].as_str()?.strip_prefix(NAMED).filter(|it| !it.contains('/'))
+    name_and_tree(&entry.value["hostPath"]).map(|(name, _)| name)
 }
 
 pub(super) fn rows(list: List, all: &[Entry]) -> Vec<Row> {
@@ -85,7 +91,11 @@ pub(super) fn write<'a>(
     for (list, row) in rows {
         let at = before.iter().position(|it| Some(&it.raw) == row.raw.as_ref());
         let mut written = row.clone();
-        written.cells[0].insert_str(0, if list == List::Named { NAMED } else { "" });
+        if list == List::Named {
+            let was = row.raw.as_ref().and_then(|raw| value_at(raw, &["hostPath"]));
+            let tree = was.as_ref().and_then(name_and_tree).map_or("", |(_, tree)| tree);
+            written.cells[0] = format!("{NAMED}{}{tree}", row.cells[0]);
+        }
         all.push((at, Place::Cell(list, row.key, 0), list.row_text(&written)));
         if list == List::Persistent && !row.cells[ALIAS].is_empty() {
             let alias =
@@ -156,6 +166,26 @@ mod tests {
         );
         app["container"]["volumes"][2]["persistent"]["size"] = 128.into();
         assert_eq!(volumes(&form.write(&text)), app["container"]["volumes"]);
+    }
+
+    #[test]
+    fn an_edit_keeps_the_files_that_a_deploy_has_uploaded() {
+        let mounts = |name: &str| {
+            let tree = format!("@sha256:{}", "a".repeat(64));
+            json!([
+                {"containerPath": "/a", "hostPath": format!("volume:{name}{tree}"), "mode": "RW"},
+                {"containerPath": "/b", "hostPath": format!("files:b{tree}"), "mode": "RO"},
+                {"containerPath": "/c", "hostPath": format!("copy:c{tree}"), "mode": "RW"},
+            ])
+        };
+        let text = json!({"id": "/web", "container": {"volumes": mounts("folder.a")}}).to_string();
+        let mut form = Form::read(&text).unwrap();
+        let name = Place::Cell(List::Named, form.keys(List::Named)[0], 0);
+        assert_eq!(form.text(name), "folder.a");
+        assert!(form.problems().is_empty());
+        assert_eq!(form.write(&text), text);
+        form.put(name, "other".to_owned());
+        assert_eq!(volumes(&form.write(&text)), mounts("other"));
     }
 
     #[test]

@@ -154,24 +154,28 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
             }
             .into_any()
         }
-        Kind::Text if matches!(place, Place::Field(Field::Cmd) | Place::Cell(List::Files, _, 1)) => view! {
-            <textarea
-                class="in code"
-                rows=if matches!(place, Place::Cell(..)) { "10" } else { "3" }
-                autocapitalize="off"
-                id=place.id()
-                data-testid=move || control.test_id()
-                spellcheck="false"
-                aria-describedby=note
-                aria-invalid=is_invalid
-                prop:value=value
-                on:input=move |event| control.put(event_target_value(&event))
-                on:blur=move |_| control.leave()
-            >
-                {value.get_untracked()}
-            </textarea>
+        Kind::Text
+            if matches!(place, Place::Field(Field::Cmd) | Place::Cell(List::Files, _, 1)) =>
+        {
+            view! {
+                <textarea
+                    class="in code"
+                    rows=if matches!(place, Place::Cell(..)) { "10" } else { "3" }
+                    autocapitalize="off"
+                    id=place.id()
+                    data-testid=move || control.test_id()
+                    spellcheck="false"
+                    aria-describedby=note
+                    aria-invalid=is_invalid
+                    prop:value=value
+                    on:input=move |event| control.put(event_target_value(&event))
+                    on:blur=move |_| control.leave()
+                >
+                    {value.get_untracked()}
+                </textarea>
+            }
+            .into_any()
         }
-        .into_any(),
         kind => view! {
             <input
                 class="in"
@@ -184,7 +188,7 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
                 placeholder=place.default()
                 readonly=control.is_read_only
                 autofocus=control.has_focus
-                list=matches!(place, Place::Cell(List::Secrets, _, 0)).then_some(super::secrets::CHOICES)
+                list=choices(place)
                 data-path=place == Place::Field(Field::Id)
                 aria-describedby=note
                 aria-invalid=is_invalid
@@ -195,5 +199,14 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
             />
         }
         .into_any(),
+    }
+}
+
+/// The id of the list of values that a field offers.
+fn choices(place: Place) -> Option<&'static str> {
+    match place {
+        Place::Cell(List::Secrets, _, 0) => Some(super::secrets::CHOICES),
+        Place::Field(Field::Image) => Some(crate::images::CHOICES),
+        Place::Field(_) | Place::Cell(..) => None,
     }
 }

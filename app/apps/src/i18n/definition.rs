@@ -137,6 +137,7 @@ words! {
         add_named: "Add Named Volume", "添加命名卷";
         named_help: "A volume of the group, which outlives the application. All instances share it and run on its agent. With a size, it is created if it does not exist.", "属于分组的卷，应用销毁后依然存在。所有实例共用它，并在其所在节点上运行。填写大小后，若不存在则自动创建。";
         host_volumes: "Host Volumes", "主机卷";
+        host_help: "A path on the agent. One that begins with files: or copy: comes from ekiden deploy, and works on every agent.", "节点上的路径。以 files: 或 copy: 开头的路径来自 ekiden deploy，在所有节点上均可使用。";
         external_volumes: "External Volumes", "外部卷";
         persistent_help: "Each instance gets its own, and always restarts on that agent. It is in the sandbox under its name, and at the container path if you give one; without an image, that path must exist on the agent. Later it can grow, but none can be added or removed.", "每个实例各有一个，并始终在同一节点上重启。它以其名称出现在沙箱中；填写容器路径后也会出现在该路径（没有镜像时，该路径须已存在于节点上）。之后可以扩大，但不能增减。";
         external_help: "Provided by a Docker volume driver on any agent. Needs a Docker image.", "由 Docker 卷驱动在任意节点上提供，需要 Docker 镜像。";
@@ -263,7 +264,7 @@ impl FormWords {
                 (self.persistent_volumes, self.persistent_help, self.add_persistent)
             }
             List::Named => (self.named_volumes, self.named_help, self.add_named),
-            List::Volumes => (self.host_volumes, "", self.add_volume),
+            List::Volumes => (self.host_volumes, self.host_help, self.add_volume),
             List::External => (self.external_volumes, self.external_help, self.add_external),
             List::Files => ("", self.files_help, self.add_file),
             List::Fetch => (self.fetch, "", self.add_uri),

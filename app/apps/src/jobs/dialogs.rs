@@ -14,6 +14,7 @@ use wire::jobs::{Definition, Job, Overlap};
 use super::outlook::outlook;
 use crate::i18n::AppWords;
 use crate::i18n::jobs::{self as say, JobWords};
+use crate::images;
 use crate::job_form::{self, INPUTS, Input, Kind, REMOVE, SAVE};
 
 pub(super) const CREATE: &str = "create-job";
@@ -138,7 +139,7 @@ fn editor(job: &Job, rejected: Refusal) -> AnyView {
         }.into_any(),
     }
     };
-    view! { <label class="check scripted"><input type="checkbox" checked=is_text on:click=toggle data-testid="json-mode"/>{words.json_mode}</label>{content} }.into_any()
+    view! { <label class="check scripted"><input type="checkbox" checked=is_text on:click=toggle data-testid="json-mode"/>{words.json_mode}</label>{content}{images::choices()} }.into_any()
 }
 
 fn field(input: &'static Input, job: &Value, is_new: bool, rejected: Refusal) -> AnyView {
@@ -165,7 +166,7 @@ fn field(input: &'static Input, job: &Value, is_new: bool, rejected: Refusal) ->
         }.into_any(),
         Kind::Text | Kind::Number | Kind::List => view! {
             <input class="in" id=id() name=name value=text data-path=name == "job" readonly=name == "job" && !is_new autofocus=name == "job" && is_new
-                autocomplete="off" spellcheck="false" autocapitalize="off" aria-invalid=is_invalid aria-describedby=help()/>
+                list=(name == "image").then_some(images::CHOICES) autocomplete="off" spellcheck="false" autocapitalize="off" aria-invalid=is_invalid aria-describedby=help()/>
         }.into_any(),
     };
     view! {

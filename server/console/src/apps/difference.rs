@@ -1,6 +1,6 @@
 //! Prepares the differences between two definitions of an application for display, shortening long values.
 
-use console_data::{AppChange, ChangeKind, FieldChange};
+use console_data::{AppChange, ChangeKind, FieldChange, with_short_digests};
 use marathon_core::difference::between;
 pub(super) use marathon_core::difference::json;
 use serde_json::Value;
@@ -49,6 +49,7 @@ fn field(Difference { path, before, after }: Difference) -> FieldChange {
 
 fn text(value: &Value) -> String {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let text = with_short_digests(&text);
     match text.char_indices().nth(MAX_VALUE_LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,

@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
-use console_data::{Amount, AppRow, AppStatus, Definition, Endpoint, Tally, shortened};
+use console_data::{
+    Amount, AppRow, AppStatus, Definition, Endpoint, Tally, shortened, with_short_digests,
+};
 use marathon_core::instance::Condition;
 use marathon_core::run_spec::{Command, RunSpec, Workload, render};
 use marathon_core::snapshot::{App, Snapshot};
@@ -105,7 +107,9 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
 
 /// The image of an app, or what each container of a pod runs: "web: nginx · sync: sh run.sh".
 pub(super) fn image(spec: &RunSpec) -> Option<String> {
-    let image = |it: &Workload| it.image().map(|it| it.image.clone()).filter(|it| !it.is_empty());
+    let image = |it: &Workload| {
+        it.image().map(|it| with_short_digests(&it.image)).filter(|it| !it.is_empty())
+    };
     if !spec.is_pod() {
         return image(spec.workload());
     }

@@ -3,6 +3,7 @@
 //! Marathon's record of a failure and the history keep only the state and the message, so the message is what is read.
 //! That also serves for records of earlier versions, and for the tasks of an Apache Mesos agent.
 
+use console_data::with_short_digests;
 use model::TaskState;
 use wire::attention::Cause;
 
@@ -41,10 +42,10 @@ fn of_failure(message: &str, limit: Option<f64>) -> Cause {
     let launch = message.strip_prefix("Failed to launch container: ");
     let quoted_after = |words: &str| launch.unwrap_or(message).strip_prefix(words)?.split_once('`');
     if let Some((uri, _)) = quoted_after("Failed to fetch `") {
-        return Cause::FetchFailed { uri: uri.to_owned() };
+        return Cause::FetchFailed { uri: with_short_digests(uri) };
     }
     if let Some((image, why)) = quoted_after("failed to pull image `") {
-        let (image, why) = (image.to_owned(), why.to_lowercase());
+        let (image, why) = (with_short_digests(image), why.to_lowercase());
         let is_missing = NO_IMAGE.iter().any(|words| why.contains(words));
         return if is_missing {
             Cause::ImageNotFound { image }
