@@ -129,14 +129,13 @@ async fn an_edit_keeps_what_the_program_wrote(shop: &Workshop) -> Result<()> {
     let printed = shop.run(DEPLOY).await?;
     let sent = shop.sent().await? - before;
     ensure!(sent < FEW_BYTES, "{sent} bytes were sent for a few lines");
-    for words in ["notes", "--overwrite"] {
-        ensure!(printed.contains(words), "the conflict is not named: {printed}");
+    for words in ["notes", "--overwrite", "/shop/web is tied to 192.0.2.1"] {
+        ensure!(printed.contains(words), "`{words}` is not in {printed}");
     }
     let line = "echo $(cat /version /site/page /data/settings /data/notes /data/row /cache/entry)";
     prints(shop, "web", line, "two two two mine mine mine").await?;
     prints(shop, "pages", "cat /version", "two").await?;
-    let ties = shop.store().await?.ties;
-    ensure!(!ties.is_empty() && ties.iter().all(|it| it.app == "/shop/web"), "{ties:?}");
+    ensure!(!printed.contains("/shop/pages is tied"), "{printed}");
 
     shop.run(&format!("{DEPLOY} --overwrite")).await?;
     prints(shop, "web", line, "two two two two mine mine").await
@@ -160,25 +159,21 @@ async fn pushed_images_serve_other_definitions(shop: &Workshop) -> Result<String
     spare.map(|it| it.digest).context("the store lacks the spare image")
 }
 
-/// Destroys a machine that holds both, and removes what the other engines have of the first version.
+/// Removes what the engines have of the first version, and destroys a machine that holds both images.
 async fn lose_a_holder(shop: &mut Workshop, first: &str, spare: &str) -> Result<()> {
     let (first, spare) = (shop.item(first).await?, shop.item(spare).await?);
+    for (_, agent) in &shop.agents {
+        agent.engine.docker(&["container", "prune", "--force"]).await?;
+        agent.engine.docker(&["image", "prune", "--all", "--force"]).await?;
+        let left = agent.engine.docker(&["images", "--all", "--digests"]).await?;
+        ensure!(!left.contains(&first.digest), "{left}");
+    }
     ensure!(spare.hosts.len() == 2, "{spare:?}");
     let holds = |host: &String| first.hosts.contains(host) && spare.hosts.contains(host);
     let at = shop.agents.iter().position(|(host, _)| holds(host));
     let (host, machine) = shop.agents.remove(at.with_context(|| format!("{first:?} {spare:?}"))?);
     drop(machine);
-    shop.run(&format!("ekiden agents gone {host} --force")).await?;
-    for (_, agent) in &shop.agents {
-        until("the engine has forgotten the first version", TIMEOUT, async || {
-            agent.engine.docker(&["system", "prune", "--all", "--force"]).await?;
-            let left = agent.engine.docker(&["images", "--all", "--digests"]).await?;
-            ensure!(!left.contains(&first.digest), "{left}");
-            Ok(())
-        })
-        .await?;
-    }
-    Ok(())
+    shop.run(&format!("ekiden agents gone {host} --force")).await.map(drop)
 }
 
 /// `web` may have lost its data with the machine, so only `pages` goes back.

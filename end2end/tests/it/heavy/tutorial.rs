@@ -38,10 +38,9 @@ async fn the_tutorial_keeps_its_data_and_its_minutes_through_an_upgrade_a_drain_
 
     save_tutorial(&desk)?;
     let (_, printed, notes) = desk.attempt("ekiden deploy clock/compose.yaml --timeout 3m").await?;
-    ensure!(
-        printed == format!("/clock/proxy 80 -> {PAGE}\n") && !notes.contains("warning"),
-        "{printed}{notes}"
-    );
+    // These engines have stand-ins for the images, which cannot be pinned.
+    let has_warning = notes.lines().any(|it| it.contains("warning") && !it.contains("no registry"));
+    ensure!(printed == format!("/clock/proxy 80 -> {PAGE}\n") && !has_warning, "{printed}{notes}");
     habits_work(&desk, &one).await.context("habits")?;
     only_what_has_changed_restarts(&desk).await?;
     let before = minutes(&desk, 1).await?;
