@@ -10,6 +10,8 @@ use wire::attention::Cause;
 /// What registries say about an image that they do not have. Some deny access rather than admit that.
 const NO_IMAGE: [&str; 5] =
     ["manifest unknown", "name unknown", "not found", "does not exist", "no such image"];
+/// What Marathon tells an agent about an image that the cluster's store has lost.
+const NO_HOLDER: &str = "no agent that can be reached holds";
 
 /// Why a task ended; `None` if it did not fail by itself, but was stopped or lost with its agent. `limit` is its memory
 /// limit in MiB.
@@ -46,7 +48,8 @@ fn of_failure(message: &str, limit: Option<f64>) -> Cause {
     }
     if let Some((image, why)) = quoted_after("failed to pull image `") {
         let (image, why) = (with_short_digests(image), why.to_lowercase());
-        let is_missing = NO_IMAGE.iter().any(|words| why.contains(words));
+        let is_missing =
+            why.contains(NO_HOLDER) || NO_IMAGE.iter().any(|words| why.contains(words));
         return if is_missing {
             Cause::ImageNotFound { image }
         } else {

@@ -45,6 +45,24 @@ fn the_cause_is_read_from_the_messages_of_ekiden_and_of_mesos() {
             launch("Failed to fetch `http://h/a.tgz`: 404"),
             json!({"kind": "fetch_failed", "uri": "http://h/a.tgz"}),
         ),
+        (
+            launch(&format!(
+                "failed to pull image `ekiden.invalid/a@sha256:{}`: cannot get 111111111111 from the cluster's store: no agent that can be reached holds it",
+                "1".repeat(64)
+            )),
+            json!({"kind": "image_not_found", "image": "ekiden.invalid/a@sha256:111111111111…"}),
+        ),
+        (
+            launch(
+                "failed to pull image `ekiden.invalid/a`: cannot get 111111111111 from the cluster's store: from the agent at h:5051: timed out",
+            ),
+            json!({"kind": "pull_failed", "image": "ekiden.invalid/a"}),
+        ),
+        // For files, this cause shows the message, which has the reason.
+        (
+            launch("cannot get 111111111111 from the cluster's store: no other agent has it"),
+            kind("launch_failed"),
+        ),
         (launch("tar exited with status 2"), kind("launch_failed")),
         (String::new(), kind("failed")),
     ] {
