@@ -221,7 +221,7 @@ impl Bench {
             | Call::SetRoles(_)
             | Call::Volumes { .. }
             | Call::Content { .. }
-                | Call::Network { .. }
+            | Call::Network { .. }
             | Call::Reconcile(_) => {}
         }
     }

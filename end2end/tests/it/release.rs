@@ -55,6 +55,7 @@ pub(crate) async fn journey(prepare: impl AsyncFn(&mut PrivateEngine) -> Result<
     }
     files_arrive_as_they_are(&shop).await.context("the first deploy")?;
     let first = image(&shop, "pages").await?;
+    a_digest_opens_no_agent(&shop, &first).await?;
     nothing_restarts_without_a_new_image(&shop).await?;
     an_edit_keeps_what_the_program_wrote(&shop).await.context("the second deploy")?;
     let spare = pushed_images_serve_other_definitions(&shop).await?;
@@ -105,6 +106,19 @@ async fn files_arrive_as_they_are(shop: &Workshop) -> Result<()> {
     let wanted = "tiger\n图.png\nread-only\n600 70:70\n600 70:70\nprivate\nprivate";
     prints(shop, "web", line, wanted).await?;
     prints(shop, "pages", "cat /drafts/first", "one").await
+}
+
+/// A task on the host's network reaches both the agent and its registry.
+async fn a_digest_opens_no_agent(shop: &Workshop, image: &str) -> Result<()> {
+    let ((address, agent), digest) = (&shop.agents[0], shop.item(image).await?.digest);
+    let line = format!(
+        r"ask() {{ curl -s --noproxy '*' -o /dev/null -w '%{{http_code}} ' $@; }}
+        ask 127.0.0.1:$(cat var/lib/ekiden/agent-1/content/registry-port)/v2/shop/manifests/{digest}
+        ask {address}:5051/ekiden/v1/store/download -d []"
+    );
+    let statuses = agent.host.run(&line).await?;
+    ensure!(statuses.trim() == "401 403", "{statuses}");
+    Ok(())
 }
 
 async fn nothing_restarts_without_a_new_image(shop: &Workshop) -> Result<()> {

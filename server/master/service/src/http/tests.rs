@@ -255,6 +255,7 @@ impl TestService {
             runs_task_groups: Some(true),
             joins_network: Some(true),
             shares_volumes: Some(true),
+            keeps_content: Some(true),
             ..link::AgentDescription::default()
         };
         let register = link::Register {
