@@ -71,7 +71,7 @@ impl Workshop {
         let line =
             format!("export EKIDEN_URL=http://{MASTER}:8080 DOCKER_HOST=unix://{socket}\n{line}");
         let (is_success, output, errors) = self.desk.attempt(&line).await?;
-        Ok((is_success, errors + &output))
+        Ok((is_success, errors + output.as_str()))
     }
 
     /// The same for a line that has to succeed.
