@@ -110,7 +110,9 @@ async fn files_arrive_as_they_are(shop: &Workshop) -> Result<()> {
 
 /// A task on the host's network reaches both the agent and its registry.
 async fn a_digest_opens_no_agent(shop: &Workshop, image: &str) -> Result<()> {
-    let ((address, agent), digest) = (&shop.agents[0], shop.item(image).await?.digest);
+    let tasks = shop.marathon().get("/v2/apps/shop/pages/tasks").await?;
+    let running = shop.agents.iter().find(|(host, _)| tasks["tasks"][0]["host"] == **host);
+    let ((address, agent), digest) = (running.context("no task")?, shop.item(image).await?.digest);
     let line = format!(
         r"ask() {{ curl -s --noproxy '*' -o /dev/null -w '%{{http_code}} ' $@; }}
         ask 127.0.0.1:$(cat var/lib/ekiden/agent-1/content/registry-port)/v2/shop/manifests/{digest}
