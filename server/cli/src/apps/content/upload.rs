@@ -62,7 +62,9 @@ pub(super) async fn send(client: &Client, root: Digest, claim: &Claim, load: Loa
     let item = Progress::during(upload.run(load), text).await;
     let item = item.with_context(|| format!("cannot upload {}", claim.name))?;
     if let sent @ 1.. = upload.sent.load(Relaxed) {
-        let (name, sent, all) = (inert_lines(&claim.name), amount(sent), amount(item.bytes));
+        // The bundle of a tiny tree is larger than the tree.
+        let (sent, all) = (amount(sent), amount(item.bytes.max(sent)));
+        let name = inert_lines(&claim.name);
         note(&format!("Uploaded {name}: sent {sent} of {all}."));
     }
     Ok(())

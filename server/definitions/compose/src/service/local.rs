@@ -43,10 +43,7 @@ impl<'b> Reader<'_, 'b> {
         let serves = match &former {
             Ok(Former::Text(text)) => self.has_room(1, text.len()),
             // Config files would hide the data of the volume.
-            Ok(Former::Texts(all)) => {
-                volumes.is_empty()
-                    && self.has_room(all.len(), all.iter().map(|it| it.1.len()).sum())
-            }
+            Ok(Former::Texts(all)) => volumes.is_empty() && self.has_room_for(all),
             Ok(Former::LeftOut | Former::EmptyVolume) => true,
             Err(_) => false,
         };
@@ -130,10 +127,31 @@ impl<'b> Reader<'_, 'b> {
         if let Some(text) = self.small_text(item, &tree)? {
             self.permit(target, tree.permissions, text.as_bytes());
             self.service.task["configFiles"][target] = text.into();
+        } else if let Some(texts) = self.texts_without_store(item, &tree) {
+            return self.as_before(item, relative, texts);
         } else {
             self.files(target, relative, &tree);
         }
         Ok(())
+    }
+
+    /// While no agent takes an upload, what fits into config files still deploys.
+    fn texts_without_store(&mut self, item: &Item<'_>, tree: &Summary) -> Option<Former> {
+        let is_held = self.deployed_at(item.target).is_some_and(|it| it.tree == Some(tree.digest));
+        if is_held || self.cx.input.store != Store::Unavailable {
+            return None;
+        }
+        let former = self.former(item).ok()?;
+        match &former {
+            Former::Text(text) => self.has_room(1, text.len()),
+            Former::Texts(all) => self.has_room_for(all),
+            Former::LeftOut | Former::EmptyVolume => false,
+        }
+        .then_some(former)
+    }
+
+    fn has_room_for(&self, texts: &[(String, String)]) -> bool {
+        self.has_room(texts.len(), texts.iter().map(|it| it.1.len()).sum())
     }
 
     /// The text of a file that arrives unchanged as a config file.

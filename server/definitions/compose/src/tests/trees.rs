@@ -86,6 +86,15 @@ fn only_small_plain_text_stays_a_config_file() {
 }
 
 #[test]
+fn small_texts_deploy_while_no_agent_takes_an_upload() {
+    let before = fresh(&file("volumes: ['./site:/old:ro']"));
+    let text = file("volumes: ['./site:/old:ro', './site:/new:ro']");
+    let all = after(Some(&before), &text, |it| it.store = Store::Unavailable);
+    assert_eq!(all.mounts("a"), ["files:site@"]);
+    assert_eq!(all.json("a")["configFiles"], json!({"/new/index.html": "i"}));
+}
+
+#[test]
 fn files_keep_their_permissions_unless_keys_override_them() {
     let text = |mode: &str| {
         file(&format!(
