@@ -10,11 +10,13 @@ use marathon_core::command::{AppChange, ChangeApps, ChangeGroup, GroupChange};
 use marathon_core::content::{Change, Name};
 use marathon_core::run_spec::RunSpec;
 use marathon_core::{Command, Snapshot};
+use master_core::Switch;
 use model::content::Digest;
 use model::content::calls::{ImageFacts, Summary};
-use model::{PathId, RequestId, Timestamp};
+use model::{AgentId, PathId, RequestId, Timestamp};
 use serde_json::json;
 
+use crate::batch::Batch;
 use crate::event::ProcessId;
 use crate::machine::store::address_of;
 use crate::random::Random;
@@ -49,6 +51,8 @@ struct User {
     /// The upload that is deployed once it is held.
     awaited: Option<Digest>,
     turnover: Turnover,
+    /// The ids that agents have lost with their work directories.
+    former_ids: Vec<AgentId>,
 }
 
 /// Like [`run`](crate::run), with such a user.
@@ -58,17 +62,21 @@ struct User {
 pub fn run_with_content(seed: u64, options: Options) -> Result<(Report, Turnover), Box<Failure>> {
     let mut world = World::new(seed, options);
     world.check.content = Some(Default::default());
+    // The second framework would wait for ever for a task that has gone with a work directory.
+    world.batch = Batch::new(0);
     let mut user = User {
         world,
         random: Random::new(!seed),
         uploads: 0,
         awaited: None,
         turnover: Turnover::default(),
+        former_ids: Vec::new(),
     };
     while user.world.violation.is_none() && user.world.now < user.world.faults.ends_at + OVERTIME {
         user.world.run_until(user.world.now + user.random.millis(50, 1_000));
         user.act();
     }
+    user.remove_former_agents();
     let User { world, turnover, .. } = user;
     let releases = world.check.content.as_ref().map_or(0, |it| it.releases);
     crate::settle(seed, world).map(|report| (report, Turnover { releases, ..turnover }))
@@ -85,8 +93,29 @@ impl User {
         }
     }
 
+    /// Otherwise the tasks that wait for an unreachable agent would never settle.
+    fn remove_former_agents(&mut self) {
+        let world = &mut self.world;
+        let is_paused = |world: &World| {
+            (0..world.nodes.len()).any(|it| !world.is_responsive(ProcessId::Node(it)))
+        };
+        while world.violation.is_none() && is_paused(world) {
+            world.run_until(world.now + OVERTIME);
+        }
+        world.run_until(world.now + Duration::from_secs(10));
+        let Some(node) = world.leading_master() else { return };
+        for switch in self.former_ids.drain(..).map(Switch::MarkGone) {
+            world.enqueue_for_master(
+                node,
+                master_core::Command::Operate { request: REQUEST, switch },
+            );
+        }
+    }
+
     fn empty_work_directory(&mut self) {
         let at = self.random.index(self.world.machines.len());
+        let Some(agent) = &self.world.machines[at].agent else { return };
+        self.former_ids.extend(agent.driver.pipeline.core().id().cloned());
         self.world
             .trace
             .note(self.world.now, || format!("machine {at}: its work directory is emptied"));

@@ -60,7 +60,9 @@ struct Subscription {
 impl World {
     /// Only a run that needs the roster asks for it, since its events would give every seed another course.
     fn needs_roster(&self) -> bool {
-        self.check.every_agent.is_some() || self.check.data.is_some()
+        self.check.every_agent.is_some()
+            || self.check.data.is_some()
+            || self.check.content.is_some()
     }
 
     pub(super) fn start_scheduler(&mut self, node: usize, id: u64, kind: Framework) {
