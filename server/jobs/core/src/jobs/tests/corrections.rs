@@ -69,3 +69,20 @@ fn a_stored_schedule_whose_meaning_has_changed_is_marked_until_it_is_stored_agai
         assert!(!world.job("/a").definition.is_rescheduled(), "{schedule}");
     }
 }
+
+#[test]
+fn a_job_has_no_own_copies_but_a_stored_path_that_looks_like_one_still_loads() {
+    let parse = |path: &str| {
+        let volumes = json!([{"containerPath": "/data", "hostPath": path, "mode": "RW"}]);
+        let task = json!({"container": {"docker": {"image": "x"}, "volumes": volumes}});
+        Definition::of_client(serde_json::from_value(json!({"id": "/a", "task": task})).unwrap())
+    };
+    assert!(parse("copy:x").is_none());
+    let mut record = Record::of(&parse("former").unwrap()).put().value.unwrap().to_vec();
+    let at = record.windows(6).position(|it| it == b"former").unwrap();
+    record[at..at + 6].copy_from_slice(b"copy:x");
+    let mut loaded = Snapshot::default();
+    loaded.load(&record).unwrap();
+    let job = loaded.jobs.values().next().unwrap();
+    assert_eq!(job.definition.spec(), parse("./copy:x").unwrap().spec());
+}
