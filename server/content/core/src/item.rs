@@ -84,7 +84,15 @@ impl Item {
     }
 
     pub(crate) fn add_name(&mut self, mut name: Name) {
-        let same = |it: &mut Name| it.text == name.text && (it.is_pushed || it.group == name.group);
+        // A tag also replaces the name under which its image has been uploaded.
+        let plain = name.untagged().text;
+        let same = |it: &mut Name| {
+            if it.is_pushed {
+                it.text == name.text
+            } else {
+                it.text == plain && it.group == name.group
+            }
+        };
         let former = self.names.extract_if(.., same).last();
         name.source = name.source.or_else(|| former?.source);
         self.names.push(name);
@@ -98,10 +106,18 @@ impl Item {
     /// Gives up a tag that another image has got. The group keeps a name without it, since a rollback may want this one.
     pub(crate) fn lose_tag(&mut self, text: &str) {
         let lost = self.names.extract_if(.., |it| it.is_pushed && it.text == text).last();
-        if let Some((name, Ok(image))) = lost.map(|it| (it, ImageName::parse(text))) {
-            let text = ImageName { tag: None, ..image }.to_string();
-            self.add_name(Name { text, is_pushed: false, ..name });
-        }
+        lost.into_iter().for_each(|it| self.add_name(it.untagged()));
+    }
+}
+
+impl Name {
+    /// The same name, but not pushed.
+    #[must_use]
+    pub fn untagged(&self) -> Self {
+        let image = ImageName::of(&self.text).and_then(Result::ok);
+        let text =
+            image.map_or_else(|| self.text.clone(), |it| ImageName { tag: None, ..it }.to_string());
+        Self { text, is_pushed: false, ..self.clone() }
     }
 }
 

@@ -48,7 +48,7 @@ struct User {
     world: World,
     random: Random,
     uploads: u8,
-    /// The upload that is deployed once it is held.
+    /// The upload that is deployed or pushed once it is held.
     awaited: Option<Digest>,
     turnover: Turnover,
     /// The ids that agents have lost with their work directories.
@@ -138,6 +138,10 @@ impl User {
         let is_held =
             |root: &mut Digest| !content.is_copying(root) && content.sources(root).next().is_some();
         if let Some(root) = self.awaited.take_if(is_held) {
+            if self.random.percent(20) {
+                let change = Change::Claim { root, name: name(TAG)?, upload: None };
+                return Some(Command::Content { request: REQUEST, change });
+            }
             let posted = json!({"id": APP, "instances": 0, "container": {"docker": {"image": format!("{IMAGE}@{root}")}}});
             let spec = Box::new(RunSpec::parse(serde_json::from_value(posted).ok()?).ok()?);
             self.turnover.deploys += 1;
@@ -175,23 +179,28 @@ impl User {
         self.uploads = self.uploads.saturating_add(1);
         let earlier = u8::try_from(self.random.between(1, self.uploads.into())).ok()?;
         let root = Digest([if self.random.percent(30) { earlier } else { self.uploads }; 32]);
-        let group = PathId::parse(APP).ok()?.parent()?;
+        let name = name(IMAGE)?;
         let world = &mut self.world;
-        let (agent, at) =
-            state.content.candidates(Some(&group), &root).into_iter().find_map(|(id, it)| {
+        let (agent, at) = state.content.candidates(Some(&name.group), &root).into_iter().find_map(
+            |(id, it)| {
                 let at = (0..world.machines.len()).find(|at| address_of(*at) == *it.address)?;
                 (world.is_responsive(ProcessId::Agent(at)) && world.machines[at].is_reachable)
                     .then_some((id.clone(), at))
-            })?;
+            },
+        )?;
         world.machines[at].store.cached.insert(root);
         world.trace.note(world.now, || format!("user: uploads {root:?} to agent {at}"));
-        let is_pushed = self.random.percent(15);
+
         self.awaited = self.random.percent(70).then_some(root);
-        let text = if is_pushed { TAG } else { IMAGE }.to_owned();
-        let name = Name { group, text, is_pushed, source: None, at: Timestamp::default() };
+
         let upload = Some((agent, Summary { bytes: 1, image: Some(ImageFacts::default()) }));
         Some(Command::Content { request: REQUEST, change: Change::Claim { root, name, upload } })
     }
+}
+
+fn name(text: &str) -> Option<Name> {
+    let (group, at) = (PathId::parse(APP).ok()?.parent()?, Timestamp::default());
+    Some(Name { group, text: text.to_owned(), is_pushed: text == TAG, source: None, at })
 }
 
 fn change(change: AppChange) -> Command {

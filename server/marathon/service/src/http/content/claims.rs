@@ -39,7 +39,7 @@ pub(super) async fn claim(api: &Api, root: Digest, request: Request) -> Answer {
     let state = api.awake().await?;
     claim.platform.iter().try_for_each(|it| check_platform(&state, it))?;
     let kind = state.content.kind_of(&root).filter(|it| **it != Kind::Unknown);
-    let upload = match kind.filter(|_| state.content.sources(&root).next().is_some()) {
+    let mut upload = match kind.filter(|_| state.content.sources(&root).next().is_some()) {
         Some(Kind::Image(facts)) => check_platform(&state, &facts.platform).map(|()| None)?,
         Some(Kind::Tree | Kind::Unknown) => None,
         None => match commit(api, &state, root, &name.group).await? {
@@ -56,6 +56,12 @@ pub(super) async fn claim(api: &Api, root: Digest, request: Request) -> Answer {
             }
         },
     };
+    if name.is_pushed && upload.is_some() {
+        // An interrupted push must not leave the tag with an image that nobody holds.
+        api.change_content(Change::Claim { root, name: name.untagged(), upload: upload.take() })
+            .await?;
+        await_copies(api, root).await?;
+    }
     api.change_content(Change::Claim { root, name, upload }).await?;
     await_copies(api, root).await?;
     let state = api.snapshot().await?;

@@ -321,6 +321,7 @@ async fn a_full_agent_is_passed_over_and_a_wrong_claim_changes_nothing() {
 async fn a_pushed_tag_is_pinned_wherever_it_is_posted_and_stays_while_it_is_in_use() {
     let Cluster { api, marathon, _servers, .. } = cluster().await;
     upload(&api, IMAGE, "/shop", TOOL).await;
+    assert_eq!(listed(&api).await["items"][0]["names"].as_array().unwrap().len(), 1);
     let pod = json!({"containers": [{"name": "a", "resources": {}, "image": {"id": TOOL}}]});
     let group = json!({"apps": [{"id": "a", "container": running(TOOL)["container"]}]});
     for (path, body) in [
