@@ -5,6 +5,8 @@
 //!
 //! **Invariants:**
 //! * Nothing that a program has written is removed or replaced, unless [`Folder::overwrite`] is called.
+//! * An empty tree changes nothing in a folder with writes. It comes from a checkout that lacks the data, and the program needs
+//!   the files that it has not changed too.
 //! * No link is followed, since the program may have made it, and may still be running.
 
 mod ledger;
@@ -82,6 +84,9 @@ impl Folder {
             return Ok(is_file);
         }
         let was_written = old.is_stored && self.is_written(store, None)?;
+        if empties(&old, &new) && (was_written || !old.is_stored) {
+            return Ok(false);
+        }
         let [before, after] = [&old.entries, &new.0].map(|it| it.get(Path::new("")));
         let is_unused = before.is_none() && fs::read_dir(&self.data)?.next().is_none();
         if let Some(after) = after.filter(|it| is_unused || before.is_some_and(|old| old != *it)) {
@@ -104,7 +109,7 @@ impl Folder {
     pub fn conflicts(&self, store: &Store, root: Digest) -> io::Result<Vec<PathBuf>> {
         let (old, new) = (Ledger::read(self, store)?, as_folder(store.tree(root)?));
         let (top, mut all) = (File::open(&self.data)?, Vec::new());
-        for path in changes(&old, &new) {
+        for path in changes(&old, &new).filter(|_| !empties(&old, &new)) {
             if judge(&top, &old, &new, path).map_err(about(path))? == Step::Conflict {
                 all.push(path.to_owned());
             }
@@ -188,6 +193,10 @@ pub fn copy_into(
     below.try_for_each(|(path, it)| {
         Place::make(&top, path, &tree, false)?.force(store, it).map_err(about(path))
     })
+}
+
+fn empties(old: &Ledger, new: &Tree) -> bool {
+    new.0.len() <= 1 && old.entries.len() > 1
 }
 
 /// Returns whether the path is now as the tree wants it, or rightly not.

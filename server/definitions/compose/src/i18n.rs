@@ -121,6 +121,11 @@ impl Problem {
                 "`{path}` is missing, so nothing is mounted in its place",
                 "`{path}` 不存在，因此不会挂载"
             ),
+            Self::EmptyFolder(path) => say!(
+                lang,
+                "`{path}` is missing, so an empty folder is mounted in its place",
+                "`{path}` 不存在，因此将挂载一个空文件夹"
+            ),
             Self::BecomesVolume(path) => say!(
                 lang,
                 "`{path}` brings no files, so it becomes a persistent volume in the cluster",

@@ -70,6 +70,7 @@ pub enum Problem {
     NotIncluded,
     OtherProfile,
     LeftOut(String),
+    EmptyFolder(String),
     BecomesVolume(String),
     ReadOnly(String),
     Writable(String),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use compose::Form;
 use content_store::tree::{Entry, Kind, Tree};
 use http::Method;
 use model::content::{Digest, Permissions};
@@ -36,6 +37,12 @@ impl Release<'_> {
                 {
                     text +=
                         &(paint(BOLD, &format!("files {} of {id}", mount.name)) + "\n" + &lines);
+                    if mount.form != Form::Files
+                        && !new.tree.is_file()
+                        && new.tree.entries().len() == 1
+                    {
+                        text += "  The folder is empty here, so nothing changes where a program has written.\n";
+                    }
                 }
             }
         }

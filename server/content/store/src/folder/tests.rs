@@ -110,6 +110,18 @@ fn a_write_of_the_same_size_still_counts_after_the_next_deploy() {
 }
 
 #[test]
+fn an_empty_tree_takes_nothing_from_a_folder_with_writes() {
+    for (script, left) in [("true", ""), ("echo p > a", "./a=p ./b=1")] {
+        let volume = Volume::new();
+        volume.deploy("echo 1 | tee a b; chmod 700 .", false);
+        volume.program(script);
+        assert_eq!(volume.deploy("rm a b; chmod 777 .", true), "");
+        assert_eq!(volume.program(SHOW), left);
+        assert_eq!(volume.program("stat -c %a ."), if left.is_empty() { "777" } else { "700" });
+    }
+}
+
+#[test]
 fn a_moved_volume_goes_on_without_its_ledger_and_an_imported_one_only_gains_files() {
     let volume = Volume::new();
     volume.program("echo imported > a");

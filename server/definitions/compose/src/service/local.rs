@@ -130,6 +130,9 @@ impl<'b> Reader<'_, 'b> {
         } else if let Some(texts) = self.texts_without_store(item, &tree) {
             return self.as_before(item, relative, texts);
         } else {
+            if !tree.exists {
+                self.cx.warn(node, Problem::EmptyFolder(source.into()));
+            }
             self.files(target, relative, &tree);
         }
         Ok(())
@@ -186,7 +189,13 @@ impl<'b> Reader<'_, 'b> {
             has_written_copies: self.deployed().is_some_and(|it| Mount::all(it).any(is_copy))
                 && ties.iter().any(|it| it.volume.is_none() && is_last(&it.app, &self.service.id)),
         };
-        let mount = Mount { form: writable.form(), name: &name, tree: Some(tree.digest) };
+        // A checkout that lacks the folder, such as that of a colleague, says nothing about its files.
+        let deployed = self.cx.input.members().flat_map(Mount::all);
+        let mut own = deployed.filter(|(it, _)| it.form != Form::Files && it.name == name);
+        let kept = own.find(|(it, _)| !tree.exists && it.tree.is_some());
+        let size = kept.and_then(|(_, it)| it["persistent"]["size"].as_u64()?.try_into().ok());
+        let digest = kept.map_or(Some(tree.digest), |(it, _)| it.tree);
+        let mount = Mount { form: writable.form(), name: &name, tree: digest };
         if mount.form == Form::Volume && writable.has_written_copies {
             self.cx.warn(item.node, Problem::CopiesKeepData(item.source.into()));
         }
@@ -194,7 +203,7 @@ impl<'b> Reader<'_, 'b> {
             self.cx.warn(item.node, Problem::Writable(item.source.into()));
         }
         self.take_name(item, &format!("./{}", tidied(relative)), &name)?;
-        self.mount(item.json(), mount, tree.volume_size());
+        self.mount(item.json(), mount, size.unwrap_or_else(|| tree.volume_size()));
         Ok(())
     }
 

@@ -95,6 +95,20 @@ fn small_texts_deploy_while_no_agent_takes_an_upload() {
 }
 
 #[test]
+fn a_missing_folder_is_named_and_replaces_no_deployed_one() {
+    let all = fresh(&file("volumes: ['./stie:/s:ro']"));
+    assert_eq!(all.problems(), [Problem::EmptyFolder("./stie".into())]);
+
+    let (text, tree) = (file("volumes: ['./data:/d']"), Digest([7; 32]));
+    let deployed = json!({"hostPath": format!("volume:folder.data@{tree}"), "containerPath": "/d",
+        "mode": "RW", "persistent": {"size": 4_096}});
+    let all = after(Some(&fresh(&text)), &text, |it| {
+        it.deployed.get_mut("a").unwrap()["container"]["volumes"] = json!([deployed]);
+    });
+    assert_eq!(all.json("a")["container"]["volumes"], json!([deployed]));
+}
+
+#[test]
 fn files_keep_their_permissions_unless_keys_override_them() {
     let text = |mode: &str| {
         file(&format!(
