@@ -4,14 +4,16 @@
 //! |---|---|
 //! | `content/ledgers/VOLUME` | the ledger of a named volume |
 //! | `volumes/copies/APP/SLOT/NAME/data`, `…/ledger` | an own copy. One instance at a time has a slot, with all copies in it |
+//! | `volumes/copies/APP/SLOT/#idle` | made when the slot's last instance has ended |
 //! | `content/mounts/CONTAINER/slot` | a link to the slot that a container has for as long as it is live |
 //!
 //! **Invariant:** no copy that has been written to is ever deleted.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt as _, symlink};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -20,12 +22,15 @@ use agent_core::holdings::VOLUMES;
 use anyhow::Result;
 use content_store::folder::Folder;
 use host::private::{CLOSED, set_mode};
+use model::Timestamp;
 use model::content::calls::{self, Compare, Comparison};
 
 use super::Content;
 
 pub(super) const LEDGERS: &str = "ledgers";
 const SLOT: &str = "slot";
+/// No copy can have this name.
+const IDLE: &str = "#idle";
 const MAX_NAMED: usize = 100;
 
 impl Content {
@@ -54,15 +59,20 @@ impl Content {
         self.live_mounts().iter().flat_map(|it| it.join(SLOT).read_link()).collect()
     }
 
-    /// Gives a slot to the container that `mounts` belongs to: if possible, one with writes that no instance has now. The
+    /// Gives a slot to the container that `mounts` belongs to: if possible, the one with writes that was left last. The
     /// caller has the app's turn.
     pub(super) fn take_slot(&self, app: &Path, mounts: &Path) -> io::Result<PathBuf> {
         let taken = self.taken_slots();
-        let mut free = entries(app).into_iter().filter(|it| !taken.contains(it));
+        let mut free = Vec::from_iter(entries(app).into_iter().filter(|it| !taken.contains(it)));
+        free.sort_by_cached_key(|it| idle_since(it).map(Reverse));
         let unused = || (1_u32..).map(|it| app.join(it.to_string())).find(|it| !taken.contains(it));
-        let slot =
-            free.find(|it| self.has_writes(it)).or_else(unused).ok_or(io::ErrorKind::Other)?;
+        let slot = free
+            .into_iter()
+            .find(|it| self.has_writes(it))
+            .or_else(unused)
+            .ok_or(io::ErrorKind::Other)?;
         make_closed(&slot)?;
+        host::durable::remove_if_exists(&slot.join(IDLE))?;
         symlink(&slot, mounts.join(SLOT)).map(|()| slot)
     }
 
@@ -116,6 +126,20 @@ impl Content {
         };
         Ok(self.blocking(compare).await?)
     }
+}
+
+fn idle_since(slot: &Path) -> Option<Timestamp> {
+    let facts = slot.join(IDLE).metadata().ok()?;
+    Some(Timestamp::from_millis(facts.mtime() * 1_000 + facts.mtime_nsec() / 1_000_000))
+}
+
+/// Notes whether an instance has a slot now. Returns since when none has.
+pub(super) fn note_use(slot: &Path, is_taken: bool) -> Option<Timestamp> {
+    let mark = slot.join(IDLE);
+    // Without its mark, a slot counts as the one that was used last.
+    let _as_it_is =
+        if is_taken { fs::remove_file(mark) } else { fs::File::create_new(mark).map(drop) };
+    idle_since(slot)
 }
 
 fn copy_at(folder: &Path) -> Folder {

@@ -18,7 +18,7 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::Content;
-use super::folders::{LEDGERS, copies_in, entries};
+use super::folders::{LEDGERS, copies_in, entries, note_use};
 use super::keeper::Event;
 use super::launches::ROOTS;
 
@@ -98,19 +98,26 @@ impl Content {
                 });
             }
         }
-        let mut written = self.bequests_by_app();
+        let (mut written, mut idle) = (self.bequests_by_app(), BTreeMap::new());
+        let taken = self.taken_slots();
         for app in entries(&self.copies()) {
             let has_writes =
-                |slot: &&PathBuf| copies_in(slot).any(|it| judge(&it, false) == Writes::Some);
-            let count = entries(&app).iter().filter(has_writes).count();
+                |slot: &PathBuf| copies_in(slot).any(|it| judge(&it, false) == Writes::Some);
+            let slots = Vec::from_iter(entries(&app).into_iter().filter(has_writes));
+            // Until the agent has recovered, a container that runs may not count as live.
+            let known = slots.iter().filter(|_| state.is_recovered());
+            let mut since = Vec::from_iter(known.filter_map(|it| note_use(it, taken.contains(it))));
+            since.sort_by(|a, b| b.cmp(a));
             let id =
                 app.file_name().and_then(|it| AppId::parse(&it.to_str()?.replace('_', "/")).ok());
-            if let Some(id) = id.filter(|_| count > 0) {
-                *written.entry(id).or_default() += u32::try_from(count).unwrap_or(u32::MAX);
+            if let Some(id) = id.filter(|_| !slots.is_empty()) {
+                idle.insert(id.clone(), since);
+                *written.entry(id).or_default() += u32::try_from(slots.len()).unwrap_or(u32::MAX);
             }
         }
         let copies = written.into_iter().map(|(app, written)| Copies {
             folder: self.copies().join(app.safe_path()).display().to_string(),
+            idle_since: idle.remove(&app).unwrap_or_default(),
             app,
             written,
         });

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Digest;
 use crate::copying::Remote;
-use crate::{AppId, VolumeId};
+use crate::{AppId, Timestamp, VolumeId};
 
 /// The executor id under which an agent itself is addressed.
 pub const ADDRESSEE: &str = "ekiden.content";
@@ -153,6 +153,8 @@ pub struct Copies {
     pub app: AppId,
     /// How many instances they are for; at least 1.
     pub written: u32,
+    /// For each of them that no instance has now, when the last one left it; the latest first.
+    pub idle_since: Vec<Timestamp>,
     /// Where they are on the agent.
     pub folder: String,
 }

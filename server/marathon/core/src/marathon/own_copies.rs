@@ -3,7 +3,9 @@
 //! Nothing of this is stored: the agents say which copies they have. An agent that is lost or drained has no vacancy, so
 //! its instances start on fresh copies elsewhere.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::iter::repeat_n;
 
 use model::AgentId;
 
@@ -70,24 +72,40 @@ impl Marathon {
                 *counts.entry(agent).or_insert(0) += 1;
             }
         }
-        // Such a constraint may allow no second instance there, which would then wait for ever.
-        let is_limited = spec.constraints().iter().any(|it| {
-            matches!(it.operator, Operator::Unique | Operator::MaxPer(_) | Operator::GroupBy(_))
-        });
         let mut vacancies = Vacancies {
             by_agent: BTreeMap::new(),
             unbound: self.launches.waiting(spec.id()).count(),
         };
-        let copies = self.state.content.copies.get(spec.id()).into_iter().flatten();
-        for (agent, copies) in copies.filter(|(agent, _)| self.may_run_on(spec, agent)) {
+        for (agent, written) in self.current_copies(spec) {
             let count = |all: &BTreeMap<&AgentId, usize>| all.get(agent).copied().unwrap_or(0);
-            let written = if is_limited { 1 } else { copies.written as usize };
             let vacant = written.saturating_sub(count(&staying));
             let free = vacant.saturating_sub(count(&ending));
             vacancies.unbound = vacancies.unbound.saturating_sub(vacant);
             vacancies.by_agent.insert(agent.clone(), Vacancy { free, is_clearing: free < vacant });
         }
         vacancies
+    }
+
+    /// How many written copies on each agent are meant for the instances. After scaling down there are more copies than
+    /// instances, and those that were used last count; otherwise each restart could show other data.
+    fn current_copies(&self, spec: &RunSpec) -> BTreeMap<&AgentId, usize> {
+        // Such a constraint may allow no second instance there, which would then wait for ever.
+        let is_limited = spec.constraints().iter().any(|it| {
+            matches!(it.operator, Operator::Unique | Operator::MaxPer(_) | Operator::GroupBy(_))
+        });
+        let (copies, mut all) = (self.state.content.copies.get(spec.id()), Vec::new());
+        for (agent, it) in copies.into_iter().flatten().filter(|it| self.may_run_on(spec, it.0)) {
+            let in_use = repeat_n(None, (it.written as usize).saturating_sub(it.idle_since.len()));
+            let own = in_use.chain(it.idle_since.iter().map(|at| Some(Reverse(*at))));
+            all.extend(own.take(if is_limited { 1 } else { usize::MAX }).map(|it| (it, agent)));
+        }
+        all.sort();
+        all.truncate(all.partition_point(|it| it.0.is_none()).max(spec.instances() as usize));
+        let mut counts = BTreeMap::new();
+        for (_, agent) in all {
+            *counts.entry(agent).or_default() += 1;
+        }
+        counts
     }
 
     /// Whether `agent` takes new tasks, and is of the right kind for `spec`.

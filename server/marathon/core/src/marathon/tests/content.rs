@@ -69,8 +69,7 @@ impl World {
     /// Has every agent report, and `written` say that it has one written copy.
     fn stores_report(&mut self, written: &str) {
         for agent in self.core.state.content.agents.clone().keys() {
-            let copy = Copies { app: id("/shop/web"), written: 1, folder: "/copies".to_owned() };
-            let copies = Vec::from_iter((agent.as_str() == written).then_some(copy));
+            let copies = Vec::from_iter((agent.as_str() == written).then(|| copy_left_at(0)));
             self.store_reports(agent.as_str(), Report { copies, ..Report::default() });
         }
     }
@@ -110,6 +109,26 @@ impl World {
 
     fn given_up(&self) -> usize {
         self.core.state.volumes.all().filter(|it| it.reason() == Some(Reason::Replaced)).count()
+    }
+}
+
+fn copy_left_at(millis: i64) -> Copies {
+    let idle_since = vec![Timestamp::from_millis(millis)];
+    Copies { app: id("/shop/web"), written: 1, idle_since, folder: "/copies".to_owned() }
+}
+
+#[test]
+fn after_scaling_down_an_instance_keeps_to_the_copy_that_was_used_last() {
+    for last in ["S0", "S1"] {
+        let mut world = World::with_names();
+        world.create(replicas(0, "a")).unwrap();
+        for agent in world.core.state.content.agents.clone().keys() {
+            let copies = vec![copy_left_at((agent.as_str() == last).into())];
+            world.store_reports(agent.as_str(), Report { copies, ..Report::default() });
+        }
+        world.scale("/shop/web", 1).unwrap();
+        world.wait(1);
+        assert_eq!(world.running_on(), [last]);
     }
 }
 

@@ -391,6 +391,7 @@ async fn written_copies_are_ties_and_no_deployer_overwrites_those_of_an_app_with
     let copies = vec![Copies {
         app: AppId::parse("/shop/web").unwrap(),
         written: 1,
+        idle_since: Vec::new(),
         folder: "/w".to_owned(),
     }];
     let report =
