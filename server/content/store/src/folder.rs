@@ -142,7 +142,8 @@ impl Folder {
         Ok(())
     }
 
-    /// Whether it has anything but what was copied in. Owners, modes, and new files or folders that are empty do not count.
+    /// Whether it has anything but what was copied in. Owners, modes and empty folders do not count. Beside the files of
+    /// a tree an empty file does not either, since mounting something there leaves one.
     /// A file of the right size is read only if it has changed since `checked`, or else since it was copied in.
     ///
     /// # Errors
@@ -157,7 +158,10 @@ impl Folder {
             let entry = ledger.entries.get(name);
             unseen -= usize::from(entry.is_some());
             let is_same = match entry.map(|it| &it.kind) {
-                None => !facts.is_symlink() && (!facts.is_file() || facts.len() == 0),
+                None => {
+                    !facts.is_symlink()
+                        && (!facts.is_file() || facts.len() == 0 && ledger.root.is_some())
+                }
                 Some(Kind::File { size, .. }) if facts.len() != *size => false,
                 Some(Kind::File { .. }) if facts.is_file() && facts.ctime() < since - 1 => true,
                 kind => Place::open(&top, name)?.look()?.as_ref() == kind,

@@ -97,6 +97,9 @@ fn only_data_counts_as_a_write() {
         volume.program(script);
         assert_eq!(volume.is_written(), is_write, "{script}");
     }
+    let of_image = Volume::new();
+    of_image.program("touch installed");
+    assert!(of_image.is_written());
 }
 
 #[test]
