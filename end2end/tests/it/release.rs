@@ -154,7 +154,15 @@ async fn an_edit_keeps_what_the_program_wrote(shop: &Workshop) -> Result<()> {
     ensure!(!printed.contains("/shop/pages is tied"), "{printed}");
 
     shop.run(&format!("{DEPLOY} --overwrite")).await?;
-    prints(shop, "web", line, "two two two two mine mine").await
+    prints(shop, "web", line, "two two two two mine mine").await?;
+
+    // The agent's next report may be minutes away, and a checkout may lack the folder.
+    let line = "ekiden exec shop/pages -- sh -c 'echo x > /drafts/x'; mkdir other; cp -a app site key.pem other
+        sed 's/replicas: 2/replicas: 1/' compose.yaml > other/compose.yaml
+        ekiden deploy other/compose.yaml --dry-run";
+    let printed = shop.run(line).await?;
+    ensure!(printed.contains("instances") && !printed.contains("folder.d"), "{printed}");
+    Ok(())
 }
 
 /// Returns the digest of an image that never runs, so that only its two holders have it.

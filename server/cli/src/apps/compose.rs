@@ -85,6 +85,7 @@ async fn learn(
     for (name, json) in input.deployed.iter().chain(&input.deployed_jobs) {
         release.deployed.insert(PathId::resolve(name, group)?, json.clone());
     }
+    Box::pin(release.refresh_ties()).await;
     let is_own = |app: &str| PathId::parse(app).is_ok_and(|it| it.parent().as_ref() == Some(group));
     input.ties = release.listing.ties.iter().filter(|it| is_own(&it.app)).cloned().collect();
     let reason = release.listing.unavailable.as_ref();

@@ -59,6 +59,7 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
     for (id, kind) in &local.users {
         release.deployed.extend(deployed(api, id, *kind).await?.map(|it| (id.clone(), it)));
     }
+    Box::pin(release.refresh_ties()).await;
     definition.settle(&local, |id| release.deployed.get(id), &release.listing.ties)?;
     release.check(&definition)?;
     let mut wishes = definition.wishes(&local, |id| release.deployed.get(id));

@@ -127,6 +127,7 @@ fn of_names(
     definitions: &[(&PathId, &Value)],
 ) -> BTreeSet<String> {
     let paths = paths_in(definitions);
+    let seeded = paths_of(definitions, |it| Digest::split(it).1.is_some());
     let group_of = |it: &Volume| match &it.path {
         Some(path) => Some(VolumePath::parse(path).ok()?.group().clone()),
         None => PathId::parse(&it.app).ok()?.parent(),
@@ -146,15 +147,17 @@ fn of_names(
             }
             _ => None,
         });
+        let starts =
+            if seeded.contains(path) { "starts with only your files" } else { "starts empty" };
         Some(match kept.max_by_key(|it| it.0) {
             Some((_, it)) => format!(
-                "{path} starts empty. An earlier volume `{}` is {}. To go on with that data, afterwards run `ekiden volume give {:.ID_CHARS$} {path} --replace {path}`",
+                "{path} {starts}. An earlier volume `{}` is {}. To go on with that data, afterwards run `ekiden volume give {:.ID_CHARS$} {path} --replace {path}`",
                 it.name,
                 state(it),
                 it.id
             ),
             None => format!(
-                "{path} starts empty, and {} stays with its data, but is mounted no longer",
+                "{path} {starts}, and {} stays with its data, but is mounted no longer",
                 near().find(|it| is_left(it))?.path.as_ref()?
             ),
         })

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use compose::{Form, Mount};
 use http::{Method, StatusCode};
-use model::PathId;
+use model::{PathId, VolumePath};
 use wire::content::{COMPARE_PATH, Compare, Comparison, Comparisons, Tie};
 
 use super::{Release, listing, trees_in};
@@ -22,6 +22,25 @@ const LONGEST: Duration = Duration::from_secs(900);
 const MAX_LISTED: usize = 10;
 
 impl Release<'_> {
+    /// Adds the ties that the agents have not reported yet. They decide whether scaling keeps a service with its folder.
+    pub(in crate::apps) async fn refresh_ties(&mut self) {
+        let mut found = Vec::new();
+        for (id, json) in self.deployed.iter().filter(|_| self.listing.unavailable.is_none()) {
+            for (mount, _) in trees_in(json).filter(|it| it.0.form != Form::Files) {
+                let group = id.parent().filter(|_| mount.form == Form::Volume);
+                let path = group.and_then(|it| VolumePath::new(it, mount.name).ok());
+                let (app, volume) = (id.to_string(), path.map(|it| it.to_string()));
+                if self.listing.ties.iter().any(|it| it.app == app && it.volume == volume) {
+                    continue;
+                }
+                let written = self.compare(id, mount, false).await.unwrap_or_default();
+                let tie = |it: Comparison| Tie { app, host: it.host, volume, folder: None };
+                found.extend(written.into_iter().next().map(tie));
+            }
+        }
+        self.listing.ties.extend(found);
+    }
+
     /// Finds the files that both a program and the user have changed, and settles whose stay.
     pub(in crate::apps) async fn settle(
         &self,
