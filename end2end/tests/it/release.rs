@@ -219,5 +219,8 @@ async fn the_first_version_returns(shop: &Workshop, first: &str) -> Result<()> {
     shop.run("ekiden image remove tools/spare:1.0").await?;
     let listed = shop.run("ekiden image list /tools").await?;
     ensure!(listed.contains("tool:1.0") && !listed.contains("spare:1.0"), "{listed}");
+    let line = "sed -i s/tool:1.0/spare:1.0/ job.json; ekiden deploy job.json --dry-run";
+    let (is_done, printed) = shop.attempt(line).await?;
+    ensure!(!is_done && printed.contains("ekiden image push"), "{printed}");
     Ok(())
 }

@@ -53,7 +53,7 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
     let api = &Api::connect(target).await?;
     definition.merge_with_stored(api).await?;
     flags.image.iter().try_for_each(|it| definition.set_image(it))?;
-    let needs_store = !local.users.is_empty() || definition.has_unpinned();
+    let needs_store = !local.users.is_empty() || definition.unpinned().is_some();
     let listing = if needs_store { content::listing(api).await? } else { Listing::default() };
     let mut release = Release::new(api, &trees, listing);
     for (id, kind) in &local.users {
@@ -129,6 +129,11 @@ pub(super) async fn deploy(
     }
     if flags.dry_run && matches!(kind, Kind::App | Kind::Pod) {
         check_in_group(api, definition).await.with_context(|| format!("cannot deploy {id}"))?;
+    }
+    if flags.dry_run
+        && let Some(name) = definition.unpinned()
+    {
+        bail!("cannot deploy {id}: no image has been pushed as {name}; use `ekiden image push`");
     }
     let files = Box::pin(release.file_diffs(definition)).await;
     if !flags.dry_run {

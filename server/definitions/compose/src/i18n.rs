@@ -40,8 +40,8 @@ impl Problem {
             ),
             Self::NoImage => say!(
                 lang,
-                "has no image; name one, such as `nginx:1.27`",
-                "缺少镜像，请指定一个，例如 `nginx:1.27`"
+                "has no image; name one, such as `image: nginx:1.27`, or a folder to `build`",
+                "缺少镜像，请指定一个（例如 `image: nginx:1.27`），或用 `build` 指定要构建的文件夹"
             ),
             Self::NeedsBuild => say!(
                 lang,

@@ -109,7 +109,13 @@ impl Content {
                 .as_ref()
                 .is_none_or(|wanted| pull != Pull::Never || wanted.starts_with(&it.facts.platform))
         };
-        let found = docker.describe_image(&image).await?.filter(fits);
+        let found = match docker.describe_image(&image).await {
+            // A name that is malformed is no fault of the agent.
+            Err(error @ containerizer::Error::Refused { status: 400, .. }) => {
+                return Err(missing(error.to_string()).into());
+            }
+            found => found?.filter(fits),
+        };
         Ok(found.ok_or_else(|| missing(format!("the engine has no image `{image}`")))?)
     }
 }

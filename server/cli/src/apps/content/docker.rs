@@ -95,9 +95,11 @@ pub(super) async fn build(
         let _ = input.write_all(text.as_bytes()).await;
     }
     if !child.wait().await?.success() {
+        let is_new = |it: &String| it.starts_with("--ssh") || it.starts_with("--build-context");
+        let needs_buildkit = !build.secrets.is_empty() || build.options.iter().any(is_new);
         ensure!(
-            has_own_buildkit || ask(&["buildx", "version"]).await.is_ok(),
-            "`docker build` has failed, so nothing has changed. If it needs BuildKit, as `secrets`, `ssh`, `additional_contexts` and `RUN --mount` do, install Docker's buildx plugin"
+            !needs_buildkit || has_own_buildkit || ask(&["buildx", "version"]).await.is_ok(),
+            "`docker build` has failed, so nothing has changed. `secrets`, `ssh` and `additional_contexts` need BuildKit; install Docker's buildx plugin"
         );
         bail!("`docker build` has failed, so nothing has changed");
     }

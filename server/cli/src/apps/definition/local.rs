@@ -53,10 +53,10 @@ impl Definition {
         Ok(local)
     }
 
-    /// Whether it names a pushed image without its digest.
-    pub(in crate::apps) fn has_unpinned(&self) -> bool {
+    /// A pushed image that it names without its digest.
+    pub(in crate::apps) fn unpinned(&self) -> Option<ImageName> {
         let names = self.images().into_iter().filter_map(|it| self.json.pointer(&it.1)?.as_str());
-        names.filter_map(ImageName::of).flatten().any(|it| it.digest.is_none())
+        names.filter_map(ImageName::of).flatten().find(|it| it.digest.is_none())
     }
 
     pub(in crate::apps) fn pin_pushed(&mut self, listing: &Listing) {
