@@ -25,9 +25,10 @@ const PURE: [&str; 16] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 41] = [
+const ALLOWED: [&str; 42] = [
     "agent-core",
     "allocator",
+    "content-core",
     "jobs-core",
     "master-core",
     "marathon-core",
