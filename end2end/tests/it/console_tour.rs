@@ -15,6 +15,9 @@ use end2end::{
 };
 use serde_json::{Value, json};
 
+use crate::additions::succeeds;
+use crate::command_line::shell::Shell;
+
 const ROUTERS: [&str; 2] = [
     include_str!("../../../app/cluster/src/routes.rs"),
     include_str!("../../../app/apps/src/routes.rs"),
@@ -148,12 +151,13 @@ async fn a_password_moves_to_a_secret(cluster: &Cluster, browser: &Browser) -> R
     browser
         .text(&hook("configuration"), |text| text.contains("$DB_PASSWORD ← /shop/web.DB_PASSWORD"))
         .await?;
+    succeeds(&Shell::new(cluster)?, "ekiden image push busybox shop/tool:1.0").await?;
     browser.go(&cluster.marathon("/ui/apps/shop/web?modal=edit")).await?;
-    until("the form offers the secret", TIMEOUT, async || {
-        let offered = browser
-            .script("return document.querySelector('input[list]').list.options[0].value")
-            .await?;
-        ensure!(offered == "/shop/web.DB_PASSWORD", "it offers {offered}");
+    until("the form offers the image and the secret", TIMEOUT, async || {
+        let script = "return [...document.querySelectorAll('input[list]')].map(it => it.list.options[0]?.value)";
+        let offered = browser.script(script).await?;
+        let wanted = json!(["ekiden.invalid/shop/tool:1.0", "/shop/web.DB_PASSWORD"]);
+        ensure!(offered == wanted, "it offers {offered}");
         Ok(())
     })
     .await?;
