@@ -5,10 +5,11 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 16] = [
+const PURE: [&str; 17] = [
     "server/base/runtime",
     "server/base/model",
     "server/master/allocator",
+    "server/content/core",
     "server/definitions/compose",
     "server/jobs/core",
     "server/history/logs",
