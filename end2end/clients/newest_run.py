@@ -31,6 +31,8 @@ docker load --quiet --input "$scratch/images.tar"
 def run(folder: pathlib.Path, command: list[str]) -> int:
     listing = ["docker", "images", "--filter=label=ekiden.stand-in", "--filter=dangling=false"]
     images = subprocess.check_output([*listing, "--format={{.Repository}}:{{.Tag}}"], text=True).split()
+    # An image from a cluster's store inherits the label of its base, but has no tag.
+    images = [name for name in images if not name.endswith(":<none>")]
     variables = {**os.environ, "PATH": f"{folder / 'bin'}:{os.environ['PATH']}"}
     variables.pop("DOCKER_HOST", None)
     with tempfile.TemporaryDirectory(prefix="ekiden-newest-") as scratch:
