@@ -1,7 +1,9 @@
 //! Computes the smallest request that applies the user's edits to a definition.
 
 use serde_json::Value;
-use wire::marathon::additions::{CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT, spell_out};
+use wire::marathon::additions::{
+    CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT, SERVICE, spell_out,
+};
 
 use super::compare::is_same;
 use crate::json::{Node, parse, pretty, value_at};
@@ -55,7 +57,8 @@ pub fn update(original: &str, latest: &str, edited: &str) -> Option<Update> {
     let mut body = format!("{{{}}}", members.join(", "));
     // Marathon keeps an addition that even a whole definition leaves out.
     if is_whole
-        && [CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT].iter().any(|it| latest.contains(it))
+        && ([CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT].iter().any(|it| latest.contains(it))
+            || now.member(SERVICE).is_some())
     {
         let mut whole = serde_json::from_str(&body).ok()?;
         spell_out(&mut whole);

@@ -140,6 +140,9 @@ pub struct AgentDescription {
     /// Whether the agent has a content store. Versions before 0.27.0 have none.
     #[prost(bool, optional, tag = "13")]
     pub keeps_content: ::core::option::Option<bool>,
+    /// Whether the agent knows the member `service` of a definition. Versions before 0.28.0 do not.
+    #[prost(bool, optional, tag = "14")]
+    pub runs_services: ::core::option::Option<bool>,
 }
 /// Registers an agent that has no id yet.
 #[derive(Clone, PartialEq, ::prost::Message)]

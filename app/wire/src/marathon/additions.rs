@@ -15,6 +15,8 @@ pub const DEFINITIONS_PATH: &str = "/ekiden/v1/definitions";
 pub const CONFIG_FILES: &str = "configFiles";
 /// A member of an app.
 pub const FILE_PERMISSIONS: &str = "filePermissions";
+/// A member of an app.
+pub const SERVICE: &str = "service";
 /// A member of an app or a pod.
 pub const ON_EVERY_AGENT: &str = "onEveryAgent";
 
@@ -26,6 +28,7 @@ impl App {
             config_files: BTreeMap::new(),
             file_permissions: None,
             on_every_agent: false,
+            service: None,
             ..self
         }
     }
@@ -63,6 +66,7 @@ pub fn spell_out(definition: &mut Value) {
         fill(members, ON_EVERY_AGENT, false.into());
         if !members.contains_key("containers") {
             fill(members, FILE_PERMISSIONS, Map::new().into());
+            fill(members, SERVICE, Map::new().into());
         }
     }
 }

@@ -123,6 +123,9 @@ pub struct App {
     /// Whether every agent that meets the constraints runs one instance. One of the additions too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub on_every_agent: bool,
+    /// How it behaves as a service of a project. One of the additions too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<Value>,
     /// Number of instances whose task has been launched but is not running yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tasks_staged: Option<u32>,

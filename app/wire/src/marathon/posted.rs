@@ -92,6 +92,9 @@ pub struct PostedApp {
     /// Whether every agent that meets the constraints runs one instance. One of the [`additions`](super::additions).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_every_agent: Option<bool>,
+    /// How it behaves as a service of a project. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<Value>,
     /// Deprecated form of `fetch`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uris: Option<Vec<String>>,

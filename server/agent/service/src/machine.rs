@@ -138,6 +138,7 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
         joins_network: Some(true),
         shares_volumes: Some(true),
         keeps_content: Some(true),
+        runs_services: Some(true),
         lacks_docker: Some(config.engine == Engine::None),
         lacks_commands: Some(!config.runs_commands()),
         capabilities: vec![

@@ -140,8 +140,16 @@ pub const CONTENT: Format = Format {
     data_folder: "0.27.0",
 };
 
+/// Services, and changes of whole projects. Masters of earlier versions would open their networks, and run again what has ended.
+pub const PROJECTS: Format = Format {
+    level: 19,
+    since: "0.28.0",
+    feature: "`service`, or a change of a whole project",
+    data_folder: "0.28.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 18] = [
+pub const ALL: [Format; 19] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -160,6 +168,7 @@ pub const ALL: [Format; 18] = [
     NAMES,
     SCHEDULES,
     CONTENT,
+    PROJECTS,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -23,6 +23,8 @@ pub enum Lack {
     Sharing,
     /// Its version has no content store.
     Content,
+    /// Its version does not know the member `service`.
+    Services,
 }
 
 impl Lack {
@@ -35,6 +37,7 @@ impl Lack {
             Self::Network => "network",
             Self::Sharing => "sharing",
             Self::Content => "content",
+            Self::Services => "services",
         }
     }
 

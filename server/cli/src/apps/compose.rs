@@ -179,6 +179,7 @@ fn input<'a>(sources: &[Source<'_>], trees: &'a Trees, flags: &ComposeFlags) -> 
         env_files,
         profiles: flags.profile.clone(),
         adopt: flags.adopt,
+        knows_services: true,
         group: flags.project_name.clone(),
         name: trees.folder.file_name().map(|it| it.to_string_lossy().into_owned()),
         ..Input::new(sources.iter().map(|it| (it.name.clone(), it.text.clone())).collect(), trees)

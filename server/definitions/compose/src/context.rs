@@ -20,6 +20,8 @@ pub(crate) struct Context<'a> {
     pub(crate) input: &'a Input<'a>,
     /// As [`Input::is_current`] says.
     pub(crate) is_current: bool,
+    /// As [`Input::is_like_docker`] says.
+    pub(crate) is_like_docker: bool,
     /// How the user's paths are mounted, by the names that their volumes would have.
     pub(crate) usage: BTreeMap<String, Usage>,
     /// Those of `.env`.
@@ -44,6 +46,7 @@ impl<'a> Context<'a> {
         Self {
             input,
             is_current: input.is_current(),
+            is_like_docker: input.is_like_docker(),
             usage: BTreeMap::new(),
             variables,
             lack: None,

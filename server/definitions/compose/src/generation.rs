@@ -3,6 +3,7 @@
 //! **Invariant:** a project changes its generation only forwards, and only on request.
 
 use serde_json::Value;
+use wire::marathon::additions::SERVICE;
 
 use crate::Input;
 
@@ -33,6 +34,13 @@ impl Input<'_> {
             Store::Unavailable => self.has_mark(),
             Store::Available => self.adopt || !self.is_former(),
         }
+    }
+
+    /// Whether the services get Docker's lifetimes, names, ports and networks.
+    pub fn is_like_docker(&self) -> bool {
+        let has_service = |it: &Value| task_of(it)[SERVICE].is_object();
+        self.members().any(has_service)
+            || (self.knows_services && (self.adopt || self.members().next().is_none()))
     }
 
     /// The definition that the cluster has of a service, by the last part of its id.

@@ -72,6 +72,8 @@ pub struct Input<'a> {
     pub deployed_jobs: BTreeMap<String, serde_json::Value>,
     /// Whether images and files can be uploaded.
     pub store: Store,
+    /// Whether the cluster knows the member `service`.
+    pub knows_services: bool,
     /// Whether a project with the former behaviour takes on the present one.
     pub adopt: bool,
     /// What the image of each service is, by the last part of its id.
@@ -97,6 +99,7 @@ impl<'a> Input<'a> {
             deployed: BTreeMap::new(),
             deployed_jobs: BTreeMap::new(),
             store: Store::Unused,
+            knows_services: false,
             adopt: false,
             images: BTreeMap::new(),
             ties: Vec::new(),

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use model::PathId;
 use model::docker::DEFAULTS_LABEL;
 use serde_json::{Value, json};
-use wire::marathon::additions::FILE_PERMISSIONS;
+use wire::marathon::additions::{FILE_PERMISSIONS, SERVICE};
 
 use crate::context::{Context, MAX_SERVICES};
 use crate::generation::GENERATION;
@@ -127,6 +127,11 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     }
     for &(name, node) in &nodes {
         let mut service = Service::read((name, node), awaited.contains(name), root, cx)?;
+        if cx.is_like_docker {
+            service.task[SERVICE]["dockerDefaults"] = true.into();
+        } else {
+            service.own["labels"][DEFAULTS_LABEL] = "true".into();
+        }
         if cx.is_current {
             service.own["labels"][GENERATION_LABEL] = GENERATION.into();
         }
@@ -234,7 +239,6 @@ fn member(service: &Service, group: &PathId, is_awaited: bool) -> Result<Member>
         task["secrets"][name] = json!({"source": within(group, name)});
     }
     definition["id"] = id.as_str().into();
-    definition["labels"][DEFAULTS_LABEL] = "true".into();
     definition["dependencies"] = service.dependencies.iter().map(|it| within(group, it)).collect();
     match task {
         Value::Object(members) if !kind.is_job() => {

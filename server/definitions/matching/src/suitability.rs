@@ -23,6 +23,7 @@ pub(crate) fn objection(spec: &RunSpec, attributes: &Attributes) -> Option<Rejec
         || (lacks(Lack::Network) && spec.is_attached())
         || (lacks(Lack::Sharing) && spec.needs_sharing())
         || (lacks(Lack::Content) && spec.needs_content())
+        || (lacks(Lack::Services) && spec.service().is_some())
     {
         Some(RejectReason::AgentTooOld)
     } else if spec.is_attached() && attributes.get(DETACHED).is_some() {

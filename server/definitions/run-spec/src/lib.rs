@@ -36,6 +36,7 @@ mod resource_limits;
 mod schema;
 mod secret_path;
 mod secrets;
+pub mod service;
 mod service_ports;
 mod strategy;
 mod version;
@@ -95,6 +96,7 @@ pub struct RunSpec {
     unreachable_strategy: UnreachableStrategy,
     accepted_resource_roles: Option<BTreeSet<Role>>,
     role: Role,
+    service: Option<Box<service::Service>>,
 }
 
 /// What an instance runs.

@@ -23,6 +23,7 @@ use model::{AppId, PathId, Role, Scalar};
 use serde_json::Value;
 use wire::marathon::{PostedApp, PostedUnreachableStrategy, PostedVolume};
 
+use super::service::{self, Service};
 use super::{
     Backoff, Body, Command, ConfigFiles, FilePermissions, InvalidDefinition, KillSelection,
     Message, RunSpec, UnreachableStrategy, UpgradeStrategy, Violations, Workload, config_files,
@@ -146,7 +147,9 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         unreachable_strategy: unreachable_strategy_of(posted, errors),
         accepted_resource_roles: accepted_roles_of(posted, &role),
         role,
+        service: Service::parse(posted, errors),
     };
+    service::check(&spec, errors);
     check_single_instance(&spec, errors);
     config_files::check(spec.workloads(), errors);
     every_agent::check(&spec, errors);

@@ -147,7 +147,8 @@ impl RunSpec {
 
     /// Whether it runs as under Docker where Marathon differs.
     pub fn has_docker_defaults(&self) -> bool {
-        self.labels().get(DEFAULTS_LABEL).is_some_and(|it| it == "true")
+        self.service().is_some_and(|it| it.docker_defaults)
+            || self.labels().get(DEFAULTS_LABEL).is_some_and(|it| it == "true")
     }
 
     /// Whether it needs the format [`model::formats::SHARING`], and agents of that version.

@@ -55,6 +55,9 @@ fn of_workload(
         own_labels
             .insert(PERMISSIONS_LABEL.to_owned(), String::from_utf8_lossy(&json).into_owned());
     }
+    if spec.has_docker_defaults() {
+        own_labels.insert(model::docker::DEFAULTS_LABEL.to_owned(), "true".to_owned());
+    }
     if spec.is_on_every_agent() {
         own_labels.insert(LEAVES_LAST_LABEL.to_owned(), "true".to_owned());
     }

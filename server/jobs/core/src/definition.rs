@@ -19,7 +19,7 @@ use crate::dialect::{chronos, metronome};
 use crate::{JobId, Schedule};
 
 /// The members of an app that mean something for a job.
-const TASK_MEMBERS: [&str; 22] = [
+const TASK_MEMBERS: [&str; 23] = [
     "cmd",
     "args",
     "container",
@@ -32,6 +32,7 @@ const TASK_MEMBERS: [&str; 22] = [
     "secrets",
     "configFiles",
     "filePermissions",
+    "service",
     "fetch",
     "networks",
     "portDefinitions",

@@ -71,6 +71,7 @@ pub(crate) fn description(port: i32, total: &str) -> AgentDescription {
         joins_network: Some(true),
         shares_volumes: Some(true),
         keeps_content: Some(true),
+        runs_services: Some(true),
         ..AgentDescription::default()
     }
 }

@@ -91,6 +91,7 @@ pub fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             joins_network: Some(true),
             shares_volumes: Some(true),
             keeps_content: Some(true),
+            runs_services: Some(true),
             lacks_docker: None,
             lacks_commands: None,
             boot_id: Some(format!("boot-{machine}-{boot}")),

@@ -10,6 +10,7 @@ use wire::marathon::{
 };
 
 use super::health::readiness_check;
+use crate::service::Service;
 use crate::{
     Command, Constraint, Containerizer, Disk, ExecutorResources, External, Ipc, Linux, Networking,
     Persistent, RunSpec, Storage, UnreachableStrategy, VersionedRunSpec, Workload,
@@ -21,6 +22,7 @@ pub fn whole_definition(spec: &RunSpec) -> App {
         config_files: spec.workload().config_files.to_map(),
         file_permissions: spec.workload().file_permissions.to_json(),
         on_every_agent: spec.is_on_every_agent(),
+        service: spec.service().map(Service::to_json),
         ..definition(spec)
     }
 }

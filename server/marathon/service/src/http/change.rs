@@ -103,7 +103,9 @@ impl Api {
         {
             return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
         }
-        let format = if app.needs_content() {
+        let format = if app.service().is_some() {
+            formats::PROJECTS
+        } else if app.needs_content() {
             formats::CONTENT
         } else if app.needs_names() {
             formats::NAMES

@@ -39,6 +39,10 @@ impl Api {
             *definition =
                 Arc::new(former.ok_or_else(|| ApiError::unprocessable(error.to_string()))?);
         }
+        if definition.spec().service().is_some() {
+            (self.require)(formats::PROJECTS)
+                .map_err(|it| ApiError::unprocessable(it.to_string()))?;
+        }
         if definition.spec().needs_content() {
             (self.require)(formats::CONTENT)
                 .map_err(|it| ApiError::unprocessable(it.to_string()))?;

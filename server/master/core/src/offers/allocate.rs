@@ -98,6 +98,7 @@ fn lacks_of(agent: &AgentDescription) -> Option<pb::Attribute> {
         (Lack::Network, !agent.joins_network()),
         (Lack::Sharing, !agent.shares_volumes()),
         (Lack::Content, !agent.keeps_content()),
+        (Lack::Services, !agent.runs_services()),
     ];
     let value = Lack::text(all.into_iter().filter_map(|(lack, applies)| applies.then_some(lack)))?;
     Some(pb::Attribute {
