@@ -2,6 +2,7 @@
 
 use model::content::{COPY_PREFIX, Digest, FILES_PREFIX};
 use model::docker::VOLUME_PREFIX;
+use model::standing::Standing;
 use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::volume::Mode;
 
@@ -34,6 +35,8 @@ pub enum Source {
         app: String,
         /// What the app calls it.
         name: String,
+        /// The number of the instance, with which its copies go.
+        number: Option<u32>,
         /// Without one, the image fills it.
         tree: Option<Digest>,
     },
@@ -50,7 +53,7 @@ impl Source {
     }
 
     /// `None` for an ordinary host path. A named volume has its folder in the place of its id by now.
-    fn of(host_path: &str) -> Option<Self> {
+    fn of(host_path: &str, number: Option<u32>) -> Option<Self> {
         let (name, tree) = Digest::split(host_path);
         if let Some(folder) = name.strip_prefix(VOLUME_PREFIX) {
             return Some(Self::Volume(folder.to_owned(), tree?));
@@ -60,7 +63,7 @@ impl Source {
         };
         let is_name = |it: &str| !matches!(it, "" | "." | "..") && !it.contains(['/', '\0']);
         let (app, name) = copy.split_once('/').filter(|(app, it)| is_name(app) && is_name(it))?;
-        Some(Self::Copy { app: app.to_owned(), name: name.to_owned(), tree })
+        Some(Self::Copy { app: app.to_owned(), name: name.to_owned(), number, tree })
     }
 }
 
@@ -69,9 +72,9 @@ pub(crate) fn take_mounts(
     task: &mut TaskInfo,
     folder: &str,
 ) -> Result<Vec<ContentMount>, Unrunnable> {
-    let mut mounts = Vec::new();
+    let (mut mounts, number) = (Vec::new(), Standing::of(task).and_then(|it| it.number));
     for volume in task.container.iter_mut().flat_map(|it| &mut it.volumes) {
-        let Some(source) = Source::of(volume.host_path()) else { continue };
+        let Some(source) = Source::of(volume.host_path(), number) else { continue };
         if matches!(source, Source::Files(_)) && volume.mode() != Mode::Ro {
             return Err(Unrunnable::Unsupported(format!(
                 "the files at `{}` are shared with other tasks, so their mode must be RO",
@@ -105,7 +108,7 @@ mod tests {
         let files = format!("files:site@{tree}");
         assert_eq!(take(&files, "RO").unwrap()[0].source, Source::Files(tree));
         assert!(take(&files, "RW").is_err());
-        let copy = Source::Copy { app: "a_b".into(), name: "x".into(), tree: None };
+        let copy = Source::Copy { app: "a_b".into(), name: "x".into(), number: None, tree: None };
         assert_eq!(take("copy:a_b/x", "RW").unwrap()[0].source, copy);
         for plain in ["files:site", "copy:x", "copy:../x", "copy:a/../b", &format!("/a@{tree}")] {
             assert_eq!(take(plain, "RW").unwrap(), [], "{plain}");

@@ -25,6 +25,7 @@ mod resources;
 mod role;
 pub mod roster;
 mod scalar;
+pub mod standing;
 mod task_state;
 mod time;
 pub mod users;

@@ -5,6 +5,7 @@ mod deploy;
 mod environment;
 mod files;
 mod health;
+mod identity;
 mod image;
 mod lifetime;
 mod local;
@@ -89,6 +90,7 @@ impl Service {
         reader.secrets()?;
         reader.image_volumes()?;
         reader.network(name)?;
+        reader.identity(name)?;
         reader.resources()?;
         reader.placement()?;
         if reader.service.kind == Kind::App {

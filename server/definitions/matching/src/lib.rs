@@ -8,6 +8,7 @@ mod constraints;
 pub mod disks;
 pub mod entropy;
 mod home;
+pub mod numbers;
 pub mod offer;
 pub mod pass;
 pub mod ports;

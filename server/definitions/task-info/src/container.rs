@@ -14,7 +14,7 @@ use run_spec::{
     SharedVolume, Storage, Volume, Workload,
 };
 
-use crate::{Launch, labels};
+use crate::{Launch, identity, labels};
 
 /// `None` if the task needs no container.
 pub(super) fn of_task(launch: &Launch, workload: &Workload) -> Option<v1::ContainerInfo> {
@@ -70,6 +70,7 @@ fn with_docker(info: v1::ContainerInfo, launch: &Launch, docker: &Docker) -> v1:
         }
     };
     let parameter = |it: &Parameter| v1::Parameter { key: it.key.clone(), value: it.value.clone() };
+    let own = docker.parameters.iter().map(parameter);
     let label = v1::Parameter {
         key: "label".to_owned(),
         value: format!("MESOS_TASK_ID={}", launch.lead()),
@@ -86,7 +87,11 @@ fn with_docker(info: v1::ContainerInfo, launch: &Launch, docker: &Docker) -> v1:
             network: Some(network.into()),
             port_mappings: mappings.collect(),
             privileged: Some(docker.privileged),
-            parameters: docker.parameters.iter().map(parameter).chain([label]).collect(),
+            parameters: identity::parameters(launch, docker)
+                .into_iter()
+                .chain(own)
+                .chain([label])
+                .collect(),
             force_pull_image: Some(docker.force_pull_image),
             ..DockerInfo::default()
         }),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use model::standing::Standing;
 use model::{AgentId, InstanceId, Resources, Role, TaskId};
 use run_spec::{CheckPort, EXECUTOR_PREFIX, RunSpec, VersionedRunSpec};
 
@@ -26,6 +27,8 @@ pub struct Launch {
     pub env_vars_prefix: Arc<str>,
     /// Whether its top-level group has `enforceRole`.
     pub has_enforced_role: bool,
+    /// Its number, and whose network it uses.
+    pub standing: Standing,
     /// The volumes that it mounts by name.
     pub mounted: Option<matching::Mounted>,
 }

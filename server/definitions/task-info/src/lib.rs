@@ -10,11 +10,13 @@ mod environment;
 mod executor;
 mod group;
 mod health_check;
+mod identity;
 mod launch;
 
 use std::collections::BTreeMap;
 
 use model::content::PERMISSIONS_LABEL;
+use model::standing::STANDING_LABEL;
 use model::v1::resources_to_v1;
 use model::{Resources, TaskId};
 use proto::mesos::v1;
@@ -55,6 +57,8 @@ fn of_workload(
         own_labels
             .insert(PERMISSIONS_LABEL.to_owned(), String::from_utf8_lossy(&json).into_owned());
     }
+    own_labels.remove(STANDING_LABEL);
+    own_labels.extend(launch.standing.label().map(|it| (STANDING_LABEL.to_owned(), it)));
     if spec.has_docker_defaults() {
         own_labels.insert(model::docker::DEFAULTS_LABEL.to_owned(), "true".to_owned());
     }

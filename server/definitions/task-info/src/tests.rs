@@ -26,6 +26,7 @@ pub(super) fn launch(posted: Value, ports: &[u16]) -> Launch {
         role: Role::any(),
         ports: ports.to_vec(),
         has_enforced_role: false,
+        standing: Default::default(),
         mounted: None,
         resources: matching::wanted(&definition, ports),
         definition: Arc::new(definition),

@@ -79,6 +79,7 @@ mod tests {
             attributes: Default::default(),
             role: Role::any(),
             staged_at: Timestamp::default(),
+            standing: Default::default(),
             started_at: None,
             ports: vec![0, 31_500],
             addresses: Vec::new(),

@@ -18,6 +18,7 @@ mod kills;
 mod launches;
 mod mounts;
 mod network;
+mod numbers;
 mod offers;
 mod overdue;
 mod own_copies;

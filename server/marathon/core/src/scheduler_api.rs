@@ -161,6 +161,7 @@ fn placed(launch: &Launch) -> Option<task_info::Launch> {
         resources,
         env_vars_prefix,
         has_enforced_role,
+        standing: run.standing.clone(),
         mounted,
     })
 }

@@ -5,6 +5,7 @@
 //! | `content/ledgers/VOLUME` | the ledger of a named volume |
 //! | `volumes/copies/APP/SLOT/NAME/data`, `…/ledger` | an own copy. One instance at a time has a slot, with all copies in it |
 //! | `volumes/copies/APP/SLOT/#idle` | made when the slot's last instance has ended |
+//! | `volumes/copies/APP/SLOT/#number` | the number of the instance that the slot is for, if those of its app have numbers |
 //! | `content/mounts/CONTAINER/slot` | a link to the slot that a container has for as long as it is live |
 //!
 //! **Invariant:** no copy that has been written to is ever deleted.
@@ -31,6 +32,7 @@ pub(super) const LEDGERS: &str = "ledgers";
 const SLOT: &str = "slot";
 /// No copy can have this name.
 const IDLE: &str = "#idle";
+const NUMBER: &str = "#number";
 const MAX_NAMED: usize = 100;
 
 impl Content {
@@ -59,19 +61,19 @@ impl Content {
         self.live_mounts().iter().flat_map(|it| it.join(SLOT).read_link()).collect()
     }
 
-    /// Gives a slot to the container that `mounts` belongs to: if possible, the one with writes that was left last. The
-    /// caller has the app's turn.
-    pub(super) fn take_slot(&self, app: &Path, mounts: &Path) -> io::Result<PathBuf> {
-        let taken = self.taken_slots();
-        let mut free = Vec::from_iter(entries(app).into_iter().filter(|it| !taken.contains(it)));
-        free.sort_by_cached_key(|it| idle_since(it).map(Reverse));
-        let unused = || (1_u32..).map(|it| app.join(it.to_string())).find(|it| !taken.contains(it));
-        let slot = free
-            .into_iter()
-            .find(|it| self.has_writes(it))
-            .or_else(unused)
-            .ok_or(io::ErrorKind::Other)?;
+    /// Gives a slot to the container that `mounts` belongs to. The caller has the app's turn.
+    pub(super) fn take_slot(
+        &self,
+        app: &Path,
+        number: Option<u32>,
+        mounts: &Path,
+    ) -> io::Result<PathBuf> {
+        let slot = choose_slot(app, number, &self.taken_slots(), |it| self.has_writes(it))?;
         make_closed(&slot)?;
+        if let Some(number) = number.filter(|it| number_of(&slot) != Some(*it)) {
+            let text = number.to_string();
+            host::durable::replace(&slot.join(NUMBER), text.as_bytes(), host::durable::PRIVATE)?;
+        }
         host::durable::remove_if_exists(&slot.join(IDLE))?;
         symlink(&slot, mounts.join(SLOT)).map(|()| slot)
     }
@@ -128,7 +130,36 @@ impl Content {
     }
 }
 
-fn idle_since(slot: &Path) -> Option<Timestamp> {
+/// The slot with this number; or else the one with writes that was left last, unless it has another; or else an unused one.
+fn choose_slot(
+    app: &Path,
+    number: Option<u32>,
+    taken: &BTreeSet<PathBuf>,
+    has_writes: impl Fn(&Path) -> bool,
+) -> io::Result<PathBuf> {
+    let mut all = entries(app);
+    if let Some((own, number)) = number
+        .and_then(|number| Some((all.iter().find(|it| number_of(it) == Some(number))?, number)))
+    {
+        return match taken.contains(own) {
+            false => Ok(own.clone()),
+            true => Err(io::Error::other(format!(
+                "the last container of instance {number} has not ended yet, and has its folders"
+            ))),
+        };
+    }
+    let is_free = |it: &PathBuf| !taken.contains(it) && number.and(number_of(it)).is_none();
+    all.retain(is_free);
+    all.sort_by_cached_key(|it| idle_since(it).map(Reverse));
+    let unused = || (1_u32..).map(|it| app.join(it.to_string())).find(is_free);
+    Ok(all.into_iter().find(|it| has_writes(it)).or_else(unused).ok_or(io::ErrorKind::Other)?)
+}
+
+pub(super) fn number_of(slot: &Path) -> Option<u32> {
+    fs::read_to_string(slot.join(NUMBER)).ok()?.parse().ok()
+}
+
+pub(super) fn idle_since(slot: &Path) -> Option<Timestamp> {
     let facts = slot.join(IDLE).metadata().ok()?;
     Some(Timestamp::from_millis(facts.mtime() * 1_000 + facts.mtime_nsec() / 1_000_000))
 }
@@ -171,4 +202,26 @@ pub(super) fn entries(folder: &Path) -> Vec<PathBuf> {
         Vec::from_iter(fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path()));
     all.sort();
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_numbered_instance_gets_its_own_slot_or_one_of_nobody_and_never_that_of_another() {
+        let app = tempfile::tempdir().unwrap();
+        let slot = |name: &str| app.path().join(name);
+        let choose = |number, taken: &[&str]| {
+            let taken = taken.iter().map(|it| slot(it)).collect();
+            choose_slot(app.path(), number, &taken, |_| true).ok()
+        };
+        ["1", "2"].iter().for_each(|it| make_closed(&slot(it)).unwrap());
+        fs::write(slot("1").join(NUMBER), "7").unwrap();
+        assert_eq!(choose(Some(7), &[]), Some(slot("1")));
+        assert_eq!(choose(Some(7), &["1"]), None);
+        assert_eq!(choose(Some(1), &[]), Some(slot("2")));
+        assert_eq!(choose(Some(1), &["2"]), Some(slot("3")));
+        assert_eq!(choose(None, &["2"]), Some(slot("1")));
+    }
 }

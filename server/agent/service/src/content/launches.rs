@@ -100,12 +100,12 @@ impl Content {
                     .await?;
                     slot
                 }
-                Source::Copy { app, name, tree } => {
+                Source::Copy { app, name, number, tree } => {
                     let (app, mounts) = (self.copies().join(app), self.mounts_of(launch));
                     let turn = self.changing.take(app.clone()).await;
                     self.blocking(move |it| {
                         let (_turn, slot) =
-                            (turn, slot.map_or_else(|| it.take_slot(&app, &mounts), Ok)?);
+                            (turn, slot.map_or_else(|| it.take_slot(&app, number, &mounts), Ok)?);
                         it.mount(&make_copy(&slot, &name)?, tree, &path).map(|()| Some(slot))
                     })
                     .await?

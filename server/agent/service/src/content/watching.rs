@@ -18,7 +18,7 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::Content;
-use super::folders::{LEDGERS, copies_in, entries, note_use};
+use super::folders::{LEDGERS, copies_in, entries, idle_since, note_use, number_of};
 use super::keeper::Event;
 use super::launches::ROOTS;
 
@@ -111,15 +111,15 @@ impl Content {
             let id =
                 app.file_name().and_then(|it| AppId::parse(&it.to_str()?.replace('_', "/")).ok());
             if let Some(id) = id.filter(|_| !slots.is_empty()) {
-                idle.insert(id.clone(), since);
+                let numbers = slots.iter().filter_map(|it| Some((number_of(it)?, idle_since(it))));
+                idle.insert(id.clone(), (since, Vec::from_iter(numbers)));
                 *written.entry(id).or_default() += u32::try_from(slots.len()).unwrap_or(u32::MAX);
             }
         }
-        let copies = written.into_iter().map(|(app, written)| Copies {
-            folder: self.copies().join(app.safe_path()).display().to_string(),
-            idle_since: idle.remove(&app).unwrap_or_default(),
-            app,
-            written,
+        let copies = written.into_iter().map(|(app, written)| {
+            let folder = self.copies().join(app.safe_path()).display().to_string();
+            let (idle_since, numbers) = idle.remove(&app).unwrap_or_default();
+            Copies { app, written, idle_since, numbers, folder }
         });
         (Findings { launches, volumes, copies: copies.collect() }, after)
     }

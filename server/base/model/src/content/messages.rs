@@ -155,6 +155,9 @@ pub struct Copies {
     pub written: u32,
     /// For each of them that no instance has now, when the last one left it; the latest first.
     pub idle_since: Vec<Timestamp>,
+    /// Those of them that go with the number of an instance, each with its own `idle_since`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub numbers: Vec<(u32, Option<Timestamp>)>,
     /// Where they are on the agent.
     pub folder: String,
 }

@@ -176,6 +176,7 @@ impl Jobs {
             resources: placement.used.clone(),
             env_vars_prefix: Arc::clone(&around.env_vars_prefix),
             has_enforced_role: false,
+            standing: Default::default(),
             mounted: around.mounted.get(job.id()).cloned(),
         })?;
         task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());

@@ -20,6 +20,7 @@ impl Instance {
             attributes: Arc::clone(&set.attributes),
             role: set.role.clone(),
             staged_at: set.created_at,
+            standing: Default::default(),
             started_at: None,
             ports: Vec::new(),
             addresses: Vec::new(),

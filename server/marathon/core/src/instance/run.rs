@@ -5,9 +5,10 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use model::standing::Standing;
 use model::{AgentId, Attributes, Role, TaskId, TaskState, Timestamp};
 
-use super::Condition;
+use super::{Condition, Instance};
 use crate::health::CheckResult;
 
 /// One run of an instance.
@@ -29,8 +30,18 @@ pub struct Run {
     pub ports: Vec<u16>,
     /// The addresses of its network, as last reported by Mesos.
     pub addresses: Vec<IpAddr>,
+    /// Its number, and whose network it uses.
+    pub standing: Standing,
     /// In the order of the definition's containers; never empty.
     pub tasks: Vec<Task>,
+}
+
+impl Instance {
+    /// Its lasting number, from 1, if it has been launched with `service.identity`. While it is being replaced, its
+    /// successor has the same.
+    pub fn number(&self) -> Option<u32> {
+        self.run.as_ref()?.standing.number
+    }
 }
 
 /// One container of a run.

@@ -6,8 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use matching::numbers::{Choice, Numbers};
 use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
 use matching::{Placement, Spread};
+use model::standing::Standing;
 use model::{AppId, OfferId, Resources, Role, Timestamp, identity};
 use proto::mesos::v1::offer::Operation;
 use volumes_core::Prepared;
@@ -39,6 +41,8 @@ struct Launching<'a> {
     spreads: BTreeMap<AppId, (Timestamp, Spread)>,
     /// For each app with own copies that has been tried, where its instances are awaited.
     vacancies: BTreeMap<AppId, Vacancies>,
+    /// For each service that has been tried, the version that was, and its numbers.
+    numbers: BTreeMap<AppId, (Timestamp, Numbers)>,
     operations: &'a mut Operations,
 }
 
@@ -62,7 +66,13 @@ impl Queue for Launching<'_> {
             let definition = self.core.definition_for(&resident)?;
             match self.core.volumes.place(&set, &definition, offer, left) {
                 Some(Ok(placement)) => {
-                    return self.launch(&resident, &definition, offer, placement);
+                    return self.launch(
+                        &resident,
+                        &definition,
+                        offer,
+                        placement,
+                        Standing::default(),
+                    );
                 }
                 Some(Err(own)) => reasons = own,
                 None => {}
@@ -104,10 +114,19 @@ impl Queue for Launching<'_> {
         if role_of(&definition.spec) != *self.role {
             return Some(Err(vec![RejectReason::UnfulfilledRole]));
         }
+        let choice = match definition.spec.identity() {
+            Some(_) => match self.choose_number(&instance, &definition, offer) {
+                None => return Some(Err(reasons)),
+                choice => choice,
+            },
+            None => None,
+        };
+        let core = &mut *self.core;
         let mut vacancies = Vacancies::apply_to(&definition.spec).then(|| {
             self.vacancies.entry(app.clone()).or_insert_with(|| core.vacancies(&definition.spec))
         });
-        if vacancies.as_ref().is_some_and(|it| !it.admits(&offer.agent)) {
+        let is_at_home = choice.is_some_and(|it| it.is_at_home);
+        if !is_at_home && vacancies.as_ref().is_some_and(|it| !it.admits(&offer.agent)) {
             return Some(Err(reasons));
         }
         if self.spreads.get(app).is_none_or(|(version, _)| *version != definition.version) {
@@ -118,7 +137,12 @@ impl Queue for Launching<'_> {
             Ok(placement) => {
                 spread.add(&definition, &offer.host, &offer.attributes);
                 vacancies.iter_mut().for_each(|it| it.fill(&offer.agent));
-                self.launch(&instance, &definition, offer, placement)
+                let number = choice.map(|it| it.number);
+                if let Some((number, (_, all))) = number.zip(self.numbers.get_mut(app)) {
+                    all.take(number);
+                }
+                let standing = Standing { number, network_of: None };
+                self.launch(&instance, &definition, offer, placement, standing)
             }
             Err(reasons) => Some(Err(reasons)),
         }
@@ -126,12 +150,29 @@ impl Queue for Launching<'_> {
 }
 
 impl Launching<'_> {
+    fn choose_number(
+        &mut self,
+        instance: &Instance,
+        definition: &VersionedRunSpec,
+        offer: &Offer,
+    ) -> Option<Choice> {
+        let app = &instance.app;
+        if definition.spec.has_own_copies() && self.core.state.content.is_calling {
+            return None;
+        }
+        if self.numbers.get(app).is_none_or(|(version, _)| *version != definition.version) {
+            self.numbers.insert(app.clone(), (definition.version, self.core.numbers(definition)));
+        }
+        self.numbers.get(app)?.1.choose(instance.number(), &offer.agent)
+    }
+
     fn launch(
         &mut self,
         instance: &Instance,
         definition: &Arc<VersionedRunSpec>,
         offer: &Offer,
         placement: Placement,
+        standing: Standing,
     ) -> Outcome {
         if self.core.is_rehearsal() && definition.spec.external_volumes().next().is_some() {
             return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
@@ -155,9 +196,16 @@ impl Launching<'_> {
             self.operations.entry(offer.id.clone()).or_default().extend(operations);
             let data_since = self.core.state.volumes_of(instance).map(|it| it.created_at);
             let instance = Instance { volumes, data_since, incarnation, ..instance.clone() };
-            self.core.provision(&instance, definition, offer, placement.ports, resources)
+            self.core.provision(&instance, definition, offer, placement.ports, resources, standing)
         } else {
-            self.core.provision(instance, definition, offer, placement.ports, placement.used)
+            self.core.provision(
+                instance,
+                definition,
+                offer,
+                placement.ports,
+                placement.used,
+                standing,
+            )
         };
         let (spreads, bytes) = (definition.spec.spreads(), definition.spec.config_bytes());
         Some(Ok(Placed { launch, left: placement.left, spreads, bytes }))
@@ -199,6 +247,7 @@ impl Marathon {
             role,
             spreads: BTreeMap::new(),
             vacancies: BTreeMap::new(),
+            numbers: BTreeMap::new(),
             operations: &mut operations,
         };
         for (at, apps) in owners.iter().enumerate() {
@@ -252,6 +301,7 @@ impl Marathon {
         offer: &Offer,
         ports: Vec<u16>,
         resources: Resources,
+        standing: Standing,
     ) -> Launch {
         let (mut instance, wall) = (instance.clone(), self.wall());
         let is_gated = definition.spec.is_attached()
@@ -284,6 +334,7 @@ impl Marathon {
             started_at: None,
             ports,
             addresses: Vec::new(),
+            standing,
             tasks: tasks.collect(),
         });
         let launch = Launch {

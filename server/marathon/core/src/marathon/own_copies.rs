@@ -54,6 +54,13 @@ impl Vacancies {
     }
 }
 
+/// Whether a constraint may allow no second instance on an agent, which would then wait for its copy there for ever.
+pub(super) fn is_limited(spec: &RunSpec) -> bool {
+    spec.constraints().iter().any(|it| {
+        matches!(it.operator, Operator::Unique | Operator::MaxPer(_) | Operator::GroupBy(_))
+    })
+}
+
 impl Marathon {
     pub(super) fn vacancies(&self, spec: &RunSpec) -> Vacancies {
         if self.state.content.is_calling {
@@ -89,10 +96,7 @@ impl Marathon {
     /// How many written copies on each agent are meant for the instances. After scaling down there are more copies than
     /// instances, and those that were used last count; otherwise each restart could show other data.
     fn current_copies(&self, spec: &RunSpec) -> BTreeMap<&AgentId, usize> {
-        // Such a constraint may allow no second instance there, which would then wait for ever.
-        let is_limited = spec.constraints().iter().any(|it| {
-            matches!(it.operator, Operator::Unique | Operator::MaxPer(_) | Operator::GroupBy(_))
-        });
+        let is_limited = is_limited(spec);
         let (copies, mut all) = (self.state.content.copies.get(spec.id()), Vec::new());
         for (agent, it) in copies.into_iter().flatten().filter(|it| self.may_run_on(spec, it.0)) {
             let in_use = repeat_n(None, (it.written as usize).saturating_sub(it.idle_since.len()));

@@ -27,6 +27,7 @@ mod large;
 mod lending;
 mod named;
 mod networking;
+mod numbering;
 mod offering;
 mod operator;
 mod pods;

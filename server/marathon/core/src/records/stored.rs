@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use model::standing::Standing;
 use model::{AgentId, AppId, Attributes, InstanceId, Role, TaskId, TaskState, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -87,6 +88,44 @@ impl Failure {
             version: self.version,
             timestamp: self.timestamp,
         })
+    }
+}
+
+/// The record of an instance. It is written in the earliest format that holds all of it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum InstanceRecord {
+    V1(StoredInstance),
+    /// With several tasks. Needs the feature level of pods.
+    V2(StoredInstance, Vec<StoredTask>),
+    /// With its number, and the task whose network it uses. Needs [`model::formats::PROJECTS`].
+    V3(StoredInstance, Option<u32>, Option<TaskId>),
+}
+
+impl From<&Instance> for InstanceRecord {
+    fn from(from: &Instance) -> Self {
+        let standing = from.run.as_ref().map(|it| it.standing.clone());
+        match (StoredTask::all_of(from), standing.filter(|it| *it != Standing::default())) {
+            // A pod is no service.
+            (Some(tasks), _) => Self::V2(from.into(), tasks),
+            (None, Some(it)) => Self::V3(from.into(), it.number, it.network_of),
+            (None, None) => Self::V1(from.into()),
+        }
+    }
+}
+
+impl InstanceRecord {
+    pub(super) fn restore(self, id: InstanceId) -> Result<Instance, String> {
+        match self {
+            Self::V1(stored) => stored.restore(id, Vec::new()),
+            Self::V2(stored, tasks) => stored.restore(id, tasks),
+            Self::V3(stored, number, network_of) => {
+                let mut instance = stored.restore(id, Vec::new())?;
+                if let Some(run) = &mut instance.run {
+                    run.standing = Standing { number, network_of };
+                }
+                Ok(instance)
+            }
+        }
     }
 }
 
@@ -194,6 +233,7 @@ impl StoredRun {
             attributes: Arc::new(self.attributes),
             role: self.role,
             staged_at: self.staged_at,
+            standing: Default::default(),
             started_at: self.started_at,
             ports: self.ports,
             addresses: self.addresses,

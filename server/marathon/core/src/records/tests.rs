@@ -55,6 +55,7 @@ fn an_instance_round_trips() {
             attributes: Arc::new(Attributes::parse("rack:a;level:4").unwrap()),
             role: Role::any(),
             staged_at: at,
+            standing: Default::default(),
             started_at: Some(at),
             ports: vec![31_000, 31_001],
             addresses: vec!["172.17.0.2".parse().unwrap(), "::1".parse().unwrap()],

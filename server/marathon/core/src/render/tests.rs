@@ -53,6 +53,7 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
             attributes: Arc::default(),
             role: Role::any(),
             staged_at: time("2023-11-27T08:15:03.020Z"),
+            standing: Default::default(),
             started_at: is_running.then(|| time("2023-11-27T08:15:06.311Z")),
             ports: vec![31_030],
             addresses: if is_running { vec!["172.17.0.2".parse().unwrap()] } else { Vec::new() },

@@ -1,6 +1,7 @@
 //! Decides which instances to kill first when an app has too many.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use matching::field_value;
 
@@ -26,6 +27,25 @@ pub(crate) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
             (rank(instance), instance.version >= current, age)
         }
     });
+    if definition.spec.identity().is_some() {
+        spare_numbers_first(instances, definition.spec.instances());
+    }
+}
+
+/// Puts first the instances without which the numbers from 1 to `most` remain: those beyond, and all but the last with each.
+fn spare_numbers_first(instances: &mut [&Instance], most: u32) {
+    let mut seen = BTreeSet::new();
+    let twins = instances.iter().rev().filter(|it| it.number().is_some_and(|it| !seen.insert(it)));
+    let twins = BTreeSet::from_iter(twins.map(|it| it.id.clone()));
+    instances
+        .sort_by_key(|it| (!twins.contains(&it.id), Reverse(it.number().filter(|it| *it > most))));
+}
+
+/// Puts first the instances whose numbers an available one of `successors` has.
+pub(crate) fn relieved_first(instances: &mut [&Instance], successors: &[&Instance]) {
+    let available = successors.iter().filter(|it| it.is_available());
+    let numbers = BTreeSet::from_iter(available.filter_map(|it| it.number()));
+    instances.sort_by_key(|it| it.number().is_none_or(|it| !numbers.contains(&it)));
 }
 
 /// Chooses `surplus` instances to kill. Instances that are waiting to be launched are chosen first. After that,
@@ -44,7 +64,7 @@ pub(crate) fn choose<'a>(
         .filter(|constraint| matches!(constraint.operator, Operator::GroupBy(_)))
         .map(|constraint| constraint.field.as_str())
         .collect();
-    if fields.is_empty() {
+    if fields.is_empty() || definition.spec.identity().is_some() {
         instances.truncate(surplus);
         return instances;
     }

@@ -40,6 +40,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
         attributes: Arc::new(Attributes::default()),
         role: Role::any(),
         staged_at: at,
+        standing: Default::default(),
         started_at: Some(at),
         ports: Vec::new(),
         addresses: Vec::new(),

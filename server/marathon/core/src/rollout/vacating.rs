@@ -27,8 +27,9 @@ pub(crate) fn vacate(
     let (displaced, staying): (Vec<&Instance>, Vec<&Instance>) = all()
         .filter(|it| it.is_wanted())
         .partition(|it| is_displaced(it) && it.condition != Condition::Killing);
-    let (serving, idle): (Vec<&Instance>, Vec<&Instance>) =
+    let (mut serving, idle): (Vec<&Instance>, Vec<&Instance>) =
         displaced.into_iter().partition(|it| it.is_available());
+    kill_order::relieved_first(&mut serving, &staying);
 
     let available = serving.len() + staying.iter().filter(|it| it.is_available()).count();
     let (min, cap) = capacity_for(definition, wanted, wanted);

@@ -47,7 +47,7 @@ fn replicas(instances: u32, mark: &str) -> RunSpec {
 
 impl World {
     /// Has `agent` do all jobs of its latest request, and say `report` besides.
-    fn store_reports(&mut self, agent: &str, report: Report) {
+    pub(super) fn store_reports(&mut self, agent: &str, report: Report) {
         let (agent, content) = (AgentId::named(agent).unwrap(), &self.core.state.content);
         let request = self.calls.iter().rev().find_map(|it| {
             if let Call::Content { agent: to, request } = it {
@@ -114,7 +114,13 @@ impl World {
 
 fn copy_left_at(millis: i64) -> Copies {
     let idle_since = vec![Timestamp::from_millis(millis)];
-    Copies { app: id("/shop/web"), written: 1, idle_since, folder: "/copies".to_owned() }
+    Copies {
+        app: id("/shop/web"),
+        written: 1,
+        idle_since,
+        numbers: Vec::new(),
+        folder: "/copies".to_owned(),
+    }
 }
 
 #[test]

@@ -389,6 +389,7 @@ async fn written_copies_are_ties_and_no_deployer_overwrites_those_of_an_app_with
         json!([{"containerPath": "/srv", "hostPath": path, "mode": "RW"}]);
     expect(&shop, "PUT /v2/apps/shop/web", app.clone(), 201).await;
     let copies = vec![Copies {
+        numbers: Vec::new(),
         app: AppId::parse("/shop/web").unwrap(),
         written: 1,
         idle_since: Vec::new(),

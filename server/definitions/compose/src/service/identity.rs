@@ -1,0 +1,47 @@
+//! What the instances of a service are called, and Compose's labels.
+
+use run_spec::service::Identity;
+use serde_json::json;
+use wire::marathon::additions::SERVICE;
+
+use super::Reader;
+use crate::load::PROJECT_NAME;
+use crate::{Result, task_of};
+
+/// Two such names and a number make a domain name.
+const MAX_NAME: usize = 119;
+
+impl Reader<'_, '_> {
+    pub(super) fn identity(&mut self, name: &str) -> Result<()> {
+        if !self.cx.is_like_docker {
+            return Ok(());
+        }
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
+        let plain = name.chars().map(|c| if is_plain(c) { c } else { '-' });
+        let (project, service) = (self.project(), String::from_iter(plain.take(MAX_NAME)));
+        let mut identity =
+            json!({"name": format!("{project}-{service}"), "project": project, "service": service});
+        if let Some(node) = self.node.at("hostname")?.filter(|it| it.text() != Ok("")) {
+            let name =
+                node.parsed("my-name", |it| Identity::is_hostname(it).then(|| it.to_owned()))?;
+            identity["hostname"] = name.into();
+            self.service.parameters.retain(|(key, _)| *key != "hostname");
+        }
+        self.service.task[SERVICE]["identity"] = identity;
+        Ok(())
+    }
+
+    /// The name as Compose writes it. Several spellings lead to one group, so that of the first deploy stays.
+    fn project(&self) -> String {
+        let mut members = self.cx.input.members().map(task_of);
+        if let Some(first) = members.find_map(|it| it[SERVICE]["identity"]["project"].as_str()) {
+            return first.to_owned();
+        }
+        let written = self.cx.variables.get(PROJECT_NAME).map(|it| it.to_ascii_lowercase());
+        let kept = written.iter().flat_map(|it| it.chars());
+        let kept = kept.filter(|c| c.is_ascii_alphanumeric() || "_-".contains(*c));
+        let name = String::from_iter(kept.skip_while(|c| "_-".contains(*c)).take(MAX_NAME));
+        // The root group has no name.
+        if name.is_empty() { "default".to_owned() } else { name }
+    }
+}
