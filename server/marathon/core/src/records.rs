@@ -85,8 +85,7 @@ pub(crate) fn put_failure(app: &AppId, failure: &TaskFailure) -> RecordWrite {
 }
 
 pub(crate) fn put_instance(instance: &Instance) -> RecordWrite {
-    let (path, tasks) = (Path::Instance(instance.id.clone()), stored::StoredTask::all_of(instance));
-    put_extended(&path, stored::StoredInstance::from(instance), tasks)
+    put(&Path::Instance(instance.id.clone()), &stored::InstanceRecord::from(instance))
 }
 
 pub(crate) fn delete(path: &Path) -> RecordWrite {
@@ -112,8 +111,9 @@ pub(crate) fn read_instance(
     id: InstanceId,
     value: &Bytes,
 ) -> Result<Instance, DamagedRecord> {
-    let (instance, tasks): (stored::StoredInstance, _) = read_extended(path, value)?;
-    instance.restore(id, tasks).map_err(|reason| DamagedRecord::new(path, reason))
+    let record: stored::InstanceRecord =
+        postcard::from_bytes(value).map_err(|error| DamagedRecord::new(path, error))?;
+    record.restore(id).map_err(|reason| DamagedRecord::new(path, reason))
 }
 
 pub(crate) fn read<T: DeserializeOwned>(path: &str, value: &Bytes) -> Result<T, DamagedRecord> {

@@ -153,6 +153,7 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let kill = spare.max(replaced).min(unhealthy + spare);
     if kill > 0 {
         kill_order::sort(&mut serving, target);
+        kill_order::relieved_first(&mut serving, &new);
         serving.sort_by_key(|instance| instance.is_available());
     }
     decommission.extend(serving.drain(..kill.min(serving.len())).map(|i| i.id.clone()));
