@@ -13,6 +13,7 @@ pub mod builds;
 pub mod clients;
 pub mod cluster;
 pub mod commands;
+pub mod comparison;
 pub mod containers;
 pub mod curl;
 pub mod data_folders;

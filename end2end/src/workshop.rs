@@ -65,6 +65,14 @@ impl Workshop {
         Ok(this)
     }
 
+    /// Starts a balancer of the group `external` on the master's host.
+    pub async fn start_balancer(&mut self) -> Result<()> {
+        let flags = format!("EKIDEN_LB_MARATHON=http://{MASTER}:8080 EKIDEN_LB_IP={MASTER}");
+        self.master.start(&format!("{flags} EKIDEN_LB_WORK_DIR=$PWD/lb ekiden lb"))?;
+        let ask = format!("curl -fsS --noproxy '*' {MASTER}:9090/_haproxy_health_check");
+        until("the balancer is ready", TIMEOUT, async || self.desk.run(&ask).await.map(drop)).await
+    }
+
     /// Runs a line at the desk. Returns whether it succeeded, and its errors followed by its output.
     pub async fn attempt(&self, line: &str) -> Result<(bool, String)> {
         let socket = self.docker.display();

@@ -1,6 +1,7 @@
 //! Journeys with other people's programs that take too long to install or to run in CI. `cargo xtask test --all` runs them.
 
 mod adoption;
+mod comparison;
 mod disaster;
 mod java_drivers;
 mod libprocess;

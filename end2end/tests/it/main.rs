@@ -7,6 +7,7 @@ mod attention;
 mod browser;
 mod certificates;
 mod command_line;
+mod comparison;
 mod compose;
 mod console_frame;
 mod console_tour;

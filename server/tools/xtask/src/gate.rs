@@ -226,6 +226,7 @@ pub(crate) fn heavy_materials(workspace: &Workspace) -> Result<()> {
     if cfg!(target_arch = "x86_64") {
         kernel::ensure(workspace)?;
     }
+    install_client(workspace, "compose")?;
     install_client(workspace, "rclone")?;
     install_client(workspace, "newest")?;
     install_frameworks(workspace)
