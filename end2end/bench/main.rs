@@ -8,6 +8,7 @@
 mod app_list;
 mod client;
 mod commands;
+mod compose;
 mod consoles;
 mod contest;
 mod disk_latency;
@@ -92,6 +93,7 @@ fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
         ("network", network::rows().boxed_local()),
         ("volumes", volumes::rows().boxed_local()),
         ("release", release::rows().boxed_local()),
+        ("compose", compose::rows().boxed_local()),
         ("upgrade", upgrade::rows().boxed_local()),
         ("soak", soak::rows(size).boxed_local()),
         ("zookeeper", zookeeper::print_tables().map_ok(|()| Vec::new()).boxed_local()),

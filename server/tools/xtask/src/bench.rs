@@ -15,7 +15,7 @@ const ALONE: [[&str; 3]; 2] =
     [["commits", "coordination", "commit_bench"], ["allocator", "allocator", "cycle"]];
 const BROWSER: &[&str] = &["chromium-driver", "chromium-headless-shell", "python3"];
 /// The Debian packages that benchmarks need.
-const PACKAGES: [(&str, &[&str]); 13] = [
+const PACKAGES: [(&str, &[&str]); 14] = [
     ("zookeeper", &["zookeeper"]),
     ("commands", &["busybox-static"]),
     ("state", &["nginx"]),
@@ -23,6 +23,7 @@ const PACKAGES: [(&str, &[&str]); 13] = [
     ("network", &["conntrack", "curl", "iperf3", "iproute2", "nftables"]),
     ("volumes", &["restic"]),
     ("release", &["conntrack", "curl", "docker-registry", "iproute2", "nftables"]),
+    ("compose", &["conntrack", "curl", "haproxy", "iproute2", "nftables"]),
     ("floors", &["iproute2"]),
     ("nomad", &["iproute2"]),
     ("consoles", BROWSER),
