@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Digest;
+use crate::lifetime::ImageCheck;
 use crate::{AppId, TaskId, VolumeId};
 
 /// What all paths begin with.
@@ -147,6 +148,9 @@ pub struct Found {
     pub digest: Option<Digest>,
     /// What it says of itself.
     pub facts: ImageFacts,
+    /// Its `HEALTHCHECK`. Agents before 0.28.0 do not tell.
+    #[serde(default)]
+    pub check: Option<ImageCheck>,
 }
 
 /// Has what a task's container keeps in its image's volumes copied into the empty volumes that the app's next task on this
