@@ -3,6 +3,8 @@
 //! A failing health check can kill its task; a report-only check never does. This module parses both kinds from the
 //! `TaskInfo`, and `HealthCount` counts failures. It performs no I/O and does not read the clock.
 
+pub(crate) mod patient;
+
 use std::time::Duration;
 
 use proto::mesos::v1;

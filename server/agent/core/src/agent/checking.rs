@@ -13,6 +13,7 @@ use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
 
 use crate::Agent;
+use crate::check::patient::{Patient, rules_of};
 use crate::check::{CheckKind, HealthCount, Outcome, Plan, Probe, Verdict};
 use crate::command::Timer;
 use crate::container::ContainerName;
@@ -46,6 +47,8 @@ struct Check {
     plan: Arc<Plan>,
     started_at: Instant,
     count: HealthCount,
+    /// Counts in the place of `count`, for the health check of a service.
+    patient: Option<Patient>,
     /// Sequence number of the probe whose result is pending, if any.
     pending_probe: Option<u64>,
     /// When the next probe is due; `None` while a probe is outstanding.
@@ -61,6 +64,8 @@ impl Agent {
         let health = task.info.health_check.as_ref().map(|check| Plan::of_health(check));
         let status = task.info.check.as_ref().map(|check| Plan::of_check(check));
         let (key, last_reported) = (task.key.clone(), last_reported_health(task));
+        let last = task.statuses.iter().rev().find(|it| it.healthy.is_some());
+        let patient = rules_of(&task.info).patient_check.map(|it| Patient::resumed(it, last));
         let mut effects = Vec::new();
         for (kind, plan) in [(CheckKind::Health, health), (CheckKind::Status, status)] {
             let plan = match plan {
@@ -83,6 +88,7 @@ impl Agent {
                 plan,
                 started_at: now,
                 count,
+                patient: patient.filter(|_| kind == CheckKind::Health),
                 pending_probe: None,
                 due,
                 is_excused: false,
@@ -129,7 +135,9 @@ impl Agent {
         if check.pending_probe != Some(number) {
             return Vec::new(); // The probe belongs to an earlier run.
         }
-        let due = now + check.plan.interval;
+        let elapsed = now.duration_since(check.started_at);
+        let due =
+            now + check.patient.map_or(check.plan.interval, |it| it.pause(&check.plan, elapsed));
         (check.pending_probe, check.due) = (None, Some(due));
         let plan = Arc::clone(&check.plan);
         let (container, is_excused) = (check.container.clone(), check.is_excused);
@@ -157,10 +165,11 @@ impl Agent {
             return Vec::new();
         };
         let elapsed = now.duration_since(check.started_at);
-        let (verdict, cause) = match outcome.health_result() {
-            None => return Vec::new(),
-            Some(Ok(())) => (check.count.success(), None),
-            Some(Err(cause)) => (check.count.failure(&check.plan, elapsed), Some(cause)),
+        let (verdict, cause) = match (outcome.health_result(), &mut check.patient) {
+            (None, _) => return Vec::new(),
+            (Some(result), Some(patient)) => patient.count(&check.plan, elapsed, result),
+            (Some(Ok(())), None) => (check.count.success(), None),
+            (Some(Err(cause)), None) => (check.count.failure(&check.plan, elapsed), Some(cause)),
         };
         let change = still_running(Reason::TaskHealthCheckStatusUpdated);
         match verdict {

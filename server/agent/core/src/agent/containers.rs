@@ -77,6 +77,16 @@ impl Agent {
         let resources = own.chain(tasks.iter().flat_map(|task| task.info.resources.clone()));
         let (has_secrets, is_auto_removed) = (executor.has_secrets, executor.is_auto_removed);
         let change = terminal_change(exit, executor.stop.is_some(), resources);
+        // A service's exit may be final, but what a reboot has ended did not mean to exit.
+        let is_cut_off = executor.is_from_earlier_boot
+            && executor.stop.is_none()
+            && tasks.iter().any(|it| crate::check::patient::rules_of(&it.info).may_end);
+        let change = if is_cut_off {
+            let why = "The machine was rebooted";
+            StatusChange::from_agent(TaskState::Failed, Reason::ExecutorTerminated, why)
+        } else {
+            change
+        };
         let change = if executor.is_timed_out { change.timed_out() } else { change };
         let change = if change.state == TaskState::Failed && self.has_outlived_lease(now, name) {
             change.with_message(

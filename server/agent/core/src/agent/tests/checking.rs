@@ -217,3 +217,47 @@ fn invalid_checks_are_refused_at_launch() {
     assert_eq!(state_of(&reported), TaskState::Error);
     assert_eq!(reported.status.message(), "70000 is not a valid port number");
 }
+
+/// `checked`, as a service with these rules.
+fn service(rules: &str) -> v1::TaskInfo {
+    let key = model::lifetime::LIFETIME_LABEL.to_owned();
+    let labels = vec![v1::Label { key, value: Some(rules.to_owned()) }];
+    v1::TaskInfo { labels: Some(v1::Labels { labels }), ..checked("t") }
+}
+
+#[test]
+fn a_service_is_killed_by_its_check_only_after_it_has_passed() {
+    let (mut harness, _) =
+        running(service(r#"{"patientCheck": {"retries": 1, "startIntervalSeconds": 1}}"#));
+    let mut state_after = |status| {
+        let next = probe(&pass(&mut harness, 15)).unwrap();
+        if !updates(&answer(&mut harness, &next, Outcome::Responded(status))).is_empty() {
+            harness.acknowledge_head("t");
+        }
+        harness.state("t")
+    };
+    assert_eq!([503, 503, 503, 503, 200, 503].map(&mut state_after), [TaskState::Running; 6]);
+    assert_eq!(state_after(503), TaskState::Killing);
+}
+
+#[test]
+fn a_reboot_is_no_exit_of_a_service() {
+    for (rules, boot, state) in [
+        (r#"{"mayEnd": true}"#, "second", TaskState::Failed),
+        (r#"{"mayEnd": true}"#, "first", TaskState::Finished),
+        ("{}", "second", TaskState::Finished),
+    ] {
+        let mut harness = Harness::admitted();
+        harness.boot("first", usize::MAX);
+        harness.reconnect();
+        let container = launch(&harness.run_info(service(rules))).container;
+        harness.prepared(&container);
+        harness.apply(Command::ContainerLaunched(container.clone(), super::harness::inspection()));
+        harness.boot(boot, usize::MAX);
+        let (name, labels) = (container.to_string(), Default::default());
+        let found = FoundContainer { name, labels, state: FoundState::Exited };
+        harness.apply(Command::ContainersFound(Kind::Docker, vec![found]));
+        harness.ended(&container, 0);
+        assert_eq!(harness.state("t"), state, "{rules} {boot}");
+    }
+}
