@@ -181,6 +181,8 @@ pub struct Checks {
     is_gated: bool,
     /// Whether the instance has been ready at least once since its current task was launched.
     pub(crate) was_ever_ready: bool,
+    /// Whether its service has a `patientCheck`.
+    pub(crate) is_patient: bool,
 }
 
 impl Checks {
@@ -192,6 +194,7 @@ impl Checks {
             needs_readiness: spec.readiness_check().is_some(),
             is_gated: false,
             was_ever_ready: false,
+            is_patient: spec.lifetime().is_some_and(|it| it.patient_check.is_some()),
         }
     }
 

@@ -8,6 +8,7 @@ use volumes_core::LocalVolume;
 
 pub use self::run::{Run, Task};
 use crate::health::Checks;
+use crate::lifetime::Exits;
 
 /// The state of an instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -156,6 +157,8 @@ pub struct Instance {
     pub run: Option<Run>,
     /// The overall result of its health checks; `None` if there is no result.
     pub healthy: Option<bool>,
+    /// What the exits of a service have come to. Stored in a record of its own.
+    pub exits: Exits,
     /// The instance's check results, kept in memory only.
     pub checks: Checks,
     /// Its volumes. They are stored in the record of their set.
@@ -169,6 +172,18 @@ impl Instance {
     pub const fn waits_for_launch(&self) -> bool {
         matches!(self.goal, Goal::Running)
             && (matches!(self.condition, Condition::Scheduled) || self.condition.is_terminal())
+            && !self.exits.is_final
+    }
+
+    /// Whether its program has exited and, as its service says, is not started again. It keeps its place among the wanted
+    /// instances.
+    pub const fn has_ended(&self) -> bool {
+        matches!(self.goal, Goal::Running) && self.exits.is_final
+    }
+
+    /// Whether it is running and is known to fail its health checks.
+    pub fn is_unhealthy(&self) -> bool {
+        self.condition == Condition::Running && self.healthy == Some(false)
     }
 
     /// Whether it has volumes, and so can run on one agent only.
@@ -194,10 +209,12 @@ impl Instance {
     }
 
     /// Whether the instance is running and has been ready at least once since it was launched. Deployments do not wait
-    /// for such an instance.
+    /// for such an instance, nor for a service that has ended or has a patient check.
     pub fn has_settled(&self) -> bool {
         let is_running = self.goal == Goal::Running && self.condition == Condition::Running;
-        is_running && (self.checks.was_ever_ready || self.is_ready())
+        let is_excused = self.checks.is_patient && !self.checks.waits_for_readiness();
+        self.has_ended()
+            || (is_running && (self.checks.was_ever_ready || is_excused || self.is_ready()))
     }
 
     /// Whether this instance counts towards the app's target instance count.
@@ -260,6 +277,8 @@ pub struct Counts {
     pub unhealthy: u32,
     /// Those of `unhealthy` whose failures so far fell into the grace period.
     pub excused: u32,
+    /// Instances of a service that are not started again.
+    pub ended: u32,
 }
 
 impl Counts {
@@ -276,6 +295,7 @@ impl Counts {
             healthy: u32::from(is_healthy),
             unhealthy: u32::from(is_unhealthy),
             excused: u32::from(instance.checks.are_excused()),
+            ended: u32::from(instance.has_ended()),
         }
     }
 
@@ -285,6 +305,7 @@ impl Counts {
         self.healthy += other.healthy;
         self.unhealthy += other.unhealthy;
         self.excused += other.excused;
+        self.ended += other.ended;
     }
 
     pub(crate) fn sub(&mut self, other: Self) {
@@ -293,5 +314,6 @@ impl Counts {
         self.healthy -= other.healthy;
         self.unhealthy -= other.unhealthy;
         self.excused -= other.excused;
+        self.ended -= other.ended;
     }
 }

@@ -6,7 +6,7 @@ use model::{AppId, PathId, Timestamp};
 
 use crate::deployment::{Action, ActionKind, DeploymentPlan, DeploymentStep, Intent};
 use crate::identity::DeploymentId;
-use crate::tree::Tree;
+use crate::tree::{Tree, ancestors};
 
 /// The error returned when app dependencies form a cycle. Each of these apps depends on the next, and the last on the
 /// first.
@@ -98,7 +98,8 @@ impl Levels<'_> {
             if let Some(next) = frame.dependencies.pop() {
                 last_level = self.look_up(next, &mut path)?;
             } else if let Some(Frame { node, level, .. }) = path.pop() {
-                let level = level + usize::from(self.app(&node).is_some());
+                let takes_step = self.app(&node).is_some_and(|it| !self.finds_its_turn(&it));
+                let level = level + usize::from(takes_step);
                 self.known.insert(node, Some(level));
                 last_level = Some(level);
             }
@@ -140,6 +141,19 @@ impl Levels<'_> {
         };
         let listed = listed.into_iter().flatten().cloned().map(Node::Member);
         listed.chain(id.parent().map(Node::Inherited)).collect()
+    }
+
+    /// Whether `id` is a service that waits within a step for each app that it depends on. Jobs run before a step.
+    fn finds_its_turn(&self, id: &AppId) -> bool {
+        let Some(spec) = self.tree.get(id).map(|it| &it.spec) else { return false };
+        let Some(lifetime) = spec.lifetime() else { return false };
+        let needs = BTreeMap::from_iter(lifetime.needs(id));
+        let is_awaited = |other: &PathId| {
+            self.tree.jobs.contains_key(other)
+                || (needs.contains_key(other) && self.tree.get(other).is_some())
+        };
+        let mut groups = ancestors(id).filter_map(|it| self.tree.group(&it));
+        spec.dependencies().iter().all(is_awaited) && groups.all(|it| it.dependencies.is_empty())
     }
 
     fn app(&self, node: &Node) -> Option<AppId> {

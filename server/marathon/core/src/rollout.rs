@@ -139,7 +139,11 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
         old().filter(|i| i.condition != Condition::Running).map(|i| i.id.clone()).collect();
     let mut serving: Vec<&Instance> = old().filter(|i| i.condition == Condition::Running).collect();
 
-    let ready_new = new.iter().filter(|instance| instance.is_ready()).count();
+    // A successor that has failed for good takes the place of nothing that runs.
+    let is_through = |it: &Instance| {
+        it.has_ended() && (it.condition == Condition::Finished || serving.is_empty())
+    };
+    let ready_new = new.iter().filter(|it| it.is_ready() || is_through(it)).count();
     let unhealthy = serving.iter().filter(|instance| !instance.is_available()).count();
     let healthy =
         serving.len() - unhealthy + ready_new + staying.iter().filter(|i| i.is_available()).count();

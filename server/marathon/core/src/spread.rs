@@ -73,6 +73,7 @@ mod tests {
                 incarnation: 1,
                 run: None,
                 healthy: None,
+                exits: Default::default(),
                 checks: Default::default(),
                 volumes: Vec::new(),
                 data_since: None,

@@ -53,9 +53,7 @@ impl Snapshot {
         // If no instance is ready, fall back to instances that might still respond. Healthy instances qualify, because
         // a new leader may not have rechecked their readiness yet. Unreachable instances qualify too, because the load
         // balancer may be able to reach them even though the master cannot.
-        let possible = staying().filter(|instance| {
-            instance.is_healthy() || instance.condition == Condition::Unreachable
-        });
+        let possible = staying().filter(|instance| is_last_resort(instance));
         possible
             .map(|instance| Target { instance: Arc::clone(instance), weight: FULL_WEIGHT })
             .collect()
@@ -86,6 +84,14 @@ impl Snapshot {
             Split::Share(share) => (mix.old > 0).then(|| canary_weights(share, mix)),
         }
     }
+}
+
+/// Whether `instance` gets requests while no instance of its app is ready. A service's check hides an instance only in
+/// favour of a better one: it may be wrong, or may need the very peer that is waiting for a connection.
+fn is_last_resort(instance: &Instance) -> bool {
+    instance.is_healthy()
+        || instance.condition == Condition::Unreachable
+        || (instance.condition == Condition::Running && instance.checks.is_patient)
 }
 
 /// Returns two load balancer weights: one for each old instance and one for each new instance. With these weights, the

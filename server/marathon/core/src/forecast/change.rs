@@ -267,6 +267,7 @@ fn imagined(target: &VersionedRunSpec, id: InstanceId, condition: Condition) -> 
         incarnation: 0,
         run: None,
         healthy: None,
+        exits: Default::default(),
         checks: Checks::default(),
         volumes: Vec::new(),
         data_since: None,

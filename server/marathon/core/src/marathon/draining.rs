@@ -54,7 +54,8 @@ impl Marathon {
             return false;
         }
         let Some(instance) = self.state.instance_of_task(run.lead()) else { return false };
-        let may_serve = run.state() == TaskState::Running && instance.healthy != Some(false);
+        let is_hidden = instance.healthy == Some(false) && !instance.checks.is_patient;
+        let may_serve = run.state() == TaskState::Running && !is_hidden;
         let timeout = self.state.strategy_of(&instance.app).drain_timeout();
         self.state.draining.insert(run.lead().clone());
         self.reroute();

@@ -70,6 +70,7 @@ struct ReconcilerInput {
     is_wanted: bool,
     is_ready: bool,
     is_healthy: bool,
+    is_unhealthy: bool,
     is_available: bool,
     is_running: bool,
     is_active: bool,
@@ -85,6 +86,7 @@ impl ReconcilerInput {
             is_wanted: instance.is_wanted(),
             is_ready: instance.is_ready(),
             is_healthy: instance.is_healthy(),
+            is_unhealthy: instance.checks.is_patient && instance.is_unhealthy(),
             is_available: instance.is_available(),
             is_running: instance.condition == Condition::Running,
             is_active: instance.condition.is_active(),
@@ -186,6 +188,7 @@ impl Marathon {
         if instance.incarnation > 0 {
             self.persist(records::delete(&Path::Instance(id.clone())));
         }
+        self.forget_exits(&instance);
     }
 
     /// Updates the totals and indices of `app`.
@@ -302,6 +305,7 @@ impl Marathon {
             incarnation: 0,
             run: None,
             healthy: None,
+            exits: Default::default(),
             checks,
             volumes: Vec::new(),
             data_since: None,

@@ -302,7 +302,10 @@ impl Marathon {
     ) -> Option<AppliedResult> {
         let is_running = instance.condition == Condition::Running;
         let since = self.state.clock.instant_of(instance.since, self.now);
-        let uptime = is_running.then(|| self.now.duration_since(since));
+        // For a patient check, the agent has waited out the grace period, and does not repeat each failure.
+        let uptime =
+            if instance.checks.is_patient { Duration::MAX } else { self.now.duration_since(since) };
+        let uptime = is_running.then_some(uptime);
         let result = instance.checks.results.get_mut(number)?;
         let previous = result.take().unwrap_or_default();
         let judgement = previous.judge(check, uptime, finding, self.state.clock.read(self.now));

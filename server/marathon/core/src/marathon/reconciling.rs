@@ -106,6 +106,7 @@ impl Marathon {
                 observed.insert(instance.id.clone(), Arc::new(killing));
             }
         }
+        self.overlook_unproven_check(app, &mut observed);
         observed
     }
 

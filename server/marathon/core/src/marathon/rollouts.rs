@@ -42,6 +42,11 @@ impl Rollouts {
         }
     }
 
+    /// Whether the current step has an action for `app` that is not done.
+    pub(super) fn is_unfinished(&self, deployment: &DeploymentId, app: &AppId) -> bool {
+        self.unfinished.get(deployment).is_some_and(|it| it.contains(app))
+    }
+
     /// Removes and returns the next deployment whose current step has finished.
     pub(super) fn next_due(&mut self) -> Option<DeploymentId> {
         self.due.pop_first()

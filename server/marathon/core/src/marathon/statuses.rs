@@ -115,6 +115,9 @@ impl Marathon {
         // Record the health even if nothing else in the update is new.
         let is_new_health =
             condition.life_stage().is_some() && self.apply_reported_health(&mut instance, update);
+        if condition.is_terminal() && !is_being_killed && previous != Condition::Killing {
+            self.count_exit(&mut instance, update);
+        }
         if reported.is_terminal() {
             self.task_ended(&instance, update, is_being_killed);
         }
@@ -178,7 +181,7 @@ impl Marathon {
             self.put(instance, Write::Never);
             return self.remove(&id);
         }
-        if condition.delays_launch() && has_started {
+        if condition.delays_launch() && has_started && !instance.has_ended() {
             self.delay_launch(&instance);
         }
         self.put(instance, Write::Now);
@@ -229,6 +232,7 @@ impl Marathon {
             self.store_failure(&instance.app, failure);
         } else if update.state == TaskState::Finished
             && instance.goal == Goal::Running
+            && !instance.has_ended()
             && instance.run.as_ref().is_some_and(|run| run.condition() == Condition::Finished)
         {
             self.note_setback(&instance.app, failure);

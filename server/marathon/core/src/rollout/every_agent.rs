@@ -40,7 +40,9 @@ pub(crate) fn cover<'a>(
     for instance in instances {
         if instance.waits_for_launch() {
             waiting.push(instance);
-        } else if let Some(agent) = instance.agent().filter(|_| instance.condition.is_active()) {
+        } else if let Some(agent) = instance.agent()
+            && (instance.condition.is_active() || instance.has_ended())
+        {
             placed.entry(agent).or_default().push(instance);
         }
     }
@@ -49,6 +51,8 @@ pub(crate) fn cover<'a>(
         survey.add(target, agent, site, placed.remove(agent).unwrap_or_default());
     }
     let Survey { coverage, open, available, mut stopped, outdated, is_settled, .. } = survey;
+    // An instance that has ended has no task by which the loss of its agent would be noticed.
+    stopped.extend(placed.into_values().flatten().filter(|it| it.has_ended()));
     let is_done = is_settled && stopped.is_empty() && outdated.is_empty();
     stopped.extend(outdated.into_iter().take(available.saturating_sub(minimum(target, open))));
     stopped.extend(waiting.iter().skip(coverage.vacant.len()));
@@ -117,7 +121,7 @@ impl<'a> Survey<'a> {
                     self.outdated.push(instance);
                 }
                 Site::Open | Site::Clearing if is_current && rank == 0 => {
-                    self.available += usize::from(instance.is_ready())
+                    self.available += usize::from(instance.is_ready() || instance.has_ended())
                 }
                 Site::Open | Site::Clearing | Site::Unsuitable => self.stopped.push(instance),
             }

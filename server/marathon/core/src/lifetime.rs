@@ -1,0 +1,75 @@
+//! When an instance of a service has ended for good, and which app holds a deployment back.
+
+use model::{AppId, PathId, TaskState};
+use serde::{Deserialize, Serialize};
+
+use crate::instance::{Condition, Instance};
+use crate::run_spec::service::{Need, Restart};
+use crate::snapshot::Snapshot;
+use crate::tree::within;
+
+/// What the exits of an instance's program have come to. It is stored, so its fields must never change.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exits {
+    /// How many were failures, if `restart` limits those.
+    pub(crate) failures: u32,
+    /// Whether no start follows the last one.
+    pub(crate) is_final: bool,
+}
+
+impl Exits {
+    /// With one more end of a task. Only an exit of the program counts, and neither a kill, a loss nor a failed launch.
+    pub(crate) fn after(self, restart: Restart, state: TaskState, message: &str) -> Self {
+        let has_succeeded = state == TaskState::Finished;
+        let has_exited = has_succeeded || (state == TaskState::Failed && is_exit(message));
+        match restart {
+            _ if !has_exited => self,
+            Restart::No => Self { is_final: true, ..self },
+            Restart::OnFailure(_) if has_succeeded => Self { is_final: true, ..self },
+            Restart::OnFailure(Some(times)) => {
+                let failures = self.failures.saturating_add(1);
+                Self { failures, is_final: failures > times.get() }
+            }
+            Restart::OnFailure(None) | Restart::Always => self,
+        }
+    }
+}
+
+/// Status updates have no field for the exit status.
+fn is_exit(message: &str) -> bool {
+    let starts = [
+        "Container exited with status ",
+        "Command exited with status ",
+        "Command terminated with signal ",
+        "Memory limit exceeded",
+    ];
+    starts.iter().any(|it| message.starts_with(it))
+        && !message.contains("The container that held the task's network has ended")
+}
+
+impl Snapshot {
+    /// The apps in and below `group` with an instance that has ended. A second `docker compose up` starts those again.
+    pub fn ended_within<'a>(&'a self, group: &PathId) -> impl Iterator<Item = &'a AppId> + use<'a> {
+        within(&self.apps, group).filter(|(_, app)| app.counts.ended > 0).map(|(id, _)| id)
+    }
+
+    /// The app whose health the deployment of `app` waits for, once that has turned out bad. It may be `app` itself.
+    pub fn obstacle_of(&self, app: &AppId) -> Option<&AppId> {
+        let other = self.deployment_of(app)?.waits_for.get(app)?;
+        let need = self.tree.get(app)?.spec.lifetime()?.depends_on.get(other.name()?);
+        let is_bad = |it: &Instance| {
+            let has_failed = it.has_ended() && (other != app || it.condition == Condition::Failed);
+            has_failed || it.is_unhealthy()
+        };
+        let is_needed = other == app || need == Some(&Need::Healthy);
+        (is_needed && self.current_instances(other).any(is_bad)).then_some(other)
+    }
+
+    /// The wanted instances of `app` that have its present configuration.
+    pub fn current_instances<'a>(&'a self, app: &'a AppId) -> impl Iterator<Item = &'a Instance> {
+        let since = self.tree.get(app).map(|it| it.info.last_config_change_at).unwrap_or_default();
+        self.instances_of(app)
+            .map(|it| &**it)
+            .filter(move |it| it.is_wanted() && it.version >= since)
+    }
+}

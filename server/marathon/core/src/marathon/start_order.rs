@@ -1,0 +1,126 @@
+//! Starts each service of a deployment's step as soon as what it needs is there, and says when its own health counts.
+//!
+//! Services share a step, since one between them would make each wait for more than it needs. Nothing here is stored.
+
+use std::sync::Arc;
+
+use model::{AppId, Timestamp};
+
+use super::Marathon;
+use crate::change::Kind;
+use crate::deployment::{Deployment, Intent};
+use crate::instance::{Condition, Instance};
+use crate::run_spec::service::Need;
+use crate::snapshot::Instances;
+use crate::tree::within;
+
+impl Marathon {
+    /// Runs before `app` is reconciled.
+    pub(super) fn review_start(&mut self, app: &AppId) {
+        let Some(deployment) = self.state.deployment_of(app) else { return };
+        let awaited = self.awaited_by(deployment, app);
+        if deployment.waits_for.get(app) != awaited.as_ref() {
+            let id = deployment.plan.id.clone();
+            self.update_deployment(&id, |it| {
+                it.waits_for.remove(app);
+                it.waits_for.extend(awaited.map(|other| (app.clone(), other)));
+            });
+        }
+    }
+
+    /// Lets the apps go on that have waited for `app`, if it has come far enough.
+    pub(super) fn release_dependants(&mut self, app: &AppId) {
+        for deployment in self.state.deployments.values().filter(|it| !it.waits_for.is_empty()) {
+            let group = app.parent().unwrap_or_else(AppId::root);
+            for (waiting, _) in within(&deployment.waits_for, &group).filter(|it| it.1 == app) {
+                if self.awaited_by(deployment, waiting).as_ref() != Some(app) {
+                    self.pending.touch(waiting);
+                }
+            }
+        }
+    }
+
+    /// Whether the action for `app` has to go on, although its instances run.
+    pub(super) fn lacks_awaited_health(&self, app: &AppId) -> bool {
+        self.awaits_own_health(app)
+            && !self.state.current_instances(app).all(|it| it.is_healthy() || it.has_ended())
+    }
+
+    /// A patient check says nothing about a successor unless it has passed for some instance. Until then, the reconcilers
+    /// take all that run for healthy.
+    pub(super) fn overlook_unproven_check(&self, app: &AppId, observed: &mut Instances) {
+        let is_doubtful =
+            |it: &Instance| it.checks.is_patient && it.condition == Condition::Running;
+        let all = || self.state.instances_of(app);
+        if self.awaits_own_health(app) || all().any(|it| it.is_healthy()) {
+            return;
+        }
+        for id in all().filter(|it| is_doubtful(it)).map(|it| &it.id) {
+            if let Some(instance) = observed.get_mut(id) {
+                Arc::make_mut(instance).healthy = Some(true);
+            }
+        }
+    }
+
+    fn awaits_own_health(&self, app: &AppId) -> bool {
+        self.state.deployment_of(app).is_some_and(|it| it.waits_for.get(app) == Some(app))
+    }
+
+    /// What [`Deployment::waits_for`] should have for `app`.
+    fn awaited_by(&self, deployment: &Deployment, app: &AppId) -> Option<AppId> {
+        let Intent { original, target, .. } = deployment.plan.intent_of(app)?;
+        let target = target.as_ref().filter(|it| it.spec.instances() > 0)?;
+        let (lifetime, since) = (target.spec.lifetime()?, target.info.last_config_change_at);
+        let is_scaling = original.as_ref().is_some_and(|it| it.info.last_config_change_at == since);
+        if is_scaling || !self.rollouts.is_unfinished(&deployment.plan.id, app) {
+            return None;
+        }
+        let all = || self.state.instances_of(app);
+        // A rollback must get through when something is unhealthy.
+        let change = self.state.changes.get(&deployment.plan.version);
+        let is_rollback = change.is_some_and(|it| it.kind == Kind::Rollback);
+        if all().all(|it| it.version < since) {
+            let unmet = lifetime.needs(app).find(|(other, need)| {
+                !self.is_met(deployment, other, if is_rollback { Need::Started } else { *need })
+            });
+            if let Some((other, _)) = unmet {
+                return Some(other);
+            }
+        }
+        let counts = lifetime.patient_check.is_some()
+            && (self.awaits_own_health(app)
+                || all().any(|it| it.version < since && it.is_healthy())
+                || (!is_rollback && self.job_needs_health_of(app)));
+        counts.then(|| app.clone())
+    }
+
+    fn is_met(&self, deployment: &Deployment, other: &AppId, need: Need) -> bool {
+        let Some(definition) = self.state.tree.get(other) else { return true };
+        let is_pending = self.rollouts.is_unfinished(&deployment.plan.id, other);
+        let since =
+            if is_pending { definition.info.last_config_change_at } else { Timestamp::default() };
+        let all = |test: fn(&Instance) -> bool| {
+            let own =
+                self.state.instances_of(other).filter(|it| it.is_wanted() && it.version >= since);
+            own.filter(|it| test(it)).count() >= self.state.instances_for(&definition.spec) as usize
+        };
+        let is_under_way = || !deployment.holds(other) && !deployment.staged.contains_key(other);
+        let has_started = !is_pending || (is_under_way() && all(Instance::has_settled));
+        has_started
+            && match need {
+                Need::Started => true,
+                Need::Checked => all(|it| it.is_healthy() || it.is_unhealthy() || it.has_ended()),
+                Need::Healthy => all(Instance::is_healthy),
+            }
+    }
+
+    /// A job runs when a later step begins, so this step has to wait in its place.
+    fn job_needs_health_of(&self, app: &AppId) -> bool {
+        let group = app.parent().unwrap_or_else(AppId::root);
+        within(&self.state.jobs.jobs, &group).any(|(id, job)| {
+            let mut needs =
+                job.definition.spec().lifetime().into_iter().flat_map(|it| it.needs(id));
+            needs.any(|(other, need)| other == *app && need == Need::Healthy)
+        })
+    }
+}
