@@ -142,6 +142,9 @@ pub struct Found {
     /// What its registry calls it; `None` if it has come from none.
     pub digest: Option<String>,
     pub image: Image,
+    /// The member `Healthcheck` of its configuration; `None` if no agent has told.
+    #[serde(default)]
+    pub healthcheck: Option<serde_json::Value>,
 }
 
 /// Has the data in the `VOLUME`s of an app's running containers go into the volumes that their successors have there.

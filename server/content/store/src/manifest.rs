@@ -7,6 +7,7 @@ use std::io;
 
 use model::content::Digest;
 use model::content::calls::ImageFacts;
+use model::lifetime::ImageCheck;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
@@ -91,6 +92,8 @@ pub struct Config {
 #[serde(rename_all = "PascalCase")]
 struct Settings {
     volumes: Option<BTreeMap<String, IgnoredAny>>,
+    #[serde(default)]
+    healthcheck: serde_json::Value,
 }
 
 /// The layers of an image.
@@ -107,6 +110,11 @@ impl Config {
     pub fn parse(json: &[u8]) -> io::Result<Self> {
         serde_json::from_slice(json)
             .map_err(|error| invalid(format!("this is no configuration of an image: {error}")))
+    }
+
+    /// Its `HEALTHCHECK`.
+    pub fn check(&self) -> ImageCheck {
+        self.config.as_ref().map(|it| ImageCheck::of(&it.healthcheck)).unwrap_or_default()
     }
 
     /// Its platform and its volumes.

@@ -203,6 +203,16 @@ impl Store {
         Tree::parse(&read_root(root, &self.blob(root))?)
     }
 
+    /// The configuration of an image.
+    ///
+    /// # Errors
+    /// Unless `root` is here, and is an image.
+    pub fn config(&self, root: Digest) -> io::Result<Config> {
+        let blob =
+            self.contents(root)?.config.ok_or_else(|| invalid(format!("{root} is no image")))?;
+        Config::parse(&fs::read(self.blob(blob))?)
+    }
+
     /// Writes a bundle with what `gaps` lack. Blobs that are not here are left out.
     ///
     /// # Errors

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use model::content::Digest;
 use model::content::calls::{Found, ImageFacts};
+use model::lifetime::ImageCheck;
 use serde_json::Value;
 
 use super::Docker;
@@ -122,6 +123,7 @@ fn found(name: &str, image: &Value) -> Found {
     let platform = format!("{}/{}", text("Os"), text("Architecture"));
     Found {
         digest: Digest::split(name).1.or_else(|| own.find_map(|it| Digest::split(it).1)),
+        check: Some(ImageCheck::of(&image["Config"]["Healthcheck"])),
         facts: ImageFacts {
             platform,
             volumes: BTreeSet::from_iter(volumes).into_iter().cloned().collect(),

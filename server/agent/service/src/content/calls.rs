@@ -13,11 +13,11 @@ use content_store::Known;
 use futures_util::TryStreamExt as _;
 use host::bridge;
 use http::{Method, StatusCode};
-use model::content::Digest;
 use model::content::calls::{
     BEQUEATH, COMMIT, COMPARE, Commit, DOWNLOAD, Found, Gap, LOOKUP, Lookup, Pull, READ, Read,
     TOKEN, UPLOAD, VERIFY,
 };
+use model::content::{Digest, ImageName};
 use serde::de::DeserializeOwned;
 use subtle::ConstantTimeEq as _;
 use tokio_util::io::ReaderStream;
@@ -88,7 +88,13 @@ impl Content {
         self.blocking(open).await.map(Into::into)
     }
 
-    async fn look_up(&self, Lookup { image, platform, pull }: Lookup) -> Result<Found> {
+    async fn look_up(self: &Arc<Self>, Lookup { image, platform, pull }: Lookup) -> Result<Found> {
+        // The engine has an image of the store only once a task has needed it.
+        if let Some(Ok(ImageName { digest: Some(root), .. })) = ImageName::of(&image) {
+            let config = self.blocking(move |it| it.store.config(root)).await?;
+            let (facts, check) = (config.facts(), Some(config.check()));
+            return Ok(Found { digest: Some(root), facts, check });
+        }
         let (docker, images) = (self.docker()?, self.agent.images.as_ref());
         let (missing, _held) = (
             |why: String| io::Error::new(ErrorKind::NotFound, why),

@@ -91,6 +91,7 @@ mod tests {
             written: written.into(),
             name: Digest::join(name, Some(Digest([1; 32]))),
             volumes: Some(Vec::new()),
+            check: None,
         });
         let wanted = Wanted {
             name: has("image").then(|| "web".to_owned()),

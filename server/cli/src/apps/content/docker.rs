@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 use compose::{Build, BuildSecret};
 use model::content::Digest;
+use model::lifetime::ImageCheck;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
@@ -33,6 +34,7 @@ pub(super) struct Image {
     pub(super) repo_digests: Vec<String>,
     pub(super) platform: String,
     pub(super) volumes: Vec<String>,
+    pub(super) check: ImageCheck,
 }
 
 impl Image {
@@ -67,6 +69,7 @@ fn image_of(json: &Value, name: &str) -> Option<Image> {
         repo_digests: texts("RepoDigests").map(str::to_owned).collect(),
         platform: format!("{}/{}", json["Os"].as_str()?, json["Architecture"].as_str()?),
         volumes,
+        check: ImageCheck::of(&json["Config"]["Healthcheck"]),
     })
 }
 

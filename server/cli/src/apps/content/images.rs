@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use compose::Resolved;
+use compose::{Input, Project, Resolved};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use http::{Method, StatusCode};
 use model::content::{Digest, ImageName};
-use wire::content::{Found, LOOKUP_PATH, Lookup};
+use model::lifetime::ImageCheck;
+use wire::content::{Found, LOOKUP_PATH, Lookup, Pull};
 
 use super::choice::Step;
 use super::docker::{self, Image};
@@ -54,7 +55,7 @@ impl Release<'_> {
         let (mut all, mut digests) = (BTreeMap::new(), BTreeMap::new());
         for Case { wish, step, .. } in built.into_iter().chain(others) {
             let written = wish.written();
-            let (name, Image { volumes, .. }) = match step {
+            let (name, Image { volumes, check, .. }) = match step {
                 Step::Upload(image) => {
                     let digest = Some(self.pack(&image, &home(&wish.id)).await?);
                     (ImageName { path: wish.id.clone(), tag: None, digest }.to_string(), image)
@@ -79,9 +80,38 @@ impl Release<'_> {
                     continue;
                 }
             };
-            all.insert(&wish.id, Resolved { written, name, volumes: Some(volumes) });
+            all.insert(
+                &wish.id,
+                Resolved { written, name, volumes: Some(volumes), check: Some(check) },
+            );
         }
         Ok(wishes.iter().filter_map(|it| all.get(&it.id).cloned()).collect())
+    }
+
+    /// Asks for the `HEALTHCHECK`s that are still unknown: of pushed images, and of pins from before the project was adopted.
+    pub(in crate::apps) async fn learn_checks(
+        &self,
+        draft: &Project,
+        input: &mut Input<'_>,
+    ) -> Result<()> {
+        let is_like_docker = input.is_like_docker();
+        for member in draft.members.iter().filter(|it| is_like_docker && !it.kind.is_job()) {
+            let image = input.images.get_mut(member.id.name().unwrap_or_default());
+            let Some(image) = image.filter(|it| it.check.is_none() && it.volumes.is_some()) else {
+                continue;
+            };
+            let (app, platform) = (member.id.to_string(), member.image.platform.clone());
+            let question = Lookup { app, image: image.name.clone(), platform, pull: Pull::Missing };
+            let found = Box::pin(self.ask(&question)).await?.ok().and_then(|it| it.healthcheck);
+            image.check = found.as_ref().map(ImageCheck::of);
+            if found.is_none() {
+                warn(&format!(
+                    "{}: no agent has told whether {} has a HEALTHCHECK; give the service a `healthcheck` if it needs one",
+                    member.id, image.written
+                ));
+            }
+        }
+        Ok(())
     }
 
     async fn build(&self, cases: &mut [Case<'_>], flags: ImageFlags) -> Result<()> {
@@ -197,14 +227,16 @@ fn after_lookup(wish: &Wish, outcome: &Outcome, local: Option<Image>) -> (Step, 
     let written = wish.written();
     let is_stored = |it: &Resolved| ImageName::of(&it.name).is_some();
     match (outcome, local, wish.kept()) {
-        (Ok(Found { digest, image }), _, kept) => {
+        (Ok(Found { digest, image, healthcheck }), _, kept) => {
             let (name, own) = Digest::split(&written);
             let digest = own.or(digest.as_ref().and_then(|it| it.parse().ok()));
             let name = Digest::join(name, digest);
             let remark = (digest.is_none() && kept.is_none_or(|it| it.name != name)).then(|| {
                 format!("{written} has come from no registry, so it cannot be pinned; each agent runs its own image of that name")
             });
-            (Step::Done(Resolved { written, name, volumes: Some(image.volumes.clone()) }), remark)
+            let (volumes, check) =
+                (Some(image.volumes.clone()), healthcheck.as_ref().map(ImageCheck::of));
+            (Step::Done(Resolved { written, name, volumes, check }), remark)
         }
         (Err(_), ..) if wish.wanted.build.is_some() => (Step::Build, None),
         // A registry that is down must not put an old image from the user's engine in the place of a pin.

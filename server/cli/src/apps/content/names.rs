@@ -66,6 +66,7 @@ pub(in crate::apps) fn pushed(listing: &Listing, written: &str) -> Option<Resolv
         written: written.to_owned(),
         name: ImageName { digest: item.digest.parse().ok(), ..name }.to_string(),
         volumes: Some(item.image.clone()?.volumes),
+        check: None,
     })
 }
 

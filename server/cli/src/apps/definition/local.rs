@@ -90,6 +90,7 @@ impl Definition {
                 written: Digest::split(name).0.to_owned(),
                 name: name.to_owned(),
                 volumes: Some(Vec::new()),
+                check: None,
             });
             is_kept.then(|| Wish {
                 id: id.clone(),

@@ -10,8 +10,8 @@ use futures_util::future::join_all;
 use marathon_core::Snapshot;
 use marathon_core::effect::Refusal;
 use model::AppId;
-use model::content::ImageName;
 use model::content::calls::{self, BEQUEATH, Bequest, LOOKUP, Pull};
+use model::content::{Digest, ImageName};
 use model::lacks::Lack;
 use web::audit::{Note, note};
 use wire::content::{self as json, Adopted, Adoption, Found};
@@ -32,7 +32,8 @@ pub(super) async fn lookup(api: Api, request: Request) -> Result<Json<Found>, Ap
     let app = id("app", &app)?;
     api.check_id(&app)?;
     if ImageName::of(&image).is_some() {
-        return stored(&*api.snapshot().await?, &image).map(Json);
+        let known = stored(&*api.snapshot().await?, &image)?;
+        return Ok(Json(found(with_check(&api, &image, known).await?)));
     }
     let state = api.awake().await?;
     let engines = engines_for(&state, &app);
@@ -71,15 +72,34 @@ pub(super) async fn lookup(api: Api, request: Request) -> Result<Json<Found>, Ap
 }
 
 fn found(found: calls::Found) -> Found {
-    Found { digest: found.digest.map(|it| it.to_string()), image: listing::image(found.facts) }
+    Found {
+        digest: found.digest.map(|it| it.to_string()),
+        image: listing::image(found.facts),
+        healthcheck: found.check.map(|it| serde_json::json!(it)),
+    }
+}
+
+/// The masters do not record the `HEALTHCHECK` of an image of the store, so its holders are asked.
+async fn with_check(api: &Api, image: &str, known: calls::Found) -> Result<calls::Found, ApiError> {
+    let Some(root) = known.digest else { return Ok(known) };
+    let state = api.awake().await?;
+    let image = Digest::join(Digest::split(image).0, Some(root));
+    let question = calls::Lookup { image, platform: None, pull: Pull::Never };
+    for holder in Vec::from_iter(state.content.live_holders(&root).map(|it| it.1).take(MAX_ASKED)) {
+        let answer = api.call(holder, (LOOKUP, SHORT_CALL), &question).await;
+        if let Ok(calls::Found { check: check @ Some(_), .. }) = answer {
+            return Ok(calls::Found { check, ..known });
+        }
+    }
+    Ok(known)
 }
 
 /// No engine is asked about an image of the store, since it has those of all groups.
-fn stored(state: &Snapshot, image: &str) -> Result<Found, ApiError> {
-    let (name, (_, pinned)) = (image_name(image, true)?, model::content::Digest::split(image));
+fn stored(state: &Snapshot, image: &str) -> Result<calls::Found, ApiError> {
+    let (name, (_, pinned)) = (image_name(image, true)?, Digest::split(image));
     let digest = pinned.or_else(|| state.content.pushed(&name));
     match digest.and_then(|it| state.content.kind_of(&it)) {
-        Some(Kind::Image(facts)) => Ok(found(calls::Found { digest, facts: facts.clone() })),
+        Some(Kind::Image(facts)) => Ok(calls::Found { digest, facts: facts.clone(), check: None }),
         Some(Kind::Tree | Kind::Unknown) | None => Err(ApiError::not_found(format!(
             "the cluster's store has no image `{image}`; upload it with `ekiden image push`"
         ))),
