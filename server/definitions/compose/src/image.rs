@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use model::lifetime::ImageCheck;
 use serde_json::Value;
 
 use crate::{Form, Mount, task_of};
@@ -10,6 +11,8 @@ use crate::{Form, Mount, task_of};
 pub(crate) const NAME_LABEL: &str = "EKIDEN_IMAGE";
 /// The paths of its `VOLUME`s as JSON, if it has any.
 pub(crate) const VOLUMES_LABEL: &str = "EKIDEN_IMAGE_VOLUMES";
+/// Its `HEALTHCHECK` as JSON, if it has one.
+pub(crate) const CHECK_LABEL: &str = "EKIDEN_IMAGE_HEALTHCHECK";
 
 /// The image of a service, as the file has it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -76,12 +79,14 @@ pub struct Resolved {
     pub name: String,
     /// The paths of its `VOLUME`s; `None` if nobody has seen the image.
     pub volumes: Option<Vec<String>>,
+    /// Its `HEALTHCHECK`, which may be empty; `None` if that is not known.
+    pub check: Option<ImageCheck>,
 }
 
 impl Resolved {
     /// A name that is left to the agents.
     pub fn unseen(written: &str) -> Self {
-        Self { written: written.to_owned(), name: written.to_owned(), volumes: None }
+        Self { written: written.to_owned(), name: written.to_owned(), volumes: None, check: None }
     }
 
     /// What an earlier deploy has recorded in a definition.
@@ -90,8 +95,16 @@ impl Resolved {
             written: definition["labels"][NAME_LABEL].as_str()?.to_owned(),
             name: task_of(definition)["container"]["docker"]["image"].as_str()?.to_owned(),
             volumes: Some(recorded_volumes(definition)),
+            check: recorded_check(definition),
         })
     }
+}
+
+/// Only apps with Docker's lifetime have recorded it.
+pub(crate) fn recorded_check(definition: &Value) -> Option<ImageCheck> {
+    definition["service"]["lifetime"]["restart"].as_str()?;
+    let label = definition["labels"][CHECK_LABEL].as_str();
+    Some(label.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default())
 }
 
 pub(crate) fn recorded_volumes(definition: &Value) -> Vec<String> {

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
+use run_spec::service::Need;
+use serde_json::json;
 
 use crate::context::{Context, MAX_DEPENDENCIES};
 use crate::node::Node;
 use crate::service::{Service, id_of};
-use crate::{Place, Problem, Result};
+use crate::{Kind, Place, Problem, Result};
 
 /// By their ids, in the order of the file.
 pub(crate) type Services = IndexMap<String, Service>;
@@ -64,13 +66,30 @@ pub(crate) fn connect(
         let other = all.get(&id_of(name)).ok_or_else(|| {
             at.place.has(Problem::Unknown { name: name.to_owned(), list: "services" })
         })?;
-        if other.kind.is_job() && (condition != Condition::Completed || other.instances == 0) {
+        // Such a job is known to end, and that is the only sign of its start that a deployment can wait for.
+        let ends =
+            condition == Condition::Completed || (cx.is_like_docker && other.kind == Kind::Once);
+        if other.kind.is_job() && (!ends || other.instances == 0) {
             // Waiting for its end instead could take for ever.
             cx.warn(at, Problem::OptionIgnored(name.to_owned()));
             continue;
         }
         if condition == Condition::Healthy && other.own.get("healthChecks").is_none() {
             cx.warn(at, Problem::NoHealthCheck(name.to_owned()));
+        }
+        if cx.is_like_docker && !other.kind.is_job() && all[id].kind != Kind::Scheduled {
+            let need = match condition {
+                Condition::Healthy if at.read("required", Node::switch)? == Some(false) => {
+                    Need::Checked
+                }
+                Condition::Healthy => Need::Healthy,
+                Condition::Started | Condition::Completed => Need::Started,
+            };
+            // A link comes after `depends_on`, and asks for less.
+            let entry = &mut all[id].task["service"]["lifetime"]["dependsOn"][id_of(name)];
+            if entry.is_null() {
+                *entry = json!(need);
+            }
         }
         all[id].dependencies.insert(id_of(name));
     }

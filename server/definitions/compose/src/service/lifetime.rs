@@ -1,10 +1,16 @@
 //! Whether a service is kept running or is meant to end.
 
+use std::num::NonZeroU32;
+
+use run_spec::service as spec;
 use serde_json::json;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Problem, Result};
+use crate::{Difference, Problem, Result};
+
+/// The longest pause between two starts, as under Docker.
+const MAX_DELAY: u32 = 60;
 
 /// What a service becomes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -44,8 +50,14 @@ impl Restart {
 
 impl Reader<'_, '_> {
     pub(super) fn lifetime(&mut self, is_awaited: bool) -> Result<()> {
-        let (node, service) = (self.node, &mut self.service);
+        let (node, service, is_like_docker) =
+            (self.node, &mut self.service, self.cx.is_like_docker);
+        if self.cx.input.knows_services && !is_like_docker {
+            service.differences.insert(Difference::Lifetime);
+        }
         let policy = node.at("deploy.restart_policy.condition")?.or(node.at("restart")?);
+        // An empty one comes from a variable that is not set.
+        let policy = policy.filter(|it| !is_like_docker || it.text() != Ok(""));
         let restart = policy.map(Restart::read).transpose()?;
         let mode = node.read("deploy.mode", |it| {
             it.parsed("replicated | global | replicated-job", |text| {
@@ -61,7 +73,7 @@ impl Reader<'_, '_> {
             service.own["schedules"] = json!([{"cron": cron, "timezone": node.read("x-ekiden.timezone", Node::text)?, "overlap": node.read("x-ekiden.overlap", Node::text)?}]);
         } else if is_awaited
             || mode == Some("replicated-job")
-            || (restart == Some(Restart::Never) && !is_server()?)
+            || (!is_like_docker && restart == Some(Restart::Never) && !is_server()?)
         {
             service.kind = Kind::Once;
         }
@@ -74,6 +86,9 @@ impl Reader<'_, '_> {
             service.own["instances"] = service.instances.into();
             if mode == Some("global") {
                 service.own["onEveryAgent"] = true.into();
+            }
+            if is_like_docker {
+                return self.restart(restart);
             }
             policy
                 .iter()
@@ -92,6 +107,24 @@ impl Reader<'_, '_> {
             node.at("deploy.mode")?.filter(|_| mode == Some("global")),
         ];
         only_for_apps.iter().flatten().for_each(|it| self.cx.warn(it, Problem::NoEffect));
+        Ok(())
+    }
+
+    /// A failure is restarted even if the file says nothing, since nobody watches a cluster as one watches a laptop.
+    fn restart(&mut self, given: Option<Restart>) -> Result<()> {
+        let restart = match given.unwrap_or(Restart::OnFailure(None)) {
+            Restart::Never => spec::Restart::No,
+            Restart::Always => spec::Restart::Always,
+            Restart::OnFailure(times) => {
+                let most = self.node.read("deploy.restart_policy.max_attempts", Node::count)?;
+                // To Docker, 0 is no limit.
+                spec::Restart::OnFailure(most.or(times).and_then(NonZeroU32::new))
+            }
+        };
+        let service = &mut self.service;
+        service.task["service"]["lifetime"]["restart"] = json!(restart);
+        let first = service.own["backoffSeconds"].as_u64().unwrap_or_default();
+        service.own["maxLaunchDelaySeconds"] = first.max(MAX_DELAY.into()).into();
         Ok(())
     }
 }

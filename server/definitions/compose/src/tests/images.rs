@@ -9,6 +9,7 @@ fn seen(name: &str, volumes: &[&str]) -> impl FnOnce(&mut Input<'_>) + use<> {
     let resolved = Resolved {
         written: "i".to_owned(),
         name: Digest::join(name, Some(Digest([1; 32]))),
+        check: None,
         volumes: Some(volumes.iter().map(|it| (*it).to_owned()).collect()),
     };
     |input| _ = input.images.insert("a".to_owned(), resolved)
