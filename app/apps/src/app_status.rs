@@ -10,7 +10,7 @@ pub fn tone_of_app(status: AppStatus) -> Tone {
     match status {
         AppStatus::Running => Tone::INFO,
         AppStatus::Deploying => Tone::WARN,
-        AppStatus::Suspended | AppStatus::Unscheduled => Tone::NEUTRAL,
+        AppStatus::Suspended | AppStatus::Ended | AppStatus::Unscheduled => Tone::NEUTRAL,
         AppStatus::Delayed => Tone::DANGER,
         AppStatus::Waiting => Tone { icon: "clock", ..Tone::WARN },
     }
@@ -23,6 +23,7 @@ pub fn app_status_label(status: AppStatus) -> &'static str {
         AppStatus::Running => words.running,
         AppStatus::Deploying => words.deploying,
         AppStatus::Suspended => words.suspended,
+        AppStatus::Ended => words.has_ended,
         AppStatus::Delayed => words.delayed,
         AppStatus::Waiting => words.waiting,
         AppStatus::Unscheduled => words.unscheduled,

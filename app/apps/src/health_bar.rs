@@ -82,7 +82,7 @@ mod tests {
             let parts = segments(tally);
             parts.into_iter().map(|part| (part.class, part.number)).collect::<Vec<_>>()
         };
-        let tally = Tally { wanted: 5, running: 3, staged: 1, healthy: 1, unhealthy: 1 };
+        let tally = Tally { wanted: 5, running: 3, staged: 1, healthy: 1, unhealthy: 1, ended: 0 };
         assert_eq!(shown(tally), [("ok", 1), ("bad", 1), ("unk", 1), ("stg go", 1), ("uns", 1)]);
         let over = Tally { wanted: 1, running: 2, ..Tally::default() };
         assert_eq!(shown(over), [("unk", 2), ("ovr", 1)]);

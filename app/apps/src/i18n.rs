@@ -48,6 +48,7 @@ words! {
         running: "Running", "运行中";
         deploying: "Deploying", "部署中";
         suspended: "Suspended", "已停用";
+        has_ended: "Ended", "已结束";
         delayed: "Delayed", "等待重试";
         waiting: "Waiting", "等待资源";
         unscheduled: "Unscheduled", "未调度";

@@ -18,6 +18,7 @@ fn explaining_tab(status: AppStatus) -> Tab {
         AppStatus::Running
         | AppStatus::Deploying
         | AppStatus::Suspended
+        | AppStatus::Ended
         | AppStatus::Unscheduled => Tab::Overview,
     }
 }
@@ -47,7 +48,9 @@ pub(super) fn AppState(
             let text = move || activity.get().map(|activity| phrases::activity(lang, activity));
             view! { <span class="sub ind">{text}</span> }.into_any()
         }
-        AppStatus::Running | AppStatus::Suspended | AppStatus::Unscheduled => ().into_any(),
+        AppStatus::Running | AppStatus::Suspended | AppStatus::Ended | AppStatus::Unscheduled => {
+            ().into_any()
+        }
     };
     let shown = view! {
         <Status

@@ -20,6 +20,8 @@ pub enum AppStatus {
     Deploying,
     /// Scaled to 0 instances.
     Suspended,
+    /// The instances of a service have exited, and are not started again.
+    Ended,
     /// Instances have failed, and the next launch is delayed by the back-off.
     Delayed,
     /// Instances are waiting for a matching offer.
@@ -31,13 +33,14 @@ pub enum AppStatus {
 
 impl AppStatus {
     /// Every status, in the order shown in the status filter.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Running,
         Self::Deploying,
         Self::Suspended,
         Self::Delayed,
         Self::Waiting,
         Self::Unscheduled,
+        Self::Ended,
     ];
 
     /// Name of the status in URLs and in `data-status`.
@@ -46,6 +49,7 @@ impl AppStatus {
             Self::Running => "running",
             Self::Deploying => "deploying",
             Self::Suspended => "suspended",
+            Self::Ended => "ended",
             Self::Delayed => "delayed",
             Self::Waiting => "waiting",
             Self::Unscheduled => "unscheduled",
@@ -244,6 +248,9 @@ pub struct Tally {
     pub healthy: u32,
     /// Instances that fail a health check.
     pub unhealthy: u32,
+    /// Instances of a service that have exited, and are not started again.
+    #[serde(default)]
+    pub ended: u32,
 }
 
 impl Tally {
@@ -261,11 +268,12 @@ impl Tally {
             staged: self.staged + more.staged,
             healthy: self.healthy + more.healthy,
             unhealthy: self.unhealthy + more.unhealthy,
+            ended: self.ended + more.ended,
         }
     }
 
     fn known(self) -> u32 {
-        self.healthy + self.unhealthy + self.unknown() + self.staged
+        self.healthy + self.unhealthy + self.unknown() + self.staged + self.ended
     }
 
     /// Instances in excess of the desired number.
@@ -371,6 +379,10 @@ pub struct AppRow {
     /// The most urgent of its concerns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concern: Option<Concern>,
+    /// Only for a service with Docker's lifetime. No page shows it, so the browser does not read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(target_arch = "wasm32", serde(skip_deserializing))]
+    pub service: Option<crate::ServiceState>,
     /// What its instances use together. Only in the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used: Option<Used>,
@@ -564,9 +576,9 @@ mod tests {
 
     #[test]
     fn the_tally_derives_unknown_surplus_and_unscheduled_counts() {
-        let tally = Tally { wanted: 4, running: 3, staged: 0, healthy: 1, unhealthy: 1 };
+        let tally = Tally { wanted: 4, running: 3, staged: 0, healthy: 1, unhealthy: 1, ended: 0 };
         assert_eq!((tally.unknown(), tally.over(), tally.unscheduled()), (1, 0, 1));
-        let more = Tally { wanted: 1, running: 2, staged: 1, healthy: 0, unhealthy: 0 };
+        let more = Tally { wanted: 1, running: 2, staged: 1, healthy: 0, unhealthy: 0, ended: 0 };
         assert_eq!((more.unknown(), more.over(), more.unscheduled()), (2, 2, 0));
     }
 }

@@ -46,6 +46,7 @@ fn chips_of(states: &[StateCount], selected: &[AppStatus]) -> Vec<(AppStatus, u6
         AppStatus::Deploying,
         AppStatus::Running,
         AppStatus::Suspended,
+        AppStatus::Ended,
         AppStatus::Unscheduled,
     ];
     let counted = order.into_iter().map(|status| (status, count_of(states, status.name())));

@@ -212,7 +212,10 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
 /// All that is amiss in a group, or else how many of its apps run or are suspended. Each has the filter that lists those apps.
 fn group_statuses(row: &GroupRow) -> Vec<(Tone, String, String)> {
     let is_calm = |status| {
-        matches!(status, AppStatus::Running | AppStatus::Suspended | AppStatus::Unscheduled)
+        matches!(
+            status,
+            AppStatus::Running | AppStatus::Suspended | AppStatus::Ended | AppStatus::Unscheduled
+        )
     };
     let of = |&(status, count): &(AppStatus, u64)| {
         let word = format!("{} {}", app_status_label(status), format::count(count));

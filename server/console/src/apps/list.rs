@@ -232,7 +232,10 @@ fn totals(snapshot: &Snapshot, entries: &[Entry<'_>]) -> AppTotals {
             .iter()
             .map(|entry| u64::from(entry.tally.running.min(entry.tally.wanted)))
             .sum(),
-        wanted: entries.iter().map(|entry| u64::from(entry.tally.wanted)).sum(),
+        wanted: entries
+            .iter()
+            .map(|entry| u64::from(entry.tally.wanted.saturating_sub(entry.tally.ended)))
+            .sum(),
         deployments: snapshot.deployments.len() as u64,
     }
 }

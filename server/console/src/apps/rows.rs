@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 
 use console_data::{
-    Amount, AppRow, AppStatus, Definition, Endpoint, Tally, shortened, with_short_digests,
+    Amount, AppRow, AppStatus, Definition, Endpoint, ServiceState, Tally, shortened,
+    with_short_digests,
 };
 use marathon_core::instance::Condition;
 use marathon_core::run_spec::{Command, RunSpec, Workload, render};
@@ -23,11 +24,12 @@ pub(super) fn tally(app: &App) -> Tally {
         staged: app.counts.staged,
         healthy: app.counts.healthy,
         unhealthy: app.counts.unhealthy - app.counts.excused,
+        ended: app.counts.ended,
     }
 }
 
 /// Returns the first status that applies to the app, in this order: Delayed, Waiting, Deploying, Suspended, Running,
-/// Unscheduled.
+/// Ended, Unscheduled.
 ///
 /// The launch queue takes precedence over the deployment: an app that is in launch back-off during its first deployment
 /// is Delayed. An instance that has just been matched with an offer does not give the app the status Waiting, because
@@ -48,6 +50,8 @@ pub(super) fn status(snapshot: &Snapshot, now: Instant, app: &App) -> AppStatus 
         AppStatus::Suspended
     } else if app.counts.running > 0 {
         AppStatus::Running
+    } else if app.counts.ended > 0 && app.counts.ended >= app.wanted() {
+        AppStatus::Ended
     } else {
         AppStatus::Unscheduled
     }
@@ -101,8 +105,24 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         version: app.definition.version.to_rfc3339_millis(),
         trouble: trouble(snapshot, now, app),
         concern: None,
+        service: service_state(snapshot, now, spec),
         used: None,
     }
+}
+
+fn service_state(snapshot: &Snapshot, now: Instant, spec: &RunSpec) -> Option<ServiceState> {
+    spec.lifetime()?.restart?;
+    let all = || snapshot.current_instances(spec.id());
+    let running = all().filter(|it| it.condition == Condition::Running);
+    let youngest = running.filter_map(|it| it.run.as_ref()?.started_at).max();
+    Some(ServiceState {
+        is_checked: !spec.health_checks().is_empty(),
+        up_ms: youngest.map(|it| millis(snapshot.wall(now)).saturating_sub(millis(it))),
+        failed: count(
+            all().filter(|it| it.has_ended() && it.condition == Condition::Failed).count(),
+        ),
+        obstacle: snapshot.obstacle_of(spec.id()).map(ToString::to_string),
+    })
 }
 
 /// The image of an app, or what each container of a pod runs: "web: nginx · sync: sh run.sh".

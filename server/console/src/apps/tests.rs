@@ -18,6 +18,7 @@ mod placement;
 mod pods;
 mod quotas;
 mod roles;
+mod services;
 mod sign_in;
 mod timeline;
 mod usage;

@@ -6,7 +6,7 @@
 use console_data::{Trouble, TroubleKind};
 use marathon_core::Snapshot;
 use marathon_core::health::Health;
-use marathon_core::instance::Instance;
+use marathon_core::instance::{Condition, Instance};
 use marathon_core::snapshot::{App, TaskFailure};
 use model::Instant;
 use model::identity::instance_of;
@@ -58,6 +58,9 @@ fn failed(snapshot: &Snapshot, now: Instant, app: &App) -> Option<Trouble> {
     let instance = snapshot.instances.get(app.definition.spec.id()).and_then(|all| all.get(&id));
     let up_since = match instance {
         Some(instance) if instance.is_healthy() => Some(instance.since.max(failure.timestamp)),
+        Some(instance) if instance.has_ended() && instance.condition == Condition::Finished => {
+            return None;
+        }
         Some(_) => None,
         None => Some(failure.timestamp),
     };

@@ -71,6 +71,7 @@ pub(super) fn activity(
         _ if deployment.is_paused => Some(Activity::Paused),
         _ if step != deployment.current_step => Some(Activity::WaitingForOthers),
         _ if !deployment.awaited_jobs.is_empty() => Some(Activity::AwaitingJob),
+        _ if deployment.holds(id) => Some(Activity::WaitingForOthers),
         Some(Phase::Holding { until: None }) => Some(Activity::AwaitingPromotion),
         _ if kind == ActionKind::Restart && old > 0 => Some(Activity::Replacing(old)),
         _ if missing > 0 => Some(Activity::Starting(missing)),

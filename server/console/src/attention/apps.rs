@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 
 use marathon_core::Snapshot;
 use marathon_core::change::{Change, Kind, Outcome};
-use marathon_core::instance::{Goal, Instance};
+use marathon_core::instance::{Condition, Goal, Instance};
 use marathon_core::run_spec::{Limit, Workload};
 use marathon_core::snapshot::{App, TaskFailure};
 use model::identity::{container_of, instance_of};
@@ -185,7 +185,12 @@ impl<'a> Diagnosis<'a> {
             return None;
         }
         let up_for = self.up_since(app, failure).map_or(0, |it| self.now_ms.saturating_sub(it));
+        let ended = self.snapshot.instance_named_by(&failure.task).filter(|it| it.has_ended());
         let severity = match up_for {
+            // A later attempt has done its work.
+            _ if ended.is_some_and(|it| it.condition == Condition::Finished) => return None,
+            // It stays down because its file says so, and is listed until somebody starts it again.
+            _ if ended.is_some() => Severity::Warning,
             ..RELAPSE_MS => Severity::Critical,
             RELAPSE_MS..LINGER_MS => Severity::Warning,
             LINGER_MS.. => return None,
