@@ -3,6 +3,7 @@
 //! It polls, so it has no state in a master, and goes on with any other.
 
 mod judge;
+mod services;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -80,20 +81,13 @@ impl<'a> Wait<'a> {
                 ));
                 return Ok(());
             }
+            Verdict::Unhealthy if !self.rolls_back => return self.report_unhealthy().await,
+            Verdict::Unhealthy => format!("{scope} fails a health check"),
+            Verdict::HasFailed => format!("a service of {scope} has ended with a failure"),
+            Verdict::HeldBack => self.obstacles().await?,
             Verdict::KeepsFailing => format!("{scope} keeps failing"),
             Verdict::TimedOut => {
-                let rows = self.api.rows(scope).await.unwrap_or_default();
-                let all_run = !rows.is_empty()
-                    && rows.iter().all(|it| {
-                        it.tally.running >= it.tally.wanted && it.activity != Some(Activity::Paused)
-                    });
-                let hint = if rows.iter().any(|it| it.activity == Some(Activity::AwaitingJob)) {
-                    " (it waits for a job, whose task goes on; see `ekiden job list`)"
-                } else if all_run {
-                    " (it runs, so its checks may need longer, or its new version has no room)"
-                } else {
-                    ""
-                };
+                let hint = hint_for_time_out(&self.api.rows(scope).await.unwrap_or_default());
                 format!("{scope} is not ready after {} s{hint}", self.flags.timeout.as_secs_f64())
             }
             Verdict::Ended(Outcome::Failed) => format!("the cluster has rolled {scope} back"),
@@ -122,6 +116,9 @@ impl<'a> Wait<'a> {
                     .with_context(|| format!("{problem}, and the rollback has failed"))?;
                 bail!("{problem}, so the change was rolled back")
             }
+            _ if verdict == Verdict::HasFailed => bail!(
+                "{problem}, and its `restart` does not start it again; deploy again when that is mended"
+            ),
             _ => bail!(
                 "{problem}; the cluster keeps trying until you deploy a fix, roll back or destroy it, each with --force"
             ),
@@ -192,6 +189,36 @@ impl<'a> Wait<'a> {
         Ok(())
     }
 
+    /// Like `docker compose up`, this is no error: the check may be what is wrong, and the service gets its traffic.
+    async fn report_unhealthy(&self) -> Result<()> {
+        self.explain("").await?;
+        let state = summary(&self.api.rows(self.scope).await?);
+        warn(&format!(
+            "{} is deployed and gets its traffic, but fails a health check: {state}",
+            self.scope
+        ));
+        Ok(())
+    }
+
+    /// Who waits for whose health.
+    async fn obstacles(&self) -> Result<String> {
+        let rows = self.api.rows(self.scope).await?;
+        let all = rows.iter().filter_map(|AppRow { id, service, .. }| {
+            Some(match service.as_ref()?.obstacle.as_ref()? {
+                other if other == id => {
+                    format!("the deployment waits for {id}, which is not healthy")
+                }
+                other => format!("{id} waits for {other}, which is not healthy"),
+            })
+        });
+        let text = Vec::from_iter(all.take(MAX_CAUSES)).join("; ");
+        Ok(if text.is_empty() {
+            format!("a service of {} was not healthy", self.scope)
+        } else {
+            text
+        })
+    }
+
     /// The deployment of an app on every agent succeeds without the agents that take no tasks.
     async fn warn_of_gaps(&self, AppRow { id, tally, .. }: &AppRow) -> Result<()> {
         if tally.wanted == 0 {
@@ -256,8 +283,22 @@ impl<'a> Wait<'a> {
         };
         note("Rolling back.");
         match self.watch(Some(&order.send(self.api, scope).await?)).await? {
-            Verdict::Done => Ok(()),
+            Verdict::Done | Verdict::Unhealthy => Ok(()),
             _ => bail!("the earlier version does not run yet; see `ekiden app list {scope}`"),
         }
+    }
+}
+
+fn hint_for_time_out(rows: &[AppRow]) -> &'static str {
+    let runs = |it: &AppRow| {
+        it.tally.running + it.tally.ended >= it.tally.wanted
+            && it.activity != Some(Activity::Paused)
+    };
+    if rows.iter().any(|it| it.activity == Some(Activity::AwaitingJob)) {
+        " (it waits for a job, whose task goes on; see `ekiden job list`)"
+    } else if !rows.is_empty() && rows.iter().all(runs) {
+        " (it runs, so its checks may need longer, or its new version has no room)"
+    } else {
+        ""
     }
 }

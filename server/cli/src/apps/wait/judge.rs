@@ -10,10 +10,12 @@ use console_data::{Activity, AppRow, Tally};
 use wire::attention::{Cause, Witness};
 use wire::changes::Outcome;
 
+use super::services::{Services, Standing};
+
 /// How long instances without a health check must stay up.
-const STEADY: Duration = Duration::from_secs(3);
+pub(super) const STEADY: Duration = Duration::from_secs(3);
 /// How often an instance may fail, as it might while its database starts.
-const TOLERATED: u32 = 2;
+pub(super) const TOLERATED: u32 = 2;
 /// A next attempt that is further away is not waited for.
 const MAX_DELAY_SECONDS: u64 = 30;
 
@@ -21,6 +23,12 @@ const MAX_DELAY_SECONDS: u64 = 30;
 pub(super) enum Verdict {
     Done,
     AwaitsPromotion,
+    /// Everything runs, but a service fails its check.
+    Unhealthy,
+    /// A service has ended with a failure, and is not started again.
+    HasFailed,
+    /// The deployment waits for the health of a service that has none.
+    HeldBack,
     KeepsFailing,
     TimedOut,
     /// The cluster or somebody else has ended the deployment.
@@ -32,6 +40,7 @@ pub(super) struct Judge {
     /// For each app, the attempts and tasks that were seen to have failed.
     failures: BTreeMap<String, BTreeSet<(u64, String)>>,
     up_since: Option<Duration>,
+    services: Services,
 }
 
 impl Judge {
@@ -45,9 +54,15 @@ impl Judge {
         if !matches!(outcome, Outcome::Running | Outcome::Succeeded | Outcome::Unknown) {
             return Some(Verdict::Ended(outcome));
         }
-        if rows.iter().any(|it| self.keeps_failing(it)) {
+        let plain = || rows.iter().filter(|it| it.service.is_none());
+        if plain().any(|it| self.keeps_failing(it)) {
             return Some(Verdict::KeepsFailing);
         }
+        let of_services = match self.services.observe(now, rows) {
+            Standing::Stuck(verdict) => return Some(verdict),
+            Standing::Settled(verdict) => Some(verdict),
+            Standing::Open => None,
+        };
         let activities = || {
             rows.iter().filter_map(|it| it.activity).filter(|it| *it != Activity::WaitingForOthers)
         };
@@ -59,12 +74,13 @@ impl Judge {
         let is_up = |it: &AppRow| {
             it.step.is_none() && it.tally.running >= it.tally.wanted && it.tally.unhealthy == 0
         };
-        if outcome == Outcome::Running || !rows.iter().all(is_up) {
+        if outcome == Outcome::Running || !plain().all(is_up) {
             self.up_since = None;
             return None;
         }
-        let is_proven = rows.iter().all(|it| it.tally.healthy >= it.tally.wanted);
-        (is_proven || self.is_steady(now)).then_some(Verdict::Done)
+        let is_proven = plain().all(|it| it.tally.healthy >= it.tally.wanted);
+        let is_steady = is_proven || self.is_steady(now);
+        of_services.filter(|_| is_steady && rows.iter().all(|it| it.step.is_none()))
     }
 
     fn is_steady(&mut self, now: Duration) -> bool {
@@ -85,7 +101,7 @@ impl Judge {
     }
 }
 
-fn failed_task(row: &AppRow) -> Option<&Witness> {
+pub(super) fn failed_task(row: &AppRow) -> Option<&Witness> {
     let concern = row.concern.as_ref()?;
     let is_failure = !matches!(
         concern.cause,
@@ -97,11 +113,12 @@ fn failed_task(row: &AppRow) -> Option<&Witness> {
 /// "3 of 3 running, 2 healthy, 1 to replace"
 pub(crate) fn summary(rows: &[AppRow]) -> String {
     let sum = rows.iter().map(|it| it.tally).fold(Tally::default(), Tally::plus);
-    let mut text = format!("{} of {} running", sum.running, sum.wanted);
+    let mut text = format!("{} of {} running", sum.running, sum.wanted.saturating_sub(sum.ended));
     let old = rows
         .iter()
         .map(|it| if let Some(Activity::Replacing(old)) = it.activity { old } else { 0 });
     for (count, what) in [
+        (sum.ended, "ended"),
         (sum.staged, "starting"),
         (sum.healthy, "healthy"),
         (sum.unhealthy, "unhealthy"),
