@@ -17,6 +17,7 @@ mod id;
 pub mod identity;
 mod index;
 pub mod lacks;
+pub mod lifetime;
 mod path_id;
 pub mod probe;
 mod ranges;

@@ -43,6 +43,7 @@ pub(super) async fn run(
     let wishes = wishes(&draft, &input, &flags.image)?;
     let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
     input.images = wishes.iter().map(|it| name(&it.id).to_owned()).zip(images).collect();
+    Box::pin(release.learn_checks(&draft, &mut input)).await?;
     let project = told(translate(&input))?;
     release.check(&Definition::new(project.definition())?)?;
     match &release.listing.unavailable {

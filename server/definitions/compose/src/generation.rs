@@ -69,6 +69,8 @@ pub enum Difference {
     Pinned,
     /// Its image would be built unless a registry has it.
     Built,
+    /// Its `restart`, its health check and its `depends_on` would work as under Docker.
+    Lifetime,
     /// This path would be a volume that gets the user's files.
     Writable(String),
     /// This path would keep its modes and owners.

@@ -2,6 +2,7 @@
 
 mod files;
 mod images;
+mod lifetimes;
 mod machines;
 mod services;
 mod trees;

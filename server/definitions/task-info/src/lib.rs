@@ -16,6 +16,7 @@ mod launch;
 use std::collections::BTreeMap;
 
 use model::content::PERMISSIONS_LABEL;
+use model::lifetime::LIFETIME_LABEL;
 use model::standing::STANDING_LABEL;
 use model::v1::resources_to_v1;
 use model::{Resources, TaskId};
@@ -61,6 +62,11 @@ fn of_workload(
     own_labels.extend(launch.standing.label().map(|it| (STANDING_LABEL.to_owned(), it)));
     if spec.has_docker_defaults() {
         own_labels.insert(model::docker::DEFAULTS_LABEL.to_owned(), "true".to_owned());
+    }
+    own_labels.remove(LIFETIME_LABEL);
+    if let Some(rules) = spec.lifetime().and_then(run_spec::service::Lifetime::rules) {
+        let json = model::copying::encode(&rules);
+        own_labels.insert(LIFETIME_LABEL.to_owned(), String::from_utf8_lossy(&json).into_owned());
     }
     if spec.is_on_every_agent() {
         own_labels.insert(LEAVES_LAST_LABEL.to_owned(), "true".to_owned());

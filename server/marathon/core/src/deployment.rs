@@ -167,6 +167,9 @@ pub struct Deployment {
     pub is_paused: bool,
     /// The canary and blue/green upgrades that have not passed their last stage.
     pub staged: OrdMap<AppId, StagedUpgrade>,
+    /// For services of the current step, the app that each waits for before it starts, or else itself if it has to become
+    /// healthy. Not stored.
+    pub waits_for: OrdMap<AppId, AppId>,
     /// The jobs that must succeed before the current step begins. They follow from the plan, and are not stored.
     pub awaited_jobs: BTreeSet<JobId>,
 }
@@ -179,15 +182,17 @@ impl Deployment {
             current_step,
             is_paused: false,
             staged: OrdMap::new(),
+            waits_for: OrdMap::new(),
             awaited_jobs: BTreeSet::new(),
         }
     }
 
     /// Whether the action for `app` has to wait, either because an earlier step is still running or because the
-    /// deployment is paused or waits for a job.
+    /// deployment is paused or waits for a job, or because the app waits for another.
     pub fn holds(&self, app: &AppId) -> bool {
         self.plan.action_of(app).is_none_or(|(step, _)| {
             step > self.current_step
+                || self.waits_for.get(app).is_some_and(|other| other != app)
                 || (step == self.current_step && (self.is_paused || !self.awaited_jobs.is_empty()))
         })
     }

@@ -20,6 +20,7 @@ pub mod health;
 pub mod identity;
 pub mod instance;
 mod job_rules;
+pub mod lifetime;
 mod marathon;
 mod network;
 mod plan;

@@ -10,6 +10,7 @@ mod conversion;
 mod deployments;
 mod documents;
 mod draining;
+mod endings;
 mod every_agent;
 mod instances;
 mod job_gates;
@@ -31,6 +32,7 @@ mod redo;
 mod retention;
 mod rollouts;
 mod stages;
+mod start_order;
 mod statuses;
 mod subscription;
 mod vacating;
@@ -244,6 +246,7 @@ impl Marathon {
     }
 
     fn review(&mut self, app: &AppId) {
+        self.review_start(app);
         // Which volumes the app has decides which instances can come back.
         self.review_volumes(app);
         self.follow_conversion(app);
@@ -254,6 +257,7 @@ impl Marathon {
         self.update_vacating(app);
         self.volumes.review_copies(app);
         self.review_role(app);
+        self.release_dependants(app);
         self.review_network_of(app);
         self.review_content_of(app);
     }

@@ -10,6 +10,7 @@
 //! name, so that their enum variants can be reordered.
 
 mod deployment;
+pub(crate) mod exits;
 pub mod extensions;
 mod paths;
 mod stored;

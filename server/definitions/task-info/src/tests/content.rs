@@ -41,3 +41,16 @@ fn only_file_permissions_set_their_label() {
         r#"{"key":{"mode":384,"uid":0,"gid":0}}"#
     );
 }
+
+#[test]
+fn only_a_lifetime_sets_its_label() {
+    use model::lifetime::LIFETIME_LABEL;
+    let label = |restart| {
+        let app = json!({"id": "/a", "cmd": "x", "labels": {LIFETIME_LABEL: "mine"},
+            "service": {"lifetime": {"restart": restart}}});
+        let labels = task_info(&launch(app, &[1])).unwrap().labels.unwrap().labels;
+        labels.into_iter().find(|it| it.key == LIFETIME_LABEL)?.value
+    };
+    assert_eq!(label("always"), None);
+    assert_eq!(label("no").unwrap(), r#"{"mayEnd":true,"patientCheck":null}"#);
+}

@@ -159,6 +159,7 @@ impl Scope {
             plan,
             awaited_jobs,
             staged: self.select(&deployment.staged),
+            waits_for: self.select(&deployment.waits_for),
             ..*deployment
         }))
     }

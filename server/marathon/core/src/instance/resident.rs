@@ -36,6 +36,7 @@ impl Instance {
             incarnation: set.incarnation,
             run: Some(run),
             healthy: None,
+            exits: Default::default(),
             checks: Checks::default(),
             volumes: set.volumes.clone(),
             data_since: Some(set.created_at),

@@ -67,6 +67,8 @@ impl Marathon {
             if action.kind == ActionKind::Restart {
                 self.backoffs.reset(&action.app);
                 self.refresh_launchable(&action.app);
+            } else if action.kind == ActionKind::Scale {
+                self.start_ended(&action.app);
             }
             self.pending.touch(&action.app);
         }
@@ -115,7 +117,12 @@ impl Marathon {
     /// If the current step has an action for `app`, marks that action as done.
     pub(super) fn finish_action(&mut self, app: &AppId) {
         let Some(id) = self.state.locks.get(app) else { return };
+        if self.lacks_awaited_health(app) {
+            return;
+        }
         self.rollouts.finish(id, app);
+        self.review_start(app);
+        self.release_dependants(app);
     }
 
     /// Completes the current step, whose actions have all reached their targets, and starts the next one.

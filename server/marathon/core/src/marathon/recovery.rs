@@ -56,6 +56,7 @@ pub(super) struct Records {
     network: network_core::Records,
     content: content_core::Records,
     volumes: volumes_core::Records,
+    exits: BTreeMap<model::InstanceId, records::exits::Counted>,
     jobs: jobs_core::Snapshot,
     heads: BTreeMap<DeploymentId, Head>,
     parts: BTreeMap<(DeploymentId, u32), Part>,
@@ -140,6 +141,7 @@ impl Marathon {
         let vacating = std::mem::take(&mut records.extensions.vacating);
         core.restore_extensions(records.extensions);
         core.with_volumes(|it| it.restore(records.volumes));
+        core.restore_exits(&mut records.instances, records.exits);
         for instance in records.instances {
             core.restore_instance(instance);
         }
@@ -167,6 +169,7 @@ impl Marathon {
         }
         if path.starts_with(records::extensions::PREFIX) {
             records.network.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
+            records.exits.extend(records::exits::load(path, value)?);
             records.content.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
             records.volumes.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
             return records.extensions.add(path, value);

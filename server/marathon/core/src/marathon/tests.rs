@@ -25,6 +25,7 @@ mod job_gates;
 mod keeping;
 mod large;
 mod lending;
+mod lifetimes;
 mod named;
 mod networking;
 mod numbering;

@@ -189,6 +189,7 @@ impl StoredInstance {
             incarnation: self.incarnation,
             run: self.run.map(|it| it.restore(condition, self.since, tasks)).transpose()?,
             healthy: self.healthy,
+            exits: Default::default(),
             checks: Default::default(),
             volumes: Vec::new(),
             data_since: None,

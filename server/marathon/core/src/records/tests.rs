@@ -67,6 +67,7 @@ fn an_instance_round_trips() {
             )],
         }),
         healthy: Some(true),
+        exits: Default::default(),
         checks: Default::default(),
         volumes: Vec::new(),
         data_since: None,

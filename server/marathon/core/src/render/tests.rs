@@ -65,6 +65,7 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
             )],
         }),
         healthy: None,
+        exits: Default::default(),
         checks: Default::default(),
         volumes: Vec::new(),
         data_since: None,

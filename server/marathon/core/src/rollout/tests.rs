@@ -56,6 +56,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
         incarnation: 1,
         run: (condition != Condition::Scheduled).then_some(run),
         healthy: None,
+        exits: Default::default(),
         checks: Default::default(),
         volumes: Vec::new(),
         data_since: None,

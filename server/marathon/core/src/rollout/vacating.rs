@@ -31,7 +31,8 @@ pub(crate) fn vacate(
         displaced.into_iter().partition(|it| it.is_available());
     kill_order::relieved_first(&mut serving, &staying);
 
-    let available = serving.len() + staying.iter().filter(|it| it.is_available()).count();
+    let staying_well = staying.iter().filter(|it| it.is_available() || it.has_ended());
+    let available = serving.len() + staying_well.count();
     let (min, cap) = capacity_for(definition, wanted, wanted);
     let in_advance =
         if cap > wanted { 0 } else { available.saturating_sub(min).min(max_stopped_early) };

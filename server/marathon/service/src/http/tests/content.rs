@@ -110,6 +110,7 @@ async fn answer(
             Json(calls::Found {
                 digest: Some(if pulls { NEWER } else { IMAGE }),
                 facts: ImageFacts::default(),
+                check: Some(model::lifetime::ImageCheck { retries: 7, ..Default::default() }),
             })
             .into_response()
         }
@@ -364,6 +365,7 @@ async fn a_lookup_takes_what_the_apps_agent_has_and_else_pulls_on_one() {
     marathon.run_on("S3");
     disks["S3"].lock().unwrap().has_image = true;
     assert_eq!(look("missing").await.json()["digest"], json!(IMAGE));
+    assert_eq!(look("missing").await.json()["healthcheck"]["Retries"], 7);
     assert_eq!(
         (look("always").await.json()["digest"].take(), pulls()),
         (json!(NEWER), vec![1, 0, 1])
