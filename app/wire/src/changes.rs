@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::marathon::DeploymentStep;
+use crate::projects::Item;
 
 /// Response of `GET /ekiden/v1/changes`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -123,6 +124,12 @@ pub struct Preview {
     /// The apps that would change; all others are left alone.
     pub apps: Vec<AppPreview>,
     pub groups: Vec<GroupChange>,
+    /// The jobs that would change; omitted if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub jobs: Vec<Item>,
+    /// The same for secrets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<Item>,
     pub steps: Vec<DeploymentStep>,
     /// Running deployments that block the rollback unless it is requested with `force=true`.
     pub locked_by: Vec<String>,

@@ -12,6 +12,7 @@
 //! * [`routes`]: the JSON that load balancers exchange with Marathon.
 //! * [`certificates`]: the JSON about the certificates of virtual hosts.
 //! * [`secrets`]: the JSON about stored secrets.
+//! * [`projects`]: the JSON of a group that changes as one with its jobs and secrets.
 //! * [`jobs`]: the JSON about jobs and their runs.
 //! * [`json_text`]: explanations for invalid JSON.
 //!
@@ -39,6 +40,7 @@ pub mod mesos;
 pub mod network;
 pub mod offsite;
 pub mod progress;
+pub mod projects;
 pub mod routes;
 pub mod secrets;
 pub mod strategy;

@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+mod batch;
 mod definition;
 pub mod dialect;
 mod effect;
@@ -19,6 +20,7 @@ mod run;
 mod schedule;
 mod task;
 
+pub use batch::Batch;
 pub use definition::{Defaults, Definition};
 pub use effect::{Call, Effect};
 pub use job::{Job, JobId, Snapshot};

@@ -8,7 +8,7 @@ use wire::jobs::Overlap;
 
 use crate::{Definition, Job, JobId, Snapshot};
 
-const MAX_JOBS: usize = 10_000;
+pub(crate) const MAX_JOBS: usize = 10_000;
 /// How many runs of one job can be active.
 pub(crate) const MAX_ACTIVE: usize = 1_000;
 const MAX_ARGUMENT_BYTES: usize = 16 << 10;
@@ -170,7 +170,7 @@ impl Snapshot {
         }
     }
 
-    fn check_parents(&self, definition: &Definition) -> Result<(), Refusal> {
+    pub(crate) fn check_parents(&self, definition: &Definition) -> Result<(), Refusal> {
         let id = definition.id();
         let (mut open, mut seen) = (vec![definition], BTreeSet::new());
         while let Some(child) = open.pop() {
@@ -191,7 +191,7 @@ fn check_idle(job: &Job) -> Result<(), Refusal> {
 }
 
 /// Compat: `times` may be used up, since that is how Chronos' users write a job that runs only on demand.
-fn check_schedules(
+pub(crate) fn check_schedules(
     new: &Definition,
     old: Option<&Arc<Job>>,
     now: Timestamp,

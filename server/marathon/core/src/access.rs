@@ -11,7 +11,7 @@ mod view;
 use std::fmt;
 use std::sync::Arc;
 
-use jobs_core::Request;
+use jobs_core::{Expected, Request};
 use model::identity::{app_of, instance_of};
 use model::{AppId, PathId, TaskId, VolumePath};
 use overlay::VipHost;
@@ -126,7 +126,7 @@ impl Scope {
             Command::ChangeGroup(request) => {
                 let planned =
                     self.plan_group(state, &request.id, &request.change, request.force)?;
-                self.check_roots(state, planned.plan.targets())
+                self.check_roots(state, planned.targets())
             }
             Command::CancelDeployment { deployment, force: false, .. } => {
                 self.check_deployment(state, deployment)?;
@@ -297,16 +297,21 @@ impl Scope {
             .tree
             .jobs_before(planned.plan.intents.iter().filter(|_| planned.kind != Kind::Rollback));
         require(jobs.iter().all(|it| self.contains(it)), || Forbidden::ForeignJob(self.clone()))?;
-        let conflicts = state.conflicts_of(&planned.plan);
-        if !force && !conflicts.is_empty() {
-            return Err(Refusal::Locked(conflicts));
+        require(planned.project.places().all(|it| self.contains(&it)), too_wide)?;
+        for definition in planned.project.jobs.values().filter_map(|it| it.after.clone()) {
+            self.check_job(state, &Request::Put { definition, expected: Expected::Absent })?;
         }
-        conflicts.iter().try_for_each(|id| self.check_deployment(state, id))
+        if !force && !planned.locked_by.is_empty() {
+            return Err(Refusal::Locked(planned.locked_by.clone()));
+        }
+        planned.replaced.iter().try_for_each(|id| self.check_deployment(state, id))
     }
 
     fn check_deployment(&self, state: &Snapshot, id: &DeploymentId) -> Result<(), Refusal> {
-        let is_own =
-            state.running(id)?.plan.intents.iter().all(|intent| self.contains(&intent.app));
+        let deployment = state.running(id)?;
+        let mut places = state.project_of(deployment).into_iter().flat_map(|it| it.places());
+        let is_own = deployment.plan.intents.iter().all(|intent| self.contains(&intent.app))
+            && places.all(|it| self.contains(&it));
         require(is_own, || Forbidden::ForeignDeployment(id.clone()))
     }
 

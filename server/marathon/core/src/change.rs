@@ -14,12 +14,13 @@ use serde::{Deserialize, Serialize};
 use crate::command::Caller;
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
+use crate::project::ProjectChange;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Snapshot;
 use crate::tree::{Group, within};
 
 /// One accepted request that changed the group tree.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Change {
     /// When the change was made; also the resulting version of the root group.
     pub version: Timestamp,
@@ -33,6 +34,8 @@ pub struct Change {
     pub apps: OrdMap<AppId, Transition<Timestamp>>,
     /// The changed groups, and every group that contains something changed.
     pub groups: OrdMap<PathId, Transition<Group>>,
+    /// Its jobs, secrets and source.
+    pub project: ProjectChange,
     /// `None` while the deployment runs.
     pub end: Option<End>,
 }
@@ -93,6 +96,8 @@ pub enum Outcome {
 impl Outcome {
     /// How the reason of a failure begins if a job has caused it.
     pub const BY_JOB: &str = "the job ";
+    /// What that reason has if the job has run after the apps. Nothing has been taken back then.
+    pub const AFTER_APPS: &str = " did not succeed after the apps,";
 }
 
 /// A point in the past: just before or just after the change with the given version.
@@ -109,10 +114,22 @@ pub struct Subtree {
     pub groups: BTreeMap<PathId, Group>,
 }
 
+impl Moment {
+    /// The changes after it have a later version than this.
+    pub(crate) fn time(self) -> Timestamp {
+        match self {
+            Self::Before(version) => Timestamp::from_millis(version.as_millis().saturating_sub(1)),
+            Self::After(version) => version,
+        }
+    }
+}
+
 impl Change {
     /// Whether this change affected the app `id`, or anything in the group `id`.
     pub fn touches(&self, id: &PathId) -> bool {
-        self.apps.contains_key(id) || self.groups.contains_key(id)
+        self.apps.contains_key(id)
+            || self.groups.contains_key(id)
+            || self.project.places().any(|it| it.is_within(id))
     }
 }
 
@@ -152,12 +169,7 @@ impl Snapshot {
     /// # Errors
     /// If there is no record of the change that `moment` refers to.
     pub fn subtree_at(&self, scope: &PathId, moment: Moment) -> Result<Subtree, Refusal> {
-        let (version, time) = match moment {
-            Moment::Before(version) => {
-                (version, Timestamp::from_millis(version.as_millis().saturating_sub(1)))
-            }
-            Moment::After(version) => (version, version),
-        };
+        let ((Moment::Before(version) | Moment::After(version)), time) = (moment, moment.time());
         if !self.changes.contains_key(&version) {
             return Err(Refusal::ChangeUnknown(version));
         }

@@ -20,6 +20,7 @@ use crate::document::{DocumentKey, Expected};
 use crate::health::{CheckResult, Outcome, ProbeId};
 use crate::identity::DeploymentId;
 use crate::offer::{InverseOffer, Offer};
+use crate::project::Project;
 use crate::run_spec::RunSpec;
 use crate::strategy::Strategy;
 
@@ -198,6 +199,10 @@ pub enum GroupChange {
     /// Restores the state as it was just before or just after a change. Deletes the app or group if it did not exist
     /// then.
     Rollback(Moment),
+    /// Creates or changes the group together with its jobs, secrets and source.
+    Up(Box<Project>),
+    /// Removes the group together with its jobs, and perhaps begins the days of grace of its named volumes.
+    Down { with_volumes: bool },
 }
 
 /// The new contents of a group. A field that is `Some` replaces the old value. A field that is `None` leaves the old

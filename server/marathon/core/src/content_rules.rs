@@ -6,6 +6,7 @@ use model::AppId;
 use model::content::{Digest, ImageName};
 
 use crate::deployment::DeploymentPlan;
+use crate::edit::Planned;
 use crate::effect::Refusal;
 use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
@@ -14,6 +15,14 @@ impl DeploymentPlan {
     /// The definitions that it brings about.
     pub(crate) fn targets(&self) -> impl Iterator<Item = &RunSpec> {
         self.intents.iter().filter_map(|it| Some(&it.target.as_ref()?.spec))
+    }
+}
+
+impl Planned {
+    /// The definitions of apps and jobs that it brings about.
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &RunSpec> {
+        let jobs = self.project.jobs.values().filter_map(|it| Some(it.after.as_ref()?.spec()));
+        self.plan.targets().chain(jobs)
     }
 }
 
@@ -33,7 +42,9 @@ impl Snapshot {
 
     /// Those, and all earlier ones that an instance or a rollback may need.
     pub(crate) fn stored_specs(&self) -> impl Iterator<Item = &RunSpec> {
-        self.versions.values().flat_map(|it| it.values()).map(|it| &it.spec).chain(self.job_specs())
+        let apps = self.versions.values().flat_map(|it| it.values()).map(|it| &it.spec);
+        let recorded = self.changes.values().flat_map(|it| it.project.definitions());
+        apps.chain(self.job_specs()).chain(recorded.map(|it| it.spec()))
     }
 
     fn job_specs(&self) -> impl Iterator<Item = &RunSpec> {
@@ -56,7 +67,10 @@ impl Snapshot {
         let id = spec.id();
         let earlier = || {
             let versions = self.versions.get(id).into_iter().flat_map(|it| it.values().rev());
-            versions.map(|it| &it.spec).chain(self.jobs.jobs.get(id).map(|it| it.definition.spec()))
+            let recorded = self.changes.values().filter_map(|it| it.project.jobs.get(id));
+            let jobs = recorded.flat_map(|it| it.before.iter().chain(&it.after));
+            let jobs = jobs.chain(self.jobs.jobs.get(id).map(|it| &it.definition));
+            versions.map(|it| &it.spec).chain(jobs.map(|it| it.spec()))
         };
         let is_new =
             |image: &ImageName| earlier().flat_map(RunSpec::stored_images).all(|it| it != *image);

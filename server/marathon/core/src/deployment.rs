@@ -22,7 +22,7 @@ pub struct DeploymentPlan {
     pub id: DeploymentId,
     /// The version of the root group that the deployment produces.
     pub version: Timestamp,
-    /// The steps. A step is empty only in a plan that was filtered down to the apps that a deployer may see.
+    /// The steps. Only the last step of a project has no action, and those whose apps are hidden from a deployer.
     pub steps: Vec<DeploymentStep>,
     /// The old and the new definition of each app that appears in a step.
     pub intents: Vec<Intent>,
@@ -66,6 +66,14 @@ impl DeploymentPlan {
             }
         }
         Self { id, version, steps, intents, positions }
+    }
+
+    /// The same with a step at its end that has no app. Jobs run in it, and volumes are deleted after it.
+    #[must_use]
+    pub(crate) fn with_last_step(&self) -> Self {
+        let mut plan = self.clone();
+        plan.steps.push(DeploymentStep { actions: Vec::new() });
+        plan
     }
 
     /// Finds the deployment step that brings `app` to its target definition. Returns the step's 1-based number, and the
@@ -195,6 +203,11 @@ impl Deployment {
                 || self.waits_for.get(app).is_some_and(|other| other != app)
                 || (step == self.current_step && (self.is_paused || !self.awaited_jobs.is_empty()))
         })
+    }
+
+    /// Whether it is at the step that follows those of its apps.
+    pub(crate) fn is_after_apps(&self) -> bool {
+        self.step().is_some_and(|it| it.actions.is_empty())
     }
 
     /// The current step.

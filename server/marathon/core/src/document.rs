@@ -25,6 +25,8 @@ pub enum Collection {
     Balancers,
     /// Encrypted values of secrets, by path.
     Secrets,
+    /// The source of each project and what belongs to it, by its group. It needs [`model::formats::PROJECTS`].
+    Projects,
 }
 
 /// Identifies a document.

@@ -10,13 +10,14 @@ mod volumes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::{AppId, PathId};
+use model::{AppId, PathId, Timestamp};
 
 use crate::change::{Outcome, Subtree};
 use crate::command::{AppChange, GroupChange, GroupUpdate};
 use crate::deployment::Deployment;
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
+use crate::project::ProjectEdit;
 use crate::run_spec::{MAX_INSTANCES, RunSpec, VersionedRunSpec};
 use crate::snapshot::Snapshot;
 use crate::tree::{Group, Tree};
@@ -33,7 +34,8 @@ pub(crate) struct Edit {
     /// The new settings of each group, with any version. `None` means that the group is removed, provided that it is
     /// empty after the edit.
     pub(crate) groups: BTreeMap<PathId, Option<Group>>,
-    is_rollback: bool,
+    pub(crate) project: ProjectEdit,
+    pub(crate) is_rollback: bool,
     /// The earlier definitions that a rollback restores.
     pub(crate) restored: BTreeMap<AppId, Arc<VersionedRunSpec>>,
     /// The running deployment that this edit rolls back, and the outcome to record for it.
@@ -67,13 +69,27 @@ impl Edit {
             }
             GroupChange::ScaleBy(factor) => edit.scale(tree, id, factor)?,
             GroupChange::Delete => edit.delete(tree, id),
-            GroupChange::Version(version) => edit.restore(state, id, &state.group_at(id, version)?),
+            GroupChange::Version(version) => {
+                edit.restore(state, id, &state.group_at(id, version)?, version)
+            }
             GroupChange::Rollback(moment) => {
                 let past = state.subtree_at(id, moment)?;
-                if !exists && tree.get(id).is_none() && past == Subtree::default() {
+                edit.restore(state, id, &past, moment.time());
+                let has_nothing = past == Subtree::default() && edit.project.jobs.is_empty();
+                if !exists && tree.get(id).is_none() && has_nothing {
                     return Err(Refusal::GroupUnknown(id.clone()));
                 }
-                edit.restore(state, id, &past);
+            }
+            GroupChange::Up(mut project) => {
+                edit.merge(tree, id, std::mem::take(&mut project.group));
+                edit.project = ProjectEdit::up(state, id, *project);
+            }
+            GroupChange::Down { .. } if tree.get(id).is_some() => {
+                return Err(Refusal::GroupIsApp(id.clone()));
+            }
+            GroupChange::Down { with_volumes } => {
+                edit.delete(tree, id);
+                edit.project = ProjectEdit::down(state, id, with_volumes)?;
             }
         }
         Ok(edit)
@@ -81,6 +97,26 @@ impl Edit {
 
     /// Builds the edit that reverts a running deployment.
     pub(crate) fn reverting(state: &Snapshot, deployment: &Deployment, outcome: Outcome) -> Self {
+        let mut edit = Self::reverting_all(state, deployment, outcome);
+        edit.spare_jobs(state);
+        edit
+    }
+
+    /// The same after the failure of a job. The finished steps stay, since a database may not survive a downgrade.
+    pub(crate) fn stopping(
+        state: &Snapshot,
+        deployment: &Deployment,
+        (job, reason): (&PathId, String),
+    ) -> Self {
+        let mut edit = Self::reverting_all(state, deployment, Outcome::Failed(reason));
+        edit.apps.retain(|it| deployment.holds(it.app()));
+        edit.groups.clear();
+        edit.keep_evidence(state, job);
+        edit.spare_jobs(state);
+        edit
+    }
+
+    fn reverting_all(state: &Snapshot, deployment: &Deployment, outcome: Outcome) -> Self {
         let mut outside = state.tree.clone();
         deployment.plan.intents.iter().for_each(|intent| outside.remove(&intent.app));
         let has_failed = matches!(outcome, Outcome::Failed(_));
@@ -105,6 +141,7 @@ impl Edit {
             group: None,
             apps: apps.collect(),
             groups: groups.map(|(id, group)| (id.clone(), group.before.clone())).collect(),
+            project: ProjectEdit::reverting(state, deployment),
             is_rollback: true,
             restored: state
                 .reversal_of(deployment)
@@ -173,7 +210,7 @@ impl Edit {
         Ok(())
     }
 
-    fn restore(&mut self, state: &Snapshot, id: &PathId, past: &Subtree) {
+    fn restore(&mut self, state: &Snapshot, id: &PathId, past: &Subtree, time: Timestamp) {
         self.is_rollback = true;
         self.restored.clone_from(&past.apps);
         self.delete(&state.tree, id);
@@ -185,6 +222,9 @@ impl Edit {
         self.apps.extend(
             past.apps.values().map(|app| restore_app(app.spec.clone(), &state.tree, &outside)),
         );
+        let later = state.changes.values().filter(|it| it.version > time);
+        self.project = ProjectEdit::undoing(state, id, later.map(|it| &it.project));
+        self.spare_jobs(state);
     }
 }
 

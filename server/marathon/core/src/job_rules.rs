@@ -9,6 +9,7 @@ use model::{PathId, Timestamp};
 use crate::deployment::Intent;
 use crate::effect::Refusal;
 use crate::plan::{self, CyclicDependencies};
+use crate::project::ProjectEdit;
 use crate::snapshot::Snapshot;
 use crate::tree::{Tree, ancestors};
 
@@ -34,25 +35,28 @@ impl Snapshot {
         if self.apps.contains_key(id) || self.locks.contains_key(id) {
             return Err(jobs_core::Refusal::IsApp(id.clone()).into());
         }
-        self.check_secrets_of(definition.spec())?;
-        if self
-            .jobs
-            .jobs
-            .get(id)
-            .is_none_or(|old| !old.definition.spec().mounts().eq(definition.spec().mounts()))
-        {
-            self.volumes.check_together(definition.spec())?;
-        }
-        let original = self.jobs.jobs.get(id).map(|it| Arc::clone(&it.definition.task));
-        self.tree.check_role(&Intent {
-            app: id.clone(),
-            original,
-            target: Some(Arc::clone(&definition.task)),
-        })?;
+        self.check_secrets_of(definition.spec(), &ProjectEdit::default())?;
+        self.check_task_of_job(self.jobs.jobs.get(id).map(|it| &*it.definition), definition)?;
         let mut tree = self.tree.clone();
         tree.jobs.insert(id.clone(), definition.dependencies.clone());
         plan::check_groups([id].into_iter(), &tree)
             .map_err(|CyclicDependencies(all)| Refusal::CyclicDependencies(all))
+    }
+
+    /// Checks the volumes and the role of a job.
+    pub(crate) fn check_task_of_job(
+        &self,
+        old: Option<&Definition>,
+        new: &Definition,
+    ) -> Result<(), Refusal> {
+        if old.is_none_or(|old| !old.spec().mounts().eq(new.spec().mounts())) {
+            self.volumes.check_together(new.spec())?;
+        }
+        self.tree.check_role(&Intent {
+            app: new.id().clone(),
+            original: old.map(|it| Arc::clone(&it.task)),
+            target: Some(Arc::clone(&new.task)),
+        })
     }
 }
 
@@ -81,7 +85,7 @@ impl Tree {
     }
 
     /// An app, a group or a job that has `job` among its dependencies.
-    fn first_waiting_for(&self, job: &JobId) -> Option<&PathId> {
+    pub(crate) fn first_waiting_for(&self, job: &JobId) -> Option<&PathId> {
         let apps = self.apps_within(&PathId::root()).map(|(id, it)| (id, it.spec.dependencies()));
         let groups = self.groups_within(&PathId::root()).map(|(id, it)| (id, &it.dependencies));
         apps.chain(groups).chain(&self.jobs).find(|(_, all)| all.contains(job)).map(|(id, _)| id)

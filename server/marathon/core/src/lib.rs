@@ -25,6 +25,7 @@ mod marathon;
 mod network;
 mod plan;
 mod posted_group;
+pub mod project;
 pub mod queue;
 pub mod records;
 pub mod render;

@@ -13,6 +13,7 @@ mod deployment;
 pub(crate) mod exits;
 pub mod extensions;
 mod paths;
+pub(crate) mod project;
 mod stored;
 
 use bytes::Bytes;

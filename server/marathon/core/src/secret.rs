@@ -11,6 +11,7 @@ use crate::deployment::DeploymentPlan;
 use crate::document::{Collection, DocumentKey};
 use crate::edit::Edit;
 use crate::effect::Refusal;
+use crate::project::ProjectEdit;
 use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
 
@@ -49,11 +50,19 @@ impl Snapshot {
             return Ok(());
         }
         let mut targets = plan.intents.iter().filter_map(|intent| intent.target.as_ref());
-        targets.try_for_each(|it| self.check_secrets_of(&it.spec))
+        targets.try_for_each(|it| self.check_secrets_of(&it.spec, &edit.project))
     }
 
-    pub(crate) fn check_secrets_of(&self, spec: &RunSpec) -> Result<(), Refusal> {
-        match spec.secret_paths().find(|it| !self.documents.contains_key(&DocumentKey::from(*it))) {
+    /// The secrets that `edit` brings along count as stored.
+    pub(crate) fn check_secrets_of(
+        &self,
+        spec: &RunSpec,
+        edit: &ProjectEdit,
+    ) -> Result<(), Refusal> {
+        let exists = |key: &DocumentKey| {
+            edit.documents.get(key).map_or(self.documents.contains_key(key), Option::is_some)
+        };
+        match spec.secret_paths().find(|it| !exists(&DocumentKey::from(*it))) {
             Some(path) => Err(Refusal::SecretUnknown(path.to_string(), spec.id().clone())),
             None => Ok(()),
         }

@@ -8,7 +8,7 @@ use model::identity::instance_of;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
 
 use crate::change::Change;
-use crate::deployment::{Deployment, DeploymentPlan, Intent};
+use crate::deployment::{Deployment, Intent};
 use crate::document::{Document, DocumentKey};
 use crate::effect::Refusal;
 use crate::identity::{DeploymentId, custom_executor_of};
@@ -198,12 +198,6 @@ impl Snapshot {
         self.deployments.get(id).ok_or_else(|| Refusal::DeploymentUnknown(id.clone()))
     }
 
-    /// The running deployments that lock an app of `plan`.
-    pub(crate) fn conflicts_of(&self, plan: &DeploymentPlan) -> Vec<DeploymentId> {
-        let locks = plan.intents.iter().filter_map(|intent| self.locks.get(&intent.app));
-        locks.collect::<BTreeSet<_>>().into_iter().cloned().collect()
-    }
-
     /// The instances of `app` that have an active task and whose goal is to keep running.
     pub(crate) fn live_instances(&self, app: &AppId) -> impl Iterator<Item = &Arc<Instance>> {
         self.instances_of(app).filter(|it| it.goal == Goal::Running && it.condition.is_active())
@@ -214,6 +208,12 @@ impl Snapshot {
         let Intent { app, original: Some(original), target: Some(target) } = intent else {
             return Vec::new();
         };
+        let change = self.changes.get(&target.version);
+        // They have the earlier value of a secret.
+        if change.is_some_and(|it| target.spec.secret_paths().any(|path| it.project.replaces(path)))
+        {
+            return Vec::new();
+        }
         let mut versions: BTreeSet<Timestamp> =
             self.live_instances(app).map(|it| it.version).collect();
         versions.remove(&original.version);

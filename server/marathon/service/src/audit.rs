@@ -73,9 +73,9 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         .with_subjects(it.changes.iter().map(AppChange::app)),
         Command::ChangeGroup(it) => Note::new(match it.change {
             GroupChange::Create(_) => "CREATE_GROUP",
-            GroupChange::Update(_) => "UPDATE_GROUP",
+            GroupChange::Update(_) | GroupChange::Up(_) => "UPDATE_GROUP",
             GroupChange::ScaleBy(_) => "SCALE_GROUP",
-            GroupChange::Delete => "DELETE_GROUP",
+            GroupChange::Delete | GroupChange::Down { .. } => "DELETE_GROUP",
             GroupChange::Version(_) | GroupChange::Rollback(_) => "ROLL_BACK",
         })
         .with_subject(&it.id),
@@ -112,7 +112,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
                 }
                 // Omit the webhook's name: it is a URL, any part of which may be secret.
                 Collection::Subscriptions => Note::new(format!("{verb}_WEBHOOK")),
-                Collection::Acme | Collection::Balancers => Note::default(),
+                Collection::Acme | Collection::Balancers | Collection::Projects => Note::default(),
             }
         }
         _ => Note::default(),
@@ -182,7 +182,9 @@ fn change_note(reply: &Reply, state: &Snapshot) -> Option<Note> {
     };
     let change = state.changes.get(&started.version)?;
     let note = Note::default().with_change(change.version.to_rfc3339_millis());
-    Some(note.with_subjects(change.apps.keys()))
+    let project = &change.project;
+    let note = note.with_subjects(change.apps.keys()).with_subjects(project.jobs.keys());
+    Some(note.with_subjects(project.secrets().map(|it| it.0)).with_subjects(&project.volumes))
 }
 
 #[cfg(test)]

@@ -35,6 +35,7 @@ mod negotiate;
 mod network;
 mod pods;
 mod progress;
+mod projects;
 mod queue;
 mod routes;
 mod secrets;
@@ -222,6 +223,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/v2/queue/{*rest}", any(queue::delay))
         .route("/v2/groups", any(groups::dispatch))
         .route("/v2/groups/{*rest}", any(groups::dispatch))
+        .route(projects::ROUTE, any(projects::member))
         .route("/ekiden/v1/changes/{version}/rollback", any(change_records::rollback))
         .route("/ekiden/v1/deployments/{id}/pause", progress::control(Control::Pause))
         .route("/ekiden/v1/deployments/{id}/resume", progress::control(Control::Resume))

@@ -29,6 +29,10 @@ impl StoredSecret {
         seal.close(Purpose::Secret(&path.to_string()), &stored).into()
     }
 
+    pub(super) fn has(&self, value: &[u8]) -> bool {
+        self.base64 == BASE64_STANDARD.encode(value)
+    }
+
     /// Decrypts the secret at `path`; `None` if it does not exist or cannot be decrypted.
     pub(super) fn open(seal: Option<&Seal>, state: &Snapshot, path: &str) -> Option<Self> {
         let key = DocumentKey::from(&SecretPath::parse(path).ok()?);

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use model::RecordWrite;
+
 use super::Jobs;
 use crate::records::Record;
-use crate::{Definition, Job, JobId, Outcome, Refusal, Request, Schedule, Trigger};
+use crate::{Batch, Definition, Effect, Job, JobId, Outcome, Refusal, Request, Schedule, Trigger};
 
 impl Jobs {
     /// Carries out a request, and returns its job as it is then, or was before its removal. A new run is the job's last.
@@ -16,7 +18,11 @@ impl Jobs {
         let id = request.job().clone();
         let before = self.job(&id);
         match request {
-            Request::Put { definition, .. } => self.put(&definition, before.as_deref()),
+            Request::Put { definition, .. } => {
+                if !before.as_ref().is_some_and(|it| it.definition.is_same_as(&definition)) {
+                    self.put(&definition, before.as_deref());
+                }
+            }
             Request::Remove { .. } => self.remove(&id),
             Request::Run { user, arguments, .. } => {
                 self.start_run(&id, Trigger::User { name: user, arguments });
@@ -38,12 +44,19 @@ impl Jobs {
         self.job(&id).or(before).ok_or(Refusal::Unknown(id))
     }
 
-    fn put(&mut self, definition: &Arc<Definition>, old: Option<&Job>) {
-        if old.is_some_and(|it| {
-            it.definition.json == definition.json && !it.definition.is_rescheduled()
-        }) {
-            return;
+    /// Carries out a batch that the host has checked and committed, and has `receipt` written after it. The runs of a
+    /// removed job are stopped. Doing it again completes what a crash has interrupted.
+    pub fn impose(&mut self, batch: &Batch, receipt: RecordWrite) {
+        for (id, definition) in batch {
+            match definition {
+                Some(new) => self.put(new, self.job(id).as_deref()),
+                None => self.remove(id),
+            }
         }
+        self.effects.push(Effect::Persist(receipt));
+    }
+
+    fn put(&mut self, definition: &Arc<Definition>, old: Option<&Job>) {
         let id = definition.id();
         // What was due during a pause is not made up for.
         let cursor = |new: &Schedule| {
@@ -77,7 +90,9 @@ impl Jobs {
         self.erase(&Record::Ledger(id.clone(), job.ledger.clone()));
         self.erase(&Record::of(&job.definition));
         self.unlink(&job.definition);
-        self.children.remove(id);
+        if self.children.get(id).is_some_and(|it| it.is_empty()) {
+            self.children.remove(id);
+        }
         self.plan(id);
     }
 

@@ -11,6 +11,7 @@ use super::{Scope, app_of_task, secret_of};
 use crate::change::Change;
 use crate::deployment::{Deployment, DeploymentPlan};
 use crate::identity::task_of_custom_executor;
+use crate::project::ProjectChange;
 use crate::snapshot::Snapshot;
 use crate::tree::{ancestors, within};
 
@@ -21,7 +22,7 @@ impl Scope {
         let deployments = state
             .deployments
             .iter()
-            .filter_map(|(id, it)| Some((id.clone(), self.deployment(it)?)));
+            .filter_map(|(id, it)| Some((id.clone(), self.deployment(state, it)?)));
         // Apps can also use the secrets of the groups above them.
         let secrets = state
             .documents
@@ -85,7 +86,8 @@ impl Scope {
     pub fn shows_event(&self, event: &Event) -> bool {
         if let Some(plan) = event.plan() {
             let mut actions = plan.steps.iter().flat_map(|step| &step.actions);
-            return !plan.steps.is_empty() && actions.all(|action| self.shows(action.id()));
+            return actions.clone().next().is_some()
+                && actions.all(|action| self.shows(action.id()));
         }
         let id = match event {
             Event::ApiPost(it) => &it.app_definition.id,
@@ -135,17 +137,23 @@ impl Scope {
         self.groups.iter().any(|group| change.touches(group)).then(|| {
             let (apps, groups) =
                 (self.select(&change.apps), self.select_with_parents(&change.groups));
-            Arc::new(Change { apps, groups, ..change.clone() })
+            let project = ProjectChange {
+                jobs: self.select(&change.project.jobs),
+                runs: change.project.runs.iter().filter(|it| self.contains(it)).cloned().collect(),
+                ..ProjectChange::default()
+            };
+            Arc::new(Change { apps, groups, project, ..change.clone() })
         })
     }
 
     /// Returns the part of a deployment that is visible in this scope. A step with no visible actions is kept as an
     /// empty step, so that the step numbers do not change.
-    fn deployment(&self, deployment: &Deployment) -> Option<Arc<Deployment>> {
+    fn deployment(&self, state: &Snapshot, deployment: &Deployment) -> Option<Arc<Deployment>> {
         let plan = &deployment.plan;
         let intents: Vec<_> =
             plan.intents.iter().filter(|it| self.contains(&it.app)).cloned().collect();
-        if intents.is_empty() {
+        let mut places = state.project_of(deployment).into_iter().flat_map(|it| it.places());
+        if intents.is_empty() && !places.any(|it| self.contains(&it)) {
             return None;
         }
         let mut steps = plan.steps.clone();

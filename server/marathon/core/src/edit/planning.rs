@@ -16,6 +16,7 @@ use crate::identity::DeploymentId;
 use crate::instance::Goal;
 use crate::plan::{self, CyclicDependencies};
 use crate::posted_group::MAX_DEPTH;
+use crate::project::ProjectChange;
 use crate::records;
 use crate::run_spec::{RunSpec, VersionedRunSpec};
 use crate::snapshot::Snapshot;
@@ -31,6 +32,11 @@ pub(crate) struct Planned {
     pub(crate) groups: OrdMap<PathId, Transition<Group>>,
     pub(crate) kind: Kind,
     pub(crate) inherited: OrdMap<AppId, InheritedUpgrade>,
+    pub(crate) project: ProjectChange,
+    /// The running deployments that it replaces.
+    pub(crate) replaced: Vec<DeploymentId>,
+    /// Those of them that give way only to force.
+    pub(crate) locked_by: Vec<DeploymentId>,
 }
 
 /// An unfinished upgrade that a new deployment inherits when it supersedes another deployment.
@@ -63,8 +69,11 @@ impl Edit {
     ) -> Result<Planned, Refusal> {
         let old = &state.tree;
         self.check_depth(old)?;
-        let mut draft = self.apply(old, &state.volumes, version)?;
-        let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).collect();
+        let mut project = self.project.change(state, (!self.is_rollback).then_some(version));
+        let mut draft = self.apply(old, &state.volumes, &project, version)?;
+        let users = project.users_in(&draft.tree);
+        users.iter().for_each(|app| draft.restart(app));
+        let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).chain(&users).collect();
         let intents = ids.into_iter().filter_map(|app| {
             let (original, target) = (old.get(app).cloned(), draft.tree.get(app).cloned());
             let intent = Intent { app: app.clone(), original, target };
@@ -72,16 +81,12 @@ impl Edit {
             (versions.before != versions.after).then_some(intent)
         });
         let mut intents: Vec<Intent> = intents.collect();
-        if !self.is_rollback {
-            intents.iter().try_for_each(check_kind)?;
-            intents.iter().try_for_each(|intent| draft.tree.check_role(intent))?;
-        }
-        if let Some(taken) = intents.iter().find(|it| old.jobs.contains_key(&it.app)) {
-            return Err(jobs_core::Refusal::Exists(taken.app.clone()).into());
-        }
-        super::volumes::check(state, &intents, &draft.tree, self.is_rollback)?;
-        let inherited = self.unfinished_upgrades(state, &intents, &draft);
+        let replaced = state.rivals_of(&intents, &project);
+        self.check(state, &intents, &project, (&draft.tree, &replaced))?;
+        project.runs = self.project.runs(state, &project, &replaced);
+        let inherited = self.unfinished_upgrades(state, &replaced, &draft);
         inherited.keys().for_each(|app| draft.renew(app));
+        project.places().for_each(|place| draft.touch_around(place));
         let Draft { tree, groups, .. } = draft;
         let groups = groups.into_iter().map(|id| {
             let (before, after) = (old.group(&id).cloned(), tree.group(&id).cloned());
@@ -90,7 +95,7 @@ impl Edit {
         let groups: OrdMap<PathId, Transition<Group>> =
             groups.filter(|(_, group)| group.before != group.after).collect();
 
-        let kind = if self.is_rollback { Kind::Rollback } else { kind_of(&intents, &groups) };
+        let kind = self.kind(&intents, &groups, &project);
         intents.retain(|intent| !inherited.contains_key(&intent.app));
         intents.extend(inherited.iter().map(|(app, upgrade)| Intent {
             app: app.clone(),
@@ -105,7 +110,57 @@ impl Edit {
             .and_then(|()| plan::build(id, version, intents, &tree))
             .map_err(|CyclicDependencies(apps)| Refusal::CyclicDependencies(apps))?;
         check_sizes(&plan, &groups)?;
-        Ok(Planned { plan, tree, groups, kind, inherited })
+        let plan = if project.has_last_step() { plan.with_last_step() } else { plan };
+        let own = self.group.as_ref().filter(|_| self.project.is_whole);
+        let stays = |id: &&DeploymentId| {
+            own.is_none_or(|it| !state.gives_way(id, it, version.max(self.project.now)))
+        };
+        let locked_by = replaced.iter().filter(stays).cloned().collect();
+        Ok(Planned { plan, tree, groups, kind, inherited, project, replaced, locked_by })
+    }
+
+    /// `tree` has the definitions after the change.
+    fn check(
+        &self,
+        state: &Snapshot,
+        intents: &[Intent],
+        project: &ProjectChange,
+        (tree, replaced): (&Tree, &[DeploymentId]),
+    ) -> Result<(), Refusal> {
+        let is_taken = |it: &&Intent| it.target.is_some() && tree.jobs.contains_key(&it.app);
+        if !self.is_rollback {
+            intents.iter().try_for_each(check_kind)?;
+            intents.iter().try_for_each(|intent| tree.check_role(intent))?;
+        }
+        if let Some(taken) = intents.iter().find(is_taken) {
+            return Err(jobs_core::Refusal::Exists(taken.app.clone()).into());
+        }
+        if !self.is_rollback {
+            self.project.check(state, project, (tree, replaced))?;
+        }
+        project.check_size()?;
+        Ok(super::volumes::check(state, intents, tree, self.is_rollback)?)
+    }
+
+    fn kind(
+        &self,
+        intents: &[Intent],
+        groups: &OrdMap<PathId, Transition<Group>>,
+        project: &ProjectChange,
+    ) -> Kind {
+        let is_structural =
+            self.group.iter().any(|id| groups.get(id).is_some_and(Transition::is_structural));
+        match kind_of(intents, groups) {
+            _ if self.is_rollback => Kind::Rollback,
+            kind if project.is_empty() || is_structural => kind,
+            // The record of a scaling expires early, and `ekiden app rollback` looks for updates.
+            Kind::Create
+            | Kind::Update
+            | Kind::Scale
+            | Kind::Restart
+            | Kind::Delete
+            | Kind::Rollback => Kind::Update,
+        }
     }
 
     /// Refuses an app whose id would create a group that is nested too deeply. Earlier releases did create such groups,
@@ -124,15 +179,16 @@ impl Edit {
 
     /// Finds the upgrades in progress that this edit would leave unfinished. That happens when the edit cancels an
     /// upgrade's deployment without changing the app's configuration. An upgrade that has yet to pass a job is inherited
-    /// even with a change, since the definition that waited has never run.
+    /// even with a change, since the definition that waited has never run. A whole project inherits all that has not begun,
+    /// so that its order holds.
     fn unfinished_upgrades(
         &self,
         state: &Snapshot,
-        intents: &[Intent],
+        replaced: &[DeploymentId],
         draft: &Draft,
     ) -> OrdMap<AppId, InheritedUpgrade> {
-        let locks = intents.iter().filter_map(|intent| state.locks.get(&intent.app));
-        let replaced: BTreeSet<_> = locks.chain(self.reverts.iter().map(|(id, _)| id)).collect();
+        let reverted = self.reverts.iter().map(|(id, _)| id);
+        let replaced: BTreeSet<_> = replaced.iter().chain(reverted).collect();
         let mut unfinished = OrdMap::new();
         for deployment in replaced.into_iter().filter_map(|id| state.deployments.get(id)) {
             for Intent { app, original, .. } in &deployment.plan.intents {
@@ -153,6 +209,7 @@ impl Edit {
                 };
                 if (was_upgrading && is_kept && has_outdated_instances(state, &target.spec))
                     || ((is_kept || !self.is_rollback) && is_gated())
+                    || (self.project.is_whole && !deployment.is_paused && deployment.holds(app))
                 {
                     let staged = deployment.staged.get(app).filter(|_| target.spec.instances() > 0);
                     let staged =
@@ -167,7 +224,13 @@ impl Edit {
         unfinished
     }
 
-    fn apply(&self, old: &Tree, volumes: &Inventory, version: Timestamp) -> Result<Draft, Refusal> {
+    fn apply(
+        &self,
+        old: &Tree,
+        volumes: &Inventory,
+        project: &ProjectChange,
+        version: Timestamp,
+    ) -> Result<Draft, Refusal> {
         let mut free_ports = old.free_ports().clone();
         for port in self.apps.iter().filter_map(AppChange::spec).flat_map(RunSpec::service_ports) {
             free_ports.remove(&port);
@@ -179,6 +242,12 @@ impl Edit {
             free_ports,
             groups: BTreeSet::new(),
         };
+        for (id, job) in &project.jobs {
+            match &job.after {
+                Some(new) => draft.tree.jobs.insert(id.clone(), new.dependencies.clone()),
+                None => draft.tree.jobs.remove(id),
+            };
+        }
         // Deletions go first, so that an app can replace a group with the same id, and vice versa.
         let (deletions, others): (Vec<_>, Vec<_>) =
             self.apps.iter().partition(|change| matches!(change, AppChange::Delete(_)));
@@ -220,6 +289,24 @@ impl Draft {
         let renewed = VersionedRunSpec { version: self.version, ..(**current).clone() };
         self.tree.insert(Arc::new(renewed));
         self.touch_ancestors(app);
+    }
+
+    /// Has the instances of an app replaced, also if its definition stays.
+    fn restart(&mut self, app: &AppId) {
+        let Some(current) = self.tree.get(app) else { return };
+        let restarted = current.restarted(self.version);
+        self.tree.insert(Arc::new(restarted));
+        self.touch_ancestors(app);
+    }
+
+    /// Gives the groups at and above `place` the new version. A job makes no group, so those that are missing stay so.
+    fn touch_around(&mut self, place: PathId) {
+        for group in ancestors(&place).chain([place]) {
+            if self.tree.group(&group).is_some() {
+                self.tree.touch_group(&group, self.version);
+                self.groups.insert(group);
+            }
+        }
     }
 
     /// The new definition of the changed app; `None` when it is removed.

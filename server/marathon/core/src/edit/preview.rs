@@ -8,6 +8,7 @@ use crate::command::GroupChange;
 use crate::deployment::{ActionKind, DeploymentPlan, Intent};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
+use crate::project::ProjectChange;
 use crate::rollout::Mix;
 use crate::snapshot::Snapshot;
 use crate::tree::Group;
@@ -23,6 +24,10 @@ pub struct Preview {
     pub groups: Vec<(PathId, Transition<Group>)>,
     /// Running deployments that block the change unless it uses `force`.
     pub locked_by: Vec<DeploymentId>,
+    /// What would happen to jobs, secrets and volumes.
+    pub project: ProjectChange,
+    /// Whether nothing would happen at all.
+    pub is_empty: bool,
 }
 
 /// What would happen to the instances of one app.
@@ -73,8 +78,10 @@ impl Snapshot {
         self.check_secrets_exist(edit, &plan)?;
         Ok(Preview {
             apps,
+            is_empty: planned.groups.is_empty(),
             groups: planned.groups.into_iter().filter(|(_, group)| group.is_structural()).collect(),
-            locked_by: self.conflicts_of(&plan),
+            locked_by: planned.locked_by,
+            project: planned.project,
             plan,
         })
     }

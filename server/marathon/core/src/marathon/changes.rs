@@ -44,13 +44,13 @@ impl Marathon {
         let version = self.next_version();
         let group = edit.group.clone().or_else(|| edit.apps.first()?.app().parent());
         let group = group.unwrap_or_else(AppId::root);
-        let Planned { plan, tree, groups, kind, inherited } = self
+        let Planned { plan, tree, groups, kind, inherited, project, replaced, .. } = self
             .plan_change(edit, force, version)
             .inspect_err(|refusal| self.publish_failure(&group, version, refusal))?;
         if let Some((deployment, outcome)) = &edit.reverts {
             self.drop_deployment(deployment, outcome.clone());
         }
-        for deployment in self.state.conflicts_of(&plan) {
+        for deployment in replaced {
             self.drop_deployment(&deployment, Outcome::Superseded);
         }
 
@@ -69,10 +69,18 @@ impl Marathon {
             let end =
                 plan.steps.is_empty().then_some(End { at: version, outcome: Outcome::Succeeded });
             let (deployment, caller) = (plan.id.clone(), caller.cloned());
-            self.store(&plan, Change { version, deployment, kind, caller, apps, groups, end });
+            self.store(
+                &plan,
+                Change { version, deployment, kind, caller, apps, groups, project, end },
+            );
         }
-        let created = plan.intents.iter().filter(|it| it.original.is_none());
-        created.filter_map(|it| edit.restored.get(&it.app)).for_each(|it| self.reclaim(it));
+        for created in plan.intents.iter().filter(|it| it.original.is_none()) {
+            match edit.restored.get(&created.app) {
+                Some(definition) => self.reclaim(definition),
+                None if edit.project.is_whole => self.reclaim_after_down(created),
+                None => {}
+            }
+        }
         self.publish(events::group_change_success(&group, version, self.wall()));
         if let Some(caller) = caller {
             let posted =
@@ -111,14 +119,13 @@ impl Marathon {
         let planned = edit.plan(&self.state, DeploymentId::generate(&mut self.entropy), version)?;
         self.state.check_secrets_exist(edit, &planned.plan)?;
         if edit.reverts.is_none() {
-            planned.plan.targets().try_for_each(|it| self.state.check_content(it, |_| true))?;
+            planned.targets().try_for_each(|it| self.state.check_content(it, |_| true))?;
         }
         self.require_roster(&planned.plan)?;
-        let conflicts = self.state.conflicts_of(&planned.plan);
-        if force || conflicts.is_empty() {
+        if force || planned.locked_by.is_empty() {
             return Ok(planned);
         }
-        let refusal = Refusal::Locked(conflicts);
+        let refusal = Refusal::Locked(planned.locked_by);
         self.publish(events::deployment_failed(&planned.plan, &refusal.to_string(), self.wall()));
         Err(refusal)
     }
@@ -147,6 +154,10 @@ impl Marathon {
         for (id, group) in change.groups.iter().filter(|(id, _)| !id.is_root()) {
             self.persist(extensions::put_group(id, group.after.as_ref()));
         }
+        if plan.steps.is_empty() && !change.project.is_empty() {
+            self.commit_alone(plan.version);
+        }
+        self.apply_project(&change);
         self.state.changes.insert(change.version, Arc::new(change));
         self.prune_changes();
         plan.intents.iter().for_each(|intent| self.prune_versions(intent));

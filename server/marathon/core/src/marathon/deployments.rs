@@ -129,6 +129,9 @@ impl Marathon {
     pub(super) fn advance(&mut self, id: &DeploymentId) {
         let Some(deployment) = self.state.deployments.get(id).cloned() else { return };
         let Some(step) = deployment.step() else { return };
+        if deployment.is_after_apps() && !deployment.awaited_jobs.is_empty() {
+            return;
+        }
         for action in step.actions.iter().filter(|action| action.kind == ActionKind::Stop) {
             self.publish(events::app_terminated(&action.app, self.wall()));
         }
@@ -137,6 +140,7 @@ impl Marathon {
         if deployment.current_step < deployment.plan.steps.len() {
             return self.begin_step((*deployment).clone());
         }
+        self.delete_volumes_of(&deployment);
         self.forget_deployment(&deployment, Outcome::Succeeded);
         self.publish(events::deployment_success(&deployment.plan, self.wall()));
     }

@@ -35,18 +35,23 @@ impl Marathon {
     pub(super) fn store_document(&mut self, key: DocumentKey, value: Bytes) -> Result<(), Refusal> {
         Refusal::check_size("The name", key.name.len(), MAX_NAME_BYTES)?;
         Refusal::check_size(format_args!("'{}'", key.name), value.len(), MAX_VALUE_BYTES)?;
-        let existing = self.state.documents.get(&key).map(|document| document.record);
-        if existing.is_none()
+        if !self.state.documents.contains_key(&key)
             && self.state.documents_in(key.collection).count() >= MAX_PER_COLLECTION
         {
             return Err(Refusal::TooManyDocuments(MAX_PER_COLLECTION));
         }
+        self.write_document(key, value);
+        Ok(())
+    }
+
+    /// Stores a document whose limits have been checked.
+    pub(super) fn write_document(&mut self, key: DocumentKey, value: Bytes) {
+        let existing = self.state.documents.get(&key).map(|document| document.record);
         // Limit the revision to 53 bits, so that every JSON parser can read it without losing precision.
         let revision = self.entropy.below(1 << 53);
         let document = Document { value, revision, record: existing.unwrap_or(revision) };
         self.persist(extensions::put_document(&key, &document));
         self.state.documents.insert(key, document);
-        Ok(())
     }
 
     pub(super) fn delete_document(&mut self, key: &DocumentKey) {

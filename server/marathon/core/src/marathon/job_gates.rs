@@ -1,4 +1,5 @@
-//! Holds the step of a deployment until the jobs that its apps depend on have succeeded, each in a run of its own.
+//! Holds the step of a deployment until the jobs that its apps depend on have succeeded, each in a run of its own. The
+//! last step of a project waits likewise for the jobs that run after its apps.
 
 use jobs_core::{JobId, render};
 
@@ -29,12 +30,21 @@ impl Marathon {
                 .filter_map(|it| plan.intent_of(it))
                 .filter(|it| !goes_back(it)),
         );
+        let last = self.last_jobs(&deployment);
+        awaited.extend(last.iter().cloned());
         let outcome = |job: &JobId| self.state.jobs.jobs.get(job)?.run_for(id.as_str())?.outcome();
         awaited.retain(|it| outcome(it) != Some(jobs_core::Outcome::Succeeded));
-        for job in awaited.iter().filter(|_| !deployment.is_paused) {
-            if self.state.tree.jobs.get(job).is_some_and(|earlier| earlier.is_disjoint(&awaited)) {
-                self.jobs.run_for(id.as_str(), job);
-            }
+        let is_due = |job: &&JobId| {
+            let earlier = self.state.tree.jobs.get(*job).filter(|_| awaited.contains(*job));
+            !deployment.is_paused && earlier.is_some_and(|it| it.is_disjoint(&awaited))
+        };
+        let due = match deployment.is_after_apps() {
+            true => Vec::from_iter(last.iter().find(is_due)),
+            false => Vec::from_iter(awaited.iter().filter(is_due)),
+        };
+        due.into_iter().for_each(|job| self.jobs.run_for(id.as_str(), job));
+        if deployment.is_after_apps() && awaited.is_empty() {
+            self.await_step(&deployment);
         }
         if awaited != deployment.awaited_jobs {
             deployment
@@ -50,29 +60,31 @@ impl Marathon {
     pub(super) fn review_gates_with(&mut self, job: &JobId) {
         let waiting = self.state.deployments.values().filter(|it| it.awaited_jobs.contains(job));
         for deployment in Vec::from_iter(waiting.cloned()) {
-            match self.failure_of_job(job, &deployment.plan.id) {
-                Some(reason) => self.stop_at_gate(&deployment, reason),
-                None => self.review_gate(&deployment.plan.id),
+            let id = &deployment.plan.id;
+            match self.failure_of_job(job, &deployment) {
+                // The apps run in their new versions, so the jobs keep theirs too.
+                Some(reason) if deployment.is_after_apps() => {
+                    self.drop_deployment(id, Outcome::Failed(reason))
+                }
+                Some(reason) => {
+                    let edit = Edit::stopping(&self.state, &deployment, (job, reason));
+                    self.revert(&deployment, &edit);
+                }
+                None => self.review_gate(id),
             }
         }
     }
 
-    fn failure_of_job(&self, id: &JobId, deployment: &DeploymentId) -> Option<String> {
+    fn failure_of_job(&self, id: &JobId, deployment: &Deployment) -> Option<String> {
         let job = self.state.jobs.jobs.get(id)?;
-        let run = job.run_for(deployment.as_str()).filter(|it| it.end().is_some())?;
+        let run = job.run_for(deployment.plan.id.as_str()).filter(|it| it.end().is_some())?;
+        let failed =
+            if deployment.is_after_apps() { Outcome::AFTER_APPS } else { " did not succeed" };
         Some(format!(
-            "{}{id} did not succeed in run #{}: {}",
+            "{}{id}{failed} in run #{}: {}",
             Outcome::BY_JOB,
             run.number,
             render::reason(job, run)?
         ))
-    }
-
-    /// Takes back what has not begun. The finished steps stay, since a database may not survive a downgrade.
-    fn stop_at_gate(&mut self, deployment: &Deployment, reason: String) {
-        let mut edit = Edit::reverting(&self.state, deployment, Outcome::Failed(reason));
-        edit.apps.retain(|it| deployment.holds(it.app()));
-        edit.groups.clear();
-        self.revert(deployment, &edit);
     }
 }

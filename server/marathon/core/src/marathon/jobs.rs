@@ -1,20 +1,28 @@
 //! Runs the core of jobs, so that its writes are committed with ours and neither acts on an outdated view of the other.
 
+use std::collections::BTreeSet;
+
 use jobs_core::{JobId, Jobs, Request, Surroundings, Update};
-use model::RequestId;
 use model::v1::operations::launch;
+use model::{RequestId, Timestamp};
 
 use super::Marathon;
 use crate::command::{Command, StatusUpdate};
 use crate::effect::{Call, Effect, Reply};
 
 impl Marathon {
-    /// Runs after the deployments have been restored.
-    pub(super) fn restore_jobs(&mut self, stored: jobs_core::Snapshot, seed: u128) {
+    /// Runs after the deployments have been restored. The changes in `unapplied` may not have reached the jobs.
+    pub(super) fn restore_jobs(
+        &mut self,
+        stored: jobs_core::Snapshot,
+        unapplied: BTreeSet<Timestamp>,
+        seed: u128,
+    ) {
         self.jobs = Jobs::new(stored, seed, self.clocks());
         self.state.jobs = self.jobs.snapshot().clone();
         self.state.jobs.jobs.clone().keys().for_each(|id| self.copy_dependencies(id));
         self.state.jobs.jobs.clone().keys().for_each(|id| self.review_mounts(id));
+        self.redo_projects(unapplied);
         self.state.deployments.clone().keys().for_each(|id| self.review_gate(id));
     }
 
@@ -104,7 +112,7 @@ impl Marathon {
         true
     }
 
-    fn copy_dependencies(&mut self, id: &JobId) {
+    pub(super) fn copy_dependencies(&mut self, id: &JobId) {
         match self.state.jobs.jobs.get(id) {
             Some(job) => {
                 self.state.tree.jobs.insert(id.clone(), job.definition.dependencies.clone())

@@ -74,6 +74,11 @@ impl Marathon {
         self.writes.queued.push((Stage::Definition, write));
     }
 
+    /// Commits a change that has no deployment, ahead of the end of those that it replaces.
+    pub(super) fn commit_alone(&mut self, version: Timestamp) {
+        self.writes.queued.push((Stage::Commit, records::put_root_version(version)));
+    }
+
     /// Stores a deployment's progress. The first call also stores the deployment itself.
     pub(super) fn persist_deployment(&mut self, deployment: &Deployment) {
         let id = &deployment.plan.id;

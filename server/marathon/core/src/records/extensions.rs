@@ -12,7 +12,7 @@ use imbl::OrdMap;
 use model::{AgentId, AppId, PathId, RecordWrite, Timestamp};
 
 use super::paths::parse_id;
-use super::{DamagedRecord, Stored, put, put_extended, read, read_extended};
+use super::{DamagedRecord, Stored, project, put, put_extended, read, read_extended};
 use crate::change::{Change, End, Kind, Transition};
 use crate::command::Caller;
 use crate::document::{Collection, Document, DocumentKey};
@@ -45,6 +45,10 @@ pub(crate) enum Path {
     /// parts, and deleted before them.
     Change(Timestamp),
     ChangePart(Timestamp, usize),
+    /// A part with something that the change does beside apps and groups.
+    ProjectPart(Timestamp, usize),
+    /// Marks a change whose jobs and documents may not all have been written.
+    Unapplied(Timestamp),
     Strategy(AppId),
     Vacating(AgentId),
     Pause(DeploymentId),
@@ -69,6 +73,10 @@ impl Path {
         Some(match *parts.as_slice() {
             ["groups", id] => Self::Group(parse_id(id)?),
             ["changes", version] => Self::Change(time(version)?),
+            ["changes", version, part] if let Some(number) = part.strip_prefix('p') => {
+                Self::ProjectPart(time(version)?, number.parse().ok()?)
+            }
+            ["unapplied", version] => Self::Unapplied(time(version)?),
             ["changes", version, part] => Self::ChangePart(time(version)?, part.parse().ok()?),
             ["strategies", app] => Self::Strategy(parse_id(app)?),
             ["vacating", agent] => Self::Vacating(AgentId::named(agent)?),
@@ -84,7 +92,7 @@ impl Path {
         RecordWrite::delete(self.to_string())
     }
 
-    fn put(self, value: impl serde::Serialize) -> RecordWrite {
+    pub(crate) fn put(self, value: impl serde::Serialize) -> RecordWrite {
         put(&self, &Stored::V1(value))
     }
 }
@@ -95,6 +103,8 @@ impl fmt::Display for Path {
             Self::Group(id) => write!(f, "{PREFIX}/groups/{}", id.safe_path()),
             Self::Change(version) => write!(f, "{PREFIX}/changes/{}", version.as_millis()),
             Self::ChangePart(version, part) => write!(f, "{}/{part}", Self::Change(*version)),
+            Self::ProjectPart(version, part) => write!(f, "{}/p{part}", Self::Change(*version)),
+            Self::Unapplied(version) => write!(f, "{PREFIX}/unapplied/{}", version.as_millis()),
             Self::Strategy(app) => write!(f, "{PREFIX}/strategies/{}", app.safe_path()),
             Self::Vacating(agent) => write!(f, "{PREFIX}/vacating/{agent}"),
             Self::Pause(id) => write!(f, "{PREFIX}/pauses/{id}"),
@@ -123,7 +133,7 @@ pub(crate) fn put_change(change: &Change) -> impl Iterator<Item = RecordWrite> {
         let enforced = enforced.as_flattened().contains(&true).then_some(enforced);
         put_extended(&Path::ChangePart(change.version, number), (apps, groups), enforced)
     });
-    parts.chain([put_change_head(change)])
+    parts.chain(project::put(change.version, &change.project)).chain([put_change_head(change)])
 }
 
 pub(crate) fn put_change_head(change: &Change) -> RecordWrite {
@@ -137,6 +147,7 @@ pub(crate) fn put_change_head(change: &Change) -> RecordWrite {
 
 pub(crate) fn delete_change(change: &Change) -> impl Iterator<Item = RecordWrite> {
     let parts = (0..count_parts(change)).map(|number| Path::ChangePart(change.version, number));
+    let parts = parts.chain(project::paths(change.version, &change.project));
     [Path::Change(change.version)].into_iter().chain(parts).map(Path::delete)
 }
 
@@ -197,6 +208,8 @@ pub(crate) struct Extensions {
     /// The changes. Their apps and groups are kept separately, in `parts`.
     pub(crate) changes: BTreeMap<Timestamp, Change>,
     pub(crate) parts: Vec<(Timestamp, usize, Part)>,
+    pub(crate) projects: BTreeMap<Timestamp, BTreeMap<usize, Bytes>>,
+    pub(crate) unapplied: BTreeSet<Timestamp>,
     pub(crate) strategies: OrdMap<AppId, Strategy>,
     pub(crate) vacating: BTreeMap<AgentId, Timestamp>,
     pub(crate) pauses: BTreeSet<DeploymentId>,
@@ -217,14 +230,20 @@ impl Extensions {
                 let (deployment, kind, caller, end) = read::<Head>(path, value)?;
                 let user = read::<(Head, String)>(path, value).ok().map(|(_, user)| user);
                 let caller = caller.map(|caller| Caller { user, ..caller });
-                let (apps, groups) = Default::default();
+                let (apps, groups, project) = Default::default();
                 self.changes.insert(
                     version,
-                    Change { version, deployment, kind, caller, apps, groups, end },
+                    Change { version, deployment, kind, caller, apps, groups, project, end },
                 );
             }
             Path::ChangePart(version, number) => {
                 self.parts.push((version, number, read_part(path, value)?))
+            }
+            Path::ProjectPart(version, number) => {
+                self.projects.entry(version).or_default().insert(number, value.clone());
+            }
+            Path::Unapplied(version) => {
+                self.unapplied.insert(version);
             }
             Path::Strategy(app) => {
                 self.strategies.insert(app, read_strategy(path, &read::<String>(path, value)?)?);

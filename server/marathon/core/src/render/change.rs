@@ -51,6 +51,8 @@ pub fn preview(preview: &Preview) -> json::Preview {
     json::Preview {
         apps: preview.apps.iter().map(app_preview).collect(),
         groups: preview.groups.iter().map(|(id, group)| group_change(id, group)).collect(),
+        jobs: super::project::jobs(&preview.project),
+        secrets: super::project::secrets(&preview.project),
         steps: dry_run(preview).steps,
         locked_by: preview.locked_by.iter().map(ToString::to_string).collect(),
     }

@@ -21,7 +21,7 @@ use web::auth::{Caller, Role};
 
 use super::backend::MakeCommand;
 use super::error::ApiError;
-use super::{Api, content};
+use super::{Api, content, projects};
 use crate::AskError;
 
 /// Routes that users of every role may read. Users with the deployer role may also use these routes to change the
@@ -55,6 +55,7 @@ const DEPLOYABLE: &[&str] = &[
     "/ekiden/v1/volumes/{id}/move",
     "/ekiden/v1/volumes/{id}/cancel",
     "/ekiden/v1/protection/{*rest}",
+    projects::ROUTE,
     content::ITEM_ROUTE,
     content::UPLOAD_ROUTE,
     content::BLOB_ROUTE,
@@ -122,7 +123,7 @@ pub(super) async fn check(mut request: Request, next: Next) -> Result<Response, 
         } else if !is_read {
             let name = caller.name().unwrap_or_default();
             return refuse(format!("`{name}` is a viewer, and may not change anything"));
-        } else if route == content::BLOB_ROUTE {
+        } else if route == content::BLOB_ROUTE || route == projects::ROUTE {
             let name = caller.name().unwrap_or_default();
             return refuse(format!("`{name}` is a viewer, and may not read the files of apps"));
         }

@@ -137,7 +137,7 @@ impl Api {
             .map_err(|error| ApiError::unprocessable(format!("{kind} '{}': {error}", app.id())))
     }
 
-    fn check_formats(&self, group: &GroupUpdate) -> Result<(), ApiError> {
+    pub(super) fn check_formats(&self, group: &GroupUpdate) -> Result<(), ApiError> {
         if group.enforces_role == Some(true) {
             let format = Format { feature: "`enforceRole`", ..formats::PODS };
             (self.require)(format).map_err(|error| ApiError::unprocessable(error.to_string()))?;

@@ -98,7 +98,7 @@ fn parse_scope(text: &str) -> Result<PathId, ApiError> {
 
 /// Refuses unknown parameters. Otherwise a client that guessed at a parameter such as `dryRun=true` would trigger a
 /// real rollback.
-fn strict_query(uri: &Uri, known: &[&str]) -> Result<Query, ApiError> {
+pub(super) fn strict_query(uri: &Uri, known: &[&str]) -> Result<Query, ApiError> {
     let query = Query::of(uri);
     if let Some(name) = query.names().find(|name| *name != "pretty" && !known.contains(name)) {
         let known = known.join(", ");

@@ -14,6 +14,7 @@ mod groups;
 mod jobs;
 mod network;
 mod pods;
+mod projects;
 mod reads;
 mod roles;
 mod secrets;

@@ -13,10 +13,14 @@ use crate::change::{Change, Outcome};
 use crate::document::Collection;
 use crate::marathon::Marathon;
 use crate::records::extensions::{self, Extensions, Path};
+use crate::records::{DamagedRecord, project};
 use crate::tree::{Group, ancestors};
 
 impl Marathon {
-    pub(super) fn restore_extensions(&mut self, mut stored: Extensions) {
+    pub(super) fn restore_extensions(
+        &mut self,
+        mut stored: Extensions,
+    ) -> Result<(), DamagedRecord> {
         for (version, number, (apps, groups)) in stored.parts {
             match stored.changes.get_mut(&version) {
                 Some(change) => {
@@ -26,7 +30,17 @@ impl Marathon {
                 None => self.persist(Path::ChangePart(version, number).delete()),
             }
         }
+        for (version, parts) in stored.projects {
+            match stored.changes.get_mut(&version) {
+                Some(change) => change.project = project::assemble(version, &parts)?,
+                // A later change could get the same version.
+                None => parts
+                    .into_keys()
+                    .for_each(|at| self.persist_ahead(Path::ProjectPart(version, at).delete())),
+            }
+        }
         self.restore_changes(stored.changes);
+        self.restore_last_steps();
         self.restore_groups(&stored.groups);
 
         for id in stored.pauses {
@@ -56,6 +70,7 @@ impl Marathon {
         for name in balancers.collect::<Vec<_>>() {
             self.watch_balancer(name);
         }
+        Ok(())
     }
 
     fn restore_changes(&mut self, changes: BTreeMap<Timestamp, Change>) {

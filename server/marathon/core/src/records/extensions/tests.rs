@@ -26,6 +26,7 @@ fn change() -> Change {
         caller: Some(Caller { ip: "::1".to_owned(), uri: "/v2".to_owned(), user: None }),
         apps: OrdMap::unit(id("/g/a"), Transition { before: Some(before), after: Some(version) }),
         groups: OrdMap::unit(id("/g"), Transition { before: None, after: Some(group()) }),
+        project: Default::default(),
         end: Some(End { at, outcome: Outcome::Failed("why".to_owned()) }),
     }
 }

@@ -28,8 +28,10 @@ impl Api {
         &self,
         change: &mut GroupChange,
     ) -> Result<(), ApiError> {
-        let (GroupChange::Create(update) | GroupChange::Update(update)) = change else {
-            return Ok(());
+        let update = match change {
+            GroupChange::Create(update) | GroupChange::Update(update) => update,
+            GroupChange::Up(project) => &mut project.group,
+            _ => return Ok(()),
         };
         let (mut open, mut specs) = (vec![update], Vec::new());
         while let Some(GroupUpdate { apps, pods, groups, .. }) = open.pop() {

@@ -53,7 +53,12 @@ async fn every_described_operation_respects_every_role() {
                         && method != "GET");
                 let is_ruled_out = match role {
                     Role::Balancer => unreachable!("the gate decides for this role"),
-                    Role::Viewer => is_reserved || method != "GET" || template.ends_with("{blob}"),
+                    Role::Viewer => {
+                        is_reserved
+                            || method != "GET"
+                            || template.ends_with("{blob}")
+                            || template.contains("/projects/")
+                    }
                     Role::Deployer { .. } => is_reserved,
                     Role::Operator => false,
                 };

@@ -1,0 +1,100 @@
+//! `/ekiden/v1/projects/{group}`: a group that changes as one, with its jobs, its secrets and the files that describe it.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::changes::{AppPreview, Kind};
+
+/// The id of a group follows.
+pub const PATH: &str = "/ekiden/v1/projects";
+
+/// The most bytes of a [`Source`], as JSON.
+pub const MAX_SOURCE_BYTES: usize = 200 * 1_024;
+
+/// The body of a PUT. `Debug` shows nothing of it, since it has secrets.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Posted {
+    /// As for `PUT /v2/groups`.
+    pub group: Value,
+    /// All jobs of the project. Those that it had and that are missing here are removed. Without the list, all stay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jobs: Option<Vec<Value>>,
+    /// The jobs that the project has, if it has not been deployed by this request before.
+    #[serde(default)]
+    pub former_jobs: Vec<String>,
+    /// The jobs to run after the apps, one at a time, unless they have succeeded since they last changed.
+    #[serde(default)]
+    pub run: Vec<String>,
+    /// Values in Base64, by their paths.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<Source>,
+}
+
+impl fmt::Debug for Posted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Posted").finish_non_exhaustive()
+    }
+}
+
+/// The files from which a project was deployed, with their variables not filled in.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Source {
+    /// The text of each file, by its path from a folder that has them all.
+    pub files: BTreeMap<String, String>,
+    /// Those that were given to `ekiden deploy`, in their order. They refer to the others.
+    pub given: Vec<String>,
+    /// The profiles that were given.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub profiles: Vec<String>,
+}
+
+impl Source {
+    /// Whether a file with this path stays inside the folder into which it is written.
+    pub fn is_plain(path: &str) -> bool {
+        !path.contains(|c: char| c.is_control() || c == '\\')
+            && path.split('/').all(|it| !matches!(it, "" | "." | ".."))
+    }
+}
+
+/// The answer to a GET: what there is at and below an id, beside apps.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Project {
+    pub jobs: Vec<String>,
+    /// Also those elsewhere that its apps mount.
+    pub volumes: Vec<String>,
+    /// Also those above it that its apps use.
+    pub secrets: Vec<String>,
+    pub source: Option<Source>,
+}
+
+/// The answer to a dry run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Plan {
+    /// Whether the request would do nothing at all.
+    pub is_empty: bool,
+    pub apps: Vec<AppPreview>,
+    pub jobs: Vec<Item>,
+    pub secrets: Vec<Item>,
+    /// The jobs that would run after the apps.
+    pub runs: Vec<String>,
+    /// The volumes whose days of grace would begin. Those of an app's instances have its id.
+    pub volumes: Vec<String>,
+    /// The running deployments that stand in the way, unless the request has `force=true`.
+    pub locked_by: Vec<String>,
+}
+
+/// A job or a secret that would change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Item {
+    pub id: String,
+    /// `create`, `update` or `delete`.
+    pub kind: Kind,
+}

@@ -1,0 +1,98 @@
+//! The edits that bring a project up, and that take it down.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use model::{PathId, VolumePath};
+use volumes_core::{Owner, VolumeRefusal};
+
+use super::{Project, ProjectEdit, Record, place_of};
+use crate::document::{Collection, DocumentKey};
+use crate::effect::Refusal;
+use crate::secret::SecretPath;
+use crate::snapshot::Snapshot;
+use crate::tree::within;
+
+impl ProjectEdit {
+    /// All of `project` but its group.
+    pub(crate) fn up(state: &Snapshot, group: &PathId, project: Project) -> Self {
+        let Project { group: _, jobs, former_jobs, run, secrets, source, now } = project;
+        let mut edit = Self { run, now, is_whole: true, ..Self::default() };
+        let key = Record::key(group);
+        let stored = state.documents.get(&key).and_then(|it| Record::read(&it.value));
+        let mut record = stored.unwrap_or(Record { jobs: former_jobs, ..Record::default() });
+        if let Some(jobs) = jobs {
+            let listed = BTreeSet::from_iter(jobs.iter().map(|it| it.id().clone()));
+            let had = std::mem::replace(&mut record.jobs, listed);
+            edit.jobs.extend(had.into_iter().map(|id| (id, None)));
+            for new in jobs {
+                let old = state.jobs.jobs.get(new.id()).map(|it| &it.definition);
+                let is_same = old.is_some_and(|it| it.is_same_as(&new));
+                let new = old.filter(|_| is_same).map_or(new, Arc::clone);
+                edit.jobs.insert(new.id().clone(), Some(new));
+            }
+        }
+        for (path, value) in secrets {
+            record.secrets.insert(path.to_string());
+            edit.documents.extend(value.map(|it| (DocumentKey::from(&path), Some(it))));
+        }
+        record.source = source;
+        edit.documents.insert(key, (record != Record::default()).then(|| record.to_bytes()));
+        edit
+    }
+
+    /// Removes every job within `group`, and perhaps its named volumes. The secrets that its projects have set go only if
+    /// no data stays, since a database may need its password.
+    pub(crate) fn down(
+        state: &Snapshot,
+        group: &PathId,
+        with_volumes: bool,
+    ) -> Result<Self, Refusal> {
+        let mut edit = Self { keeps_data: !with_volumes, is_whole: true, ..Self::default() };
+        edit.jobs.extend(within(&state.jobs.jobs, group).map(|(id, _)| (id.clone(), None)));
+        if with_volumes {
+            edit.volumes = Vec::from_iter(state.names_within(group));
+            edit.volumes.iter().try_for_each(|it| check_unshared(state, it, group))?;
+        }
+        let has_data = has_data(state, group);
+        for (name, document) in state.documents_in(Collection::Projects) {
+            let key = DocumentKey { collection: Collection::Projects, name: name.to_owned() };
+            if !place_of(&key).is_some_and(|it| it.is_within(group)) {
+                continue;
+            }
+            let record = Record::read(&document.value).unwrap_or_default();
+            if has_data && !record.secrets.is_empty() {
+                let rest = Record { jobs: BTreeSet::new(), ..record };
+                edit.documents.insert(key, Some(rest.to_bytes()));
+            } else {
+                let paths = record.secrets.iter().filter_map(|it| SecretPath::parse(it).ok());
+                edit.documents.extend(paths.map(|it| (DocumentKey::from(&it), None)));
+                edit.documents.insert(key, None);
+            }
+        }
+        Ok(edit)
+    }
+}
+
+impl Snapshot {
+    /// The named volumes within `group` that exist or have been asked for, without those in their days of grace.
+    pub(crate) fn names_within(&self, group: &PathId) -> BTreeSet<VolumePath> {
+        let held = self.volumes.all().filter(|it| it.is_held()).filter_map(|it| it.owner.path());
+        let all = held.chain(self.volumes.requested.keys());
+        all.filter(|it| it.group().is_within(group)).cloned().collect()
+    }
+}
+
+fn check_unshared(state: &Snapshot, path: &VolumePath, group: &PathId) -> Result<(), Refusal> {
+    let users = state.volumes.users_of(&Owner::from(path));
+    if users.iter().all(|(id, _)| id.is_within(group)) {
+        return Ok(());
+    }
+    Err(VolumeRefusal::Mounted(path.clone(), format!("something outside {group}")).into())
+}
+
+fn has_data(state: &Snapshot, group: &PathId) -> bool {
+    let mut specs = state.present_specs().filter(|it| it.id().is_within(group));
+    state.volumes.all().any(|it| it.owner.place().is_within(group))
+        || specs.any(|it| it.has_mounts() || it.external_volumes().next().is_some())
+}
