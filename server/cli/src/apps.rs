@@ -14,6 +14,7 @@ pub(crate) mod exec;
 pub(crate) mod jobs;
 pub(crate) mod logs;
 mod order;
+pub(crate) mod project;
 pub(crate) mod reads;
 mod tables;
 mod wait;

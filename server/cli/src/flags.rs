@@ -9,6 +9,7 @@ mod job;
 mod login;
 mod machine;
 mod offsite;
+mod project;
 mod secret;
 mod switches;
 mod user;
@@ -32,6 +33,7 @@ pub(crate) use self::job::JobCommand;
 pub(crate) use self::login::{ContextCommand, LoginFlags};
 pub(crate) use self::machine::{MachineCommand, TokenCommand};
 pub(crate) use self::offsite::OffsiteCommand;
+pub(crate) use self::project::{DownFlags, SourceFlags};
 pub(crate) use self::secret::{SecretCommand, SecretFlags};
 pub(crate) use self::switches::{
     AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,

@@ -47,6 +47,7 @@ pub(super) async fn destroy(
     ensure!(!id.is_root(), "/ is every app of the cluster; name an app or a group");
     let (kind, rows) = api.find(id).await?;
     super::jobs::deploy::warn_of_others(api, id, |_| false).await;
+    super::project::down::tell_leftovers(api, id).await;
     if !is_confirmed {
         rows.iter()
             .take(MAX_LISTED)
@@ -87,8 +88,13 @@ pub(super) async fn roll_back(
         }
     };
     let path = format!("/ekiden/v1/changes/{version}/rollback?scope={id}&to={side}");
-    let Preview { apps, locked_by, .. } = api.get(&path).await?;
+    let Preview { apps, locked_by, jobs, secrets, .. } = api.get(&path).await?;
     apps.iter().for_each(|it| note(&diff::render(&it.id, it.kind, &it.diff)));
+    for (what, it) in
+        jobs.iter().map(|it| ("job", it)).chain(secrets.iter().map(|it| ("secret", it)))
+    {
+        note(&diff::render(&format!("{what} {}", it.id), it.kind, &[]));
+    }
     // The update that is taken back does not stand in the way of that.
     let force = *force || matches!(&locked_by[..], [only] if Some(only) == undone);
     let mut wait = Wait::new(api, id, *waiting);
@@ -98,8 +104,12 @@ pub(super) async fn roll_back(
 
 /// The newest change of a definition that is still in effect. A cancelled deployment and its rollback undo each other.
 fn last_update(all: &[Change]) -> Option<&Change> {
-    let in_effect =
-        all.iter().filter(|it| !matches!(it.outcome, Outcome::Failed | Outcome::RolledBack));
+    let has_stayed = |it: &Change| {
+        it.reason.as_ref().is_some_and(|it| it.contains(marathon_core::change::Outcome::AFTER_APPS))
+    };
+    let in_effect = all.iter().filter(|it| {
+        has_stayed(it) || !matches!(it.outcome, Outcome::Failed | Outcome::RolledBack)
+    });
     in_effect.take_while(|it| it.kind != changes::Kind::Create).find(|it| match it.kind {
         changes::Kind::Update | changes::Kind::Delete => true,
         changes::Kind::Rollback => {

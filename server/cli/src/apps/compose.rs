@@ -18,6 +18,7 @@ use wire::secrets;
 
 use super::content::{self, Release, Trees, Wish};
 use super::definition::{Definition, Source};
+use super::project::{self, Extras};
 use super::{Api, deploy, jobs};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, print, warn};
@@ -38,13 +39,15 @@ pub(super) async fn run(
         Translation { project: Ok(project), .. } => project,
         failed => told(failed)?,
     };
-    Box::pin(present::check(api, &draft, &input.deployed, flags.force)).await?;
+    Box::pin(present::check(api, &draft, &input, flags.force)).await?;
     release.check(&Definition::new(draft.definition())?)?;
     let wishes = wishes(&draft, &input, &flags.image)?;
     let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
     input.images = wishes.iter().map(|it| name(&it.id).to_owned()).zip(images).collect();
     Box::pin(release.learn_checks(&draft, &mut input)).await?;
-    let project = told(translate(&input))?;
+    let mut translation = translate(&input);
+    let included = std::mem::take(&mut translation.compose_files);
+    let project = told(translation)?;
     release.check(&Definition::new(project.definition())?)?;
     match &release.listing.unavailable {
         _ if input.is_current() => {}
@@ -61,7 +64,30 @@ pub(super) async fn run(
     };
     let adopted = project.members.iter().filter(is_adopted);
     release.adoptions = adopted.map(|it| (it.id.clone(), it.image_volumes.clone())).collect();
-    Box::pin(carry_out(api, &project, flags, &release)).await
+    let definition = Definition::new(project.definition())?;
+    if input.knows_services {
+        let included = included.iter().map(|it| trees.locate(it));
+        let source = project::source::of(sources, included.collect(), &input.profiles)?;
+        let extras = Extras { source, ..extras(&project, &input) };
+        Box::pin(project::deploy(api, &definition, extras, flags, &release)).await?;
+    } else {
+        Box::pin(carry_out(api, &project, flags, &release)).await?;
+    }
+    if flags.dry_run || flags.waiting.detach {
+        return Ok(());
+    }
+    Box::pin(release.tell_ties(&definition)).await;
+    Box::pin(addresses::show(api, &project)).await
+}
+
+fn extras(project: &Project, input: &Input<'_>) -> Extras {
+    let once = project.members.iter().filter(|it| it.kind == Kind::Once);
+    Extras {
+        former_jobs: input.deployed_jobs.keys().cloned().collect(),
+        run: once.map(|it| it.id.to_string()).collect(),
+        secrets: project.secrets.clone(),
+        source: None,
+    }
 }
 
 /// Mistakes in the file need no cluster. The former behaviour finds them without reading whole folders.
@@ -83,6 +109,7 @@ async fn learn(
 ) -> Result<()> {
     input.deployed = present::apps(api, group).await?;
     input.deployed_jobs = present::jobs(api, group).await?;
+    input.knows_services = project::find(api, group).await?.is_some();
     for (name, json) in input.deployed.iter().chain(&input.deployed_jobs) {
         release.deployed.insert(PathId::resolve(name, group)?, json.clone());
     }
@@ -122,6 +149,7 @@ fn name(id: &PathId) -> &str {
     id.name().unwrap_or_default()
 }
 
+/// With a cluster that takes no whole projects, the secrets go first, then the jobs, and then the apps.
 async fn carry_out(
     api: &Api,
     project: &Project,
@@ -156,12 +184,7 @@ async fn carry_out(
         note(&format!("Stored the secret {path}, for the instances that start from now on."));
     }
     Box::pin(deploy::deploy(api, &definition, flags, release)).await?;
-    Box::pin(run_jobs(api, project, flags)).await?;
-    if flags.waiting.detach {
-        return Ok(());
-    }
-    Box::pin(release.tell_ties(&definition)).await;
-    Box::pin(addresses::show(api, project)).await
+    Box::pin(run_jobs(api, project, flags)).await
 }
 
 fn input<'a>(sources: &[Source<'_>], trees: &'a Trees, flags: &ComposeFlags) -> Result<Input<'a>> {

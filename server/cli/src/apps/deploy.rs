@@ -17,6 +17,7 @@ use super::content::{self, Release, Trees};
 use super::definition::{Definition, Part, Source};
 use super::jobs::deploy::{Plan, warn_of_others};
 use super::order::Order;
+use super::project::{self, Extras};
 use super::wait::Wait;
 use super::{Api, Kind, diff};
 use crate::client::Failure;
@@ -77,17 +78,36 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
     }
     definition.pin_pushed(&release.listing);
     release.check(&definition)?;
-    if !flags.dry_run {
-        if release.has_news(&definition) {
-            check(api, &definition).await?;
-        }
-        release.upload(&definition).await?;
-    }
-    Box::pin(deploy(api, &definition, flags, &release)).await?;
+    Box::pin(carry_out(api, &definition, source, flags, &release)).await?;
     if !flags.dry_run && !flags.waiting.detach && needs_store {
         Box::pin(release.tell_ties(&definition)).await;
     }
     Ok(())
+}
+
+/// A group goes as one project, if the cluster takes that.
+async fn carry_out(
+    api: &Api,
+    definition: &Definition,
+    source: &Source<'_>,
+    flags: &DeployFlags,
+    release: &Release<'_>,
+) -> Result<()> {
+    let Part { id, kind, .. } = &definition.parts[0];
+    let has_contents = ["scaleBy", "version"].iter().all(|it| definition.json[it].is_null());
+    let is_project = *kind == Kind::Group && has_contents && !id.is_root();
+    if is_project && project::find(api, id).await?.is_some() {
+        let source = project::source::of(std::slice::from_ref(source), Vec::new(), &[])?;
+        let extras = Extras { source, ..Extras::default() };
+        return Box::pin(project::deploy(api, definition, extras, flags, release)).await;
+    }
+    if !flags.dry_run {
+        if release.has_news(definition) {
+            check(api, definition).await?;
+        }
+        release.upload(definition).await?;
+    }
+    Box::pin(deploy(api, definition, flags, release)).await
 }
 
 /// The definition that the cluster has, but for its additions.
@@ -119,9 +139,8 @@ pub(super) async fn deploy(
     release: &Release<'_>,
 ) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
-    definition.broken_scripts().iter().for_each(|it| warn(it));
     let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
-    Box::pin(warn_of_missing(api, definition)).await;
+    Box::pin(warn_of_definition(api, definition)).await;
     let mut diffs = BTreeMap::new();
     if *kind != Kind::Job {
         diffs =
@@ -130,10 +149,8 @@ pub(super) async fn deploy(
     if flags.dry_run && matches!(kind, Kind::App | Kind::Pod) {
         check_in_group(api, definition).await.with_context(|| format!("cannot deploy {id}"))?;
     }
-    if flags.dry_run
-        && let Some(name) = definition.unpinned()
-    {
-        bail!("cannot deploy {id}: no image has been pushed as {name}; use `ekiden image push`");
+    if flags.dry_run {
+        check_pushed(definition)?;
     }
     let files = Box::pin(release.file_diffs(definition)).await;
     if !flags.dry_run {
@@ -161,12 +178,7 @@ pub(super) async fn deploy(
     } else if !flags.dry_run {
         note(&text);
     }
-    let apps = Vec::from_iter(definition.apps().map(|it| (&it.id, definition.json_of(it))));
-    Box::pin(before_deploy(&api.client, (*kind == Kind::Group).then_some(id), &apps)).await;
-    for (id, json) in apps.iter().filter(|(id, it)| diffs.contains_key(id.as_str()) && has_data(it))
-    {
-        Box::pin(warn_of_no_room(api, id.as_str(), json)).await;
-    }
+    Box::pin(warn_of_data(api, definition, &|id| diffs.contains_key(id))).await;
     if flags.dry_run {
         return print(&(text + &files));
     }
@@ -207,6 +219,32 @@ async fn send(
             .any(|it| Some(&it.deployment_id) == own.as_ref() && it.duration_ms != Some(0));
     let decisive = if has_changed { own } else { running.or(own.filter(|_| flags.force)) };
     wait.join(decisive.as_deref()).await
+}
+
+/// A dry run of the cluster's does not look into its store.
+pub(super) fn check_pushed(definition: &Definition) -> Result<()> {
+    let (id, Some(name)) = (&definition.parts[0].id, definition.unpinned()) else { return Ok(()) };
+    bail!("cannot deploy {id}: no image has been pushed as {name}; use `ekiden image push`")
+}
+
+/// Warns of what the cluster accepts, but is hardly meant.
+pub(super) async fn warn_of_definition(api: &Api, definition: &Definition) {
+    definition.broken_scripts().iter().for_each(|it| warn(it));
+    Box::pin(warn_of_missing(api, definition)).await;
+}
+
+/// Warns of what happens to volumes. `changes` tells whether an app does.
+pub(super) async fn warn_of_data(
+    api: &Api,
+    definition: &Definition,
+    changes: &dyn Fn(&str) -> bool,
+) {
+    let Part { id, kind, .. } = &definition.parts[0];
+    let apps = Vec::from_iter(definition.apps().map(|it| (&it.id, definition.json_of(it))));
+    Box::pin(before_deploy(&api.client, (*kind == Kind::Group).then_some(id), &apps)).await;
+    for (id, json) in apps.iter().filter(|(id, it)| changes(id.as_str()) && has_data(it)) {
+        Box::pin(warn_of_no_room(api, id.as_str(), json)).await;
+    }
 }
 
 /// An app with volumes cannot go to another agent for room.

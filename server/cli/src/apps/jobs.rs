@@ -112,6 +112,15 @@ pub(super) async fn run_now(api: &Api, id: &PathId, detaches: bool) -> Result<()
     delivery
 }
 
+/// Prints what the run of a job for `deployment` has written, and how it has ended, if there is such a run.
+pub(super) async fn print_run_for(api: &Api, id: &PathId, deployment: &str) -> Result<()> {
+    let mut runs = api.find_job(id).await?.into_iter().flat_map(|it| it.runs);
+    let Some(run) = runs.find(|it| it.by.as_deref() == Some(deployment)) else { return Ok(()) };
+    let (run, _) = output::print_run(api, id, run, false).await?;
+    note(&format!("run #{} of {id} {}", run.number, tables::outcome(&run)));
+    Ok(())
+}
+
 async fn stop(api: &Api, id: &PathId, name: Option<String>) -> Result<()> {
     let job = api.job(id).await?;
     let named = name.map(|it| find_run(&job, &it)).transpose()?;

@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
-use compose::Project;
+use compose::{Input, Project, task_of};
+use http::StatusCode;
 use model::PathId;
 use model::docker::DEFAULTS_LABEL;
 use serde_json::Value;
+use wire::marathon::additions::{DEFINITIONS_PATH, SERVICE};
 use wire::routes::{ROUTES_PATH, Routes};
 
 use crate::apps::{Api, Kind, deploy};
+use crate::client::Failure;
 
 /// The definitions of the apps directly in `group`, by the last parts of their ids.
 pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
@@ -21,15 +24,36 @@ pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
         return Ok(BTreeMap::new());
     }
     let mut all = BTreeMap::new();
-    for app in api.get::<Vec<Value>>(&format!("/v2/groups{group}/apps")).await? {
+    let mut services = services(api, group).await?;
+    for mut app in api.get::<Vec<Value>>(&format!("/v2/groups{group}/apps")).await? {
+        if let Some(service) = app["id"].as_str().and_then(|it| services.remove(it)) {
+            app[SERVICE] = service;
+        }
         let id = app["id"].as_str().unwrap_or_default();
         ensure!(
-            app["labels"][DEFAULTS_LABEL] == "true",
+            is_member(&app),
             "{id} is from no compose file, and would be lost; destroy it, or choose another group with --project-name"
         );
         all.insert(id.rsplit('/').next().unwrap_or_default().to_owned(), app);
     }
     Ok(all)
+}
+
+/// The member `service` of each app in `group`, which `/v2` does not show. An older cluster has none.
+async fn services(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
+    let statuses = [StatusCode::NOT_FOUND, StatusCode::FORBIDDEN];
+    let whole = match api.get::<Value>(&format!("{DEFINITIONS_PATH}{group}")).await {
+        Err(error) if statuses.iter().any(|it| Failure::has_status(&error, *it)) => Value::Null,
+        whole => whole?,
+    };
+    let apps = whole["apps"].as_array().into_iter().flatten();
+    Ok(apps
+        .filter_map(|it| Some((it["id"].as_str()?.to_owned(), it.get(SERVICE)?.clone())))
+        .collect())
+}
+
+fn is_member(definition: &Value) -> bool {
+    definition["labels"][DEFAULTS_LABEL] == "true" || task_of(definition)[SERVICE].is_object()
 }
 
 /// The same for the jobs that have come from a compose file.
@@ -39,7 +63,7 @@ pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
         let id = PathId::parse(&job.id)?;
         if id.parent().as_ref() == Some(group)
             && let Some(json) = deploy::deployed(api, &id, Kind::Job).await?
-            && json["labels"][DEFAULTS_LABEL] == "true"
+            && is_member(&json)
         {
             all.insert(id.name().unwrap_or_default().to_owned(), json);
         }
@@ -51,19 +75,22 @@ pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
 pub(super) async fn check(
     api: &Api,
     project: &Project,
-    apps: &BTreeMap<String, Value>,
+    input: &Input<'_>,
     is_forced: bool,
 ) -> Result<()> {
     let (group, jobs) = (&project.group, api.jobs_within(&project.group).await?);
+    let apps = &input.deployed;
     let mut is_known = apps.is_empty();
     for compose::Member { id, kind, .. } in &project.members {
         let was_app = apps.contains_key(id.name().unwrap_or_default());
         let was_job = jobs.iter().any(|it| it.id == id.as_str());
-        if kind.is_job() && was_app {
+        // One change can put an app in the place of a job of the same project, and the reverse.
+        let is_own = input.knows_services && input.member(id.name().unwrap_or_default()).is_some();
+        if kind.is_job() && was_app && !is_own {
             bail!(
                 "{id} is an app, and would become a job; rename the service, or run `ekiden app destroy {id}` first"
             );
-        } else if !kind.is_job() && was_job {
+        } else if !kind.is_job() && was_job && !is_own {
             bail!(
                 "{id} is a job, and would become an app; rename the service, or run `ekiden job remove {id}` first"
             );

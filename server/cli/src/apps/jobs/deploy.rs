@@ -1,4 +1,4 @@
-//! The jobs in a file for `ekiden deploy`. They are stored before the apps, whose deployment may wait for them.
+//! The jobs in a file for `ekiden deploy`. Outside a project they are stored before the apps, whose deployment may wait for them.
 
 use anyhow::{Context as _, Result, anyhow, bail};
 use host::clock::Clock;
@@ -35,12 +35,20 @@ pub(in crate::apps) struct Plan {
 }
 
 impl Plan {
+    /// For jobs that the cluster checks and stores with their project.
+    pub(in crate::apps) async fn unchecked(
+        api: &Api,
+        jobs: Vec<(&PathId, &Value)>,
+    ) -> Result<Self> {
+        let mut plan = Self::default();
+        for job in jobs {
+            let (id, job) = read(job)?;
+            plan.add(api.find_job(&id).await?, job);
+        }
+        Ok(plan)
+    }
+
     pub(in crate::apps) async fn of(api: &Api, jobs: Vec<(&PathId, &Value)>) -> Result<Self> {
-        let read = |(id, json): (&PathId, _)| {
-            dialect::read(json, None, Clock.wall())
-                .map(|it| (id.clone(), it))
-                .map_err(|error| anyhow!("cannot deploy {id}: {}", error.explained()))
-        };
         let mut open: Vec<(PathId, Definition)> =
             jobs.into_iter().map(read).collect::<Result<_>>()?;
         let (mut plan, all) =
@@ -94,14 +102,29 @@ impl Plan {
         self.changed.push(job);
     }
 
-    pub(in crate::apps) async fn carry_out(self, api: &Api, is_dry_run: bool) -> Result<()> {
+    /// Shows what changes.
+    pub(in crate::apps) fn tell(&self, is_dry_run: bool) -> Result<()> {
         self.unchanged.iter().for_each(|id| note(&format!("{id} is unchanged.")));
         self.doubts.iter().for_each(|it| warn(it));
         if is_dry_run || self.changed.is_empty() {
             return print(&self.diffs);
         }
         note(&self.diffs);
-        for job in self.changed {
+        Ok(())
+    }
+
+    /// Says when the jobs that have been stored run next.
+    pub(in crate::apps) async fn tell_outlooks(&self, api: &Api) {
+        for id in self.changed.iter().filter_map(|it| PathId::parse(&it.id).ok()) {
+            if let Ok(Some(job)) = api.find_job(&id).await {
+                note(&tables::outlook(&job));
+            }
+        }
+    }
+
+    pub(in crate::apps) async fn carry_out(self, api: &Api, is_dry_run: bool) -> Result<()> {
+        self.tell(is_dry_run)?;
+        for job in self.changed.into_iter().filter(|_| !is_dry_run) {
             // Storing the same definition twice does no harm, so this can be repeated during a failover.
             let stored = api
                 .client
@@ -111,6 +134,12 @@ impl Plan {
         }
         Ok(())
     }
+}
+
+fn read((id, json): (&PathId, &Value)) -> Result<(PathId, Definition)> {
+    let job = dialect::read(json, None, Clock.wall());
+    job.map(|it| (id.clone(), it))
+        .map_err(|error| anyhow!("cannot deploy {id}: {}", error.explained()))
 }
 
 /// Several of Chronos' names have one id, so a file can replace a job that its author knows by another name.

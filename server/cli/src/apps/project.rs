@@ -1,0 +1,215 @@
+//! Deploys a compose project or a group's file with one request, which the cluster checks and carries out as a whole.
+
+pub(crate) mod down;
+pub(crate) mod source;
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use console_data::AppRow;
+use http::{Method, StatusCode};
+use marathon_core::difference::between;
+use model::PathId;
+use serde_json::json;
+use wire::changes::Kind::{Create, Delete};
+use wire::projects::{PATH, Plan, Posted, Project, Source};
+
+use super::content::Release;
+use super::definition::Definition;
+use super::jobs::deploy::{self as jobs, warn_of_others};
+use super::order::Order;
+use super::wait::{Wait, summary};
+use super::{Api, Interrupted, deploy, diff};
+use crate::client::Failure;
+use crate::flags::DeployFlags;
+use crate::output::{GREEN, note, paint, print};
+
+/// What goes with the definition of a group.
+#[derive(Default)]
+pub(super) struct Extras {
+    /// The jobs that it has, if it was last deployed piece by piece.
+    pub(super) former_jobs: Vec<String>,
+    /// The jobs that run after the apps.
+    pub(super) run: Vec<String>,
+    pub(super) secrets: BTreeMap<String, Vec<u8>>,
+    pub(super) source: Option<Source>,
+}
+
+/// What there is at `id` beside apps. `None` if the cluster takes no such project from this user: it is older than 0.28.0,
+/// or `id` reaches beyond the user's groups.
+pub(super) async fn find(api: &Api, id: &PathId) -> Result<Option<Project>> {
+    let statuses = [StatusCode::NOT_FOUND, StatusCode::FORBIDDEN, StatusCode::UNPROCESSABLE_ENTITY];
+    match api.get(&format!("{PATH}{id}")).await {
+        Err(error) if statuses.iter().any(|it| Failure::has_status(&error, *it)) => Ok(None),
+        project => project.map(Some),
+    }
+}
+
+/// Nothing is uploaded before the cluster has checked the rest.
+pub(super) async fn deploy(
+    api: &Api,
+    definition: &Definition,
+    extras: Extras,
+    flags: &DeployFlags,
+    release: &Release<'_>,
+) -> Result<()> {
+    let id = &definition.parts[0].id;
+    let jobs = Box::pin(jobs::Plan::unchecked(api, definition.jobs())).await?;
+    let body = json!(posted(definition, extras));
+    let dry_run = format!("{PATH}{id}?dryRun=true");
+    let plan = api.client.read::<Plan>(Method::PUT, &dry_run, serde_json::to_vec(&body)?).await;
+    let plan = plan.with_context(|| format!("cannot deploy {id}"))?;
+    Box::pin(deploy::warn_of_definition(api, definition)).await;
+    let (text, files) =
+        (describe(definition, &plan), Box::pin(release.file_diffs(definition)).await);
+    if flags.dry_run {
+        deploy::check_pushed(definition)?;
+    } else {
+        check_unlocked(id, &plan, flags.force)?;
+        release.upload(definition).await?;
+        // The user sees what changes in a folder before being asked about it.
+        files.lines().for_each(note);
+        Box::pin(release.settle(definition, flags.overwrite)).await?;
+        Box::pin(release.adopt(definition)).await?;
+    }
+    jobs.tell(flags.dry_run)?;
+    let is_meant = |job: &str| {
+        definition.parts.iter().any(|it| it.id.as_str() == job)
+            || plan.jobs.iter().any(|it| it.id == job)
+    };
+    warn_of_others(api, id, is_meant).await;
+    if plan.apps.is_empty() {
+        note(&format!("No app of {id} changes."));
+    }
+    if !flags.dry_run && !text.is_empty() {
+        note(&text);
+    }
+    let changes = |app: &str| plan.apps.iter().any(|it| it.id == app);
+    Box::pin(deploy::warn_of_data(api, definition, &changes)).await;
+    if flags.dry_run {
+        return print(&(text + &files));
+    }
+    if plan.is_empty {
+        return Box::pin(join(api, definition, flags, None)).await;
+    }
+    let order = Order::new(Method::PUT, format!("{PATH}{id}?force={}", flags.force)).with(&body);
+    let deployment = order.send(api, id).await?;
+    jobs.tell_outlooks(api).await;
+    Box::pin(follow(api, definition, flags, &plan, &deployment)).await
+}
+
+fn posted(definition: &Definition, extras: Extras) -> Posted {
+    let Extras { former_jobs, run, secrets, source } = extras;
+    // As with `apps`, a file without the list leaves what there is.
+    let has_jobs = definition.parts.iter().any(|it| definition.json_of(it)["jobs"].is_array());
+    Posted {
+        group: definition.body(),
+        jobs: has_jobs.then(|| definition.jobs().into_iter().map(|it| it.1.clone()).collect()),
+        former_jobs,
+        run,
+        secrets: secrets.into_iter().map(|(path, it)| (path, BASE64_STANDARD.encode(it))).collect(),
+        source,
+    }
+}
+
+fn check_unlocked(id: &PathId, plan: &Plan, is_forced: bool) -> Result<()> {
+    ensure!(
+        is_forced || plan.locked_by.is_empty(),
+        "another deployment is changing {id}; wait for it, or replace it with --force"
+    );
+    Ok(())
+}
+
+/// All of a plan but the jobs that it stores.
+fn describe(definition: &Definition, plan: &Plan) -> String {
+    let written = BTreeMap::from_iter(definition.apps().map(|it| (it.id.as_str(), it)));
+    let apps = plan.apps.iter().map(|app| match written.get(app.id.as_str()) {
+        // The cluster's defaults would drown what the file says.
+        Some(part) if app.kind == Create => {
+            diff::render(&app.id, Create, &between(&json!({}), definition.json_of(part)))
+        }
+        _ if app.kind != Delete && app.diff.is_empty() => format!("restart {}\n", app.id),
+        _ => diff::render(&app.id, app.kind, &app.diff),
+    });
+    let gone = plan.jobs.iter().filter(|it| it.kind == Delete);
+    apps.chain(gone.map(|it| diff::render(&format!("job {}", it.id), Delete, &[])))
+        .chain(plan.secrets.iter().map(|it| format!("secret {} is set\n", it.id)))
+        .chain(plan.runs.iter().map(|it| format!("run {it}\n")))
+        .collect()
+}
+
+/// Waits for the deployment that the request has started, and prints what its last jobs have written.
+async fn follow(
+    api: &Api,
+    definition: &Definition,
+    flags: &DeployFlags,
+    plan: &Plan,
+    deployment: &str,
+) -> Result<()> {
+    if plan.apps.is_empty() && plan.runs.is_empty() {
+        return Box::pin(join(api, definition, flags, Some(deployment))).await;
+    }
+    let mut wait = Wait::new(api, &definition.parts[0].id, flags.waiting);
+    wait.apps = plan.apps.iter().map(|it| it.id.clone()).collect();
+    wait.rolls_back = flags.rollback;
+    let outcome = wait.join(Some(deployment)).await;
+    if flags.waiting.detach || outcome.as_ref().is_err_and(|it| it.is::<Interrupted>()) {
+        return outcome;
+    }
+    for job in &plan.runs {
+        let shown =
+            Box::pin(super::jobs::print_run_for(api, &PathId::parse(job)?, deployment)).await;
+        if let (Err(error), Ok(())) = (shown, &outcome) {
+            bail!(error.context(format!("{job} has run, but its output cannot be shown")));
+        }
+    }
+    outcome
+}
+
+/// No app changes, so it is enough that they run. `own` is the deployment of a request that had nothing to wait for.
+async fn join(
+    api: &Api,
+    definition: &Definition,
+    flags: &DeployFlags,
+    own: Option<&str>,
+) -> Result<()> {
+    let id = &definition.parts[0].id;
+    let running = api.deployments(id).await?.into_iter().next();
+    let mut wait = Wait::new(api, id, flags.waiting);
+    wait.apps = definition.apps().map(|it| it.id.to_string()).collect();
+    if flags.waiting.detach || running.is_some() {
+        return wait.join(running.as_deref().or(own)).await;
+    }
+    let rows = api.rows(id).await?;
+    if !rows.iter().filter(|it| wait.apps.contains(&it.id)).all(is_well) {
+        return wait.join(None).await;
+    }
+    if !rows.is_empty() {
+        note(&format!("{} {id}: {}", paint(GREEN, "Done."), summary(&rows)));
+    }
+    Ok(())
+}
+
+/// An app of which this is not known is watched for some seconds.
+fn is_well(row: &AppRow) -> bool {
+    let AppRow { tally, concern, step, per_agent, .. } = row;
+    let is_up = tally.running >= tally.wanted && tally.unhealthy == 0;
+    is_up && concern.is_none() && step.is_none() && (tally.wanted > 0 || per_agent.is_none())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_file_with_a_list_of_jobs_decides_which_there_are() {
+        let jobs = |json| posted(&Definition::new(json).unwrap(), Extras::default()).jobs;
+        assert_eq!(jobs(json!({"id": "shop", "apps": []})), None);
+        assert_eq!(jobs(json!({"id": "shop", "jobs": []})), Some(Vec::new()));
+        assert_eq!(
+            jobs(json!({"id": "shop", "groups": [{"id": "eu", "jobs": [{"id": "a"}]}]})),
+            Some(vec![json!({"id": "/shop/eu/a"})])
+        );
+    }
+}

@@ -1,0 +1,84 @@
+//! `ekiden down`, and what it and `ekiden app destroy` leave.
+
+use anyhow::{Context as _, Result};
+use http::Method;
+use model::PathId;
+use wire::changes::Kind::Delete;
+use wire::projects::{PATH, Plan, Project};
+use wording::format::clipped;
+
+use super::{check_unlocked, find};
+use crate::apps::order::Order;
+use crate::apps::wait::Wait;
+use crate::apps::{Api, diff};
+use crate::flags::DownFlags;
+use crate::output::{confirm, note, print};
+
+/// The most characters of a list of names.
+const MAX_LISTED: usize = 500;
+
+pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
+    let DownFlags { id, volumes, yes, dry_run, force, waiting } = flags;
+    anyhow::ensure!(!id.is_root(), "/ is every app of the cluster; name a group");
+    find(api, id).await?.with_context(|| {
+        format!("cannot take {id} down: that needs the right to deploy it, and masters of version 0.28.0; otherwise use `ekiden app destroy`")
+    })?;
+    let path = format!("{PATH}{id}?volumes={volumes}");
+    let plan = api.client.read::<Plan>(Method::DELETE, &format!("{path}&dryRun=true"), Vec::new());
+    let plan = plan.await.with_context(|| format!("cannot take {id} down"))?;
+    if plan.is_empty {
+        note(&format!("{id} has no app and no job."));
+    } else if *dry_run {
+        return print(&describe(&plan));
+    } else {
+        check_unlocked(id, &plan, *force)?;
+        note(&describe(&plan));
+        if !yes && !plan.volumes.is_empty() {
+            confirm(
+                &format!("Take {id} down at {}, with these volumes?", api.cluster.place.url()),
+                &format!(
+                    "there is no terminal to ask on; confirm with --yes to delete the volumes of {id}"
+                ),
+            )?;
+        }
+        let order = Order::new(Method::DELETE, format!("{path}&force={force}"));
+        Wait::new(api, id, *waiting).carry_out(&order).await?;
+        if waiting.detach {
+            return Ok(());
+        }
+        if !plan.volumes.is_empty() {
+            note(
+                "The volumes are kept for their days of grace; `ekiden volume list` shows until when.",
+            );
+        }
+    }
+    find(api, id).await?.iter().flat_map(|it| leftovers(id, it)).for_each(|it| note(&it));
+    Ok(())
+}
+
+fn describe(plan: &Plan) -> String {
+    let apps = plan.apps.iter().map(|it| it.id.clone());
+    let all = apps
+        .chain(plan.jobs.iter().map(|it| format!("job {}", it.id)))
+        .chain(plan.secrets.iter().map(|it| format!("secret {}", it.id)))
+        .chain(plan.volumes.iter().map(|it| format!("volume {it}")));
+    all.map(|it| diff::render(&it, Delete, &[])).collect()
+}
+
+/// Names the volumes and secrets that the destruction of `id` does not touch. An older cluster does not tell.
+pub(in crate::apps) async fn tell_leftovers(api: &Api, id: &PathId) {
+    let project = find(api, id).await.unwrap_or_default();
+    project.iter().flat_map(|it| leftovers(id, it)).for_each(|it| note(&it));
+}
+
+fn leftovers(id: &PathId, project: &Project) -> Vec<String> {
+    let are_own = project.source.is_some();
+    let whole = if are_own { format!(" or `ekiden down {id} --volumes`") } else { String::new() };
+    let all = [
+        (&project.volumes, format!("These volumes stay until `ekiden volume remove`{whole}")),
+        (&project.secrets, "These secrets stay until `ekiden secret remove`".to_owned()),
+    ];
+    let some = all.into_iter().filter(|(names, _)| !names.is_empty());
+    some.map(|(names, head)| format!("{head}: {}", clipped(&names.join(", "), MAX_LISTED)))
+        .collect()
+}
