@@ -46,6 +46,12 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
             context::run(command.unwrap_or(ContextCommand::List(format))).await
         }
         DailyCommand::Deploy { flags, target } => Box::pin(apps::deploy::run(target, flags)).await,
+        DailyCommand::Down { flags, target } => {
+            Box::pin(apps::project::down::run(&Api::connect(target).await?, &flags)).await
+        }
+        DailyCommand::Source { flags, target } => {
+            Box::pin(apps::project::source::run(&Api::connect(target).await?, &flags)).await
+        }
         DailyCommand::App { command, target } => {
             Box::pin(apps::run(&Api::connect(target).await?, command)).await
         }

@@ -19,6 +19,8 @@ const ROUTES: &[(&str, &str)] = &[
     ("DELETE /v2/pods*", "DELETE_APP"),
     ("POST /v2/groups*", "CREATE_GROUP"),
     ("PUT /v2/groups*", "UPDATE_GROUP"),
+    ("PUT /ekiden/v1/projects/*", "UPDATE_GROUP"),
+    ("DELETE /ekiden/v1/projects/*", "DELETE_GROUP"),
     ("DELETE /v2/groups*", "DELETE_GROUP"),
     ("POST /v2/tasks/delete", "KILL_TASKS"),
     ("DELETE /v2/queue*/delay", "RESET_DELAY"),

@@ -100,6 +100,15 @@ impl<'a> Wait<'a> {
             .await
             .with_context(|| problem.clone())?;
         match change {
+            Some(ref change @ Change { reason: Some(ref reason), .. })
+                if reason.contains(marathon_core::change::Outcome::AFTER_APPS) =>
+            {
+                anyhow::ensure!(self.rolls_back, "{reason}");
+                self.roll_back(change)
+                    .await
+                    .with_context(|| format!("{reason}, and the rollback has failed"))?;
+                bail!("{reason}, so the change was rolled back")
+            }
             Some(Change { reason: Some(reason), .. })
                 if reason.starts_with(marathon_core::change::Outcome::BY_JOB) =>
             {

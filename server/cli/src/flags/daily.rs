@@ -34,6 +34,20 @@ pub enum DailyCommand {
         #[command(flatten)]
         target: MarathonTarget,
     },
+    /// Removes the apps and jobs of a project or a group. Its volumes stay, unless you say otherwise.
+    Down {
+        #[command(flatten)]
+        flags: super::DownFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Prints the files from which a project or a group was deployed, or writes them into a folder.
+    Source {
+        #[command(flatten)]
+        flags: super::SourceFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
     /// Lists, inspects, scales, restarts, rolls back and destroys apps and pods.
     App {
         #[command(subcommand)]

@@ -185,6 +185,8 @@ fn chosen<'a>(root: &'a Node, cx: &mut Context<'_>) -> Result<Vec<(&'a str, &'a 
         cx.asked.extend((!profiles.is_empty()).then(|| PROFILES.to_owned()));
         if profiles.is_empty()
             || cx.input.deployed.contains_key(&id_of(name))
+            // A job that leaves the project is removed.
+            || (cx.input.knows_services && cx.input.deployed_jobs.contains_key(&id_of(name)))
             || active.contains("*")
             || profiles.iter().any(|it| active.contains(it))
         {

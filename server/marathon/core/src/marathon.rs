@@ -25,6 +25,7 @@ mod overdue;
 mod own_copies;
 mod pending;
 mod probing;
+mod projects;
 mod rebalancing;
 mod reconciling;
 mod recovery;

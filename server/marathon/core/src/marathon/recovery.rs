@@ -139,7 +139,8 @@ impl Marathon {
             core.restore_deployment(id, stored)?;
         }
         let vacating = std::mem::take(&mut records.extensions.vacating);
-        core.restore_extensions(records.extensions);
+        let unapplied = std::mem::take(&mut records.extensions.unapplied);
+        core.restore_extensions(records.extensions)?;
         core.with_volumes(|it| it.restore(records.volumes));
         core.restore_exits(&mut records.instances, records.exits);
         for instance in records.instances {
@@ -149,7 +150,7 @@ impl Marathon {
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));
         core.with_content(|it, _| it.restore(records.content));
-        core.restore_jobs(records.jobs, seed);
+        core.restore_jobs(records.jobs, unapplied, seed);
         core.with_network(|network, apps| network.restore(records.network, apps));
         let Snapshot { instances, versions, locks, .. } = &core.state;
         for app in instances.keys().chain(versions.keys()).chain(locks.keys()) {

@@ -32,6 +32,7 @@ mod numbering;
 mod offering;
 mod operator;
 mod pods;
+mod projects;
 mod properties;
 mod rebalancing;
 mod recovering;
