@@ -1,4 +1,4 @@
-//! `/ekiden/v1/logs` and the Logs tab: the output of all tasks of an app or a job, in order of time.
+//! `/ekiden/v1/logs` and the Logs tab: the output of all tasks of an app, a job or a group, in order of time.
 //!
 //! Nothing is stored here. Each request finds the tasks, asks their agents through the leading Mesos master, and merges
 //! the answers.
@@ -68,10 +68,10 @@ impl AppsConsole {
         let (snapshot, now) = self.state()?;
         let refused = |message| ConsoleError::Refused { message };
         let id = request::app(query).map_err(refused)?;
-        let deployed = snapshot.apps.get(&id).map(|it| it.definition.info.last_config_change_at);
-        let deployed = deployed
-            .or_else(|| Some(snapshot.jobs.jobs.get(&id)?.version()))
-            .ok_or_else(|| sources::no_app(&id))?;
+        let members = sources::Members::of(&snapshot, &id)?;
+        let apps = members.apps.values().map(|it| it.definition.info.last_config_change_at);
+        let deployed =
+            apps.chain(members.jobs.iter().map(|it| it.version())).max().unwrap_or_default();
         // Agents trust the masters, so this and the caller's view of the snapshot are the only checks.
         if !self.caller.may_on_all(Action::AccessSandbox) {
             let message = "your role or the ACLs do not allow you to read these logs".to_owned();

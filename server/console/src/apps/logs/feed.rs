@@ -12,6 +12,8 @@ use futures_util::{StreamExt as _, stream};
 use kit::backend::ConsoleError;
 use kit::{ansi, format};
 use logs::{Direction, Follower, MAX_LINES};
+use model::identity::{app_of, instance_of};
+use model::{AppId, TaskId};
 use serde_json::json;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -174,7 +176,7 @@ impl Feed {
     }
 
     async fn round(&mut self) -> String {
-        let Request { lines, format, follows, .. } = &self.request;
+        let Request { app, lines, format, follows, .. } = &self.request;
         let batches = batches(self.follower.due());
         let limit = (MAX_LINES / batches.len().max(1)).max(MIN_LINES);
         let mut answers = self.console.ask_all(batches, LinesRequest { limit, ..lines.clone() });
@@ -194,19 +196,20 @@ impl Feed {
         let mut released = self.follower.release();
         released.retain(|line| !follows || line.partial != Some(Partial::Unfinished));
         chunk.extend(
-            attribute(released, self.follower.tasks()).iter().map(|line| format.line(line)),
+            attribute(released, self.follower.tasks()).iter().map(|line| format.line(line, app)),
         );
         chunk
     }
 }
 
 impl Format {
-    fn line(self, line: &Line) -> String {
+    fn line(self, line: &Line, asked: &AppId) -> String {
         let Line { id, time, task, host, stream, text, .. } = line;
         match self {
             Self::Json => format!("id: {id}\ndata: {}\n\n", json!(line)),
             Self::Text => format!(
-                "{time} {} {} {} {}\n",
+                "{time} {}{} {} {} {}\n",
+                member_of(task, asked).unwrap_or_default(),
                 format::task_tag(task),
                 plain(host),
                 stream.name(),
@@ -237,6 +240,12 @@ impl Format {
             Self::Text => "# Some ended tasks are left out; choose a shorter period\n",
         }
     }
+}
+
+/// The app or job of a task, with a space after it, if that is not the one that was asked for but a member of it.
+fn member_of(task: &str, asked: &AppId) -> Option<String> {
+    let own = app_of(&instance_of(&TaskId::named(task)?)?.0)?;
+    (own != *asked).then(|| format!("{own} "))
 }
 
 /// Without control characters, with which a task could forge the lines of another, or steer the reader's terminal.

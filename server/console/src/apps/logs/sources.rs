@@ -1,4 +1,4 @@
-//! The tasks of an app that may have written in a period: those that run, and those that are known to have ended.
+//! The tasks of an app, a job or a group that may have written in a period: those that run, and those that are known to have ended.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +10,7 @@ use kit::backend::{ConsoleError, LogLocation};
 use kit::format;
 use marathon_core::Snapshot;
 use marathon_core::snapshot::App;
+use marathon_core::tree::within;
 use model::identity::{app_of, instance_of};
 use model::{AppId, TaskId};
 use store::TaskRecord;
@@ -96,14 +97,12 @@ impl AppsConsole {
         let (snapshot, _) = self.state()?;
         let [start, end] = [period.start, period.end].map(|id| id.millis().cast_signed());
         let period = start - SLACK_MS..end + SLACK_MS;
-        if let Some(job) = snapshot.jobs.jobs.get(id) {
-            return Ok(of_job(job, chosen, period.start));
-        }
-        let app = snapshot.apps.get(id).ok_or_else(|| no_app(id))?;
+        let Members { apps, jobs, prefix } = Members::of(&snapshot, id)?;
         let (mut records, mut is_incomplete) = (Vec::new(), false);
-        if let Some((history, framework)) = self.history.as_ref().zip(snapshot.framework.as_ref()) {
+        let history = self.history.as_ref().filter(|_| !apps.is_empty());
+        if let Some((history, framework)) = history.zip(snapshot.framework.as_ref()) {
             let mut prefixes: Vec<_> = chosen.iter().map(ToString::to_string).collect();
-            prefixes.extend(chosen.is_empty().then(|| id.safe_path() + ".instance-"));
+            prefixes.extend(chosen.is_empty().then_some(prefix));
             for prefix in prefixes {
                 let read = history
                     .tasks_during(framework.as_str(), &prefix, period.clone(), MAX_ENDED)
@@ -112,27 +111,59 @@ impl AppsConsole {
                 records.extend(read.unwrap_or_default());
             }
         }
-        // The tasks of an app `/web.instance-2` have the prefix of those of `/web`.
+        // The tasks of an app `/web.instance-2` have the prefix of those of `/web`, and a group has apps that a deployer
+        // may not see.
         let is_wanted = |task: &TaskId| {
-            instance_of(task).and_then(|(it, _)| app_of(&it)).as_ref() == Some(id)
+            instance_of(task)
+                .and_then(|(it, _)| app_of(&it))
+                .is_some_and(|it| apps.contains_key(&it))
                 && (chosen.is_empty() || chosen.contains(task))
         };
         // Of several entries for one task, the last counts.
-        let all = records.into_iter().map(recorded).chain(known(&snapshot, app, period.start));
+        let known = apps.values().flat_map(|it| known(&snapshot, it, period.start));
+        let all = records.into_iter().map(recorded).chain(known);
         let by_task: BTreeMap<_, _> = all
             .filter_map(|(it, life)| {
                 Some((TaskId::named(&it.task).filter(is_wanted)?, (Arc::new(it), life)))
             })
             .collect();
-        Ok(Found { tasks: by_task.into_values().collect(), is_incomplete })
+        let runs = jobs.iter().flat_map(|it| of_job(it, chosen, period.start));
+        Ok(Found { tasks: by_task.into_values().chain(runs).collect(), is_incomplete })
     }
 }
 
-pub(super) fn no_app(id: &AppId) -> ConsoleError {
-    ConsoleError::NotFound { what: format!("App '{id}'") }
+/// The apps and jobs that an id stands for.
+pub(super) struct Members<'a> {
+    pub(super) apps: BTreeMap<&'a AppId, &'a App>,
+    pub(super) jobs: Vec<&'a jobs_core::Job>,
+    /// What the ids of the apps' tasks begin with.
+    prefix: String,
 }
 
-fn of_job(job: &jobs_core::Job, chosen: &BTreeSet<TaskId>, since_ms: i64) -> Found {
+impl<'a> Members<'a> {
+    pub(super) fn of(snapshot: &'a Snapshot, id: &'a AppId) -> Result<Self, ConsoleError> {
+        let (app, job) = (snapshot.apps.get(id), snapshot.jobs.jobs.get(id));
+        if app.is_some() || job.is_some() {
+            let apps = app.map(|it| (id, &**it)).into_iter().collect();
+            let jobs = Vec::from_iter(job.map(Arc::as_ref));
+            return Ok(Self { apps, jobs, prefix: id.safe_path() + ".instance-" });
+        }
+        let apps = BTreeMap::from_iter(within(&snapshot.apps, id).map(|(id, it)| (id, &**it)));
+        let jobs = within(&snapshot.jobs.jobs, id).map(|(_, it)| &**it);
+        let jobs = Vec::from_iter(jobs.filter(|it| !it.definition.is_one_off()));
+        if apps.is_empty() && jobs.is_empty() && snapshot.tree.group(id).is_none() {
+            return Err(ConsoleError::NotFound { what: format!("App '{id}'") });
+        }
+        let prefix = if id.is_root() { String::new() } else { id.safe_path() + "_" };
+        Ok(Self { apps, jobs, prefix })
+    }
+}
+
+fn of_job(
+    job: &jobs_core::Job,
+    chosen: &BTreeSet<TaskId>,
+    since_ms: i64,
+) -> Vec<(Arc<Source>, LogTaskLife)> {
     let attempts = job.runs.values().flat_map(|it| &it.attempts);
     let tasks =
         attempts.filter(|it| chosen.is_empty() || chosen.contains(&it.task)).filter_map(|it| {
@@ -149,7 +180,7 @@ fn of_job(job: &jobs_core::Job, chosen: &BTreeSet<TaskId>, since_ms: i64) -> Fou
                 (task_files::place_of_attempt(it), it.task.to_string(), it.host.to_string());
             Some((Arc::new(Source { place, task, host }), life))
         });
-    Found { tasks: tasks.collect(), is_incomplete: false }
+    tasks.collect()
 }
 
 fn recorded(record: TaskRecord) -> (Source, LogTaskLife) {

@@ -161,3 +161,25 @@ async fn logs_are_for_those_who_may_read_the_apps_sandboxes() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_group_has_the_lines_of_all_members_that_the_caller_may_see() {
+    let core = Core::new();
+    for id in ["/shop/web", "/shop/back/db", "/shopping/cart"] {
+        core.create(&command(id), 1);
+        core.run_on("S1");
+    }
+    let router = console(core, Arc::default()).await;
+    let of_deployer = router.clone().layer(Extension(deployer()));
+    for (router, group, count) in [(&router, "/shop", 6), (&router, "/", 9), (&of_deployer, "/", 6)]
+    {
+        let path = format!("/ekiden/v1/logs?app={group}&format=text");
+        let text = get(router.clone(), &path, &[]).await.body;
+        assert!(
+            text.lines().count() == count && text.lines().is_sorted_by_key(|it| &it[..24]),
+            "{text}"
+        );
+        assert_eq!(text.matches("Z /shop/back/db ").count(), 3, "{text}");
+    }
+    assert_eq!(get(of_deployer, "/ekiden/v1/logs?app=/shopping", &[]).await.status, 404);
+}
