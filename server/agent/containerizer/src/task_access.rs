@@ -41,6 +41,12 @@ pub trait TaskAccess: std::fmt::Debug + Send + Sync + 'static {
         Box::pin(std::future::ready(Err(Error::Unsupported { what: "sessions" })))
     }
 
+    /// Whether the engine holds up commands in the container for now, because it copies its files.
+    fn is_held_up(&self, name: &str) -> bool {
+        let _ = name;
+        false
+    }
+
     /// The network in which the container runs.
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
         let _ = name;
@@ -83,6 +89,10 @@ impl TaskAccess for TaskAccessByKind {
         spec: &'a SessionSpec,
     ) -> BoxFuture<'a, Result<Session, Error>> {
         Box::pin(async move { self.engine_for(name)?.open(name, spec).await })
+    }
+
+    fn is_held_up(&self, name: &str) -> bool {
+        self.engine_for(name).is_ok_and(|it| it.is_held_up(name))
     }
 
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {

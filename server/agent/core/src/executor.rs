@@ -141,7 +141,9 @@ impl Executor {
             container_may_exist: false,
             launch_failure: None,
             has_secrets: program.has_secrets(),
-            is_auto_removed: program.has_secrets() || docker_task::is_auto_removed(program),
+            is_auto_removed: program.has_secrets()
+                || docker_task::is_auto_removed(program)
+                || crate::one_off::is_marked(program),
         }
     }
 

@@ -129,6 +129,12 @@ pub struct Holdings {
 }
 
 impl Holdings {
+    /// The containers that have a volume of the container `name`, itself too.
+    pub fn sharers(&self, name: &ContainerName) -> impl Iterator<Item = &ContainerName> {
+        let own = self.mounts.get(name).map_or(&[][..], Vec::as_slice);
+        self.mounts.iter().filter(|(_, it)| it.iter().any(|it| own.contains(it))).map(|(it, _)| it)
+    }
+
     /// Whether some container may be using a folder.
     #[must_use]
     pub fn is_mounted(&self, folder: &Folder) -> bool {

@@ -8,6 +8,7 @@ use std::fmt;
 
 use model::ContainerId;
 use proto::mesos::v1::{self, environment};
+use wire::sessions::parameter;
 
 /// The terminal that Mesos and Docker announce to programs.
 const TERM: &str = "xterm";
@@ -32,6 +33,34 @@ pub struct WindowSize {
     pub columns: u16,
 }
 
+/// What the streams of a session are connected to.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Purpose {
+    /// A program that is started for it.
+    #[default]
+    Program,
+    /// The program of a one-off container, which starts with it.
+    Attach,
+    /// The files of the container.
+    Copy(Transfer),
+}
+
+/// What a session does with the files of a container. Each has a path there.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Transfer {
+    /// Says what is at the path.
+    Stat(String),
+    /// Packs it.
+    Read(String),
+    /// Unpacks its input there.
+    Write {
+        /// A folder that exists.
+        path: String,
+        /// Whether the files get the container's user, in place of their owners in the archive.
+        is_for_user: bool,
+    },
+}
+
 /// The program of a session.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct SessionSpec {
@@ -45,6 +74,10 @@ pub struct SessionSpec {
     pub user: Option<String>,
     /// The first size of its terminal; `None` if it has pipes instead.
     pub terminal: Option<WindowSize>,
+    /// Where it starts, in place of the task's folder.
+    pub workdir: Option<String>,
+    /// Unless this is a program, only `terminal` counts besides.
+    pub purpose: Purpose,
 }
 
 /// Why a session cannot be what the client asks for.
@@ -86,6 +119,14 @@ pub enum InvalidSession {
     /// The field asks for a container of its own.
     #[error("a session cannot have '{0}', because it shares its task's container and sandbox")]
     Field(&'static str),
+    /// A parameter is unknown, or its value is of no use.
+    #[error(
+        "a session cannot have the parameter `{0}` with the value `{1}`; it takes `workdir` with an absolute path, or else one of `attach`, `stat`, `read`, `write` and `write-as-user`"
+    )]
+    Parameter(String, String),
+    /// It has a command, but starts none.
+    #[error("a session that attaches or copies starts no program; leave out 'command'")]
+    Unused,
     /// No terminal is that large.
     #[error("a terminal can have at most 65535 rows and columns, not {0} and {1}")]
     Size(u32, u32),
@@ -151,6 +192,13 @@ impl SessionSpec {
             return Err(InvalidSession::Field("command.uris"));
         }
         let terminal = container.map(terminal_of).transpose()?.flatten();
+        let (purpose, workdir) = purpose_of(container)?;
+        if purpose != Purpose::Program {
+            let spec = Self { terminal, purpose, ..Self::default() };
+            return (*command == v1::CommandInfo::default())
+                .then_some(spec)
+                .ok_or(InvalidSession::Unused);
+        }
         let (program, arguments) = line_of(command)?;
         let term = terminal.map(|_| Ok(("TERM".to_owned(), TERM.to_owned())));
         let given = command.environment.iter().flat_map(|it| &it.variables).map(variable);
@@ -164,7 +212,7 @@ impl SessionSpec {
                 return Err(InvalidSession::TooLong(text.len()));
             }
         }
-        Ok(Self { program, arguments, environment, user, terminal })
+        Ok(Self { program, arguments, environment, user, terminal, workdir, purpose })
     }
 }
 
@@ -173,6 +221,45 @@ impl fmt::Debug for SessionSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SessionSpec").field("program", &self.program).finish_non_exhaustive()
     }
+}
+
+impl Purpose {
+    /// What the audit trail and the log call it; `None` for a program, which goes by its call.
+    #[must_use]
+    pub fn name(&self) -> Option<&'static str> {
+        match self {
+            Self::Program => None,
+            Self::Attach => Some("ATTACH_TO_CONTAINER"),
+            Self::Copy(Transfer::Stat(_)) => Some("LOOK_INTO_CONTAINER"),
+            Self::Copy(Transfer::Read(_)) => Some("COPY_FROM_CONTAINER"),
+            Self::Copy(Transfer::Write { .. }) => Some("COPY_TO_CONTAINER"),
+        }
+    }
+}
+
+/// Reads the parameter, of which there is at most one. Returns the working directory too.
+fn purpose_of(
+    container: Option<&v1::ContainerInfo>,
+) -> Result<(Purpose, Option<String>), InvalidSession> {
+    let mut all = container.into_iter().flat_map(|it| &it.docker).flat_map(|it| &it.parameters);
+    let Some(first) = all.next() else { return Ok((Purpose::Program, None)) };
+    let refused =
+        |it: &v1::Parameter| Err(InvalidSession::Parameter(it.key.clone(), it.value.clone()));
+    if let Some(second) = all.next() {
+        return refused(second);
+    }
+    let path = first.value.clone();
+    let transfer = match first.key.as_str() {
+        parameter::ATTACH if path == "true" => return Ok((Purpose::Attach, None)),
+        _ if !path.starts_with('/') || path.contains('\0') => return refused(first),
+        parameter::WORKDIR => return Ok((Purpose::Program, Some(path))),
+        parameter::STAT => Transfer::Stat(path),
+        parameter::READ => Transfer::Read(path),
+        parameter::WRITE => Transfer::Write { path, is_for_user: false },
+        parameter::WRITE_AS_USER => Transfer::Write { path, is_for_user: true },
+        _ => return refused(first),
+    };
+    Ok((Purpose::Copy(transfer), None))
 }
 
 fn line_of(command: &v1::CommandInfo) -> Result<(String, Vec<String>), InvalidSession> {
@@ -209,10 +296,13 @@ fn terminal_of(container: &v1::ContainerInfo) -> Result<Option<WindowSize>, Inva
         rlimit_info,
         tty_info,
     } = container;
+    let is_container = |it: &v1::container_info::DockerInfo| {
+        !it.image.is_empty() || it.privileged() || !it.port_mappings.is_empty()
+    };
     let fields = [
         ("container.volumes", !volumes.is_empty()),
         ("container.hostname", hostname.is_some()),
-        ("container.docker", docker.is_some()),
+        ("container.docker", docker.as_ref().is_some_and(is_container)),
         ("container.mesos.image", mesos.as_ref().is_some_and(|it| it.image.is_some())),
         ("container.network_infos", !network_infos.is_empty()),
         ("container.linux_info", linux_info.is_some()),
@@ -292,6 +382,26 @@ mod tests {
             (json!({"type": "MESOS", "tty_info": huge}), Size(65_536, 1)),
         ] {
             assert_eq!(parse(json!({"value": "ls"}), container), Err(expected));
+        }
+    }
+
+    #[test]
+    fn one_parameter_gives_a_folder_or_another_purpose() {
+        let with = |command: Value, pairs: &[(&str, &str)]| {
+            let all = Vec::from_iter(pairs.iter().map(|it| json!({"key": it.0, "value": it.1})));
+            let container = json!({"type": "DOCKER", "docker": {"image": "", "parameters": all}});
+            parse(command, container).map(|it| (it.purpose, it.workdir))
+        };
+        let ls = || json!({"value": "ls"});
+        assert_eq!(with(ls(), &[("workdir", "/a")]), Ok((Purpose::Program, Some("/a".to_owned()))));
+        assert_eq!(with(json!({}), &[("attach", "true")]), Ok((Purpose::Attach, None)));
+        let read = Purpose::Copy(Transfer::Read("/数据".to_owned()));
+        assert_eq!(with(json!({}), &[("read", "/数据")]), Ok((read, None)));
+        assert_eq!(with(json!({"user": "root"}), &[("read", "/")]), Err(InvalidSession::Unused));
+        for pairs in
+            [&[("workdir", "a")][..], &[("privileged", "/")], &[("read", "/"), ("write", "/")]]
+        {
+            assert!(matches!(with(ls(), pairs), Err(InvalidSession::Parameter(..))), "{pairs:?}");
         }
     }
 

@@ -121,7 +121,12 @@ async fn run_probe(task_access: &dyn TaskAccess, probe: &Probe) -> Outcome {
                     Err(error) => error_outcome(&error),
                 }
             };
-            return with_timeout(probe.timeout, code).await;
+            return match with_timeout(probe.timeout, code).await {
+                Outcome::Failed(_) if task_access.is_held_up(probe.name.as_str()) => {
+                    Outcome::NotRun("the engine is copying files of the container".to_owned())
+                }
+                outcome => outcome,
+            };
         }
         ProbeAction::Http { port, is_v6, .. } | ProbeAction::Tcp { port, is_v6 } => (*port, *is_v6),
     };

@@ -222,7 +222,8 @@ impl Sessions {
             }
         };
         let (task, user) = (&target.task, caller.name().unwrap_or("anonymous"));
-        info!(session.id = %id, task.id = %task, "`{user}` opened session `{id}` in task `{task}`, running {:?}", spec.program);
+        let program = spec.purpose.name().unwrap_or(&spec.program);
+        info!(session.id = %id, task.id = %task, "`{user}` opened session `{id}` in task `{task}`, running {program:?}");
         let handles = Arc::new(Handles { input: Some(input).into(), control });
         publish(State::Running(Arc::clone(&handles)));
         // If the client has left meanwhile, `interruption` says so.

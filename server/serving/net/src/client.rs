@@ -74,7 +74,8 @@ pub async fn exchange(
     start(stream, request.map(Full::new)).await
 }
 
-async fn start(
+/// Like [`exchange`], for a body that may go on while the response arrives.
+pub async fn start(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     request: Request<impl Upload>,
 ) -> hyper::Result<Response<Body>> {

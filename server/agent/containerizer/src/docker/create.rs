@@ -123,6 +123,7 @@ fn container(
         volumes: non_empty(&options.anonymous_volumes),
         attach_stdin: Some(false),
         open_stdin: Some(options.has_stdin),
+        stdin_once: options.is_one_off.then_some(true),
         tty: Some(options.has_terminal),
         healthcheck: health_config(options),
         host_config: Some(HostConfig {

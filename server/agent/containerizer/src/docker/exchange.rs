@@ -77,6 +77,21 @@ impl Docker {
         self.collect(operation, limit, request(version, method, path, body)).await
     }
 
+    /// The body of a successful response.
+    pub(super) async fn accepted(
+        &self,
+        operation: &str,
+        response: Response<client::Body>,
+    ) -> Result<client::Body, Error> {
+        let (status, body) = (response.status(), response.into_body());
+        if status.is_success() {
+            return Ok(body);
+        }
+        let body =
+            body.collect().await.map_err(|error| self.unreachable(operation, chain(&error)))?;
+        Err(self.refused(operation, status, &body.to_bytes()))
+    }
+
     /// Builds the error for a refused request. The error includes the engine's message.
     pub(super) fn refused(&self, operation: &str, status: StatusCode, body: &[u8]) -> Error {
         let (status, message) = (status.as_u16(), error_message(body));

@@ -48,19 +48,8 @@ impl ExecGuard {
 
     /// Notes the command in a file, so that the next process can kill it if this one crashes.
     pub(super) async fn noted(mut self) -> Self {
-        let Some(folder) = self.docker.config.session_notes.clone() else { return self };
         self.is_noted = true;
-        let write = async {
-            tokio::fs::create_dir_all(&folder).await?;
-            tokio::fs::write(folder.join(&self.id), "").await
-        };
-        // Go on without it: a full disk is a good reason to open a session.
-        if let Err(error) = write.await {
-            tracing::warn!(
-                "could not note a session in `{}`, so it would outlive a crash of the agent: {error}",
-                folder.display()
-            );
-        }
+        self.docker.write_note(&self.id).await;
         self
     }
 
@@ -91,6 +80,21 @@ impl Drop for ExecGuard {
 }
 
 impl Docker {
+    pub(super) async fn write_note(&self, id: &str) {
+        let Some(folder) = &self.config.session_notes else { return };
+        let write = async {
+            tokio::fs::create_dir_all(folder).await?;
+            tokio::fs::write(folder.join(id), "").await
+        };
+        // Go on without it: a full disk is a good reason to open a session.
+        if let Err(error) = write.await {
+            tracing::warn!(
+                "could not note a session in `{}`, so it would outlive a crash of the agent: {error}",
+                folder.display()
+            );
+        }
+    }
+
     pub(super) fn remove_note(&self, id: &str) {
         if let Some(folder) = &self.config.session_notes {
             // A note that stays costs the next process one question to the engine.

@@ -23,6 +23,7 @@ pub(super) struct OutputState {
     pub(super) has_terminal: bool,
     pub(super) log: log::LogCoverage,
     pub(super) is_log_unlimited: bool,
+    pub(super) is_one_off: bool,
 }
 
 /// Details of a created container that are needed to start it.
@@ -30,6 +31,7 @@ pub(super) struct OutputState {
 pub(super) struct CreatedContainer {
     pub(super) has_started: bool,
     pub(super) has_terminal: bool,
+    pub(super) is_one_off: bool,
     /// Number of published ports.
     pub(super) ports: u32,
 }
@@ -83,6 +85,9 @@ struct DescribedConfig {
     labels: Option<BTreeMap<String, String>>,
     #[serde(default)]
     tty: bool,
+    /// Only one-off containers have it.
+    #[serde(default)]
+    stdin_once: bool,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -164,6 +169,11 @@ impl Docker {
         Ok(is_own.then_some(described.state.pid))
     }
 
+    /// The container's main process, or 0.
+    pub(super) async fn pid(&self, name: &str) -> Result<u32, Error> {
+        Ok(self.describe(name).await?.1.state.pid)
+    }
+
     /// The addresses of a container, or of the one whose network it shares.
     pub(super) async fn addresses(&self, name: &str) -> Result<Vec<String>, Error> {
         let (_, described) = self.describe(name).await?;
@@ -181,6 +191,7 @@ impl Docker {
         Ok(CreatedContainer {
             has_started: state.status != "created",
             has_terminal: config.tty,
+            is_one_off: config.stdin_once,
             ports: u32::try_from(ports).unwrap_or(u32::MAX),
         })
     }
@@ -191,6 +202,7 @@ impl Docker {
         Ok(OutputState {
             has_ended: state.has_ended(),
             has_terminal: config.tty,
+            is_one_off: config.stdin_once,
             is_log_unlimited: options.as_ref().is_some_and(log::is_unlimited),
             log: log::kept(&driver, &options.unwrap_or_default()),
         })

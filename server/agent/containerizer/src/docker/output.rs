@@ -99,6 +99,9 @@ impl Docker {
     /// copied.
     async fn catch_up(&self, name: &str, sandbox: &Path, was_away: bool) -> Result<bool, Error> {
         let output_state = self.output_state(name).await?;
+        if output_state.is_one_off {
+            return Ok(true);
+        }
         if output_state.log == LogCoverage::Part {
             if was_away {
                 mark_incomplete(sandbox).await;

@@ -30,7 +30,7 @@ use crate::{Error, Output, Session, SessionControl, Signal, WaitStatus};
 
 /// The engine detaches on Ctrl-P Ctrl-Q, and so holds every Ctrl-P back until the next key. That cannot be switched off,
 /// but the keys can be replaced with some that nobody types.
-const DETACH_KEYS: &str = r"ctrl-^,ctrl-@,ctrl-_,ctrl-@,ctrl-^,ctrl-_,ctrl-@,ctrl-^";
+pub(super) const DETACH_KEYS: &str = r"ctrl-^,ctrl-@,ctrl-_,ctrl-@,ctrl-^,ctrl-_,ctrl-@,ctrl-^";
 /// The most bytes that are read at once.
 const PIECE: usize = 32 << 10;
 /// How many bytes of output may wait for the client.
@@ -43,8 +43,8 @@ const TAIL: usize = 4 << 20;
 /// How often to look for the program's end while the client does not read.
 const END_CHECK: Duration = Duration::from_millis(200);
 
-type Connection = TokioIo<Upgraded>;
-type Waiting = (Output, OwnedSemaphorePermit);
+pub(super) type Connection = TokioIo<Upgraded>;
+pub(super) type Waiting = (Output, OwnedSemaphorePermit);
 
 impl Docker {
     pub(super) async fn open_session(
@@ -62,6 +62,7 @@ impl Docker {
             console_size: spec.terminal.map(|size| vec![size.rows.into(), size.columns.into()]),
             detach_keys: Some(DETACH_KEYS.to_owned()),
             user: spec.user.clone(),
+            working_dir: spec.workdir.clone(),
             ..super::task_access::exec_config(line.cloned().collect(), &spec.environment)
         };
         let id = self.create_exec(&operation, name, config).await?;
@@ -84,7 +85,7 @@ impl Docker {
         let output = stream::poll_fn(move |context| receiver.poll_recv(context));
         let control = Box::new(Arc::clone(&exec));
         let end = async move {
-            exec.pass_on(reader, frames, sender).await;
+            pass_on(|| exec.is_alive(), reader, frames, sender).await;
             let status = exec.finish().await?;
             guard.disarm();
             Ok(status)
@@ -102,7 +103,10 @@ impl Docker {
         let docker = self.clone();
         async move {
             join_all(ids.iter().map(async |id| {
-                docker.kill_exec(id).await;
+                match id.strip_prefix(super::one_off::NOTE) {
+                    Some(container) => docker.kill_one_off(container).await,
+                    None => docker.kill_exec(id).await,
+                }
                 docker.remove_note(id);
             }))
             .await;
@@ -117,10 +121,20 @@ impl Docker {
         has_terminal: bool,
     ) -> Result<Connection, Error> {
         // bollard guesses from the bytes whether they come in frames, which garbles the output of some terminals.
-        let limit = self.config.call_timeout;
         let body = Bytes::from(format!(r#"{{"Detach":false,"Tty":{has_terminal}}}"#));
+        self.take_over(operation, &format!("/exec/{id}/start"), body).await
+    }
+
+    /// Sends a request, and takes over its connection.
+    pub(super) async fn take_over(
+        &self,
+        operation: &str,
+        path: &str,
+        body: Bytes,
+    ) -> Result<Connection, Error> {
+        let limit = self.config.call_timeout;
         let version = self.api(operation, limit).await?;
-        let request = exchange::request(version, Method::POST, &format!("/exec/{id}/start"), body);
+        let request = exchange::request(version, Method::POST, path, body);
         let request = request.map(|mut request| {
             request.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("Upgrade"));
             request.headers_mut().insert(header::UPGRADE, HeaderValue::from_static("tcp"));
@@ -170,6 +184,43 @@ async fn start_failure(reader: &mut ReadHalf<Connection>, frames: &mut Frames) -
     Error::Exec { message: format!("the Docker engine could not start the program: {reason}") }
 }
 
+/// Passes the output on as fast as it is taken, until the engine closes the connection.
+pub(super) async fn pass_on(
+    is_alive: impl Fn() -> bool,
+    mut reader: ReadHalf<Connection>,
+    mut frames: Frames,
+    sender: mpsc::UnboundedSender<Waiting>,
+) {
+    let (room, mut has_ended) = (Arc::new(Semaphore::new(WINDOW)), false);
+    let mut buffer = vec![0; PIECE];
+    while let Ok(length @ 1..) = reader.read(&mut buffer).await {
+        frames.feed(&buffer[..length]);
+        for piece in frames.by_ref() {
+            let (size, piece) = match piece {
+                Piece::Stdout(bytes) => (bytes.len(), Output::Stdout(bytes)),
+                Piece::Stderr(bytes) | Piece::Failure(bytes) => {
+                    (bytes.len(), Output::Stderr(bytes))
+                }
+            };
+            let wanted = u32::try_from(size.clamp(MIN_COST, WINDOW)).unwrap_or(u32::MAX);
+            let taken = loop {
+                match timeout(END_CHECK, Arc::clone(&room).acquire_many_owned(wanted)).await {
+                    Ok(taken) => break taken.expect("nobody closes the semaphore"),
+                    Err(_) if has_ended || is_alive() => {}
+                    Err(_) => {
+                        has_ended = true;
+                        room.add_permits(TAIL);
+                    }
+                }
+            };
+            if size > 0 {
+                // If nobody wants the output any more, it is still read, so that the program can end.
+                let _ = sender.send((piece, taken));
+            }
+        }
+    }
+}
+
 /// A command that the engine has started.
 struct Exec {
     docker: Docker,
@@ -185,43 +236,6 @@ struct Exec {
 impl Exec {
     fn is_alive(&self) -> bool {
         self.process.as_ref().is_some_and(Identity::is_alive)
-    }
-
-    /// Passes the output on as fast as it is taken, until the engine closes the connection.
-    async fn pass_on(
-        &self,
-        mut reader: ReadHalf<Connection>,
-        mut frames: Frames,
-        sender: mpsc::UnboundedSender<Waiting>,
-    ) {
-        let (room, mut has_ended) = (Arc::new(Semaphore::new(WINDOW)), false);
-        let mut buffer = vec![0; PIECE];
-        while let Ok(length @ 1..) = reader.read(&mut buffer).await {
-            frames.feed(&buffer[..length]);
-            for piece in frames.by_ref() {
-                let (size, piece) = match piece {
-                    Piece::Stdout(bytes) => (bytes.len(), Output::Stdout(bytes)),
-                    Piece::Stderr(bytes) | Piece::Failure(bytes) => {
-                        (bytes.len(), Output::Stderr(bytes))
-                    }
-                };
-                let wanted = u32::try_from(size.clamp(MIN_COST, WINDOW)).unwrap_or(u32::MAX);
-                let taken = loop {
-                    match timeout(END_CHECK, Arc::clone(&room).acquire_many_owned(wanted)).await {
-                        Ok(taken) => break taken.expect("nobody closes the semaphore"),
-                        Err(_) if has_ended || self.is_alive() => {}
-                        Err(_) => {
-                            has_ended = true;
-                            room.add_permits(TAIL);
-                        }
-                    }
-                };
-                if size > 0 {
-                    // If nobody wants the output any more, it is still read, so that the program can end.
-                    let _ = sender.send((piece, taken));
-                }
-            }
-        }
     }
 
     /// Waits for the exit code, and kills what the program has left behind.

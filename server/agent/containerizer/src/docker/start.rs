@@ -46,6 +46,7 @@ impl Docker {
                     let created = CreatedContainer {
                         has_started: false,
                         has_terminal: spec.options.has_terminal,
+                        is_one_off: spec.options.is_one_off,
                         ports: u32::try_from(spec.ports.len()).unwrap_or(u32::MAX),
                     };
                     self.created().insert(spec.name.clone(), created);
@@ -163,6 +164,9 @@ impl Docker {
         };
         if created.has_started {
             return Ok(());
+        }
+        if created.is_one_off {
+            return self.start_one_off(name).await;
         }
         match self.attach(name, created.has_terminal).await {
             Ok(live) => self.keep_live(name, live),

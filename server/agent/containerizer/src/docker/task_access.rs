@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use agent_core::session::SessionSpec;
+use agent_core::session::{Purpose, SessionSpec};
 use bollard::exec::{StartExecOptions, StartExecResults};
 use bollard::models::{ExecConfig, ExecInspectResponse};
 use futures_util::future::BoxFuture;
@@ -29,7 +29,15 @@ impl TaskAccess for Docker {
         name: &'a str,
         spec: &'a SessionSpec,
     ) -> BoxFuture<'a, Result<Session, Error>> {
-        self.open_session(name, spec).boxed()
+        match &spec.purpose {
+            Purpose::Program => self.open_session(name, spec).boxed(),
+            Purpose::Attach => self.attach_to_one_off(name, spec.terminal).boxed(),
+            Purpose::Copy(transfer) => self.open_transfer(name, transfer).boxed(),
+        }
+    }
+
+    fn is_held_up(&self, name: &str) -> bool {
+        self.copies.has(name)
     }
 
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {

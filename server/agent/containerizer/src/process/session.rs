@@ -5,7 +5,7 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 
-use agent_core::session::{SessionSpec, WindowSize};
+use agent_core::session::{Purpose, SessionSpec, WindowSize};
 use bytes::Bytes;
 use executor::ExtraCommand;
 use futures_util::future::{BoxFuture, ready};
@@ -28,9 +28,14 @@ impl Process {
         name: &str,
         spec: &SessionSpec,
     ) -> Result<Session, Error> {
+        if spec.purpose != Purpose::Program {
+            let message = "this task is a command without an image, so it has no container to copy from or to; use a session with `tar`";
+            return Err(Error::Exec { message: message.to_owned() });
+        }
+        let (program, arguments) = line_of(spec);
         let command = ExtraCommand {
-            program: spec.program.clone(),
-            arguments: spec.arguments.clone(),
+            program,
+            arguments,
             environment: spec.environment.clone(),
             user: spec.user.clone(),
             account: directory_account(spec.user.as_deref()).await?,
@@ -48,6 +53,14 @@ impl Process {
             end: running.end().boxed(),
         })
     }
+}
+
+/// A shell changes the folder, since the task's executor may be from before sessions had one.
+fn line_of(spec: &SessionSpec) -> (String, Vec<String>) {
+    let Some(folder) = &spec.workdir else { return (spec.program.clone(), spec.arguments.clone()) };
+    let start = ["sh", "-c", r#"cd "$1" && shift && exec "$@""#, "sh", folder, &spec.program];
+    let rest = spec.arguments.iter().skip(1).cloned();
+    ("/bin/sh".to_owned(), start.map(str::to_owned).into_iter().chain(rest).collect())
 }
 
 /// Both ends of a session's streams.

@@ -199,7 +199,13 @@ impl Agent {
                 self.await_network(now, name)
             }
             Step::Prepare | Step::Pull => self.wait_for_turn(now, name, Vec::new()),
-            Step::Create => Vec::from_iter(self.launches.take_step(name, Step::Start)),
+            Step::Create => {
+                // A client that does not come must not hold up other launches.
+                if launching.launch.is_one_off() {
+                    self.launches.end_turn(name);
+                }
+                Vec::from_iter(self.launches.take_step(name, Step::Start))
+            }
         }
     }
 

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use agent_core::session::SessionSpec;
+use agent_core::session::{Purpose, SessionSpec};
 use agent_core::{Executor, Snapshot};
 use axum::extract::Request;
 use model::confinement::{DockerSettings, host_access};
@@ -174,6 +174,25 @@ pub(super) fn session_target(
     spec: &SessionSpec,
     all: &Snapshot,
 ) -> SessionTarget {
+    let is_copy = matches!(spec.purpose, Purpose::Copy(_));
+    // A copy is made as root, so it reaches what the task's user cannot: all files of those who share a volume with it.
+    let shared = || {
+        let sharers = is_copy.then(|| all.holdings.sharers(&executor.name))?;
+        let access =
+            sharers.filter_map(|it| all.executors.get(it)).find_map(|it| access_of(it, all));
+        access.map(|it| format!("a volume in common with a task that has {it}"))
+    };
+    SessionTarget {
+        task: task_of(executor).to_owned(),
+        task_user: user(Action::OpenSessionIn, executor, all).map(str::to_owned),
+        user: spec.user.as_deref().map(|user| acl_name(user).to_owned()),
+        host_access: access_of(executor, all).or_else(shared),
+        is_copy,
+    }
+}
+
+/// The setting that lets the executor reach beyond its container, if there is one.
+fn access_of(executor: &Executor, all: &Snapshot) -> Option<String> {
     let (command, container) = program_of(executor, all);
     // A later task of a custom executor has had no say in its mounts.
     let task = all.tasks_of(executor).next().filter(|_| executor.custom.is_none());
@@ -181,14 +200,7 @@ pub(super) fn session_target(
     let plain = ContainerInfo::default();
     let parent = executor.shown_parent().and_then(|it| all.executors.get(&it.name));
     let group = parent.map(|it| program_of(it, all).1.unwrap_or(&plain));
-    SessionTarget {
-        task: task_of(executor).to_owned(),
-        task_user: user(Action::OpenSessionIn, executor, all).map(str::to_owned),
-        user: spec.user.as_deref().map(|user| acl_name(user).to_owned()),
-        host_access: host_access(
-            DockerSettings::of_member(command, container, resources, group).as_ref(),
-        ),
-    }
+    host_access(DockerSettings::of_member(command, container, resources, group).as_ref())
 }
 
 /// The id of the task that the executor is named after.

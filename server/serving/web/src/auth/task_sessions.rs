@@ -14,7 +14,6 @@ use bytes::Bytes;
 use http::StatusCode;
 use model::TaskId;
 use model::identity::{app_of, instance_of};
-use proto::mesos::v1::agent::call::Type;
 use serde::{Deserialize, Serialize};
 use wire::audit::Outcome;
 
@@ -48,7 +47,8 @@ pub struct SessionCall<'a> {
     /// The agent's host name.
     pub agent: &'a str,
     pub request: &'a Parts,
-    pub kind: Type,
+    /// What the audit trail calls it.
+    pub name: &'static str,
     pub target: SessionTarget,
 }
 
@@ -58,7 +58,7 @@ impl SessionCall<'_> {
             identity: Caller::of(&self.request.extensions).identity,
             client: gate::client(self.request),
             agent: self.agent.to_owned(),
-            call: self.kind.as_str_name().to_owned(),
+            call: self.name.to_owned(),
             target: self.target.clone(),
             status: status.map(|status| status.as_u16()),
         };

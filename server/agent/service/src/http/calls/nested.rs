@@ -77,6 +77,11 @@ async fn launch(
     arguments: LaunchNestedContainerSession,
 ) -> Result<StatusCode, Rejection> {
     let (request, executor) = sessions::request(snapshot, head, arguments)?;
+    if request.spec.purpose.name().is_some() {
+        return Err(invalid(
+            "only a session can attach or copy; use LAUNCH_NESTED_CONTAINER_SESSION",
+        ));
+    }
     // The container outlives the request, and so the credentials that came with it.
     let request = Request { revocation: Revocation::of(&Extensions::new()), ..request };
     let Request { id, caller, target, .. } = &request;

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use agent_core::container::Kind;
-use agent_core::session::{SessionId, SessionSpec};
+use agent_core::session::{Purpose, SessionId, SessionSpec};
 use agent_core::{Executor, Phase, Snapshot};
 use axum::Extension;
 use axum::http::StatusCode;
@@ -39,6 +39,7 @@ pub(super) async fn launch(
     let encoding = Encoding::accepted(&head.headers)?;
     let (request, executor) = request(snapshot, head, call)?;
     let call = session_call(api, head, Type::LaunchNestedContainerSession, &request.target);
+    let call = SessionCall { name: request.spec.purpose.name().unwrap_or(call.name), ..call };
     let attached = open(api, snapshot, &call, request, executor).await?;
     let mut heartbeats = interval(HEARTBEAT);
     heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -110,7 +111,12 @@ fn check_launch(
         let text = "nothing can run in a default executor itself; name the container of one of its tasks as the parent";
         return Err(Rejection::new(StatusCode::BAD_REQUEST, text));
     }
-    if executor.phase != Phase::Running {
+    if spec.purpose == Purpose::Attach {
+        if executor.phase != Phase::Starting {
+            let text = "a session can attach only to a one-off container in TASK_STARTING";
+            return Err(Rejection::new(StatusCode::CONFLICT, text));
+        }
+    } else if executor.phase != Phase::Running {
         return Err(not_running(&target.task));
     }
     if spec.user.is_some()
@@ -130,7 +136,7 @@ pub(super) fn session_call<'a>(
     target: &SessionTarget,
 ) -> SessionCall<'a> {
     let (master, agent) = (&api.shared.callers, &api.shared.hostname);
-    SessionCall { master, agent, request, kind, target: target.clone() }
+    SessionCall { master, agent, request, name: kind.as_str_name(), target: target.clone() }
 }
 
 /// The answer to a launch.

@@ -15,6 +15,9 @@ pub struct SessionTarget {
     pub user: Option<String>,
     /// The setting that lets the task reach beyond its container, if there is one.
     pub host_access: Option<String>,
+    /// Whether it copies files, which the engine does as root.
+    #[serde(default)]
+    pub is_copy: bool,
 }
 
 impl Caller {
@@ -25,8 +28,9 @@ impl Caller {
         if target.user.is_some() && self.check_operator().is_err() {
             return Err(Forbidden::SessionUser);
         }
-        let user = target.user.as_ref().or(target.task_user.as_ref());
-        self.check_task(Action::OpenSessionAs, &target.task, user.map(String::as_str))
+        let user = target.user.as_deref().or(target.task_user.as_deref());
+        let user = if target.is_copy { Some("root") } else { user };
+        self.check_task(Action::OpenSessionAs, &target.task, user)
     }
 
     /// Keeps deployers to the tasks that they could have defined themselves.

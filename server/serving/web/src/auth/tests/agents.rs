@@ -59,12 +59,13 @@ fn launch<'a>(
         task_user: Some("root".to_owned()),
         user: None,
         host_access: host_access.map(str::to_owned),
+        is_copy: false,
     };
     SessionCall {
         master,
         agent: "node1",
         request,
-        kind: Type::LaunchNestedContainerSession,
+        name: Type::LaunchNestedContainerSession.as_str_name(),
         target,
     }
 }
