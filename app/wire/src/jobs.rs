@@ -59,6 +59,9 @@ pub struct Definition {
     /// Whether it gets free resources before other jobs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub high_priority: Option<bool>,
+    /// The app or job of which it is a one-off container. It then runs once, for a client, and is removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub one_off: Option<String>,
     /// The members of an app that say what runs, and where.
     pub task: Map<String, Value>,
 }

@@ -30,6 +30,7 @@ const ROUTES: &[(&str, &str)] = &[
     ("DELETE /ekiden/v1/jobs*", "DELETE_JOB"),
     ("POST /ekiden/v1/runs*", "RUN_JOB"),
     ("DELETE /ekiden/v1/runs*", "STOP_JOB"),
+    ("POST /ekiden/v1/one-offs*", "RUN_CONTAINER"),
     ("PUT /ekiden/v1/strategies*", "SET_STRATEGY"),
     ("POST /ekiden/v1/volumes/*/import", "IMPORT_VOLUME"),
     ("POST /ekiden/v1/volumes/*/export", "EXPORT_VOLUME"),

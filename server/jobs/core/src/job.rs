@@ -117,7 +117,9 @@ impl Job {
     pub fn failure(&self) -> Option<&Arc<Run>> {
         let mut since =
             self.runs.values().rev().take_while(|it| it.outcome() != Some(Outcome::Succeeded));
-        since.find(|it| it.outcome().is_some_and(Outcome::is_failure))
+        // Whoever has started a one-off container has seen its end.
+        let failure = since.find(|it| it.outcome().is_some_and(Outcome::is_failure));
+        failure.filter(|_| !self.definition.is_one_off())
     }
 
     /// The schedules that make runs, each with its cursor.

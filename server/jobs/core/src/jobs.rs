@@ -79,7 +79,7 @@ impl Jobs {
         for (id, job) in core.state.jobs.clone() {
             core.link(&job.definition);
             core.plan(&id);
-            job.active().for_each(|run| core.watch(&id, run));
+            job.runs.values().for_each(|run| core.watch(&id, run));
         }
         core
     }

@@ -21,6 +21,11 @@ pub(crate) fn complete(
     };
     labels.extend(keeper.filter(|_| attempt.is_attached).map(label));
 
+    labels.extend(job.is_one_off().then(|| v1::Label {
+        key: wire::sessions::ONE_OFF_LABEL.to_owned(),
+        value: Some("true".to_owned()),
+    }));
+
     let command = info.command.get_or_insert_default();
     if let Trigger::User { arguments: Some(text), .. } = &run.trigger {
         match &mut command.value {

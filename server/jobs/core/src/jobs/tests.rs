@@ -1,5 +1,6 @@
 mod corrections;
 mod lives;
+mod one_offs;
 mod pitfalls;
 mod requests;
 mod schedules;

@@ -8,6 +8,10 @@ use crate::{JobId, Outcome, Phase, Run, Trigger};
 
 /// How long an agent may be out of reach. Its task may well be running, and a retry would run beside it.
 const UNREACHABLE_SECONDS: u32 = 300;
+/// How long a one-off container waits for an agent. Nobody knows whether its client is still there.
+const ONE_OFF_START_SECONDS: u32 = 120;
+/// How long an ended one stays, so that its client can read why it has not started.
+const ONE_OFF_KEPT_SECONDS: u32 = 10;
 
 /// What a run can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,15 +22,27 @@ pub(super) enum Wait {
     Agent,
     /// It is being stopped, but its agent is out of reach.
     Kill,
+    /// It was that of a one-off container, whose job goes with it.
+    Removal,
 }
 
 impl Wait {
-    const ALL: [Self; 5] =
-        [Self::StartingDeadline, Self::Deadline, Self::Retry, Self::Agent, Self::Kill];
+    const ALL: [Self; 6] = [
+        Self::StartingDeadline,
+        Self::Deadline,
+        Self::Retry,
+        Self::Agent,
+        Self::Kill,
+        Self::Removal,
+    ];
 
-    fn of(self, run: &Run) -> Option<Period> {
+    fn of(self, run: &Run, is_one_off: bool) -> Option<Period> {
         let lost_at = || run.live_attempt()?.unreachable_since;
         let (since, seconds) = match (self, run.phase, &run.trigger) {
+            (Self::Removal, Phase::Ended(_, at), _) if is_one_off => (at, ONE_OFF_KEPT_SECONDS),
+            (Self::StartingDeadline, Phase::Waiting, _) if is_one_off => {
+                (run.due_at, ONE_OFF_START_SECONDS)
+            }
             (_, Phase::Ended(..), _) | (Self::Deadline, Phase::Stopping(_), _) => return None,
             (Self::StartingDeadline, _, Trigger::Schedule { starting_deadline_seconds })
                 if run.attempts.is_empty() =>
@@ -46,9 +62,10 @@ impl Wait {
 impl Jobs {
     /// Makes the timers of a run match its state.
     pub(super) fn watch(&mut self, job: &JobId, run: &Run) {
+        let is_one_off = self.job(job).is_some_and(|it| it.definition.is_one_off());
         for wait in Wait::ALL {
             let timer = Timer::Run(job.clone(), run.number, wait);
-            match wait.of(run) {
+            match wait.of(run, is_one_off) {
                 None => self.timers.disarm(&timer),
                 Some(_) if self.timers.contains(&timer) => {}
                 Some(period) => {
@@ -74,6 +91,7 @@ impl Jobs {
             }
             Wait::StartingDeadline => self.end_run(id, run, Outcome::Missed),
             Wait::Deadline => self.stop_run(id, &run, Outcome::TimedOut),
+            Wait::Removal => self.remove(id),
             Wait::Retry => self.put_run(id, Run { phase: Phase::Waiting, ..run }),
             Wait::Agent | Wait::Kill => {
                 self.end_attempt(id, run, TaskState::Unreachable, "The agent cannot be reached")
