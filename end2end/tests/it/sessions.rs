@@ -1,5 +1,7 @@
 //! Sessions in a command and in a Docker container, with the unmodified `mesos` command and with `curl`.
 
+mod commands;
+
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Output, Stdio};

@@ -62,10 +62,16 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
             Box::pin(apps::content::commands::run(&Api::connect(target).await?, command)).await
         }
         DailyCommand::Logs { flags, target } => {
-            apps::logs::run(&Api::connect(target).await?, &flags).await
+            Box::pin(apps::logs::run(&Api::connect(target).await?, &flags)).await
         }
         DailyCommand::Exec { flags, target } => {
             return Box::pin(apps::exec::run(&Api::connect(target).await?, &flags)).await;
+        }
+        DailyCommand::Run { flags, target } => {
+            return Box::pin(apps::one_off::run(&Api::connect(target).await?, &flags)).await;
+        }
+        DailyCommand::Cp { flags, target } => {
+            Box::pin(apps::cp::run(&Api::connect(target).await?, &flags)).await
         }
         DailyCommand::Top { id, format, target } => {
             apps::reads::top(&Api::connect(target).await?, &id, format).await

@@ -58,6 +58,10 @@ impl Shell {
         Ok(Self { home, variables })
     }
 
+    pub(crate) fn set(&mut self, name: &'static str, value: String) {
+        self.variables.push((name, value));
+    }
+
     fn command(&self, line: &str) -> Command {
         let mut command = Command::new("bash");
         command.args(["-o", "pipefail", "-c", line]).env_clear().envs(self.variables.clone());

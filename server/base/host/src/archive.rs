@@ -33,7 +33,11 @@ pub fn pack(folder: &Path, to: &mut dyn Write) -> io::Result<()> {
     archive.finish()
 }
 
-fn append(
+/// Writes what is at `path` under `name`, without what is in it. `inodes` has the files that hard links may lead to.
+///
+/// # Errors
+/// As for [`pack`].
+pub fn append(
     archive: &mut Builder<&mut dyn Write>,
     path: &Path,
     name: &Path,
@@ -212,7 +216,8 @@ fn require(holds: bool, problem: &str) -> io::Result<()> {
     if holds { Ok(()) } else { Err(io::Error::new(ErrorKind::InvalidData, problem)) }
 }
 
-fn about(path: &Path) -> impl Fn(io::Error) -> io::Error {
+/// Adds the path to an error.
+pub fn about(path: &Path) -> impl Fn(io::Error) -> io::Error {
     move |error| {
         io::Error::new(
             error.kind(),

@@ -8,18 +8,22 @@ use anyhow::{Result, ensure};
 use console_data::escape;
 use http::{Method, StatusCode};
 use http_body_util::BodyExt as _;
+use model::identity::{app_of, instance_of};
+use model::{PathId, TaskId};
 use net::client::Body;
 use tokio::time::{sleep, timeout};
 use wire::logs::{Line, LineId, PATH, Page, Partial, Stream, Unanswered};
 use wording::format::task_tag;
 
-use super::Api;
 use super::bytes::Copier;
+use super::{Api, Kind};
 use crate::client::{Failure, RETRY_PAUSE, request};
 use crate::flags::LogsFlags;
 use crate::output::{DIM, RED, json_line, note, paint, print, visible, warn};
 
 pub(super) const PAGE_LINES: usize = 5_000;
+/// Enough to find a whole line among unfinished ones.
+const NEWEST_LINES: usize = 100;
 /// A stream has a heartbeat every 15 s, so one that is silent for this long has lost its master.
 const SILENCE: Duration = Duration::from_secs(25);
 const OMITTED: &str = "some ended instances are left out; choose a shorter period with --since";
@@ -28,16 +32,43 @@ pub(crate) async fn run(api: &Api, flags: &LogsFlags) -> Result<()> {
     if flags.raw {
         return Box::pin(raw(api, flags)).await;
     }
-    api.find_app(&flags.of.id).await?;
-    let mut reader =
-        Reader { api, flags, since: flags.since.clone(), last: LineId::MIN, warned: Vec::new() };
-    let resume = reader.past().await?;
+    if flags.no_color {
+        anstream::ColorChoice::Never.write_global();
+    }
+    let members = members(api, &flags.of.id).await?;
+    let names = members.as_ref().map(|it| Names::new(&flags.of.id, it));
+    let since = flags.since.clone();
+    let mut reader = Reader { api, flags, since, names, last: LineId::MIN, warned: Vec::new() };
+    let resume = match (flags.tail.and_then(|it| it.0), members) {
+        (None, _) => reader.past().await?,
+        (Some(count), members) => {
+            reader.tails(&members.unwrap_or_else(|| vec![flags.of.id.clone()]), count).await?
+        }
+    };
     if flags.follow {
         // An age would mean a later time with every new connection.
         reader.since = (reader.last == LineId::MIN).then_some(resume);
         reader.follow().await?;
     }
     Ok(())
+}
+
+/// The apps and jobs of a group; `None` for an app.
+async fn members(api: &Api, id: &PathId) -> Result<Option<Vec<PathId>>> {
+    let found = api.find(id).await;
+    if found.as_ref().is_ok_and(|(kind, _)| *kind != Kind::Group) {
+        return Ok(None);
+    }
+    let mut jobs = api.jobs_within(id).await?;
+    jobs.retain(|it| it.id != id.as_str());
+    // Jobs alone make no group of Marathon's.
+    let apps = match found {
+        Ok((_, rows)) => rows,
+        Err(error) if jobs.is_empty() => return Err(error),
+        Err(_) => Vec::new(),
+    };
+    let ids = apps.iter().map(|it| &it.id).chain(jobs.iter().map(|it| &it.id));
+    Ok(Some(ids.flat_map(|it| PathId::parse(it)).collect()))
 }
 
 async fn raw(api: &Api, flags: &LogsFlags) -> Result<()> {
@@ -71,50 +102,66 @@ struct Reader<'a> {
     api: &'a Api,
     flags: &'a LogsFlags,
     since: Option<String>,
+    /// For a group.
+    names: Option<Names>,
     /// The newest line that has been dealt with.
     last: LineId,
     warned: Vec<String>,
 }
 
 impl Reader<'_> {
-    fn path(&self, rest: &str) -> String {
-        let filters = [("q", &self.flags.grep), ("since", &self.since)];
+    fn path(&self, id: &PathId, rest: &str) -> String {
+        let filters =
+            [("q", &self.flags.grep), ("since", &self.since), ("until", &self.flags.until)];
         let filters = filters
             .iter()
             .filter_map(|(name, it)| Some(format!("&{name}={}", escape(it.as_ref()?))));
-        format!("{PATH}?app={}{}&{rest}", self.flags.of.id, filters.collect::<String>())
+        format!("{PATH}?app={id}{}&{rest}", filters.collect::<String>())
     }
 
     /// Prints what has been written so far. Returns a time from which to go on.
     async fn past(&mut self) -> Result<String> {
-        let tail = self.flags.tail;
-        let limit = |have: usize| tail.map_or(PAGE_LINES, |it| (it - have).clamp(1, PAGE_LINES));
+        let id = &self.flags.of.id;
         // The newest lines are read first, which sets an end even if the app writes faster than we read.
-        let Page { mut lines, mut older, resume, .. } =
-            self.page(&format!("limit={}", limit(0))).await?;
-        if let Some(tail) = tail {
-            while let Some(before) = older.filter(|_| lines.len() < tail) {
-                let page =
-                    self.page(&format!("limit={}&before={before}", limit(lines.len()))).await?;
-                lines.splice(..0, page.lines);
-                older = page.older;
-            }
-            self.last = lines.last().map_or(LineId::MIN, |it| it.id);
-            lines.truncate(tail);
-        } else if let Some(before) = older {
-            let mut next = Some(LineId::MIN);
-            while let Some(after) = next {
-                let page =
-                    self.page(&format!("limit={PAGE_LINES}&after={after}&before={before}")).await?;
-                self.print(&page.lines)?;
-                next = page.newer;
-            }
+        let Page { lines, older, resume, .. } =
+            self.page(id, &format!("limit={PAGE_LINES}")).await?;
+        let mut next = Some(LineId::MIN);
+        while let Some((after, before)) = next.zip(older) {
+            let page =
+                self.page(id, &format!("limit={PAGE_LINES}&after={after}&before={before}")).await?;
+            self.print(&page.lines)?;
+            next = page.newer;
         }
         self.print(&lines).map(|()| resume)
     }
 
-    async fn page(&mut self, rest: &str) -> Result<Page> {
-        let mut page: Page = self.api.get(&self.path(rest)).await?;
+    /// Like [`Self::past`], for the last `count` lines of each of `members`.
+    async fn tails(&mut self, members: &[PathId], count: usize) -> Result<String> {
+        // All end at the same line, so that following from there skips and repeats nothing.
+        let newest = self.page(&self.flags.of.id, &format!("limit={NEWEST_LINES}")).await?;
+        let last = newest.lines.last().map(|it| it.id);
+        let mut all = Vec::new();
+        for id in members {
+            let (mut older, mut missing) = (last.map(LineId::next).or(newest.older), count);
+            while let Some(before) = older.filter(|_| missing > 0) {
+                let page = self
+                    .page(id, &format!("limit={}&before={before}", missing.min(PAGE_LINES)))
+                    .await;
+                let page = match page {
+                    Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => break,
+                    page => page?,
+                };
+                (older, missing) = (page.older, missing.saturating_sub(page.lines.len()));
+                all.extend(page.lines);
+            }
+        }
+        all.sort_by_key(|it| it.id);
+        self.last = last.unwrap_or(LineId::MIN);
+        self.print(&all).map(|()| newest.resume)
+    }
+
+    async fn page(&mut self, id: &PathId, rest: &str) -> Result<Page> {
+        let mut page: Page = self.api.get(&self.path(id, rest)).await?;
         // The stream sends such a line once it is whole.
         page.lines.retain(|it| !self.flags.follow || it.partial != Some(Partial::Unfinished));
         for warning in page
@@ -136,7 +183,7 @@ impl Reader<'_> {
         loop {
             let request = request(
                 Method::GET,
-                &self.path(&format!("follow=true&after={}", self.last)),
+                &self.path(&self.flags.of.id, &format!("follow=true&after={}", self.last)),
                 Vec::new(),
             )?;
             match Box::pin(self.api.client.stream(request, SILENCE)).await {
@@ -185,10 +232,45 @@ impl Reader<'_> {
 
     fn print(&mut self, lines: &[Line]) -> Result<()> {
         self.last = lines.iter().map(|it| it.id).fold(self.last, LineId::max);
-        let shown = lines
-            .iter()
-            .map(|it| if self.flags.format.json { json_line(it) } else { Ok(render(it)) });
-        print(&shown.collect::<Result<String>>()?)
+        let mut text = String::new();
+        for line in lines {
+            text += &match self.flags {
+                LogsFlags { format, .. } if format.json => json_line(line)?,
+                LogsFlags { no_log_prefix: false, .. } => render(line, self.names.as_mut()),
+                LogsFlags { timestamps: false, .. } => visible(&line.text) + "\n",
+                _ => format!("{} {}\n", paint(DIM, &line.time), visible(&line.text)),
+            };
+        }
+        print(&text)
+    }
+}
+
+/// Names the members of a group, in a column as wide as the longest name so far.
+struct Names {
+    group: PathId,
+    width: usize,
+}
+
+impl Names {
+    fn new(group: &PathId, members: &[PathId]) -> Self {
+        let names = Self { group: group.clone(), width: 0 };
+        Self { width: members.iter().map(|it| names.short(it).len()).max().unwrap_or(0), ..names }
+    }
+
+    fn short<'a>(&self, member: &'a PathId) -> &'a str {
+        member
+            .as_str()
+            .strip_prefix(self.group.as_str())
+            .unwrap_or_default()
+            .trim_start_matches('/')
+    }
+
+    /// With the spaces after it.
+    fn of(&mut self, task: &str) -> String {
+        let member = TaskId::named(task).and_then(|it| app_of(&instance_of(&it)?.0));
+        let name = member.as_ref().map_or("", |it| self.short(it));
+        self.width = self.width.max(name.len());
+        format!("{name:0$} ", self.width)
     }
 }
 
@@ -196,10 +278,10 @@ pub(super) fn missing(Unanswered { host, reason, .. }: &Unanswered) -> String {
     format!("no lines from {host} for now: {reason}")
 }
 
-fn render(Line { time, task, stream, text, .. }: &Line) -> String {
+fn render(Line { time, task, stream, text, .. }: &Line, names: Option<&mut Names>) -> String {
     const COLOURS: [AnsiColor; 5] =
         [AnsiColor::Cyan, AnsiColor::Green, AnsiColor::Yellow, AnsiColor::Magenta, AnsiColor::Blue];
-    let tag = task_tag(task);
+    let tag = names.map(|it| it.of(task)).unwrap_or_default() + &task_tag(task);
     let colour = COLOURS[tag.bytes().map(usize::from).sum::<usize>() % COLOURS.len()];
     let stream = paint(if *stream == Stream::Stderr { RED } else { DIM }, stream.name());
     format!(
@@ -208,4 +290,23 @@ fn render(Line { time, task, stream, text, .. }: &Line) -> String {
         paint(colour.on_default(), &tag),
         visible(text)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_of_a_group_has_the_name_of_its_app_or_job_in_one_column() {
+        let id = |text| PathId::parse(text).unwrap();
+        let mut names = Names::new(&id("/shop"), &[id("/shop/db"), id("/shop/seed")]);
+        let tasks = [
+            "shop_db.instance-1",
+            "shop_seed.job-2",
+            "shop_back_new.instance-3",
+            "shop_db.instance-1",
+        ];
+        let shown = tasks.map(|it| names.of(&format!("{it}._app.1")));
+        assert_eq!(shown, ["db   ", "seed ", "back/new ", "db       "]);
+    }
 }

@@ -10,6 +10,7 @@ use clap::{Args, Subcommand};
 use host::duration::FlagDuration;
 use model::{PathId, Timestamp};
 
+use super::containers::{CpFlags, ExecFlags, RunFlags};
 use super::{
     ContextCommand, Format, ImageCommand, ImageFlags, JobCommand, LoginFlags, MarathonTarget,
     whole_number,
@@ -69,7 +70,7 @@ pub enum DailyCommand {
         #[command(flatten)]
         target: MarathonTarget,
     },
-    /// Prints the output of all instances of an app, in order of time.
+    /// Prints the output of all instances of an app or a group, in order of time.
     Logs {
         #[command(flatten)]
         flags: LogsFlags,
@@ -80,6 +81,20 @@ pub enum DailyCommand {
     Exec {
         #[command(flatten)]
         flags: ExecFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Runs a command in a new container of an app or a job, with its volumes, and exits with its status.
+    Run {
+        #[command(flatten)]
+        flags: RunFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Copies files and folders to or from the container of an app.
+    Cp {
+        #[command(flatten)]
+        flags: CpFlags,
         #[command(flatten)]
         target: MarathonTarget,
     },
@@ -263,38 +278,37 @@ pub struct LogsFlags {
     /// Begins at an age such as `15m`, a time such as `2030-01-12T18:00:00Z`, or the last `deployment`.
     #[arg(long, value_name = "TIME")]
     pub since: Option<String>,
-    /// Begins with the last N lines, instead of all.
-    #[arg(long, short = 'n', value_name = "N", value_parser = |text: &str| whole_number(text, 0..=1_000_000_usize))]
-    pub tail: Option<usize>,
+    /// Ends at such a time.
+    #[arg(long, value_name = "TIME", conflicts_with = "follow")]
+    pub until: Option<String>,
+    /// Begins with the last N lines, instead of `all`. In a group, each app and job has that many.
+    #[arg(long, short = 'n', value_name = "N", value_parser = tail)]
+    pub tail: Option<Tail>,
+    /// Prints only the text of each line.
+    #[arg(long, conflicts_with = "json")]
+    pub no_log_prefix: bool,
+    /// Prints the time even with --no-log-prefix.
+    #[arg(long, short)]
+    pub timestamps: bool,
+    /// Prints no colours, even on a terminal.
+    #[arg(long)]
+    pub no_color: bool,
     /// Shows only lines that contain this text, with A to Z in either case. It is not a pattern.
     #[arg(long, value_name = "TEXT")]
     pub grep: Option<String>,
     /// Prints the very bytes that the present instances have written, one instance after the other.
-    #[arg(long, conflicts_with_all = ["follow", "since", "tail", "grep", "json"])]
+    #[arg(long, conflicts_with_all = ["follow", "since", "until", "tail", "grep", "json"])]
     pub raw: bool,
     #[command(flatten)]
     pub format: Format,
 }
 
-#[derive(Debug, Args)]
-pub struct ExecFlags {
-    #[command(flatten)]
-    pub of: Subject,
-    /// Passes standard input to the command.
-    #[arg(long, short)]
-    pub interactive: bool,
-    /// Gives the command a terminal.
-    #[arg(long, short)]
-    pub tty: bool,
-    /// The beginning of an instance's name in `ekiden app status`, instead of the first that runs.
-    #[arg(long, value_name = "NAME")]
-    pub instance: Option<String>,
-    /// A container of a pod, instead of the first that runs.
-    #[arg(long, short, value_name = "NAME")]
-    pub container: Option<String>,
-    /// The program and its arguments. No shell reads them.
-    #[arg(required = true, trailing_var_arg = true)]
-    pub command: Vec<String>,
+/// A number of lines; `None` for all.
+#[derive(Debug, Clone, Copy)]
+pub struct Tail(pub Option<usize>);
+
+fn tail(text: &str) -> Result<Tail, String> {
+    (text != "all").then(|| whole_number(text, 0..=1_000_000)).transpose().map(Tail)
 }
 
 /// Takes the short units of other tools, and those of Mesos.

@@ -1,0 +1,229 @@
+//! A session in a task, through a master, for `exec`, `run` and `cp`. Its bytes pass unchanged in both directions.
+
+pub(super) mod console;
+
+use std::convert::Infallible;
+use std::io::{self, Write as _, stderr};
+use std::pin::pin;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use bytes::Bytes;
+use console_data::{InstanceRow, escape};
+use futures_util::{Stream, StreamExt as _, stream};
+use http::header::CONTENT_TYPE;
+use http::{Method, Request};
+use http_body_util::{BodyExt as _, StreamBody};
+use hyper::body::Frame;
+use model::PathId;
+use net::client::Body;
+use proto::mesos::v1::agent::ProcessIo;
+use proto::mesos::v1::agent::process_io::data;
+use proto::recordio::{self, Decoder};
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+use uuid::Uuid;
+use wording::format::{container_of, task_tag};
+
+use super::Api;
+use crate::Client;
+use crate::client::request;
+use crate::flags::Choice;
+
+/// The output has a heartbeat every 30 s.
+const SILENCE: Duration = Duration::from_secs(75);
+const MAX_RECORD: usize = 16 << 20;
+/// In Base64, this is well below the limit of a record of input.
+const MAX_INPUT: usize = 256 << 10;
+const BROKEN: &str = "the session has broken off, which ends the command; its instance or its master may have stopped";
+
+/// The container of a task.
+pub(super) struct Container {
+    masters: Client,
+    /// Where masters take the calls for its agent.
+    path: String,
+    id: Value,
+    /// Such as `TASK_RUNNING`.
+    pub(super) state: String,
+}
+
+/// An open session. It lasts as long as its output is held.
+pub(super) struct Session<'a> {
+    container: &'a Container,
+    id: Value,
+}
+
+/// What goes into a session.
+pub(super) enum Input {
+    Data(Bytes),
+    /// A new `tty_info`.
+    Resize(Value),
+}
+
+/// The running tasks of an app that `choice` allows, the most useful first. Of a pod's instance, that is one.
+pub(super) async fn running_tasks(api: &Api, id: &PathId, choice: &Choice) -> Result<Vec<String>> {
+    let mut all = api.detail(id).await?.instances;
+    all.retain(|it| it.state == "TASK_RUNNING");
+    ensure!(!all.is_empty(), "{id} has no running instance; `ekiden app status {id}` says why");
+    let names = Vec::from_iter(all.iter().take(10).map(|it| task_tag(&it.task)));
+    let fits = |it: &InstanceRow| {
+        choice.instance.as_ref().is_none_or(|name| task_tag(&it.task).starts_with(name))
+            && choice.container.as_deref().is_none_or(|name| container_of(&it.task) == Some(name))
+    };
+    all.retain(fits);
+    all.sort_by_key(|it| it.draining || it.condition != "Running");
+    let first = all.first().with_context(|| {
+        format!("{id} runs no such instance or container; it has {}", names.join(", "))
+    })?;
+    let alike = all.iter().filter(|it| container_of(&it.task) == container_of(&first.task));
+    Ok(alike.map(|it| it.task.clone()).collect())
+}
+
+/// The member `container` of a launch, with one of [`wire::sessions::parameter`].
+pub(super) fn with_parameter(key: &str, value: &str) -> Value {
+    json!({"type": "DOCKER", "docker": {"image": "", "parameters": [{"key": key, "value": value}]}})
+}
+
+impl Container {
+    /// `None` until the task's agent has reported it.
+    pub(super) async fn find(api: &Api, task: &str) -> Result<Option<Self>> {
+        let (masters, path) = (api.cluster.masters(), format!("/tasks?task_id={}", escape(task)));
+        let known: Value = Box::pin(masters.read(Method::GET, &path, Vec::new())).await?;
+        let (task, text) =
+            (&known["tasks"][0], |it: &Value| it.as_str().unwrap_or_default().to_owned());
+        let mut statuses = task["statuses"].as_array().into_iter().flatten().rev();
+        let id = statuses.find_map(|it| it.pointer("/container_status/container_id")).cloned();
+        let path = format!("/ekiden/v1/agents/{}/api/v1", escape(&text(&task["slave_id"])));
+        Ok(id.map(|id| Self { masters, path, id, state: text(&task["state"]) }))
+    }
+
+    pub(super) async fn of(api: &Api, task: &str) -> Result<Self> {
+        Self::find(api, task).await?.with_context(|| {
+            format!("the master does not know the container of {task} yet; try again")
+        })
+    }
+
+    /// `launch` has the members `command` and `container`. Returns the session with its standard output; its standard
+    /// error goes to ours as that is read.
+    pub(super) async fn open(
+        &self,
+        mut launch: Value,
+    ) -> Result<(Session<'_>, impl Stream<Item = io::Result<Bytes>> + Send + use<>)> {
+        let id = json!({"value": Uuid::new_v4(), "parent": self.id});
+        launch["container_id"] = id.clone();
+        let call = json!({"type": "LAUNCH_NESTED_CONTAINER_SESSION", "launch_nested_container_session": launch});
+        let call = request(Method::POST, &self.path, serde_json::to_vec(&call)?)?;
+        let body = Box::pin(self.masters.stream(call, SILENCE)).await?;
+        let output = stream::try_unfold((body, Decoder::new(MAX_RECORD)), next_output);
+        Ok((Session { container: self, id }, output))
+    }
+}
+
+async fn next_output(
+    (mut body, mut decoder): (Body, Decoder),
+) -> io::Result<Option<(Bytes, (Body, Decoder))>> {
+    let broken = || io::Error::other(BROKEN);
+    loop {
+        while let Some(record) = decoder.next_frame().map_err(io::Error::other)? {
+            let Some(piece) = serde_json::from_slice::<ProcessIo>(&record)?.data else { continue };
+            let (kind, bytes) = (piece.r#type(), piece.data.unwrap_or_default());
+            if kind != data::Type::Stderr {
+                return Ok(Some((bytes, (body, decoder))));
+            }
+            let _ = stderr().write_all(&bytes);
+        }
+        let Some(frame) = timeout(SILENCE, body.frame()).await.map_err(|_| broken())? else {
+            return Ok(None);
+        };
+        decoder.feed(&frame.map_err(|_| broken())?.into_data().unwrap_or_default());
+    }
+}
+
+impl Session<'_> {
+    /// Sends `input` and then its end, until `output` has been dealt with.
+    pub(super) async fn converse(
+        &self,
+        input: impl Stream<Item = Result<Input>>,
+        output: impl Future<Output = Result<()>>,
+    ) -> Result<()> {
+        let Container { masters, path, .. } = self.container;
+        let (sender, mut receiver) = mpsc::channel(2);
+        let frame = |input: Value| {
+            let mut call = json!({"type": "ATTACH_CONTAINER_INPUT"});
+            call["attach_container_input"] = input;
+            Ok::<_, Infallible>(Frame::data(recordio::encode(call.to_string().as_bytes())))
+        };
+        let records = stream::iter([json!({"type": "CONTAINER_ID", "container_id": self.id})]);
+        let records = records.chain(stream::poll_fn(move |context| receiver.poll_recv(context)));
+        let request = Request::post(path).header(CONTENT_TYPE, "application/recordio");
+        let request = request.header("message-content-type", "application/json");
+        let request = request.body(StreamBody::new(records.map(frame)))?;
+        let sent = async {
+            let sent = Box::pin(masters.stream(request, Duration::MAX)).await;
+            // A program that has ended refuses input too, and then the rest of its output is on the way.
+            sleep(SILENCE).await;
+            sent
+        };
+        tokio::select! {
+            biased;
+            done = output => done,
+            Err(error) = encode(input, sender) => Err(error),
+            Err(error) = sent => Err(error.context("cannot pass the input on")),
+        }
+    }
+
+    pub(super) async fn signal(&self, number: i32) -> Result<()> {
+        let call = json!({"type": "KILL_CONTAINER", "kill_container": {"container_id": self.id, "signal": number}});
+        let Container { masters, path, .. } = self.container;
+        Box::pin(masters.send(Method::POST, path, &call)).await.map(drop)
+    }
+
+    /// As a shell would report it.
+    pub(super) async fn status(&self) -> Result<u8> {
+        let call = json!({"type": "WAIT_CONTAINER", "wait_container": {"container_id": self.id}});
+        let Container { masters, path, .. } = self.container;
+        let end: Value =
+            Box::pin(masters.read(Method::POST, path, serde_json::to_vec(&call)?)).await?;
+        let [signal, code, ..] =
+            end["wait_container"]["exit_status"].as_u64().context(BROKEN)?.to_le_bytes();
+        Ok(if signal == 0 { code } else { 128 | signal })
+    }
+}
+
+/// Fails only if `input` does. That the session takes no more is for its own request to report.
+async fn encode(
+    input: impl Stream<Item = Result<Input>>,
+    records: mpsc::Sender<Value>,
+) -> Result<()> {
+    let record = |io: Value| {
+        let mut record = json!({"type": "PROCESS_IO"});
+        record["process_io"] = io;
+        record
+    };
+    let data = |bytes: &[u8]| {
+        record(
+            json!({"type": "DATA", "data": {"type": "STDIN", "data": BASE64_STANDARD.encode(bytes)}}),
+        )
+    };
+    let mut input = pin!(input);
+    while let Some(next) = input.next().await {
+        let all = match next? {
+            Input::Data(bytes) => bytes.chunks(MAX_INPUT).map(data).collect(),
+            Input::Resize(size) => {
+                vec![record(
+                    json!({"type": "CONTROL", "control": {"type": "TTY_INFO", "tty_info": size}}),
+                )]
+            }
+        };
+        for one in all {
+            if records.send(one).await.is_err() {
+                return Ok(());
+            }
+        }
+    }
+    // Empty data ends the input, so that a program which reads it does not wait for ever.
+    let _refused = records.send(data(&[])).await;
+    Ok(())
+}
