@@ -43,6 +43,7 @@ pub mod progress;
 pub mod projects;
 pub mod routes;
 pub mod secrets;
+pub mod sessions;
 pub mod strategy;
 pub mod tagged;
 pub mod terminal;

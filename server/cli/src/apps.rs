@@ -7,15 +7,18 @@ mod changes;
 pub(crate) mod completion;
 mod compose;
 pub(crate) mod content;
+pub(crate) mod cp;
 mod definition;
 pub(crate) mod deploy;
 mod diff;
 pub(crate) mod exec;
 pub(crate) mod jobs;
 pub(crate) mod logs;
+pub(crate) mod one_off;
 mod order;
 pub(crate) mod project;
 pub(crate) mod reads;
+mod session;
 mod tables;
 mod wait;
 

@@ -2,6 +2,7 @@
 
 mod ca;
 mod cluster;
+mod containers;
 mod daily;
 mod examples;
 mod image;
@@ -23,10 +24,9 @@ use std::str::FromStr;
 pub use self::ca::CaFlags;
 pub(crate) use self::ca::ClientTls;
 pub use self::cluster::{ClusterCommand, MarathonTarget, MemberCommand, Target};
+pub(crate) use self::containers::{Choice, CpFlags, ExecFlags, ProgramFlags, RunFlags};
 pub use self::daily::DailyCommand;
-pub(crate) use self::daily::{
-    AppCommand, Changing, ComposeFlags, DeployFlags, ExecFlags, LogsFlags, Waiting,
-};
+pub(crate) use self::daily::{AppCommand, Changing, ComposeFlags, DeployFlags, LogsFlags, Waiting};
 pub use self::examples::with_examples;
 pub(crate) use self::image::{ImageCommand, ImageFlags};
 pub(crate) use self::job::JobCommand;

@@ -4,6 +4,7 @@
 //! time-out. Calls that wait for a container or copy its output last as long as the container runs. A pull continues as
 //! long as it makes progress.
 
+mod archive;
 mod caveats;
 mod cleaner;
 mod create;
@@ -19,6 +20,7 @@ mod live;
 mod log;
 mod mesos_defaults;
 mod networks;
+mod one_off;
 mod output;
 mod overlap;
 mod progress;
@@ -57,6 +59,7 @@ pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
 pub use self::networks::BridgeNetwork;
+pub use self::one_off::Gates;
 pub use self::output::mark_incomplete;
 pub use self::rotation::{KeptOutput, OutputLimit};
 use self::stagger::Stagger;
@@ -89,6 +92,8 @@ pub struct DockerConfig {
     pub open_files: Option<u32>,
     /// A folder in which to note the running sessions, for [`Docker::end_abandoned_sessions`].
     pub session_notes: Option<PathBuf>,
+    /// The same for the client that starts containers and for the one that opens sessions.
+    pub gates: Gates,
 }
 
 impl Default for DockerConfig {
@@ -105,6 +110,7 @@ impl Default for DockerConfig {
             log_limit: None,
             open_files: None,
             session_notes: None,
+            gates: Gates::default(),
         }
     }
 }
@@ -123,6 +129,8 @@ pub struct Docker {
     /// the sandbox.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
     stagger: Arc<Stagger>,
+    /// The containers whose files are being copied.
+    copies: archive::Copies,
     /// Held while the holder's image is made.
     importing: Arc<tokio::sync::Mutex<()>>,
     /// Held while volumes are filled, so that no container starts on half a copy.
@@ -141,6 +149,7 @@ impl Docker {
             created: Arc::default(),
             live: Arc::default(),
             stagger: Arc::default(),
+            copies: archive::Copies::default(),
             importing: Arc::default(),
             seeding: Arc::default(),
         }

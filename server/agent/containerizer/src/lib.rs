@@ -29,7 +29,7 @@ use futures_util::future::BoxFuture;
 use model::Timestamp;
 
 pub use crate::docker::{
-    BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, KeptOutput, LocalImage,
+    BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, Gates, KeptOutput, LocalImage,
     OutputLimit, Removal, mark_incomplete,
 };
 pub use crate::engines::Engines;

@@ -145,6 +145,8 @@ pub struct EngineOptions {
     pub has_terminal: bool,
     /// `--interactive`: standard input stays open, although nobody writes to it.
     pub has_stdin: bool,
+    /// Whether it starts only when a client has attached, who then has its streams.
+    pub is_one_off: bool,
     /// `--init`.
     pub has_init: Option<bool>,
     /// `--read-only`.

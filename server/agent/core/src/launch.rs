@@ -175,6 +175,7 @@ impl Launch {
         }
         volumes.extend(lent.iter().map(|it| it.path(&settings.work_dir)));
         let mut spec = spec_of(&program, context)?;
+        crate::one_off::apply(&program, &mut spec);
         let mut labels = program.labels.iter().flat_map(|it| &it.labels);
         if let Spec::Docker(spec) = &mut spec
             && labels.any(|it| it.key == DEFAULTS_LABEL && it.value() == "true")

@@ -33,6 +33,7 @@ mod launch;
 mod linux_info;
 pub mod network;
 mod network_dns;
+mod one_off;
 mod process_task;
 mod record;
 pub mod secrets;

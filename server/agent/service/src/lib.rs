@@ -190,7 +190,8 @@ async fn recover_and_start(
         [docker.clone(), docker.clone()].map(|it| Meter::new(it, process.clone()));
     let talkers = process.clone();
     let weights = process.clone().map(|it| (it, format!("agent-{}", work_dir.identity())));
-    let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
+    let gates = docker.as_ref().map(Docker::gates).unwrap_or_default();
+    let engines = engines(&config, &work_dir, process, gates, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
@@ -439,6 +440,7 @@ fn engines(
     config: &AgentConfig,
     work_dir: &WorkDir,
     process: Option<Process>,
+    gates: containerizer::Gates,
     tracker: &TaskTracker,
     stop: CancellationToken,
 ) -> Engines {
@@ -455,6 +457,7 @@ fn engines(
                 open_files: config.container_open_files,
                 stdout_limit: config.output_limits[0],
                 stderr_limit: config.output_limits[1],
+                gates,
                 ..DockerConfig::default()
             });
             let probed = docker.clone();

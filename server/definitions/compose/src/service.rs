@@ -121,6 +121,10 @@ impl Reader<'_, '_> {
         if entrypoint.is_some() {
             self.parameter("entrypoint", words.next().map_or("", |it| it));
         }
+        let count = entrypoint.as_ref().map(|it| it.iter().skip_while(|it| it.is_empty()).count());
+        if let Some(count) = count.filter(|it| *it != 1 && self.cx.is_like_docker) {
+            self.service.task["service"]["entrypointWords"] = count.into();
+        }
         if let arguments @ [_, ..] = &Vec::from_iter(words)[..] {
             self.service.task["args"] = json!(arguments);
         }

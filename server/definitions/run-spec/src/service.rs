@@ -24,6 +24,9 @@ pub struct Service {
     /// Whether its container gets Docker's defaults in place of those of Mesos.
     #[serde(skip_serializing_if = "is_default")]
     pub docker_defaults: bool,
+    /// How many words of the parameter `entrypoint` and of `args` are the entry point, which a one-off container keeps.
+    #[serde(skip_serializing_if = "is_default")]
+    pub entrypoint_words: Option<usize>,
     /// What its instances are called.
     #[serde(skip_serializing_if = "is_default")]
     pub identity: Identity,
@@ -73,8 +76,15 @@ impl RunSpec {
 }
 
 pub(crate) fn check(spec: &RunSpec, errors: &mut Violations) {
-    let Some(Service { docker_defaults: _, identity, lifetime, machine, network, ports }) =
-        spec.service()
+    let Some(Service {
+        docker_defaults: _,
+        entrypoint_words: _,
+        identity,
+        lifetime,
+        machine,
+        network,
+        ports,
+    }) = spec.service()
     else {
         return;
     };

@@ -58,6 +58,7 @@ fn of_workload(
         own_labels
             .insert(PERMISSIONS_LABEL.to_owned(), String::from_utf8_lossy(&json).into_owned());
     }
+    own_labels.remove(wire::sessions::ONE_OFF_LABEL);
     own_labels.remove(STANDING_LABEL);
     own_labels.extend(launch.standing.label().map(|it| (STANDING_LABEL.to_owned(), it)));
     if spec.has_docker_defaults() {

@@ -19,7 +19,7 @@ use crate::dialect::{chronos, metronome};
 use crate::{JobId, Schedule};
 
 /// The members of an app that mean something for a job.
-const TASK_MEMBERS: [&str; 23] = [
+pub(crate) const TASK_MEMBERS: [&str; 23] = [
     "cmd",
     "args",
     "container",
@@ -102,6 +102,7 @@ impl Definition {
         let schedules = schedules(&json, &mut errors);
         let after = ids("after", &json.after, &id, &mut errors);
         let dependencies = ids("dependencies", &json.dependencies, &id, &mut errors);
+        crate::one_off::check(&json, &id, &mut errors);
         errors.or_invalid()?;
         let in_task = |path: &str| {
             let is_own = path == "/id" || path.starts_with("/labels");
@@ -179,6 +180,11 @@ impl Definition {
 
     pub fn spec(&self) -> &RunSpec {
         &self.task.spec
+    }
+
+    /// Whether it runs once, for a client that waits. See [`crate::one_off`].
+    pub fn is_one_off(&self) -> bool {
+        self.json.one_off.is_some()
     }
 
     pub fn is_paused(&self) -> bool {

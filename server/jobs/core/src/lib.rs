@@ -13,6 +13,7 @@ pub mod dialect;
 mod effect;
 mod job;
 mod jobs;
+pub mod one_off;
 pub mod records;
 pub mod render;
 mod request;

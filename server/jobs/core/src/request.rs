@@ -68,6 +68,10 @@ pub enum Refusal {
     Needed(JobId, PathId),
     #[error("job '{0}' has {MAX_ACTIVE} active runs, which is the limit; wait for one, or stop it")]
     TooManyRuns(JobId),
+    #[error(
+        "'{0}' would be a one-off container, which runs once and cannot change; use `ekiden run`"
+    )]
+    OneOff(JobId),
     #[error("there are {MAX_JOBS} jobs, which is the limit; remove one first")]
     TooManyJobs,
     #[error(
@@ -105,6 +109,7 @@ impl Refusal {
             | Self::Active(..)
             | Self::Needed(..)
             | Self::Held
+            | Self::OneOff(_)
             | Self::TooManyRuns(_) => 409,
             Self::TooManyJobs
             | Self::ParentUnknown(..)
@@ -135,6 +140,7 @@ impl Snapshot {
     /// If it would be refused at `now`.
     pub fn check(&self, request: &Request, now: Timestamp) -> Result<(), Refusal> {
         let (id, job) = (request.job(), self.find(request.job()));
+        self.check_one_off(request)?;
         match request {
             Request::Put { definition, expected } => {
                 match (expected, &job) {

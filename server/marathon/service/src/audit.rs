@@ -144,6 +144,11 @@ fn content_note(change: &content_core::Change, state: &Snapshot) -> Note {
 
 fn job_note(change: &jobs_core::Request) -> Note {
     use jobs_core::{Expected, Request};
+    if let Request::Put { definition, .. } = change
+        && let Some(origin) = &definition.json.one_off
+    {
+        return Note::new("RUN_CONTAINER").with_subject(origin);
+    }
     Note::new(match change {
         Request::Put { expected: Expected::Absent, .. } => "CREATE_JOB",
         Request::Put { .. } => "UPDATE_JOB",

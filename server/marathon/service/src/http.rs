@@ -33,6 +33,7 @@ mod member;
 mod metrics;
 mod negotiate;
 mod network;
+mod one_offs;
 mod pods;
 mod progress;
 mod projects;
@@ -243,6 +244,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/volumes/{id}/move", any(copies::relocate))
         .route("/ekiden/v1/volumes/{id}/cancel", any(copies::cancel))
         .route("/ekiden/v1/protection/{*rest}", any(copies::protection))
+        .route(one_offs::ROUTE, any(one_offs::start))
         .route(content::ITEM_ROUTE, any(content::member))
         .merge(
             jobs_service::routes()

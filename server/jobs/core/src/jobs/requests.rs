@@ -78,9 +78,12 @@ impl Jobs {
         self.link(definition);
         self.plan(id);
         self.want_offers(definition.spec().role());
+        if definition.is_one_off() {
+            self.start_run(id, Trigger::User { name: None, arguments: None });
+        }
     }
 
-    fn remove(&mut self, id: &JobId) {
+    pub(super) fn remove(&mut self, id: &JobId) {
         let Some(job) = self.state.jobs.remove(id) else { return };
         for run in job.runs.values() {
             run.live_attempt().iter().for_each(|it| self.kill(&it.task, Some(&it.agent)));

@@ -39,7 +39,7 @@ impl Api {
             *definition =
                 Arc::new(former.ok_or_else(|| ApiError::unprocessable(error.to_string()))?);
         }
-        if definition.spec().service().is_some() {
+        if definition.spec().service().is_some() || definition.is_one_off() {
             (self.require)(formats::PROJECTS)
                 .map_err(|it| ApiError::unprocessable(it.to_string()))?;
         }

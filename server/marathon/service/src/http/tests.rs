@@ -13,6 +13,7 @@ mod description;
 mod groups;
 mod jobs;
 mod network;
+mod one_offs;
 mod pods;
 mod projects;
 mod reads;
