@@ -54,3 +54,25 @@ fn only_a_lifetime_sets_its_label() {
     assert_eq!(label("always"), None);
     assert_eq!(label("no").unwrap(), r#"{"mayEnd":true,"patientCheck":null}"#);
 }
+
+#[test]
+fn only_the_member_service_sets_the_labels_for_mounts_and_hooks() {
+    let names = [model::mounting::LABEL, model::hooks::LABEL];
+    let labels = |service| {
+        let volumes = json!([{"containerPath": "/x", "hostPath": "/srv", "mode": "RO"}]);
+        let app = json!({"id": "/a", "labels": {names[0]: "mine", names[1]: "mine"},
+            "container": {"docker": {"image": "x"}, "volumes": volumes}, "service": service});
+        let labels = task_info(&launch(app, &[1])).unwrap().labels.unwrap().labels;
+        names.map(|name| labels.iter().find(|it| it.key == name).and_then(|it| it.value.clone()))
+    };
+    assert_eq!(labels(json!({})), [None, None]);
+    let service = json!({"dockerDefaults": true, "mounts": {"/x": {"mustExist": true}},
+        "hooks": {"preStop": [{"command": ["sync"]}]}});
+    assert_eq!(
+        labels(service).map(Option::unwrap),
+        [
+            r#"{"closesNewVolumes":true,"options":{"/x":{"mustExist":true}}}"#,
+            r#"{"preStop":[{"command":["sync"]}]}"#
+        ]
+    );
+}
