@@ -51,6 +51,7 @@ use bollard::query_parameters::{
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use model::Timestamp;
+use model::hooks::Hook;
 use tokio::sync::OnceCell;
 
 pub use self::caveats::Caveat;
@@ -466,6 +467,10 @@ impl Containerizer for Docker {
             Ok(summaries.into_iter().filter_map(found).collect())
         }
         .boxed()
+    }
+
+    fn run_hook<'a>(&'a self, name: &'a str, hook: &'a Hook) -> BoxFuture<'a, Result<i64, Error>> {
+        self.exec(name, task_access::hook_config(hook)).boxed()
     }
 
     fn ended<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<Timestamp>, Error>> {

@@ -27,6 +27,7 @@ use std::time::Duration;
 use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection, Limits, ProcessSpec};
 use futures_util::future::BoxFuture;
 use model::Timestamp;
+use model::hooks::Hook;
 
 pub use crate::docker::{
     BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, Gates, KeptOutput, LocalImage,
@@ -154,6 +155,12 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
         label: &'a str,
         value: &'a str,
     ) -> BoxFuture<'a, Result<Vec<FoundContainer>, Error>>;
+
+    /// Runs a hook in a running container, and returns its exit status. Dropping the future kills the hook.
+    fn run_hook<'a>(&'a self, name: &'a str, hook: &'a Hook) -> BoxFuture<'a, Result<i64, Error>> {
+        let _ = (name, hook);
+        Box::pin(async { Err(Error::Unsupported { what: "hooks" }) })
+    }
 
     /// When the container ended; `None` if it has not ended, or the engine does not know.
     fn ended<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<Timestamp>, Error>> {

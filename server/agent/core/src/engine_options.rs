@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use model::mounting::Mounting;
+
 /// Options for the engine. An option that is absent or empty is not sent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EngineOptions {
@@ -71,6 +73,8 @@ pub struct EngineOptions {
     pub groups: Vec<String>,
     /// Mounted folders that, while they are empty, get what the image has at their place.
     pub seeded_folders: Vec<String>,
+    /// The options of the volumes that are paths of the machine.
+    pub mounting: Mounting,
     /// `--link`.
     pub links: Vec<String>,
     /// `--volumes-from`.

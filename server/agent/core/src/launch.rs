@@ -1,5 +1,6 @@
 //! What the steps of a launch work on, and how it follows from what an executor's container runs.
 
+mod mounting;
 mod sources;
 mod volumes;
 
@@ -7,6 +8,7 @@ use std::fmt;
 
 use model::AgentId;
 use model::docker::DEFAULTS_LABEL;
+use model::hooks::Hook;
 use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
 pub(crate) use self::sources::borrowed;
@@ -19,7 +21,7 @@ use crate::fetch::FetchItem;
 use crate::holdings::{Folder, Holdings};
 use crate::secrets::{self, SecretFile};
 use crate::settings::Settings;
-use crate::{check, environment, image_task, process_task};
+use crate::{check, environment, hooks, image_task, process_task};
 
 /// Docker parameters that would contradict limits that follow the tasks.
 const LIMIT_PARAMETERS: [&str; 7] = [
@@ -63,6 +65,8 @@ pub struct Launch {
     pub shared_folders: Vec<String>,
     /// What to run.
     pub spec: Spec,
+    /// What runs in the container once it has started.
+    pub post_start: Vec<Hook>,
     /// Whether it runs a custom executor, which gets a token to prove who it is.
     pub needs_token: bool,
 }
@@ -176,6 +180,8 @@ impl Launch {
         volumes.extend(lent.iter().map(|it| it.path(&settings.work_dir)));
         let mut spec = spec_of(&program, context)?;
         crate::one_off::apply(&program, &mut spec);
+        mounting::apply(&program, &mut spec, &settings.work_dir)?;
+        let post_start = hooks::of(&program)?.post_start;
         let mut labels = program.labels.iter().flat_map(|it| &it.labels);
         if let Spec::Docker(spec) = &mut spec
             && labels.any(|it| it.key == DEFAULTS_LABEL && it.value() == "true")
@@ -201,7 +207,17 @@ impl Launch {
             spec.set_gpus(&executor.gpus);
         }
         let needs_token = custom.is_some();
-        Ok(Self { name, fetch, secret_files, content, volumes, shared_folders, spec, needs_token })
+        Ok(Self {
+            name,
+            fetch,
+            secret_files,
+            content,
+            volumes,
+            shared_folders,
+            spec,
+            post_start,
+            needs_token,
+        })
     }
 
     /// Absolute path of the sandbox.

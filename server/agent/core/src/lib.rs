@@ -28,6 +28,7 @@ pub mod fetch;
 #[cfg(test)]
 mod fixtures;
 pub mod holdings;
+mod hooks;
 mod image_task;
 mod launch;
 mod linux_info;

@@ -3,24 +3,28 @@
 //! An operation that is interrupted by the agent's shutdown reports nothing; the next agent process recovers the state
 //! from the journal and the engine.
 
+mod hooks;
 mod mount_points;
 mod secret_files;
 mod steps;
+mod subpaths;
 
+use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use agent_core::Command;
 use agent_core::container::{ContainerName, Exit, Kind, Limits};
+use agent_core::{Command, Snapshot};
 use containerizer::{Containerizer, Engines, Error, Fetcher};
 use futures_util::future::BoxFuture;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
 
 pub(super) use self::secret_files::SecretFolder;
+pub(super) use self::subpaths::Subpaths;
 use super::activity::Activity;
 use super::content::Content;
 use super::images::Images;
@@ -52,6 +56,10 @@ pub(super) struct Containers {
     images: Option<Images>,
     activity: Activity,
     secrets: SecretFolder,
+    subpaths: Subpaths,
+    snapshots: watch::Receiver<Arc<Snapshot>>,
+    /// The containers whose `pre_stop` hooks have begun.
+    stopping: Arc<Mutex<BTreeSet<ContainerName>>>,
     access: SandboxAccess,
     tokens: Tokens,
     line_times: LineTimes,
@@ -75,6 +83,10 @@ pub(super) struct LaunchServices {
     pub(super) activity: Activity,
     /// Holds the files of secret volumes.
     pub(super) secrets: SecretFolder,
+    /// Holds the parts of volumes that containers mount.
+    pub(super) subpaths: Subpaths,
+    /// Has the tasks, with their hooks.
+    pub(super) snapshots: watch::Receiver<Arc<Snapshot>>,
     /// Keeps other users out of the sandboxes.
     pub(super) access: SandboxAccess,
     /// Issues the tokens of custom executors.
@@ -98,6 +110,9 @@ impl Containers {
             activity: services.activity,
             images: services.images,
             secrets: services.secrets,
+            subpaths: services.subpaths,
+            snapshots: services.snapshots,
+            stopping: Arc::default(),
             access: services.access,
             tokens: services.tokens,
             line_times: services.line_times,
@@ -114,6 +129,9 @@ impl Containers {
     pub(super) fn describe(&self, name: ContainerName) {
         let this = self.clone();
         self.spawn(async move {
+            if let Err(failure) = this.after_start(&name).await {
+                return this.report(Command::LaunchFailed(name, failure)).await;
+            }
             let command = loop {
                 match this.engine(&name).inspect(name.as_str()).await {
                     Ok(inspection) => break Command::ContainerLaunched(name, inspection),
@@ -135,7 +153,7 @@ impl Containers {
             this.line_times.watch(&sandbox).await;
             let copy = this.spawn(this.clone().copy_output(name.clone(), sandbox.clone()));
             let exit = this.engine(&name).wait(name.as_str()).await;
-            this.secrets.remove(name.as_str()).await;
+            this.release(&name).await;
             if tokio::time::timeout(LAST_OUTPUT_TIMEOUT, copy).await.is_err() {
                 debug!("reporting the exit of container `{name}` although its output is not fully copied yet");
                 containerizer::mark_incomplete(Path::new(&sandbox)).await;
@@ -163,6 +181,7 @@ impl Containers {
     pub(super) fn stop(&self, name: ContainerName, grace: Duration) {
         let this = self.clone();
         self.spawn(async move {
+            this.before_stop(&name, grace).await;
             if let Err(error) = this.engine(&name).stop(name.as_str(), grace).await {
                 this.activity.counts().destroy_errors += 1;
                 this.report(Command::StopFailed(name, error.to_string())).await;
@@ -202,6 +221,13 @@ impl Containers {
             self.activity.counts().destroy_errors += 1;
             warn!("container `{name}` could not be removed: {error}");
         }
+        self.release(name).await;
+    }
+
+    /// Removes what a container has needed while it ran.
+    async fn release(&self, name: &ContainerName) {
+        self.stopping.lock().unwrap_or_else(PoisonError::into_inner).remove(name);
+        self.subpaths.remove(name.as_str()).await;
         self.secrets.remove(name.as_str()).await;
     }
 

@@ -253,6 +253,8 @@ async fn recover_and_start(
         images,
         activity: activity.clone(),
         secrets,
+        subpaths: engine::Subpaths::open(work_dir.path(), &core.snapshot()),
+        snapshots: snapshot.clone(),
         access,
     };
     tracker.spawn(until_stopped(volumes::follow(snapshot.clone()), stop.clone()));

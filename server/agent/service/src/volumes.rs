@@ -6,6 +6,7 @@
 //! later has taken its data along, and an empty one in its place would start a database from nothing.
 
 pub(crate) mod descriptions;
+pub(crate) mod unused;
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
@@ -125,6 +126,7 @@ fn create(folder: &Path) -> io::Result<()> {
     let new = folder.with_file_name(".new");
     DirBuilder::new().recursive(true).mode(CLOSED).create(&new)?;
     set_mode(&new, OPEN)?;
+    unused::mark(&new)?;
     fs::rename(&new, folder)?;
     folder.ancestors().skip(1).take(3).try_for_each(durable::sync_folder)
 }

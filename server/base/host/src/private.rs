@@ -33,8 +33,8 @@ const OF_MASTERS: [&str; 15] = [
     "timing",
     "use.sqlite",
 ];
-const OF_AGENTS: [&str; 7] =
-    ["content", "fetched", "meta", "secrets", SANDBOXES, "volumes", "libmesos"];
+const OF_AGENTS: [&str; 8] =
+    ["content", "fetched", "meta", "secrets", "subpaths", SANDBOXES, "volumes", "libmesos"];
 const SANDBOXES: &str = "slaves";
 
 /// Makes every file private that this process creates from now on. Not for an agent, whose commands would inherit it.
@@ -49,7 +49,7 @@ pub fn master_folder(folder: &Path) -> io::Result<()> {
 
 /// Creates the work directory of an agent, and closes what is in it but the way to the sandboxes and to `libmesos.so`.
 pub fn agent_folder(folder: &Path) -> io::Result<()> {
-    work_dir(folder, &OF_AGENTS[..4], PASSABLE)
+    work_dir(folder, &OF_AGENTS[..5], PASSABLE)
 }
 
 fn work_dir(folder: &Path, own: &[&str], mode: u32) -> io::Result<()> {

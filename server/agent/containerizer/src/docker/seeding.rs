@@ -22,6 +22,7 @@ impl Docker {
         let _alone = self.seeding.lock().await;
         let is_due = |it: &&VolumeMount| {
             spec.options.seeded_folders.contains(&it.source)
+                && !spec.options.mounting.options.get(&it.target).is_some_and(|it| it.no_copy)
                 && !Path::new(&it.target).starts_with(&spec.sandbox_mount)
                 && read_dir(&it.source).is_ok_and(|mut entries| entries.next().is_none())
         };

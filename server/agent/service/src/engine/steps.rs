@@ -12,6 +12,8 @@ use agent_core::engine_options::Credentials;
 use agent_core::{Command, Launch, LaunchFailure, Spec, Step};
 use containerizer::{Error, Owner, Pull, PullOutcome};
 use futures_util::future::OptionFuture;
+use model::hooks::Hook;
+use model::mounting::Mounting;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
@@ -24,12 +26,13 @@ use crate::{tokens, volumes, work_dir};
 /// Interval between two progress reports of a pull.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
-/// What is kept for each launch until its container has been created.
+/// What is kept for each launch until its container has been created, and again while its hooks are due.
 pub(super) type Preparations = std::collections::BTreeMap<ContainerName, Preparation>;
 
 #[derive(Default)]
 pub(super) struct Preparation {
-    cancel: CancellationToken,
+    pub(super) cancel: CancellationToken,
+    pub(super) hooks: Vec<Hook>,
     /// Keeps the image from being collected between the pull and the creation.
     image: Option<Held>,
 }
@@ -41,6 +44,10 @@ impl Containers {
             let mut preparations = self.preparations();
             preparations.entry(launch.name.clone()).or_default().cancel.clone()
         });
+        if step == Step::Start && !launch.post_start.is_empty() {
+            let hooks = launch.post_start.clone();
+            self.preparations().entry(launch.name.clone()).or_default().hooks = hooks;
+        }
         let this = self.clone();
         self.spawn(async move {
             let work = Box::pin(this.step(step, &launch));
@@ -81,6 +88,9 @@ impl Containers {
                     Box::pin(self.content.complete(launch, spec)).await.map_err(|error| {
                         LaunchFailure::Failed(self.note_failure(launch, format!("{error:#}")))
                     })?;
+                let spec = Box::pin(self.with_mounting(spec))
+                    .await
+                    .map_err(|text| LaunchFailure::Failed(self.note_failure(launch, text)))?;
                 let volumes = match spec.as_ref() {
                     Spec::Docker(spec) => &spec.volumes[..],
                     Spec::Process(spec) => &spec.volumes,
@@ -112,6 +122,26 @@ impl Containers {
                 LaunchFailure::NoResponse(message)
             }
         })
+    }
+
+    /// Closes the volumes that are new, and puts subpaths in the place of their volumes.
+    async fn with_mounting<'a>(&self, spec: Cow<'a, Spec>) -> Result<Cow<'a, Spec>, String> {
+        let mut container = match spec.as_ref() {
+            Spec::Docker(it) if it.options.mounting != Mounting::default() => it.clone(),
+            Spec::Docker(_) | Spec::Process(_) | Spec::Sandbox(_) => return Ok(spec),
+        };
+        let subpaths = self.subpaths.clone();
+        let work = move || {
+            let options = &container.options;
+            for it in options.seeded_folders.iter().filter(|_| options.mounting.closes_new_volumes)
+            {
+                volumes::unused::close(Path::new(it))
+                    .map_err(|error| format!("could not set the mode of `{it}`: {error}"))?;
+            }
+            subpaths.pin(&mut container).map(|()| container)
+        };
+        let container = tokio::task::spawn_blocking(work).await.map_err(text)??;
+        Ok(Cow::Owned(Spec::Docker(container)))
     }
 
     async fn create_process(&self, spec: &ProcessSpec) -> Result<(), Error> {
@@ -321,7 +351,7 @@ impl Containers {
         message
     }
 
-    fn preparations(&self) -> MutexGuard<'_, Preparations> {
+    pub(super) fn preparations(&self) -> MutexGuard<'_, Preparations> {
         self.preparations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,5 +1,7 @@
 //! Tests with real containers, from launch to exit, including a restart of the agent.
 
+mod services;
+
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
 use std::time::Duration;

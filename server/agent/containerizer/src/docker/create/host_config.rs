@@ -9,6 +9,7 @@ use bollard::models::{
     MountTmpfsOptions, MountType, MountVolumeOptions, MountVolumeOptionsDriverConfig, PortBinding,
     PortMap, ResourcesBlkioWeightDevice, ResourcesUlimits, ThrottleDevice,
 };
+use model::mounting::{MountOptions, Propagation, Relabel};
 
 use super::{key, non_empty};
 
@@ -144,17 +145,28 @@ fn pairs(map: &std::collections::BTreeMap<String, String>) -> Option<HashMap<Str
 
 /// Whether a volume can be written as `source:target:mode`. That form is preferred, because it is the only one for
 /// which the engine creates the source folder on the host if the folder is missing.
-fn is_bind(volume: &VolumeMount) -> bool {
-    !volume.source.contains(':') && !volume.target.contains(':')
+fn is_bind(spec: &ContainerSpec, volume: &VolumeMount) -> bool {
+    // Only this form can relabel. An empty folder must never stand in for a subpath.
+    let must_exist = options_of(spec, volume)
+        .is_some_and(|it| it.subpath.is_some() || (it.must_exist && it.relabel.is_none()));
+    !must_exist && !volume.source.contains(':') && !volume.target.contains(':')
+}
+
+fn options_of<'a>(spec: &'a ContainerSpec, volume: &VolumeMount) -> Option<&'a MountOptions> {
+    spec.options.mounting.options.get(&volume.target)
 }
 
 /// Formats the container's volumes as `source:target:mode` binds.
 ///
 /// Compat: as with `docker run --volume`, the source folder is created on the host if it is missing.
 fn binds(spec: &ContainerSpec) -> Vec<String> {
-    let volumes = spec.volumes.iter().filter(|volume| is_bind(volume)).map(|volume| {
+    let volumes = spec.volumes.iter().filter(|volume| is_bind(spec, volume)).map(|volume| {
         let mode = if volume.is_writable { "rw" } else { "ro" };
-        format!("{}:{}:{mode}", volume.source, volume.target)
+        let more = options_of(spec, volume).into_iter().flat_map(|it| {
+            it.relabel.map(Relabel::name).into_iter().chain(it.propagation.map(Propagation::name))
+        });
+        let modes = Vec::from_iter(std::iter::once(mode).chain(more)).join(",");
+        format!("{}:{}:{modes}", volume.source, volume.target)
     });
     volumes.chain(spec.options.binds.iter().cloned()).collect()
 }
@@ -167,9 +179,12 @@ fn mounts(spec: &ContainerSpec) -> Vec<Mount> {
         target: spec.sandbox_mount.clone(),
         is_writable: true,
     };
-    let others = spec.volumes.iter().filter(|volume| !is_bind(volume)).cloned();
+    let others = spec.volumes.iter().filter(|volume| !is_bind(spec, volume)).cloned();
     let mount = |volume: VolumeMount| Mount {
         typ: Some(if volume.source.starts_with('/') { MountType::BIND } else { MountType::VOLUME }),
+        bind_options: options_of(spec, &volume).and_then(|it| it.propagation).map(|it| {
+            MountBindOptions { propagation: it.name().parse().ok(), ..MountBindOptions::default() }
+        }),
         target: Some(volume.target),
         source: Some(volume.source),
         read_only: Some(!volume.is_writable),
