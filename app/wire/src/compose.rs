@@ -16,7 +16,7 @@ pub fn is_meant(text: &str) -> bool {
                 .is_some_and(|it| it.trim_matches([' ', '\t', '{', '"', '\'']) == key)
         })
     };
-    run_arguments(text).is_some() || (has("services") && !has("id"))
+    run_arguments(text).is_some() || ((has("services") || has("include")) && !has("id"))
 }
 
 /// What follows `docker run`, as it is copied from a guide.
@@ -42,6 +42,7 @@ mod tests {
     fn no_definition_is_taken_for_a_compose_file() {
         for text in [
             "services:",
+            "include: [db/compose.yaml]",
             "\u{feff}# A: b\r\n  name: a\r\n  services: [",
             "{\"services\": {}}",
             "$ sudo docker run x",

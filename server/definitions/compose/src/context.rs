@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use indexmap::IndexSet;
 use model::content::Permissions;
 
+use crate::lending::Lending;
 use crate::node::Node;
 use crate::service::Usage;
 use crate::{Entry, Input, Place, Problem, Project, Remark, Result, Summary, Translation};
@@ -34,7 +35,11 @@ pub(crate) struct Context<'a> {
     pub(crate) secrets: BTreeMap<String, Vec<u8>>,
     /// For the name of each volume, what the file calls it.
     pub(crate) volumes: BTreeMap<String, String>,
+    pub(crate) lending: Lending,
+    /// The values that the env files of an `include` have for its secrets and configs, by where those name them.
+    pub(crate) included_values: BTreeMap<Place, String>,
     pub(crate) files: IndexSet<String>,
+    pub(crate) compose_files: IndexSet<String>,
     pub(crate) asked: IndexSet<String>,
     pub(crate) warnings: BTreeSet<Remark>,
     spent: usize,
@@ -53,7 +58,10 @@ impl<'a> Context<'a> {
             working_directory: None,
             secrets,
             volumes,
+            lending: Lending::default(),
+            included_values: BTreeMap::new(),
             files,
+            compose_files: IndexSet::new(),
             asked,
             warnings,
             spent: 0,
@@ -70,6 +78,7 @@ impl<'a> Context<'a> {
             warnings: Vec::from_iter(self.warnings),
             variables: Vec::from_iter(self.asked),
             files: Vec::from_iter(self.files),
+            compose_files: Vec::from_iter(self.compose_files),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Translates compose files and `docker run` lines into ordinary apps, jobs and secrets.
 //!
-//! `load` makes one tree of the files. `service` reads each service from it, `order` and `sharing` settle what concerns
-//! several, and `project` writes the definitions. Only the cluster validates those.
+//! `load` makes one tree of the files, with `include` and `lending`. `service` reads each service from it, `order` and
+//! `restarts` settle what concerns several, and `project` writes the definitions. Only the cluster validates those.
 //!
 //! A caller with a content store translates twice: the first outcome says which images are wanted, and the second is told
 //! what they are.
@@ -17,12 +17,17 @@ mod folders;
 mod generation;
 mod i18n;
 mod image;
+mod include;
 mod interpolation;
+mod lending;
 mod load;
 mod node;
 mod order;
+mod paths;
 mod project;
+mod project_name;
 mod remark;
+mod restarts;
 mod run_line;
 mod service;
 mod units;
@@ -156,8 +161,10 @@ pub struct Translation {
     pub warnings: Vec<Remark>,
     /// The variables for which neither the files nor the environment have a value.
     pub variables: Vec<String>,
-    /// The files that were needed, whether they exist or not.
+    /// The files that were needed, whether they exist or not, by the paths that [`Disk::read`] gets.
     pub files: Vec<String>,
+    /// Those of them that `include` and `extends` name. The others may have passwords.
+    pub compose_files: Vec<String>,
 }
 
 /// Translates compose files, or a `docker run` line in the place of one.
@@ -165,6 +172,15 @@ pub fn translate(input: &Input<'_>) -> Translation {
     let mut cx = Context::new(input);
     let project = load::all(&mut cx).and_then(|root| project::read(&root, &mut cx));
     cx.finish(project)
+}
+
+/// The value of a setting such as `COMPOSE_FILE`, from the shell or else the env files. No compose file is read.
+///
+/// # Errors
+/// If an env file cannot be read.
+pub fn setting(input: &Input<'_>, name: &str) -> Result<Option<String>> {
+    let mut cx = Context::new(input);
+    load::variables(&mut cx).map(|()| cx.variable(name).cloned())
 }
 
 #[cfg(test)]

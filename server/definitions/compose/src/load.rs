@@ -1,4 +1,4 @@
-//! Makes one tree of all files: fills in their variables, resolves `extends`, and lays each over those before it.
+//! Makes one tree of all files: fills in their variables, resolves `include` and `extends`, and lays each over those before it.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use wording::format::clipped;
 use crate::context::{Context, MAX_DEPTH, tidied};
 use crate::interpolation::Filling;
 use crate::node::{Node, Tag, Value};
-use crate::{Place, Problem, Result, dotenv, run_line, yaml};
+use crate::{Place, Problem, Result, dotenv, include, lending, paths, run_line, yaml};
 
 pub(crate) const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 /// These may be a map, or a list of `name=value`.
@@ -17,14 +17,31 @@ const MAPS: [&str; 6] =
 /// A later file replaces these lists, and adds to all others.
 const REPLACED: [&str; 3] = ["command", "entrypoint", "test"];
 /// These add up even if they are written without a list.
-const LISTS: [&str; 4] = ["dns", "dns_search", "env_file", "tmpfs"];
+const LISTS: [&str; 5] = ["dns", "dns_search", "env_file", "label_file", "tmpfs"];
+/// These of `build` may be a map or a list too.
+const MAPS_OF_BUILD: [&str; 4] = ["additional_contexts", "args", "labels", "ssh"];
 
-pub(crate) fn all(cx: &mut Context<'_>) -> Result<Node> {
+/// How some documents have come into the project.
+#[derive(Default)]
+pub(crate) struct Origin {
+    /// Where their relative paths start, from the project's folder.
+    pub(crate) folder: String,
+    /// The first file of each `include` that has led to them.
+    pub(crate) chain: Vec<String>,
+}
+
+/// Reads `.env`, or the files in its place.
+pub(crate) fn variables(cx: &mut Context<'_>) -> Result<()> {
     let mut variables = BTreeMap::new();
     for path in &cx.input.env_files {
         dotenv::read(path, false, &Place::default(), &mut variables, cx)?;
     }
     cx.variables = variables;
+    Ok(())
+}
+
+pub(crate) fn all(cx: &mut Context<'_>) -> Result<Node> {
+    variables(cx)?;
     let mut documents = Vec::new();
     for (name, text) in &cx.input.files {
         let line = run_line::as_compose(text).map_err(|it| Place::new(name, 0).has(it))?;
@@ -34,20 +51,69 @@ pub(crate) fn all(cx: &mut Context<'_>) -> Result<Node> {
         return Err(other.expected("services: {web: {image: nginx}} | docker run nginx"));
     }
     name_project(&documents, cx)?;
+    let mut root = stack(documents, &Origin::default(), cx)?;
+    if cx.is_like_docker {
+        lending::resolve(&mut root, cx)?;
+    }
+    Ok(root)
+}
+
+/// One tree of the documents of one project.
+pub(crate) fn stack(documents: Vec<Node>, origin: &Origin, cx: &mut Context<'_>) -> Result<Node> {
     let mut root = Node::default();
     for mut document in documents {
-        prepare(&mut document, "", cx)?;
+        prepare_document(&mut document, &origin.folder, cx)?;
+        if cx.is_like_docker {
+            include::import(&mut document, origin, cx)?;
+        }
         let original = document.clone();
-        if let Some(Value::Map(services)) =
-            member_mut(&mut document, "services").map(|it| &mut it.value)
-        {
-            for service in services.values_mut() {
-                extend(service, &original, 0, cx)?;
-            }
+        for service in document.each_mut("services") {
+            extend(service, &original, 0, cx)?;
         }
         merge(&mut root, document, "");
     }
     Ok(root)
+}
+
+/// Reads a compose file that another one names. Only [`crate::Disk`] is asked for it.
+pub(crate) fn documents_of(path: &Node, cx: &mut Context<'_>) -> Result<Vec<Node>> {
+    let name = tidied(path.text()?);
+    if paths::is_remote(name) {
+        return Err(path.place.has(Problem::Remote));
+    }
+    cx.compose_files.insert(name.to_owned());
+    let text = cx.text(path.text()?, &path.place)?;
+    let documents = yaml::parse(name, &text, cx)?;
+    match documents.iter().find(|it| !it.is_map() && !it.is_null()) {
+        Some(other) => Err(other.expected("services: {web: {image: nginx}}")),
+        None => Ok(documents),
+    }
+}
+
+fn prepare_document(document: &mut Node, folder: &str, cx: &mut Context<'_>) -> Result<()> {
+    prepare(document, "", cx)?;
+    if cx.is_like_docker {
+        let mut builds = document.each_mut("services").filter_map(|it| it.member_mut("build"));
+        builds.try_for_each(spell_out_build)?;
+    }
+    paths::rebase(document, folder);
+    Ok(())
+}
+
+/// In the long form, a later file adds to a build instead of replacing it.
+fn spell_out_build(build: &mut Node) -> Result<()> {
+    if matches!(build.value, Value::Text(_)) {
+        let context = Node::new(std::mem::take(&mut build.value), build.place.clone());
+        build.value = Value::Map(IndexMap::from([("context".to_owned(), context)]));
+    }
+    for key in MAPS_OF_BUILD {
+        if let Some(member) = build.member_mut(key)
+            && let Value::List(items) = &member.value
+        {
+            member.value = Value::Map(items.iter().map(pair).collect::<Result<_>>()?);
+        }
+    }
+    Ok(())
 }
 
 /// The files can use the project's name as a variable.
@@ -103,17 +169,16 @@ fn pair(item: &Node) -> Result<(String, Node)> {
     Ok((name.unwrap_or(text).to_owned(), node))
 }
 
-fn member_mut<'a>(node: &'a mut Node, name: &str) -> Option<&'a mut Node> {
-    if let Value::Map(members) = &mut node.value { members.get_mut(name) } else { None }
-}
-
 fn extend(service: &mut Node, document: &Node, depth: usize, cx: &mut Context<'_>) -> Result<()> {
-    let Some(link) = service.at("extends")? else { return Ok(()) };
-    let name = link.detail("service")?.unwrap_or(link).text()?.to_owned();
+    // It is taken out, since a file that includes this one must not resolve it again.
+    let link = service.map_mut().and_then(|it| it.shift_remove("extends"));
+    let Some(link) = link.filter(|it| !it.is_null()) else { return Ok(()) };
+    let name = link.detail("service")?.unwrap_or(&link).text()?.to_owned();
     if depth > MAX_DEPTH {
         return Err(link.place.has(Problem::Cycle(name)));
     }
     let other = link.detail("file")?.map(|it| other_file(it, cx)).transpose()?;
+    link.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
     let document = other.as_ref().unwrap_or(document);
     let found = document.at("services")?.map_or(Ok(None), |it| it.member(&name))?;
     let mut base =
@@ -127,17 +192,12 @@ fn extend(service: &mut Node, document: &Node, depth: usize, cx: &mut Context<'_
 }
 
 fn other_file(path: &Node, cx: &mut Context<'_>) -> Result<Node> {
-    // The relative paths in it would start from another folder.
-    if tidied(path.text()?).contains('/') {
-        return Err(path.expected("a-file-in-the-same-folder.yaml"));
-    }
-    let text = cx.text(path.text()?, &path.place)?;
-    let mut document = yaml::parse(path.text()?, &text, cx)?.pop().unwrap_or_default();
-    prepare(&mut document, "", cx).map(|()| document)
+    let mut document = documents_of(path, cx)?.pop().unwrap_or_default();
+    prepare_document(&mut document, &paths::folder_of(path.text()?), cx).map(|()| document)
 }
 
 /// Lays `over` on `base`. Both are members called `name`.
-fn merge(base: &mut Node, mut over: Node, name: &str) {
+pub(crate) fn merge(base: &mut Node, mut over: Node, name: &str) {
     if over.tag == Some(Tag::Override) || REPLACED.contains(&name) && !over.is_map() {
         *base = Node::default();
     }

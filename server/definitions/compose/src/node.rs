@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use indexmap::IndexMap;
 
+use crate::lending::Loan;
 use crate::{Place, Problem, Remark, Result};
 
 /// About the memory of one node.
@@ -16,6 +17,10 @@ pub(crate) struct Node {
     pub(crate) tag: Option<Tag>,
     /// Whether a password that the user has typed is part of it.
     pub(crate) is_secret: bool,
+    /// Whether it is a path that the file has as a relative one, whatever it has become since.
+    pub(crate) was_relative: bool,
+    /// For an item of `volumes` that has come through `volumes_from`.
+    pub(crate) loan: Option<Box<Loan>>,
     is_read: Cell<bool>,
 }
 
@@ -63,6 +68,49 @@ impl Node {
     /// One member, even if it is null. It counts as read from now on.
     pub(crate) fn member(&self, name: &str) -> Result<Option<&Self>> {
         Ok(self.map()?.and_then(|it| it.get(name)).inspect(|it| it.is_read.set(true)))
+    }
+
+    /// One member, to change it. It does not count as read for that.
+    pub(crate) fn member_mut(&mut self, name: &str) -> Option<&mut Self> {
+        self.map_mut()?.get_mut(name)
+    }
+
+    pub(crate) fn map_mut(&mut self) -> Option<&mut IndexMap<String, Self>> {
+        if let Value::Map(members) = &mut self.value { Some(members) } else { None }
+    }
+
+    /// The members of the member `name`, such as all services.
+    pub(crate) fn each_mut(&mut self, name: &str) -> impl Iterator<Item = &mut Self> + use<'_> {
+        self.member_mut(name).and_then(Self::map_mut).into_iter().flat_map(IndexMap::values_mut)
+    }
+
+    /// The items of the member `name`, where a single one needs no list.
+    pub(crate) fn list_mut(&mut self, name: &str) -> &mut [Self] {
+        match self.member_mut(name) {
+            Some(Self { value: Value::List(items), .. }) => items,
+            Some(single) => std::slice::from_mut(single),
+            None => &mut [],
+        }
+    }
+
+    /// The member `name`, which gets the value `empty` if it is missing or null. `None` if this is no map.
+    pub(crate) fn member_or(&mut self, name: &str, empty: Value) -> Option<&mut Self> {
+        let key = format!("{}.{name}", self.place.key);
+        let place = Place { key: key.trim_start_matches('.').into(), ..self.place.clone() };
+        let member =
+            self.map_mut()?.entry(name.to_owned()).or_insert(Self::new(Value::Null, place));
+        if member.is_null() {
+            member.value = empty;
+        }
+        Some(member)
+    }
+
+    /// Whether the two say the same, wherever they are written.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        let (own, others) = (self.children(), other.children());
+        self.text().ok() == other.text().ok()
+            && own.len() == others.len()
+            && own.iter().zip(&others).all(|(a, b)| a.0 == b.0 && a.1.is_like(b.1))
     }
 
     /// Whether it has this member, which does not count as read for that.

@@ -14,8 +14,11 @@ use crate::generation::GENERATION;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::order::{self, Services};
+use crate::restarts::Restarts;
 use crate::service::{OF_BALANCERS, Service, count_mounts, id_of, slug};
-use crate::{Difference, GENERATION_LABEL, Kind, Place, Problem, Result, Store, Wanted};
+use crate::{
+    Difference, GENERATION_LABEL, Kind, Place, Problem, Result, Store, Wanted, project_name,
+};
 
 const PROFILES: &str = "COMPOSE_PROFILES";
 
@@ -142,17 +145,20 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
     spread_aliases(&mut all, cx)?;
+    let restarts = Restarts::read(&nodes, &mut all, cx)?;
     root.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
 
     let group = group(cx).ok_or_else(|| root.place.has(Problem::NoName))?;
+    project_name::check(&group, cx)?;
     let apps = all.values().filter(|it| !it.kind.is_job());
     let awaited = BTreeSet::from_iter(apps.flat_map(|it| order::before(&it.id, &all)));
     let mut in_order = Vec::from_iter(all.values());
     in_order.sort_by_cached_key(|it| order::before(&it.id, &all).len());
-    let members = in_order
+    let mut members = in_order
         .iter()
         .map(|it| member(it, &group, awaited.contains(&*it.id)))
-        .collect::<Result<_>>()?;
+        .collect::<Result<Vec<_>>>()?;
+    restarts.mark(&mut members);
     let secrets = std::mem::take(&mut cx.secrets)
         .into_iter()
         .map(|(name, value)| (within(&group, &name), value))
@@ -163,6 +169,7 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
 fn read_head(root: &Node, cx: &mut Context<'_>) -> Result<()> {
     // Docker ignores this too.
     root.at("version")?;
+    // It is still there only with the former behaviour.
     root.at("include")?.iter().for_each(|it| cx.skip(it, Problem::NotIncluded));
     // Whatever is declared and not used is then named itself.
     for list in ["volumes", "configs", "secrets"] {
@@ -198,7 +205,7 @@ fn chosen<'a>(root: &'a Node, cx: &mut Context<'_>) -> Result<Vec<(&'a str, &'a 
     match all.len() {
         0 => Err(root.place.has(Problem::NoServices)),
         1..=MAX_SERVICES => Ok(all),
-        _ => Err(root.place.has(Problem::TooLarge)),
+        count => Err(root.place.has(Problem::TooManyServices(count))),
     }
 }
 

@@ -2,6 +2,9 @@
 
 mod files;
 mod images;
+mod includes;
+mod keys;
+mod lending;
 mod lifetimes;
 mod machines;
 mod services;

@@ -26,12 +26,16 @@ impl Node {
 
     /// As in YAML, it is octal only with a leading `0` or `0o`.
     pub(crate) fn mode(&self) -> Result<u32> {
+        self.mode_up_to(0o777)
+    }
+
+    pub(crate) fn mode_up_to(&self, most: u32) -> Result<u32> {
         self.parsed("0440", |text| {
             let (digits, base) = (
                 text.strip_prefix("0o").unwrap_or(text),
                 if text.starts_with('0') { 8 } else { 10 },
             );
-            u32::from_str_radix(digits, base).ok().filter(|it| *it <= 0o777)
+            u32::from_str_radix(digits, base).ok().filter(|it| *it <= most)
         })
     }
 
@@ -58,6 +62,15 @@ impl Node {
     }
 
     pub(crate) fn seconds(&self) -> Result<u32> {
+        self.duration(1.0)
+    }
+
+    /// A bare number has this unit already.
+    pub(crate) fn microseconds(&self) -> Result<u32> {
+        self.count().or_else(|_| self.duration(1e6))
+    }
+
+    fn duration(&self, per_second: f64) -> Result<u32> {
         const UNITS: [(&str, f64); 6] =
             [("ns", 1e-9), ("us", 1e-6), ("ms", 1e-3), ("s", 1.0), ("m", 60.0), ("h", 3_600.0)];
         self.parsed("1m30s", |mut rest| {
@@ -65,7 +78,7 @@ impl Node {
             while !matches!(rest, "" | "0") {
                 let (amount, after) = leading_number(rest)?;
                 let (unit, factor) = UNITS.iter().find(|it| after.starts_with(it.0))?;
-                (sum, rest) = (sum + amount * factor, &after[unit.len()..]);
+                (sum, rest) = (sum + amount * (factor * per_second), &after[unit.len()..]);
             }
             rounded_up(sum)
         })
@@ -91,4 +104,10 @@ fn leading_number(text: &str) -> Option<(f64, &str)> {
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
 fn rounded_up(amount: f64) -> Option<u32> {
     (0.0..=f64::from(i32::MAX)).contains(&amount).then(|| amount.ceil() as u32)
+}
+
+/// FNV-1a. Names and definitions depend on it, so it must be the same in every version.
+pub(crate) fn fnv(text: &str) -> u64 {
+    let step = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, step)
 }

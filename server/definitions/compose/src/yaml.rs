@@ -9,6 +9,8 @@ use crate::context::{Context, MAX_DEPTH};
 use crate::node::{Node, Tag, Value};
 use crate::{Place, Problem, Result};
 
+const WITHIN_ANCHOR: &str = "an alias stands within its own anchor";
+
 /// The documents in `text`, with their aliases and `<<` resolved.
 pub(crate) fn parse(file: &str, text: &str, cx: &mut Context<'_>) -> Result<Vec<Node>> {
     let file = Place::new(file, 0);
@@ -33,7 +35,7 @@ pub(crate) fn parse(file: &str, text: &str, cx: &mut Context<'_>) -> Result<Vec<
             Event::Alias { anchor_id, .. } => {
                 node = anchors
                     .get(anchor_id)
-                    .ok_or_else(|| node.place.has(Problem::TooLarge))?
+                    .ok_or_else(|| node.place.has(Problem::Syntax(WITHIN_ANCHOR.to_owned())))?
                     .clone();
             }
             Event::SequenceStart { .. } | Event::MappingStart { .. } => {
@@ -51,8 +53,9 @@ pub(crate) fn parse(file: &str, text: &str, cx: &mut Context<'_>) -> Result<Vec<
             }
             _ => continue,
         }
-        if open.len() + node.depth() > MAX_DEPTH {
-            return Err(node.place.has(Problem::TooLarge));
+        let depth = open.len() + node.depth();
+        if depth > MAX_DEPTH {
+            return Err(node.place.has(Problem::TooDeep(depth)));
         }
         // A collection has paid for its items already, unless it is copied.
         let is_new = event.is_alias() || anchor.is_some() || node.depth() == 0;

@@ -28,6 +28,8 @@ fn words(all: &BTreeSet<Difference>, is_job: bool) -> String {
         Difference::Lifetime => {
             "it ends, is checked and waits for others as under Docker".to_owned()
         }
+        Difference::Honoured(key) => format!("`{key}` takes effect"),
+        Difference::LimitOnly => "its limit of memory is no longer reserved".to_owned(),
         Difference::Writable(path) => format!("{path} is a writable volume with your files"),
         Difference::AsItIs(path) => format!("{path} keeps its modes and owners"),
     });

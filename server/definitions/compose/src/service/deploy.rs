@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Problem, Result};
+use crate::{Difference, Problem, Result};
 
 /// What is reserved for a service that says nothing. It may use more.
 const CPUS: f64 = 0.1;
@@ -20,11 +20,17 @@ impl Reader<'_, '_> {
         let least_memory =
             memory("deploy.resources.reservations.memory")?.or(memory("mem_reservation")?);
         let task = &mut self.service.task;
-        // Time on a processor can be taken back, and memory cannot. So only a limit of memory is also reserved.
         task["cpus"] = cpus("deploy.resources.reservations.cpus")?
             .unwrap_or(most_cpus.map_or(CPUS, |it| it.min(CPUS)))
             .into();
-        task["mem"] = least_memory.or(most_memory).unwrap_or(MEBIBYTES).into();
+        // A limit is often far above what the service uses, or what any machine has. It used to be reserved as well.
+        let reserved =
+            least_memory.unwrap_or(most_memory.map_or(MEBIBYTES, |it| it.min(MEBIBYTES)));
+        let formerly = least_memory.or(most_memory).unwrap_or(MEBIBYTES);
+        task["mem"] = if self.cx.is_like_docker { reserved } else { formerly }.into();
+        if !self.cx.is_like_docker && reserved != formerly {
+            self.service.differences.insert(Difference::LimitOnly);
+        }
         for (name, limit) in [("cpus", most_cpus), ("mem", most_memory.map(f64::from))] {
             task["resourceLimits"][name] = limit.map_or("unlimited".into(), Into::into);
         }

@@ -166,7 +166,9 @@ impl<'a> Reader<'a, '_> {
                 .place
                 .has(Problem::Required { variable: name.to_owned(), message: String::new() })
         };
-        self.cx.ask(name, &source.place).ok_or_else(lack)
+        let included =
+            source.at("environment")?.and_then(|it| self.cx.included_values.get(&it.place));
+        included.cloned().or_else(|| self.cx.ask(name, &source.place)).ok_or_else(lack)
     }
 }
 

@@ -1,6 +1,6 @@
 //! `image` and `pull_policy`, and the `VOLUME`s of the image.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use model::content::{Digest, ImageName};
 use serde_json::{Value, json};
@@ -8,8 +8,10 @@ use serde_json::{Value, json};
 use super::{Reader, slug};
 use crate::folders::{MAX_NAME, SIZE};
 use crate::image::{NAME_LABEL, VOLUMES_LABEL, cleaned, recorded_volumes};
+use crate::lending::ImageVolume;
 use crate::node::Node;
-use crate::{Difference, Form, Mount, Policy, Problem, Result, Store, Wanted};
+use crate::units::fnv;
+use crate::{Difference, Form, Mount, Policy, Problem, Resolved, Result, Store, Wanted};
 
 impl Reader<'_, '_> {
     /// The members of `container.docker` that concern the image.
@@ -63,13 +65,50 @@ impl Reader<'_, '_> {
     pub(super) fn image_volumes(&mut self) -> Result<()> {
         let seen = self.cx.input.images.get(&self.service.id).and_then(|it| it.volumes.clone());
         let before = self.deployed().filter(|_| self.cx.is_current).map(recorded_volumes);
+        let is_seen = seen.is_some() || self.deployed().and_then(Resolved::recorded).is_some();
         let paths = seen.or(before).unwrap_or_default();
         if !paths.is_empty() {
             self.service.own["labels"][VOLUMES_LABEL] = json!(paths).to_string().into();
         }
-        if !self.cx.is_current || self.service.kind.is_job() {
-            return Ok(());
+        let is_lender = self.cx.lending.lenders.contains(&self.service.id);
+        let mut all = self.borrowed_volumes();
+        if self.cx.is_current && (is_lender || !self.service.kind.is_job()) {
+            all.extend(self.own_volumes(&paths, is_lender)?);
         }
+        if is_lender {
+            if !is_seen {
+                self.cx.warn(self.node, Problem::UnseenVolumes(self.service.id.clone()));
+            }
+            self.cx.lending.of_images.insert(self.service.id.clone(), all);
+        }
+        Ok(())
+    }
+
+    /// Mounts those of the services in `volumes_from`.
+    fn borrowed_volumes(&mut self) -> BTreeMap<String, ImageVolume> {
+        let (lending, taken, mut all) = (&self.cx.lending, self.targets(), BTreeMap::new());
+        for loan in lending.loans.get(&self.service.id).into_iter().flatten() {
+            for (path, it) in lending.of_images.get(&loan.lender).into_iter().flatten() {
+                let is_writable = it.is_writable && !loan.is_read_only;
+                all.insert(path.clone(), ImageVolume { name: it.name.clone(), is_writable });
+            }
+        }
+        all.retain(|path, _| !taken.contains(path));
+        for (path, ImageVolume { name, is_writable }) in &all {
+            let json =
+                json!({"containerPath": path, "mode": if *is_writable { "RW" } else { "RO" }});
+            self.mount(json, Mount { form: Form::Volume, name, tree: None }, SIZE);
+        }
+        all
+    }
+
+    /// What is lent has to be one volume, also for replicas.
+    fn own_volumes(
+        &mut self,
+        paths: &[String],
+        is_lender: bool,
+    ) -> Result<Vec<(String, ImageVolume)>> {
+        let mut all = Vec::new();
         let taken = self.targets();
         let paths = BTreeSet::from_iter(paths.iter().map(|it| cleaned(it)));
         for path in paths.into_iter().filter(|it| !it.is_empty() && !taken.contains(it)) {
@@ -78,17 +117,22 @@ impl Reader<'_, '_> {
                 self.deployed_at(&path).filter(|it| it.tree.is_none() && it.name.starts_with(&own));
             let name = self.volume_name(&path, before)?;
             let was = |form| before.is_some_and(|it| it.form == form);
-            let form = if self.is_spread() || was(Form::Copy) { Form::Copy } else { Form::Volume };
+            let spreads = !is_lender && (self.is_spread() || was(Form::Copy));
+            let form = if spreads { Form::Copy } else { Form::Volume };
+            if form == Form::Volume && was(Form::Copy) {
+                self.cx.warn(self.node, Problem::CopiesKeepData(path.clone()));
+            }
             if form == Form::Copy && was(Form::Volume) {
                 let problem = Problem::VolumeKeepsData { path: path.clone(), name: name.clone() };
                 self.cx.warn(self.node, problem);
             }
             let json = json!({"containerPath": path, "mode": "RW"});
             self.mount(json, Mount { form, name: &name, tree: None }, SIZE);
-            self.cx.volumes.insert(name, path.clone());
-            self.service.image_volumes.push(path);
+            self.cx.volumes.insert(name.clone(), path.clone());
+            self.service.image_volumes.push(path.clone());
+            all.push((path, ImageVolume { name, is_writable: true }));
         }
-        Ok(())
+        Ok(all)
     }
 
     /// That of an anonymous volume at `path`, unless something else has it. The user cannot rename a `VOLUME`.
@@ -132,10 +176,4 @@ fn policy_of(text: &str) -> Option<Policy> {
         "always" | "daily" | "weekly" => Some(Policy::Always),
         _ => text.starts_with("every_").then_some(Policy::Always),
     }
-}
-
-/// FNV-1a. Names depend on it, so it must be the same in every version.
-fn fnv(text: &str) -> u64 {
-    let step = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
-    text.bytes().fold(0xcbf2_9ce4_8422_2325, step)
 }

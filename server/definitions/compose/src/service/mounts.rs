@@ -1,5 +1,7 @@
 //! `volumes`: named ones, folders of the agent, and files of the user.
 
+mod details;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -23,19 +25,18 @@ pub(super) struct Item<'a> {
     pub(super) source: &'a str,
     pub(super) target: &'a str,
     pub(super) is_writable: bool,
+    /// The options of its short form, with commas.
+    words: &'a str,
 }
 
 impl<'a> Item<'a> {
     /// The last for each path in the container.
-    fn all(service: &'a Node, cx: &mut Context<'_>) -> Result<BTreeMap<&'a str, Self>> {
+    fn all(service: &'a Node) -> Result<BTreeMap<&'a str, Self>> {
         let all = service.list("volumes")?.iter();
-        all.map(|it| Self::read(it, cx).map(|it| (it.target, it))).collect()
+        all.map(|it| Self::read(it).map(|it| (it.target, it))).collect()
     }
 
-    fn read(node: &'a Node, cx: &mut Context<'_>) -> Result<Self> {
-        if let Some(subpath) = node.detail("volume.subpath")? {
-            return Err(subpath.place.has(Problem::Unsupported));
-        }
+    fn read(node: &'a Node) -> Result<Self> {
         let malformed = || node.expected("data:/var/lib/data | ./app.conf:/etc/app.conf:ro");
         let (source, target, options) = if node.is_map() {
             let part = |key| Ok(node.read(key, Node::text)?.unwrap_or_default());
@@ -54,9 +55,6 @@ impl<'a> Item<'a> {
                 _ => return Err(malformed()),
             }
         };
-        for option in options.split(',').filter(|it| !matches!(*it, "ro" | "rw")) {
-            cx.warn(node, Problem::OptionIgnored(option.to_owned()));
-        }
         let is_path = source.starts_with(['.', '~']) || source.contains('/');
         let kind =
             node.detail("type")?.map_or(Ok(if is_path { "bind" } else { "volume" }), Node::text)?;
@@ -68,7 +66,9 @@ impl<'a> Item<'a> {
             kind,
             source,
             target,
-            is_writable: !options.split(',').any(|it| it == "ro"),
+            is_writable: !options.split(',').any(|it| it == "ro")
+                && node.loan.as_ref().is_none_or(|it| !it.is_read_only),
+            words: options,
         })
     }
 
@@ -76,7 +76,7 @@ impl<'a> Item<'a> {
     fn relative(&self, cx: &Context<'_>) -> Option<&'a str> {
         let (source, folder) = (self.source, cx.working_directory.as_ref());
         let within = folder.and_then(|it| Path::new(source).strip_prefix(it).ok()?.to_str());
-        within.or((!source.starts_with('/')).then_some(source))
+        within.or((self.node.was_relative || !source.starts_with('/')).then_some(source))
     }
 
     pub(super) fn json(&self) -> Value {
@@ -86,7 +86,7 @@ impl<'a> Item<'a> {
 
 /// Notes who mounts which of the user's paths, since a path that is shared has one form for all.
 pub(crate) fn count_mounts(service: &Node, cx: &mut Context<'_>) -> Result<()> {
-    for item in Item::all(service, cx)?.values().filter(|it| it.kind == "bind") {
+    for item in Item::all(service)?.values().filter(|it| it.kind == "bind") {
         if let Some(relative) = item.relative(cx) {
             let usage = cx.usage.entry(folder_name(relative)).or_default();
             usage.mounts += 1;
@@ -98,23 +98,24 @@ pub(crate) fn count_mounts(service: &Node, cx: &mut Context<'_>) -> Result<()> {
 
 impl Reader<'_, '_> {
     pub(super) fn mounts(&mut self) -> Result<()> {
-        let by_target = Item::all(self.node, self.cx)?;
+        let by_target = Item::all(self.node)?;
         for item @ Item { node, source, target, .. } in by_target.values() {
+            if item.kind == "tmpfs" {
+                self.tmpfs(item)?;
+                continue;
+            }
+            let options = self.mount_options(item)?;
             match item.kind {
                 "volume" if source.is_empty() => {
-                    let name = format!("{}.{}", self.service.id, slug(target));
+                    let owner = node.loan.as_ref().map_or(&self.service.id, |it| &it.lender);
+                    let name = format!("{owner}.{}", slug(target));
                     self.persistent(item, target, &name, SIZE)?;
                 }
                 "volume" => self.named(item)?,
                 "bind" if !source.is_empty() => self.bind(item)?,
-                "tmpfs" => {
-                    let size =
-                        node.read("tmpfs.size", Node::mebibytes)?.map(|it| format!(",size={it}m"));
-                    let mode = if item.is_writable { "rw" } else { "ro" };
-                    self.parameter("tmpfs", format!("{target}:{mode}{}", size.unwrap_or_default()));
-                }
                 _ => return Err(node.place.has(Problem::Unsupported)),
             }
+            self.note_options(target, &options);
         }
         Ok(())
     }

@@ -1,8 +1,13 @@
-//! The keys that are options of `docker run` under another name.
+//! The keys that are options of `docker run` under another name, or that go to the engine much like those.
+
+mod devices;
+mod hooks;
+
+use std::collections::BTreeMap;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Problem, Result};
+use crate::{Difference, Problem, Result, dotenv};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Shape {
@@ -66,8 +71,19 @@ pub(crate) const OPTIONS: [(&str, &str, Shape); 49] = [
     ("working_dir", "workdir", Shape::One),
 ];
 
+/// A project with the former behaviour gets a warning for each of these.
+const SINCE_SERVICES: [&str; 6] =
+    ["cpu_rt_period", "cpu_rt_runtime", "label_file", "post_start", "pre_stop", "volumes_from"];
+
 impl Reader<'_, '_> {
     pub(super) fn options(&mut self) -> Result<()> {
+        if self.cx.is_like_docker {
+            self.newer_options()?;
+        } else {
+            let keys = SINCE_SERVICES.into_iter().filter(|it| self.node.has(it));
+            let keys = keys.chain(self.root.has("include").then_some("include"));
+            self.service.differences.extend(keys.map(Difference::Honoured));
+        }
         for (key, option, shape) in OPTIONS {
             let Some(node) = self.node.at(key)? else { continue };
             let values = match shape {
@@ -81,7 +97,7 @@ impl Reader<'_, '_> {
                 Shape::List | Shape::Pairs => node
                     .items()
                     .iter()
-                    .map(|it| it.text().map(str::to_owned))
+                    .map(|it| devices::short_form(key, it))
                     .collect::<Result<_>>()?,
             };
             values
@@ -90,6 +106,31 @@ impl Reader<'_, '_> {
                 .for_each(|it| self.parameter(option, it));
         }
         Ok(())
+    }
+
+    fn newer_options(&mut self) -> Result<()> {
+        let node = self.node;
+        // `docker compose up --detach` has no use for these either.
+        for key in ["attach", "develop"] {
+            node.member(key)?.into_iter().for_each(Node::pass_over);
+        }
+        for (key, option) in
+            [("cpu_rt_period", "cpu-rt-period"), ("cpu_rt_runtime", "cpu-rt-runtime")]
+        {
+            node.read(key, Node::microseconds)?
+                .into_iter()
+                .for_each(|it| self.parameter(option, it.to_string()));
+        }
+        let mut labels = BTreeMap::new();
+        for file in node.list("label_file")? {
+            dotenv::read(file.text()?, false, &file.place, &mut labels, self.cx)?;
+        }
+        let own = node.at("labels")?;
+        for (name, value) in labels.into_iter().filter(|it| own.is_none_or(|own| !own.has(&it.0))) {
+            self.parameter("label", format!("{name}={value}"));
+        }
+        self.device_rates()?;
+        self.hooks()
     }
 }
 
