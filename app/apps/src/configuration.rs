@@ -6,6 +6,7 @@ use kit::components::{CopyButton, Icon, Modal, TimeAgo};
 use kit::format;
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
+use serde_json::Value;
 use wire::hidden::is_secret;
 use wire::marathon::additions::FILE_PERMISSIONS;
 use wire::marathon::{App, HealthCheck};
@@ -159,10 +160,30 @@ fn rare_facts(lang: Lang, app: &App) -> Facts {
         ("tty", &json["tty"], true),
     ];
     let set = all.into_iter().filter(|(_, value, is_rare)| *is_rare && !value.is_null());
-    set.map(|(label, value, _)| {
-        (label, value.as_str().map_or_else(|| value.to_string(), str::to_owned))
-    })
-    .collect()
+    let service = app.service.as_ref().map(|it| (words.service, lines("", it).join("\n")));
+    set.map(|(label, value, _)| (label, plain(value))).chain(service).collect()
+}
+
+fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// A line for each setting below `value`, such as "mounts › /data › subpath: uploads".
+fn lines(path: &str, value: &Value) -> Vec<String> {
+    let below =
+        |name: &str| if path.is_empty() { name.to_owned() } else { format!("{path} › {name}") };
+    match value {
+        Value::Object(members) if !members.is_empty() => {
+            members.iter().flat_map(|(name, it)| lines(&below(name), it)).collect()
+        }
+        Value::Array(items) if items.iter().any(Value::is_object) => {
+            (1_usize..).zip(items).flat_map(|(at, it)| lines(&below(&at.to_string()), it)).collect()
+        }
+        Value::Array(items) => {
+            vec![format!("{path}: {}", Vec::from_iter(items.iter().map(plain)).join(", "))]
+        }
+        other => vec![format!("{path}: {}", plain(other))],
+    }
 }
 
 /// The "Configuration" tab.
@@ -291,6 +312,17 @@ fn Hidden(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_member_service_is_shown_as_a_line_for_each_setting() {
+        let service = serde_json::json!({
+            "hooks": {"preStop": [{"command": ["nginx", "-s"]}]},
+            "mounts": {"/data": {"subpath": "uploads"}},
+        });
+        let app = App { service: Some(service), ..App::default() };
+        let lines = "hooks › preStop › 1 › command: nginx, -s\nmounts › /data › subpath: uploads";
+        assert!(rare_facts(Lang::En, &app).contains(&("As a Service", lines.to_owned())));
+    }
 
     #[test]
     fn a_definition_is_shown_as_labelled_values() {

@@ -50,6 +50,7 @@ use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLo
 use marathon_core::access::Scope;
 use marathon_core::{Settings, Snapshot};
 use marathon_service::Handle;
+use model::formats::Format;
 use model::{AppId, Instant, PathId, TaskId};
 use store::{History, PageQuery, TaskFilter, TaskRecord};
 use web::files::LinesRequest;
@@ -129,6 +130,8 @@ pub struct AppsConsole {
     standings: Option<Peer<Standing>>,
     forecasts: forecast::Worker,
     edge: Option<Edge>,
+    /// Whether all masters know a format.
+    knows: Arc<dyn Fn(Format) -> bool + Send + Sync>,
     output: output::LastLines,
     live_output: output::LastLines,
     suspects: logs::Suspects,
@@ -158,6 +161,7 @@ impl AppsConsole {
             standings: None,
             forecasts: forecast::Worker::default(),
             edge: None,
+            knows: Arc::new(|_| true),
             output: output::LastLines::default(),
             live_output: output::LastLines::live(),
             suspects: logs::Suspects::default(),
@@ -169,6 +173,11 @@ impl AppsConsole {
     /// Adds the history, so that the console also shows deployments and tasks that have ended.
     pub fn with_history(self, history: History) -> Self {
         Self { history: Some(history), ..self }
+    }
+
+    /// Keeps it from planning what the masters would refuse during their upgrade.
+    pub fn with_formats(self, knows: impl Fn(Format) -> bool + Send + Sync + 'static) -> Self {
+        Self { knows: Arc::new(knows), ..self }
     }
 
     /// Adds the charts of use.

@@ -372,7 +372,9 @@ impl<'a> Parts<'a> {
         let master =
             Arc::new(move || subscribed.snapshot()?.master.as_ref().map(ToString::to_string));
         let files = MasterFiles::new(master.clone()).with_login(login.clone());
+        let session = node.session();
         let apps = AppsConsole::new(Arc::new(handle.clone()), files)
+            .with_formats(move |format| session.require(format).is_ok())
             .with_history(history.clone())
             .with_usage(self.usage.clone())
             .with_neighbours(self.masters.clone(), Peer::new(Leader::Mesos, master, login), edge);

@@ -12,6 +12,7 @@ words! {
         containerizer: "Containerizer", "容器化方式";
         pull_secret: "Registry Login", "镜像仓库登录";
         file_permissions: "File Permissions", "文件权限";
+        service: "As a Service", "服务行为";
         ephemeral: "Shared folder", "共享目录";
         only_json: "A pod is edited as JSON, and has no form.", "Pod 以 JSON 方式编辑，没有表单。";
         review: "Review Pod", "核对 Pod";

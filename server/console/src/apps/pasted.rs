@@ -2,6 +2,7 @@
 //!
 //! **Invariant:** the text sees only the variables and the files that came with it, never those of this machine.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use compose::{Input, Kind, Member, Place, Problem, Project, Published, translate};
@@ -11,9 +12,11 @@ use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
 use kit::backend::ConsoleError;
 use marathon_core::document::Collection;
+use marathon_core::run_spec::render::whole_definition;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec};
 use marathon_core::{Settings, Snapshot};
-use model::{PathId, Timestamp};
+use model::{PathId, Timestamp, formats};
+use serde_json::{Value, json};
 use wording::Lang;
 
 use super::{AppsConsole, review};
@@ -22,10 +25,12 @@ impl AppsConsole {
     pub(super) async fn plan_for(&self, pasted: Pasted) -> Result<Plan, ConsoleError> {
         let ((snapshot, _), settings) = (self.state()?, self.marathon.settings());
         let state = Arc::clone(&snapshot);
+        let knows_services = (self.knows)(formats::PROJECTS);
         let planning = self.forecasts.run(move || {
             let lang = Lang::from_tag(&pasted.lang).unwrap_or_default();
+            let plan = Plan::default();
             let mut planner =
-                Planner { state: &state, settings: &settings, lang, plan: Plan::default() };
+                Planner { state: &state, settings: &settings, knows_services, lang, plan };
             let specs = planner.translate(pasted).and_then(|it| planner.check(&it));
             (planner.plan, specs)
         });
@@ -57,6 +62,7 @@ impl AppsConsole {
 struct Planner<'a> {
     state: &'a Snapshot,
     settings: &'a Settings,
+    knows_services: bool,
     lang: Lang,
     plan: Plan,
 }
@@ -72,7 +78,8 @@ impl Planner<'_> {
         };
         let (parent, group) =
             (id(&parent)?, (!group.trim().is_empty()).then(|| id(&group)).transpose());
-        let translation = translate(&Input {
+        let mut input = Input {
+            knows_services: self.knows_services,
             environment: [("PWD".to_owned(), ".".to_owned())].into(),
             env_files: files.keys().filter(|it| *it == ".env").cloned().collect(),
             answers: variables,
@@ -84,7 +91,17 @@ impl Planner<'_> {
             parent,
             name: Some("project".to_owned()),
             ..Input::new(vec![(String::new(), text)], &files)
-        });
+        };
+        let mut translation = translate(&input);
+        // A project has one behaviour and one name, so what joins it has to know them.
+        if let Ok(Project { group, .. }) = &translation.project {
+            let apps = self.state.apps.iter().map(|(id, it)| (id, &it.definition.spec));
+            let jobs = self.state.jobs.jobs.iter().map(|(id, it)| (id, it.definition.spec()));
+            (input.deployed, input.deployed_jobs) = (members(group, apps), members(group, jobs));
+        }
+        if !input.deployed.is_empty() || !input.deployed_jobs.is_empty() {
+            translation = translate(&input);
+        }
         self.plan.warnings =
             translation.warnings.iter().map(|it| self.remark(&it.place, &it.problem)).collect();
         (self.plan.variables, self.plan.files) = (translation.variables, translation.files);
@@ -172,6 +189,20 @@ impl Planner<'_> {
             if file.is_empty() { (*line, key.to_string()) } else { (0, format!("{file}:{line}")) };
         Remark { line, key, text: problem.text(self.lang) }
     }
+}
+
+/// Those among `all` that have come into `group` from a compose file. Single containers in the root are no project.
+fn members<'a>(
+    group: &PathId,
+    all: impl Iterator<Item = (&'a PathId, &'a RunSpec)>,
+) -> BTreeMap<String, Value> {
+    let own = all.filter(|(id, it)| {
+        it.has_docker_defaults()
+            && !it.is_pod()
+            && !group.is_root()
+            && id.parent().as_ref() == Some(group)
+    });
+    own.filter_map(|(id, it)| Some((id.name()?.to_owned(), json!(whole_definition(it))))).collect()
 }
 
 fn item(member: &Member, spec: &RunSpec) -> Item {

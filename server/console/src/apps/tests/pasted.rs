@@ -1,17 +1,24 @@
 //! The plan for a pasted compose file.
 
+use std::sync::Arc;
+
 use axum::Extension;
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use console_data::compose::{PATH, Plan};
+use serde_json::{Value, json};
 use tower::ServiceExt as _;
 use web::auth::policy::samples::deployer;
 
-use super::{Core, Router, command};
+use super::{ChangeFeed, Core, Router, apps_router, command, config};
 
 async fn plan(router: &Router, group: &str, members: &str) -> Plan {
     let text = format!("services: {{a: {{image: i, {members}}}}}");
-    let body = serde_json::json!({"text": text, "group": group, "lang": "zh-CN"}).to_string();
+    ask(router, json!({"text": text, "group": group, "lang": "zh-CN"})).await
+}
+
+async fn ask(router: &Router, body: Value) -> Plan {
+    let body = body.to_string();
     let request =
         Request::post(PATH).header("host", "m:8080").header("content-type", "application/json");
     let answer = router.clone().oneshot(request.body(Body::from(body)).unwrap()).await.unwrap();
@@ -47,4 +54,45 @@ async fn a_deployer_gets_requests_only_within_its_rights_and_learns_of_no_other_
 async fn a_wrong_group_takes_no_field_away() {
     let plan = plan(&Core::new().router(), "我的 店", "user: $WHO").await;
     assert!(plan.variables == ["WHO"] && plan.refusal.unwrap().text.starts_with("分组"));
+}
+
+#[tokio::test]
+async fn include_and_extends_find_only_the_files_that_were_sent() {
+    let (router, folder) = (Core::new().router(), tempfile::tempdir().unwrap());
+    let (real, db) = (folder.path().join("c.yaml"), "services: {db: {image: 'i:${TAG:-none}'}}");
+    std::fs::write(&real, db).unwrap();
+    std::fs::write(folder.path().join(".env"), "TAG=master").unwrap();
+    let real = real.to_str().unwrap();
+    // The tests run in the crate's folder.
+    for path in [real, "Cargo.toml", &format!("{}{real}", "../".repeat(20))] {
+        for text in [
+            format!("include: ['{path}']"),
+            format!("services: {{a: {{extends: {{file: '{path}', service: db}}}}}}"),
+            format!("services: {{a: {{image: i, label_file: '{path}'}}}}"),
+        ] {
+            let Plan { files, refusal, .. } = ask(&router, json!({"text": text})).await;
+            assert!(files == [path] && refusal.unwrap().text.contains("is missing"), "{text}");
+        }
+    }
+    let sent = json!({"text": format!("include: ['{real}']"), "files": {real: db}});
+    assert_eq!(ask(&router, sent).await.items[0].image, "i:none");
+}
+
+#[tokio::test]
+async fn a_pasted_project_is_like_docker_unless_its_cluster_or_its_group_is_older() {
+    let core = Core::new();
+    let container = json!({"type": "DOCKER", "docker": {"image": "i"}});
+    let old = json!({"id": "/old/b", "container": container,
+        "labels": {model::docker::DEFAULTS_LABEL: "true"}});
+    core.create(old.to_string().as_bytes(), 1);
+    for (is_upgraded, group, is_like_docker) in
+        [(true, "/new", true), (false, "/new", false), (true, "/old", false)]
+    {
+        let console = core.console().with_formats(move |_| is_upgraded);
+        let router = apps_router(Arc::new(console), ChangeFeed::new().1, config());
+        let Plan { requests, refusal, .. } = plan(&router, group, "").await;
+        assert_eq!(refusal, None);
+        let apps: Value = serde_json::from_str(&requests[0].1).unwrap();
+        assert_eq!(apps[0]["service"].is_object(), is_like_docker, "{group}");
+    }
 }
