@@ -12,6 +12,7 @@ mod definition;
 pub(crate) mod deploy;
 mod diff;
 pub(crate) mod exec;
+mod finding;
 pub(crate) mod jobs;
 pub(crate) mod logs;
 pub(crate) mod one_off;

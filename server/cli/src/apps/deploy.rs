@@ -29,6 +29,7 @@ const FIT: &str = "/ui/api/v1/fit";
 const REVIEW: &str = "/ui/api/v1/app/review";
 
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
+    let flags = super::finding::complete(flags)?;
     let sources: Vec<_> = flags.files.iter().map(|it| Source::read(it)).collect::<Result<_>>()?;
     let is_misspelt = |it: &Source<'_>| {
         it.path.file_stem().is_some_and(|it| it == "compose" || it == "docker-compose")

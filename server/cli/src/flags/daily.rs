@@ -224,7 +224,8 @@ pub struct Waiting {
 #[derive(Debug, Args)]
 pub struct DeployFlags {
     /// The whole definition as JSON or YAML, or `-` for standard input. Of several compose files, later ones override earlier ones.
-    #[arg(value_name = "FILE", required = true)]
+    /// With a folder or nothing, the files are found as by `docker compose up`.
+    #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Lets people write `-f FILE`, as in other tools.
     #[arg(short = 'f', hide = true, action = clap::ArgAction::Count)]

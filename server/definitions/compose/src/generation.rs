@@ -69,6 +69,10 @@ pub enum Difference {
     Pinned,
     /// Its image would be built unless a registry has it.
     Built,
+    /// This key would take effect.
+    Honoured(&'static str),
+    /// Its limit of memory would no longer be reserved.
+    LimitOnly,
     /// Its `restart`, its health check and its `depends_on` would work as under Docker.
     Lifetime,
     /// This path would be a volume that gets the user's files.

@@ -25,8 +25,38 @@ impl Problem {
             ),
             Self::TooLarge => say!(
                 lang,
-                "exceeds {MAX_SERVICES} services, {MAX_DEPENDENCIES} dependencies, {MAX_DEPTH} levels, or {MAX_MIB} MiB with everything filled in; split the project",
-                "超过了 {MAX_SERVICES} 个服务、{MAX_DEPENDENCIES} 个依赖、{MAX_DEPTH} 层嵌套或展开后 {MAX_MIB} MiB 的上限，请拆分项目"
+                "a project may have {MAX_MIB} MiB with its aliases, variables and files filled in, and this one exceeds that here; split it",
+                "项目在展开别名、变量和文件后最多 {MAX_MIB} MiB，而此项目到这里已超出，请拆分项目"
+            ),
+            Self::TooManyServices(count) => say!(
+                lang,
+                "a project may have {MAX_SERVICES} services, and this one has {count}; split it",
+                "项目最多可有 {MAX_SERVICES} 个服务，而此项目有 {count} 个，请拆分项目"
+            ),
+            Self::TooManyDependencies(count) => say!(
+                lang,
+                "a project may have {MAX_DEPENDENCIES} dependencies, and this one has at least {count}; remove those that follow from others",
+                "项目最多可有 {MAX_DEPENDENCIES} 个依赖，而此项目至少有 {count} 个，请去掉可由其他依赖推出的依赖"
+            ),
+            Self::TooDeep(depth) => say!(
+                lang,
+                "may be nested {MAX_DEPTH} levels deep, and has at least {depth}; write it flatter",
+                "最多可嵌套 {MAX_DEPTH} 层，而这里至少有 {depth} 层，请减少嵌套"
+            ),
+            Self::GroupTaken { name, other, group } => say!(
+                lang,
+                "the project `{name}` would get the group {group}, which has the project `{other}`; choose another group with --project-name, or name this one to replace that project",
+                "项目 `{name}` 将使用分组 {group}，但其中已有项目 `{other}`；请用 --project-name 选择其他分组，或明确指定该分组以替换那个项目"
+            ),
+            Self::Remote => say!(
+                lang,
+                "files are not fetched from a registry or a repository; download it, and give its path",
+                "不会从镜像仓库或代码仓库获取文件；请先下载，再写出它的路径"
+            ),
+            Self::NeedsAdoption => say!(
+                lang,
+                "needs a cluster of version 0.28, and for an older project `ekiden deploy --adopt`",
+                "需要 0.28 版的集群；较早部署的项目还需运行 `ekiden deploy --adopt`"
             ),
             Self::NoServices => say!(
                 lang,
@@ -108,8 +138,13 @@ impl Problem {
             ),
             Self::NotIncluded => say!(
                 lang,
-                "has no effect here; give each of its files to `ekiden deploy` with -f",
-                "在这里不起作用；请用 -f 把其中的每个文件传给 `ekiden deploy`"
+                "has no effect before version 0.28 of the cluster, and for an older project `ekiden deploy --adopt`",
+                "在集群升级到 0.28 版之前不起作用；较早部署的项目还需运行 `ekiden deploy --adopt`"
+            ),
+            Self::UnseenVolumes(name) => say!(
+                lang,
+                "the image of `{name}` has not been inspected, so its `VOLUME`s are not shared; list them under its `volumes`",
+                "尚未检查 `{name}` 的镜像，因此不会共用其中的 `VOLUME`；请把它们写入该服务的 `volumes`"
             ),
             Self::OtherProfile => say!(
                 lang,

@@ -106,7 +106,8 @@ pub(crate) fn connect(
 
 fn check_size(all: &Services) -> Result<()> {
     let count: usize = all.values().map(|it| it.dependencies.len()).sum();
-    if count > MAX_DEPENDENCIES { Err(Place::default().has(Problem::TooLarge)) } else { Ok(()) }
+    let refusal = || Place::default().has(Problem::TooManyDependencies(count));
+    if count > MAX_DEPENDENCIES { Err(refusal()) } else { Ok(()) }
 }
 
 /// All that `id` depends on, directly or not.

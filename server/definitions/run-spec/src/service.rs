@@ -1,11 +1,17 @@
 //! `service`: what an app needs to behave as it would under Docker Compose. Each module has one subject.
 
+mod hooks;
 mod identity;
 mod lifetime;
 mod machine;
+mod mounts;
 mod network;
 mod ports;
 
+use std::collections::BTreeMap;
+
+use model::hooks::Hooks;
+use model::mounting::MountOptions;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wire::marathon::PostedApp;
@@ -27,6 +33,9 @@ pub struct Service {
     /// How many words of the parameter `entrypoint` and of `args` are the entry point, which a one-off container keeps.
     #[serde(skip_serializing_if = "is_default")]
     pub entrypoint_words: Option<usize>,
+    /// What runs in its container after the start and before the stop.
+    #[serde(skip_serializing_if = "is_default")]
+    pub hooks: Hooks,
     /// What its instances are called.
     #[serde(skip_serializing_if = "is_default")]
     pub identity: Identity,
@@ -36,12 +45,18 @@ pub struct Service {
     /// What keeps it on a machine.
     #[serde(skip_serializing_if = "is_default")]
     pub machine: Machine,
+    /// The options of its volumes, by their paths in the container.
+    #[serde(skip_serializing_if = "is_default")]
+    pub mounts: BTreeMap<String, MountOptions>,
     /// Whom it reaches, and by which names it is reached.
     #[serde(skip_serializing_if = "is_default")]
     pub network: Network,
     /// How it is reached from outside.
     #[serde(skip_serializing_if = "is_default")]
     pub ports: Ports,
+    /// A fingerprint of each dependency whose change restarts it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub restarts_with: BTreeMap<String, String>,
 }
 
 impl Service {
@@ -76,21 +91,16 @@ impl RunSpec {
 }
 
 pub(crate) fn check(spec: &RunSpec, errors: &mut Violations) {
-    let Some(Service {
-        docker_defaults: _,
-        entrypoint_words: _,
-        identity,
-        lifetime,
-        machine,
-        network,
-        ports,
-    }) = spec.service()
+    let Some(Service { hooks, identity, lifetime, machine, mounts, network, ports, .. }) =
+        spec.service()
     else {
         return;
     };
+    hooks::check(hooks, spec, errors);
     identity.check(spec, errors);
     lifetime.check(spec, errors);
     machine.check(spec, errors);
+    mounts::check(mounts, spec, errors);
     network.check(spec, errors);
     ports.check(spec, errors);
 }

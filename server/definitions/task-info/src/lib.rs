@@ -12,6 +12,7 @@ mod group;
 mod health_check;
 mod identity;
 mod launch;
+mod mounts_and_hooks;
 
 use std::collections::BTreeMap;
 
@@ -53,6 +54,7 @@ fn of_workload(
     let mut own_labels = spec.labels_of(workload);
     // A label of the definition must not get around the rules for `filePermissions`.
     own_labels.remove(PERMISSIONS_LABEL);
+    mounts_and_hooks::label(spec, &mut own_labels);
     if !workload.file_permissions.is_empty() {
         let json = model::copying::encode(&workload.permissions());
         own_labels

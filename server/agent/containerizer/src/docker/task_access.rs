@@ -8,6 +8,7 @@ use bollard::exec::{StartExecOptions, StartExecResults};
 use bollard::models::{ExecConfig, ExecInspectResponse};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
+use model::hooks::Hook;
 
 use super::hung::ExecGuard;
 use super::{Backoff, Docker, unknown_container};
@@ -21,7 +22,7 @@ impl TaskAccess for Docker {
         line: &'a [String],
         environment: &'a [(String, String)],
     ) -> BoxFuture<'a, Result<i64, Error>> {
-        self.exec(name, line, environment).boxed()
+        self.exec(name, exec_config(line.to_vec(), environment)).boxed()
     }
 
     fn open<'a>(
@@ -53,15 +54,9 @@ impl TaskAccess for Docker {
 
 impl Docker {
     /// Waits until the command has ended; the caller must set a time limit. Dropping the future kills the command.
-    async fn exec(
-        &self,
-        name: &str,
-        line: &[String],
-        environment: &[(String, String)],
-    ) -> Result<i64, Error> {
+    pub(super) async fn exec(&self, name: &str, config: ExecConfig) -> Result<i64, Error> {
         let operation = format!("run a command in container `{name}`");
-        let id =
-            self.create_exec(&operation, name, exec_config(line.to_vec(), environment)).await?;
+        let id = self.create_exec(&operation, name, config).await?;
         // From now on the command may be running.
         let guard = ExecGuard::new(self, name, &id);
         let options = StartExecOptions::default();
@@ -116,6 +111,11 @@ impl Docker {
             backoff.next(attempt_start.elapsed()).await;
         }
     }
+}
+
+pub(super) fn hook_config(hook: &Hook) -> ExecConfig {
+    let Hook { command, user, working_dir, env } = hook.clone();
+    ExecConfig { user, working_dir, ..exec_config(command, &Vec::from_iter(env)) }
 }
 
 /// A command whose output is sent to us.

@@ -187,6 +187,7 @@ pub(super) fn make_copy(slot: &Path, name: &str) -> io::Result<Folder> {
     if !copy.data.try_exists()? {
         make_closed(&copy.data)?;
         set_mode(&copy.data, 0o777)?;
+        crate::volumes::unused::mark(&copy.data)?;
         host::durable::remove_if_exists(&copy.ledger)?;
     }
     Ok(copy)

@@ -5,11 +5,8 @@ use serde_json::json;
 use wire::marathon::additions::SERVICE;
 
 use super::Reader;
-use crate::load::PROJECT_NAME;
-use crate::{Result, task_of};
-
-/// Two such names and a number make a domain name.
-const MAX_NAME: usize = 119;
+use crate::Result;
+use crate::project_name::{self, MAX_NAME};
 
 impl Reader<'_, '_> {
     pub(super) fn identity(&mut self, name: &str) -> Result<()> {
@@ -33,15 +30,6 @@ impl Reader<'_, '_> {
 
     /// The name as Compose writes it. Several spellings lead to one group, so that of the first deploy stays.
     fn project(&self) -> String {
-        let mut members = self.cx.input.members().map(task_of);
-        if let Some(first) = members.find_map(|it| it[SERVICE]["identity"]["project"].as_str()) {
-            return first.to_owned();
-        }
-        let written = self.cx.variables.get(PROJECT_NAME).map(|it| it.to_ascii_lowercase());
-        let kept = written.iter().flat_map(|it| it.chars());
-        let kept = kept.filter(|c| c.is_ascii_alphanumeric() || "_-".contains(*c));
-        let name = String::from_iter(kept.skip_while(|c| "_-".contains(*c)).take(MAX_NAME));
-        // The root group has no name.
-        if name.is_empty() { "default".to_owned() } else { name }
+        project_name::deployed(self.cx).map_or_else(|| project_name::written(self.cx), Into::into)
     }
 }

@@ -14,7 +14,10 @@ fn a_service_is_named_as_by_compose_and_keeps_the_spelling_of_its_first_deploy()
     assert_eq!(first.json("web-1")["service"]["identity"], web);
     assert_eq!(first.json("mq")["service"]["identity"]["hostname"], "rabbit");
     assert!(first.parameters("mq", "hostname").is_empty());
-    let second = first.then(&text.replace("My_Shop", "my-shop"));
+    let second = with(text, &[], |input| {
+        input.group = PathId::parse("/my-shop").ok();
+        input.deployed.insert("mq".to_owned(), first.json("mq").clone());
+    });
     assert_eq!(second.json("web-1")["service"]["identity"], web);
     assert_eq!(of(text).parameters("mq", "hostname"), ["rabbit"]);
 }
