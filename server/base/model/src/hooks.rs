@@ -26,8 +26,10 @@ pub struct Hooks {
 pub struct Hook {
     /// The program and its arguments.
     pub command: Vec<String>,
+    /// In place of the container's user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
+    /// In place of the container's working directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub working_dir: Option<String>,
     /// Beside the container's own variables.

@@ -33,8 +33,10 @@ pub struct MountOptions {
     /// Whether a missing path of the machine fails the launch, and is not created.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub must_exist: bool,
+    /// Only for a path of the machine.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub propagation: Option<Propagation>,
+    /// The label for SELinux that the engine gives its files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub relabel: Option<Relabel>,
 }
@@ -45,6 +47,7 @@ pub struct MountOptions {
 pub struct Subpath(String);
 
 impl Subpath {
+    /// The path.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -89,6 +92,7 @@ impl Propagation {
         }
     }
 
+    /// The reverse of [`Self::name`].
     pub fn parse(name: &str) -> Option<Self> {
         [Self::Private, Self::Rprivate, Self::Shared, Self::Rshared, Self::Slave, Self::Rslave]
             .into_iter()
