@@ -6,8 +6,6 @@ use serde::{Deserialize, Serialize};
 
 /// Followed by the id of an app or a job: `POST` takes a [`OneOff`], and returns the job that runs it.
 pub const ONE_OFFS_PATH: &str = "/ekiden/v1/one-offs";
-/// The task with this label starts only when a client has attached to it, and is killed when that client leaves.
-pub const ONE_OFF_LABEL: &str = "EKIDEN_ONE_OFF";
 
 /// The keys that a session takes in `container.docker.parameters`.
 pub mod parameter {

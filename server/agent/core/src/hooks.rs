@@ -1,18 +1,21 @@
 //! Finds the commands that run in a task's container after its start and before its stop.
 
-use model::hooks::{Hook, Hooks, LABEL};
+use model::hooks::{Hook, Hooks};
+use model::protocol::OwnLabel;
 use proto::mesos::v1::TaskInfo;
 
 use crate::Snapshot;
 use crate::container::ContainerName;
 use crate::docker_task::Unrunnable;
 
+const KEY: &str = OwnLabel::Hooks.key();
+
 pub(crate) fn of(task: &TaskInfo) -> Result<Hooks, Unrunnable> {
-    let label = task.labels.iter().flat_map(|it| &it.labels).find(|it| it.key == LABEL);
+    let label = OwnLabel::Hooks.value_in(task.labels.as_ref());
     // The parser's message would quote values, which may be passwords.
-    serde_json::from_str(label.map_or("{}", |it| it.value())).map_err(|_| {
+    serde_json::from_str(label.unwrap_or("{}")).map_err(|_| {
         Unrunnable::Unsupported(format!(
-            "the label {LABEL} must have the lists `postStart` and `preStop`, whose items have a `command`"
+            "the label {KEY} must have the lists `postStart` and `preStop`, whose items have a `command`"
         ))
     })
 }

@@ -7,8 +7,8 @@ mod volumes;
 use std::fmt;
 
 use model::AgentId;
-use model::docker::DEFAULTS_LABEL;
 use model::hooks::Hook;
+use model::protocol::OwnLabel;
 use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
 pub(crate) use self::sources::borrowed;
@@ -182,9 +182,8 @@ impl Launch {
         crate::one_off::apply(&program, &mut spec);
         mounting::apply(&program, &mut spec, &settings.work_dir)?;
         let post_start = hooks::of(&program)?.post_start;
-        let mut labels = program.labels.iter().flat_map(|it| &it.labels);
         if let Spec::Docker(spec) = &mut spec
-            && labels.any(|it| it.key == DEFAULTS_LABEL && it.value() == "true")
+            && OwnLabel::DockerDefaults.is_on_in(program.labels.as_ref())
         {
             let has_tree = |folder: &String| {
                 content

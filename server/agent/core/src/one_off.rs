@@ -1,12 +1,12 @@
 //! A one-off container belongs to the client that attaches to it. Its output goes nowhere else, and nothing of it stays.
 
+use model::protocol::OwnLabel;
 use proto::mesos::v1::TaskInfo;
-use wire::sessions::ONE_OFF_LABEL;
 
 use crate::launch::{Launch, Spec};
 
 pub(crate) fn is_marked(task: &TaskInfo) -> bool {
-    task.labels.iter().flat_map(|it| &it.labels).any(|it| it.key == ONE_OFF_LABEL)
+    OwnLabel::OneOff.value_in(task.labels.as_ref()).is_some()
 }
 
 /// Changes the container of `task`, if that is a one-off.

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
-use model::content::{PERMISSIONS_LABEL, Permissions};
+use model::content::Permissions;
+use model::protocol::OwnLabel;
 use proto::mesos::v1::environment::{Variable, variable};
 use proto::mesos::v1::volume::{Mode, Source, source};
 use proto::mesos::v1::{Secret, TaskInfo};
@@ -15,6 +16,8 @@ use serde_json::Value;
 
 use crate::docker_task::Unrunnable;
 use crate::engine_options::Credentials;
+
+const PERMISSIONS_KEY: &str = OwnLabel::FilePermissions.key();
 
 /// The folder in the work directory that holds secret files. Each container has a subfolder, named after the container.
 pub const FOLDER: &str = "secrets";
@@ -61,10 +64,10 @@ pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<Secret
 }
 
 fn permissions_of(task: &TaskInfo) -> Result<BTreeMap<String, Permissions>, Unrunnable> {
-    let label = task.labels.iter().flat_map(|it| &it.labels).find(|it| it.key == PERMISSIONS_LABEL);
-    serde_json::from_str(label.map_or("{}", |it| it.value())).map_err(|error| {
+    let label = OwnLabel::FilePermissions.value_in(task.labels.as_ref());
+    serde_json::from_str(label.unwrap_or("{}")).map_err(|error| {
         Unrunnable::Unsupported(format!(
-            "the label {PERMISSIONS_LABEL} must have `mode`, `uid` and `gid` by path: {error}"
+            "the label {PERMISSIONS_KEY} must have `mode`, `uid` and `gid` by path: {error}"
         ))
     })
 }

@@ -24,8 +24,6 @@ pub const IMAGE_HOST: &str = "ekiden.invalid";
 pub const FILES_PREFIX: &str = "files:";
 /// Begins the name of a folder that each instance has for itself. In a task, the app's safe path and a `/` follow first.
 pub const COPY_PREFIX: &str = "copy:";
-/// The label of a task with the [`Permissions`] of its config and secret files, as JSON by their paths.
-pub const PERMISSIONS_LABEL: &str = "EKIDEN_FILE_PERMISSIONS";
 /// The most bytes of one image or tree.
 pub const MAX_BYTES: u64 = 100 << 30;
 

@@ -13,8 +13,6 @@ use serde::{Deserialize, Serialize};
 pub use self::inspection::{Findings, Inspection, Note, NoteWrite, OnDisk, Stamp};
 use crate::VolumeId;
 
-/// The executor id under which an agent itself is addressed.
-pub const ADDRESSEE: &str = "ekiden.volumes";
 /// The role whose frameworks may do that, about the volumes of the roles that [`is_role`] accepts.
 pub const ROLE: &str = "marathon";
 

@@ -5,9 +5,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The label of a task that has its [`Hooks`] as JSON.
-pub const LABEL: &str = "EKIDEN_HOOKS";
-
 /// Each list runs in order, and ends at the first command that fails.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]

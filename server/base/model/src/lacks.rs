@@ -3,10 +3,8 @@
 //! Mesos tells a framework only by failing its task. Here the master adds one text attribute to the offers of an agent
 //! that lacks something, so that a scheduler can pass it over. The offers of all other agents are unchanged.
 
+use crate::protocol::LACKS_ATTRIBUTE;
 use crate::{AttributeValue, Attributes};
-
-/// The name of the attribute. Its value is a list of [`Lack::name`]s, separated by `/`.
-pub const ATTRIBUTE: &str = "ekiden.lacks";
 
 /// Something that an agent cannot do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,7 +48,7 @@ impl Lack {
     /// Whether an offer with these attributes says so.
     pub fn is_in(self, attributes: &Attributes) -> bool {
         matches!(
-            attributes.get(ATTRIBUTE),
+            attributes.get(LACKS_ATTRIBUTE),
             Some(AttributeValue::Text(text)) if text.split('/').any(|name| name == self.name())
         )
     }

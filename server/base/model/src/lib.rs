@@ -22,6 +22,7 @@ pub mod lifetime;
 pub mod mounting;
 mod path_id;
 pub mod probe;
+pub mod protocol;
 mod ranges;
 mod record;
 mod resources;
@@ -56,11 +57,3 @@ pub use volume_path::{InvalidVolumePath, VolumePath};
 
 /// The name by which the MESOS containerizer knows the bridge network, which is the engine's own here.
 pub const MESOS_BRIDGE: &str = "mesos-bridge";
-
-/// The executor id under which an agent itself is addressed about the cluster's network.
-pub const NETWORK_ADDRESSEE: &str = "ekiden.network";
-
-/// Whether messages with this executor id are between Marathon and an agent itself.
-pub fn addresses_agent(executor: &str) -> bool {
-    [content::messages::ADDRESSEE, copying::ADDRESSEE, NETWORK_ADDRESSEE].contains(&executor)
-}

@@ -5,9 +5,6 @@ use std::num::NonZeroU32;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The task label with the [`Rules`] as JSON.
-pub const LIFETIME_LABEL: &str = "EKIDEN_LIFETIME";
-
 /// What an agent has to know of `service.lifetime`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The label of a task that has a [`Mounting`] as JSON.
-pub const LABEL: &str = "EKIDEN_MOUNTS";
 const MAX_SUBPATH_BYTES: usize = 1_024;
 
 /// What an agent is told about the mounts of a task.
@@ -71,11 +69,17 @@ impl TryFrom<String> for Subpath {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Propagation {
+    /// In neither direction.
     Private,
+    /// The same, also for the mounts that are below it already.
     Rprivate,
+    /// In both directions.
     Shared,
+    /// The same, also for the mounts that are below it already.
     Rshared,
+    /// Only from the machine to the container.
     Slave,
+    /// The same, also for the mounts that are below it already.
     Rslave,
 }
 

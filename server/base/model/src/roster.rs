@@ -7,9 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::AgentId;
 
-/// The id of the executor, and of the agent, that the notices come from.
-pub const SENDER: &str = "ekiden.roster";
-
 /// News of some agents.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Notice {

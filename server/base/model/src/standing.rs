@@ -4,9 +4,7 @@ use proto::mesos::v1::TaskInfo;
 use serde::{Deserialize, Serialize};
 
 use crate::TaskId;
-
-/// The label of a task whose value is its [`Standing`]. No definition can set it.
-pub const STANDING_LABEL: &str = "EKIDEN_STANDING";
+use crate::protocol::OwnLabel;
 
 /// Where a task stands among those of its project.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +20,12 @@ impl Standing {
     /// That of `task`; `None` if its label cannot be read.
     #[must_use]
     pub fn of(task: &TaskInfo) -> Option<Self> {
-        match task.labels.iter().flat_map(|it| &it.labels).find(|it| it.key == STANDING_LABEL) {
+        match task
+            .labels
+            .iter()
+            .flat_map(|it| &it.labels)
+            .find(|it| it.key == OwnLabel::Standing.key())
+        {
             Some(label) => crate::copying::decode(label.value().as_bytes()),
             None => Some(Self::default()),
         }

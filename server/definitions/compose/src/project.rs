@@ -5,7 +5,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use model::PathId;
-use model::docker::DEFAULTS_LABEL;
+use model::protocol::OwnLabel;
 use serde_json::{Value, json};
 use wire::marathon::additions::{FILE_PERMISSIONS, SERVICE};
 
@@ -133,7 +133,7 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
         if cx.is_like_docker {
             service.task[SERVICE]["dockerDefaults"] = true.into();
         } else {
-            service.own["labels"][DEFAULTS_LABEL] = "true".into();
+            service.own["labels"][OwnLabel::DockerDefaults.key()] = "true".into();
         }
         if cx.is_current {
             service.own["labels"][GENERATION_LABEL] = GENERATION.into();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use model::docker::DEFAULTS_LABEL;
+use model::protocol::OwnLabel;
 use model::{AppId, Scalar, Source};
 
 use super::{Constraint, InvalidDefinition, Message, Mount, Operator, OwnCopy, RunSpec, Tree};
@@ -148,7 +148,7 @@ impl RunSpec {
     /// Whether it runs as under Docker where Marathon differs.
     pub fn has_docker_defaults(&self) -> bool {
         self.service().is_some_and(|it| it.docker_defaults)
-            || self.labels().get(DEFAULTS_LABEL).is_some_and(|it| it == "true")
+            || self.labels().get(OwnLabel::DockerDefaults.key()).is_some_and(|it| it == "true")
     }
 
     /// Whether it needs the format [`model::formats::SHARING`], and agents of that version.

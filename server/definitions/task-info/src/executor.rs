@@ -1,7 +1,8 @@
 //! The `TaskInfo` of an app with a custom executor.
 
+use model::protocol::OwnLabel;
 use model::v1::resources_to_v1;
-use proto::mesos::{ENFORCE_KILLS_LABEL, v1};
+use proto::mesos::v1;
 use run_spec::Executor;
 
 use crate::{Launch, custom_executor_of, share};
@@ -23,7 +24,7 @@ pub(super) fn hand_over(
         ..info.command.take()?
     };
     // Its only task must end when it is killed, or a deployment would wait for ever.
-    let enforce = v1::Label { key: ENFORCE_KILLS_LABEL.to_owned(), value: Some("true".to_owned()) };
+    let enforce = OwnLabel::EnforceKills.with("true");
     let executor = v1::ExecutorInfo {
         labels: Some(v1::Labels { labels: vec![enforce] }),
         executor_id: v1::ExecutorId { value: custom_executor_of(launch.lead()) },

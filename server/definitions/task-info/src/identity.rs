@@ -34,7 +34,8 @@ pub(super) fn parameters(launch: &Launch, docker: &Docker) -> Vec<Parameter> {
 
 #[cfg(test)]
 mod tests {
-    use model::standing::{STANDING_LABEL, Standing};
+    use model::protocol::OwnLabel;
+    use model::standing::Standing;
     use proto::mesos::v1::TaskInfo;
     use serde_json::{Value, json};
 
@@ -46,7 +47,7 @@ mod tests {
             json!({"name": "shop-web", "project": "shop", "service": "web", "hostname": hostname});
         let app: Value = json!({"id": "/web/nginx", "networks": [{"mode": mode}],
             "container": {"type": "DOCKER", "docker": {"image": "x"}},
-            "labels": {STANDING_LABEL: r#"{"networkOf":"theirs"}"#},
+            "labels": {OwnLabel::Standing.key(): r#"{"networkOf":"theirs"}"#},
             "service": {"identity": identity}});
         let mut launch = launch(app, &[1]);
         launch.standing.number = number;

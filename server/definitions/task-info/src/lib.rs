@@ -16,14 +16,11 @@ mod mounts_and_hooks;
 
 use std::collections::BTreeMap;
 
-use model::content::PERMISSIONS_LABEL;
-use model::lifetime::LIFETIME_LABEL;
-use model::standing::STANDING_LABEL;
+use model::protocol::OwnLabel;
 use model::v1::resources_to_v1;
 use model::{Resources, TaskId};
 use proto::mesos::v1;
 use run_spec::{Command, ExecCommand, Limit, SecretUse, Workload};
-use wire::mesos::LEAVES_LAST_LABEL;
 
 pub use self::group::task_group;
 pub use self::launch::{Launch, custom_executor_of};
@@ -52,33 +49,34 @@ fn of_workload(
         }),
     });
     let mut own_labels = spec.labels_of(workload);
-    // A label of the definition must not get around the rules for `filePermissions`.
-    own_labels.remove(PERMISSIONS_LABEL);
+    own_labels.retain(|key, _| OwnLabel::CHECKED.iter().all(|it| it.key() != key));
     mounts_and_hooks::label(spec, &mut own_labels);
     if !workload.file_permissions.is_empty() {
         let json = model::copying::encode(&workload.permissions());
-        own_labels
-            .insert(PERMISSIONS_LABEL.to_owned(), String::from_utf8_lossy(&json).into_owned());
+        own_labels.insert(
+            OwnLabel::FilePermissions.key().to_owned(),
+            String::from_utf8_lossy(&json).into_owned(),
+        );
     }
-    own_labels.remove(wire::sessions::ONE_OFF_LABEL);
-    own_labels.remove(STANDING_LABEL);
-    own_labels.extend(launch.standing.label().map(|it| (STANDING_LABEL.to_owned(), it)));
+    own_labels.extend(launch.standing.label().map(|it| (OwnLabel::Standing.key().to_owned(), it)));
     if spec.has_docker_defaults() {
-        own_labels.insert(model::docker::DEFAULTS_LABEL.to_owned(), "true".to_owned());
+        own_labels.insert(OwnLabel::DockerDefaults.key().to_owned(), "true".to_owned());
     }
-    own_labels.remove(LIFETIME_LABEL);
     if let Some(rules) = spec.lifetime().and_then(run_spec::service::Lifetime::rules) {
         let json = model::copying::encode(&rules);
-        own_labels.insert(LIFETIME_LABEL.to_owned(), String::from_utf8_lossy(&json).into_owned());
+        own_labels.insert(
+            OwnLabel::Lifetime.key().to_owned(),
+            String::from_utf8_lossy(&json).into_owned(),
+        );
     }
     if spec.is_on_every_agent() {
-        own_labels.insert(LEAVES_LAST_LABEL.to_owned(), "true".to_owned());
+        own_labels.insert(OwnLabel::LeavesLast.key().to_owned(), "true".to_owned());
     }
     if launch.mounted.is_some()
         && spec.instances() == 1
         && !model::identity::is_run(&launch.instance)
     {
-        own_labels.insert(model::docker::SOLE_WRITER_LABEL.to_owned(), "true".to_owned());
+        own_labels.insert(OwnLabel::SoleWriter.key().to_owned(), "true".to_owned());
     }
     v1::TaskInfo {
         name: workload.name.clone().unwrap_or_else(|| spec.id().hostname()),

@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 
 use model::copying::encode;
-use model::hooks::{self, Hooks};
-use model::mounting::{self, Mounting};
+use model::hooks::Hooks;
+use model::mounting::Mounting;
+use model::protocol::OwnLabel;
 use run_spec::RunSpec;
 
-/// Labels of the definition with the same names are dropped, since nobody has checked them.
 pub(super) fn label(spec: &RunSpec, labels: &mut BTreeMap<String, String>) {
-    labels.remove(mounting::LABEL);
-    labels.remove(hooks::LABEL);
     let Some(service) = spec.service() else { return };
     let mut add = |name: &str, json: &[u8]| {
         labels.insert(name.to_owned(), String::from_utf8_lossy(json).into_owned());
@@ -20,9 +18,9 @@ pub(super) fn label(spec: &RunSpec, labels: &mut BTreeMap<String, String>) {
         options: service.mounts.clone(),
     };
     if mounting != Mounting::default() {
-        add(mounting::LABEL, &encode(&mounting));
+        add(OwnLabel::Mounts.key(), &encode(&mounting));
     }
     if service.hooks != Hooks::default() {
-        add(hooks::LABEL, &encode(&service.hooks));
+        add(OwnLabel::Hooks.key(), &encode(&service.hooks));
     }
 }

@@ -2,6 +2,7 @@ mod content;
 
 use std::sync::Arc;
 
+use model::protocol::OwnLabel;
 use model::{AgentId, InstanceId, Role, Timestamp, identity};
 use run_spec::{RunSpec, VersionedRunSpec};
 use serde_json::{Value, json};
@@ -216,7 +217,7 @@ fn the_environment_names_the_app_its_ports_and_its_labels() {
 fn dockers_defaults_leave_port_to_the_image_and_need_no_shell_for_a_check() {
     for has_defaults in [false, true] {
         let mut posted = nginx();
-        posted["labels"][model::docker::DEFAULTS_LABEL] = has_defaults.to_string().into();
+        posted["labels"][OwnLabel::DockerDefaults.key()] = has_defaults.to_string().into();
         posted["healthChecks"] =
             json!([{"protocol": "COMMAND", "command": {"value": r#"["/check", "a b"]"#}}]);
         let launch = launch(posted, &[31_030, 31_500]);

@@ -6,7 +6,8 @@
 //! **Invariant:** it has what gives its origin access to data and to others, and nothing that would bring it traffic.
 
 use model::PathId;
-use model::docker::{DEFAULTS_LABEL, VOLUME_PREFIX};
+use model::docker::VOLUME_PREFIX;
+use model::protocol::OwnLabel;
 use run_spec::service::Service;
 use run_spec::{Command, Containerizer, RunSpec, Storage, Tree, Violations, Volume, render};
 use serde_json::{Map, Value, json};
@@ -92,7 +93,7 @@ impl Origin<'_> {
         let name: String =
             id.name().unwrap_or_default().replace('.', "-").chars().take(MAX_NAME).collect();
         let mut labels = spec.labels().clone();
-        labels.retain(|name, _| name == DEFAULTS_LABEL);
+        labels.retain(|name, _| name == OwnLabel::DockerDefaults.key());
         Ok(json::Definition {
             id: format!("{}/{name}-run-{tag:08x}", group.as_str().trim_end_matches('/')),
             one_off: Some(id.to_string()),

@@ -1,8 +1,8 @@
 //! What the task of a job has beyond that of an app.
 
 use model::FrameworkId;
+use model::protocol::OwnLabel;
 use proto::mesos::v1;
-use wire::mesos::NETWORK_KEEPER_LABEL;
 
 use crate::dialect::{chronos, dotted};
 use crate::{Attempt, Definition, Run, Trigger};
@@ -14,15 +14,15 @@ pub(crate) fn complete(
     keeper: Option<&FrameworkId>,
 ) {
     let labels = &mut info.labels.get_or_insert_default().labels;
-    labels.retain(|it| it.key != NETWORK_KEEPER_LABEL);
+    labels.retain(|it| it.key != OwnLabel::NetworkKeeper.key());
     let label = |id: &FrameworkId| v1::Label {
-        key: NETWORK_KEEPER_LABEL.to_owned(),
+        key: OwnLabel::NetworkKeeper.key().to_owned(),
         value: Some(id.to_string()),
     };
     labels.extend(keeper.filter(|_| attempt.is_attached).map(label));
 
     labels.extend(job.is_one_off().then(|| v1::Label {
-        key: wire::sessions::ONE_OFF_LABEL.to_owned(),
+        key: OwnLabel::OneOff.key().to_owned(),
         value: Some("true".to_owned()),
     }));
 

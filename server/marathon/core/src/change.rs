@@ -169,7 +169,7 @@ impl Snapshot {
     /// # Errors
     /// If there is no record of the change that `moment` refers to.
     pub fn subtree_at(&self, scope: &PathId, moment: Moment) -> Result<Subtree, Refusal> {
-        let ((Moment::Before(version) | Moment::After(version)), time) = (moment, moment.time());
+        let (Moment::Before(version) | Moment::After(version), time) = (moment, moment.time());
         if !self.changes.contains_key(&version) {
             return Err(Refusal::ChangeUnknown(version));
         }

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use model::protocol::Addressee;
 use model::v1::{attributes_from_v1, resources_from_v1};
 use model::{
     AgentId, AttributeValue, Attributes, OfferId, Resources, Role, TaskId, TaskState, Timestamp,
-    content, copying, roster,
+    copying, roster,
 };
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
@@ -74,15 +75,15 @@ pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::
             Type::Acknowledge
         }
         Call::Volumes { agent, request } => {
-            message.message = Some(to_agent(agent, copying::ADDRESSEE, request));
+            message.message = Some(to_agent(agent, Addressee::Volumes.id(), request));
             Type::Message
         }
         Call::Network { agent, notice } => {
-            message.message = Some(to_agent(agent, model::NETWORK_ADDRESSEE, notice));
+            message.message = Some(to_agent(agent, Addressee::Network.id(), notice));
             Type::Message
         }
         Call::Content { agent, request } => {
-            message.message = Some(to_agent(agent, content::messages::ADDRESSEE, request));
+            message.message = Some(to_agent(agent, Addressee::Content.id(), request));
             Type::Message
         }
         Call::Reconcile(tasks) => {
@@ -257,14 +258,11 @@ pub fn report_from_v1(
     home: Option<&v1::DomainInfo>,
 ) -> Option<Command> {
     let (agent, data) = (AgentId::named(&message.agent_id.value)?, &message.data);
-    match &*message.executor_id.value {
-        roster::SENDER => Some(roster_from_v1(copying::decode(data)?, home)),
-        copying::ADDRESSEE => Some(Command::Reported(agent, copying::decode(data)?)),
-        content::messages::ADDRESSEE => {
-            Some(Command::ContentReported(agent, copying::decode(data)?))
-        }
-        model::NETWORK_ADDRESSEE => Some(Command::NetworkReported(agent, copying::decode(data)?)),
-        _ => None,
+    match Addressee::of(&message.executor_id.value)? {
+        Addressee::Roster => Some(roster_from_v1(copying::decode(data)?, home)),
+        Addressee::Volumes => Some(Command::Reported(agent, copying::decode(data)?)),
+        Addressee::Content => Some(Command::ContentReported(agent, copying::decode(data)?)),
+        Addressee::Network => Some(Command::NetworkReported(agent, copying::decode(data)?)),
     }
 }
 

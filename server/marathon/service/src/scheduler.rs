@@ -19,13 +19,13 @@ use marathon_core::scheduler_api::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
 use marathon_core::{Command, Framework, Marathon, Snapshot};
+use model::protocol::{Addressee, OwnLabel};
 use model::{FrameworkId, OfferId, Role};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::event::Type;
 use tokio::sync::watch;
 use tracing::{debug, error, info, warn};
 use wire::marathon::{Event, FrameworkMessage};
-use wire::mesos::{FOLLOWS_AGENTS_LABEL, MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use self::calls::Backlog;
 pub(super) use self::calls::{Calls, Outgoing, calls};
@@ -199,7 +199,7 @@ async fn read(
             idle_timeout = Duration::try_from_secs_f64(MAX_MISSED_HEARTBEATS * seconds)
                 .unwrap_or(idle_timeout);
         }
-        let is_executor = |id: &str| !model::addresses_agent(id) && id != model::roster::SENDER;
+        let is_executor = |id: &str| Addressee::of(id).is_none();
         if let Some(message) =
             event.message.as_ref().filter(|it| is_executor(&it.executor_id.value))
         {
@@ -381,10 +381,11 @@ fn framework_info(
         Framework::Apps => (
             &*config.framework_name,
             "",
-            &[PROGRESS_LABEL, MOVES_TASKS_LABEL, FOLLOWS_AGENTS_LABEL][..],
+            &[OwnLabel::Progress.key(), OwnLabel::MovesTasks.key(), OwnLabel::FollowsAgents.key()]
+                [..],
         ),
         // With this label, a drain gives runs the time to finish.
-        Framework::Jobs => ("jobs", "/ui/jobs", &[MOVES_TASKS_LABEL][..]),
+        Framework::Jobs => ("jobs", "/ui/jobs", &[OwnLabel::MovesTasks.key()][..]),
     };
     v1::FrameworkInfo {
         user: config.mesos_user.clone(),

@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use allocator::Abilities;
 use imbl::{OrdMap, OrdSet, Vector};
+use model::protocol::OwnLabel;
 use model::v1::ReservedBy;
 use model::{
     AgentId, ExecutorId, FrameworkId, Instant, OfferId, Resources, Role, TaskId, Timestamp,
 };
 use proto::mesos::v1::framework_info::capability;
 use proto::mesos::v1::{AgentInfo, FrameworkInfo, MasterInfo};
-use wire::mesos::{FOLLOWS_AGENTS_LABEL, MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use crate::command::StreamId;
 use crate::convert::Form;
@@ -187,21 +187,16 @@ impl Framework {
 
     /// Whether the framework has the label that opts in to launch progress updates.
     pub(crate) fn wants_progress(&self) -> bool {
-        self.has_label(PROGRESS_LABEL)
+        OwnLabel::Progress.is_on_in(self.info.labels.as_ref())
     }
 
     /// Whether the framework declares, through a label, that it moves its own tasks off draining agents.
     pub fn moves_tasks(&self) -> bool {
-        self.has_label(MOVES_TASKS_LABEL)
+        OwnLabel::MovesTasks.is_on_in(self.info.labels.as_ref())
     }
 
     pub(crate) fn follows_agents(&self) -> bool {
-        self.has_label(FOLLOWS_AGENTS_LABEL)
-    }
-
-    fn has_label(&self, key: &str) -> bool {
-        let mut labels = self.info.labels.iter().flat_map(|labels| &labels.labels);
-        labels.any(|label| label.key == key && label.value() == "true")
+        OwnLabel::FollowsAgents.is_on_in(self.info.labels.as_ref())
     }
 
     /// Returns its stream while it is connected.

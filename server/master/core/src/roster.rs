@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use model::roster::{Entry, Notice, SENDER, Standing};
+use model::protocol::Addressee;
+use model::roster::{Entry, Notice, Standing};
 use model::{AgentId, FrameworkId, copying};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::{Event, event};
@@ -82,8 +83,8 @@ impl Master {
     fn notice(&self, agents: &[&AgentId], is_complete: bool) -> Event {
         let agents = agents.iter().map(|&id| (id.clone(), self.entry(id))).collect();
         events::message(event::Message {
-            agent_id: pb::AgentId { value: SENDER.to_owned() },
-            executor_id: pb::ExecutorId { value: SENDER.to_owned() },
+            agent_id: pb::AgentId { value: Addressee::Roster.id().to_owned() },
+            executor_id: pb::ExecutorId { value: Addressee::Roster.id().to_owned() },
             data: copying::encode(&Notice { agents, is_complete }),
         })
     }

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
+use model::protocol::OwnLabel;
 use model::v1::{operations, resources_to_v1};
 use model::{FrameworkId, Kind, Origin, Reservation, Resources, Role, Volume};
-use proto::mesos::DELAYS_REMOVAL_LABEL;
 use proto::mesos::v1::Resource;
 use proto::mesos::v1::offer::Operation;
 
@@ -40,7 +40,7 @@ pub(crate) fn reservation(
     set: &VolumeSet,
 ) -> Arc<Reservation> {
     let labels = [
-        (DELAYS_REMOVAL_LABEL, framework.as_str()),
+        (OwnLabel::DelaysRemoval.key(), framework.as_str()),
         (FRAMEWORK_LABEL, framework.as_str()),
         (SET_LABEL, set.reserved_as()),
     ];

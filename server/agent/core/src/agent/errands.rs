@@ -12,6 +12,7 @@ use std::sync::Arc;
 use model::copying::{
     self, Findings, Job, Moment, OnDisk, Order, Outcome, Report, Request, Status,
 };
+use model::protocol::Addressee;
 use model::{FrameworkId, Instant, VolumeId};
 use proto::link::{ExecutorMessage, agent_frame};
 use proto::mesos::v1;
@@ -331,7 +332,7 @@ impl Agent {
         };
         self.send(agent_frame::Body::ExecutorMessage(ExecutorMessage {
             framework_id: v1::FrameworkId { value: framework.to_string() },
-            executor_id: v1::ExecutorId { value: copying::ADDRESSEE.to_owned() },
+            executor_id: v1::ExecutorId { value: Addressee::Volumes.id().to_owned() },
             data: copying::encode(&report),
         }))
     }

@@ -4,7 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AgentId, Epoch, FrameworkId, Instant, copying};
+use model::protocol::Addressee;
+use model::{AgentId, Epoch, FrameworkId, Instant};
 use proto::link::{
     AgentDescription, AgentFrame, HeldExecutor, HeldTask, MasterFrame, Pong, Refused, Register,
     Reregister, Terms, agent_frame, master_frame, refused,
@@ -416,12 +417,14 @@ impl Agent {
                 let name = self.custom_named(&request.framework_id, &request.executor_id);
                 name.map(|name| self.end_custom(now, &name, Ending::Shutdown)).unwrap_or_default()
             }
-            Some(master_frame::Body::ExecutorMessage(it)) => match &*it.executor_id.value {
-                model::content::messages::ADDRESSEE => Self::request_for_store(it),
-                copying::ADDRESSEE => self.request_arrived(now, &it),
-                model::NETWORK_ADDRESSEE => self.notice_arrived(now, &it),
-                _ => self.message_to_executor(it),
-            },
+            Some(master_frame::Body::ExecutorMessage(it)) => {
+                match Addressee::of(&it.executor_id.value) {
+                    Some(Addressee::Content) => Self::request_for_store(it),
+                    Some(Addressee::Volumes) => self.request_arrived(now, &it),
+                    Some(Addressee::Network) => self.notice_arrived(now, &it),
+                    Some(Addressee::Roster) | None => self.message_to_executor(it),
+                }
+            }
             Some(master_frame::Body::ApplyOperation(it)) => self.apply_operation(now, it.operation),
             Some(master_frame::Body::AcknowledgeOperation(it)) => {
                 self.acknowledge_operation(&it.uuid)

@@ -8,8 +8,9 @@
 use std::collections::BTreeMap;
 
 use model::content::Digest;
-use model::docker::{SOLE_WRITER_LABEL, VOLUME_PREFIX};
+use model::docker::VOLUME_PREFIX;
 use model::identity::{app_of, instance_of};
+use model::protocol::OwnLabel;
 use model::v1::resources_from_v1;
 use model::{Instant, TaskId, TaskState, VolumeId};
 use proto::mesos::v1::task_status::Reason;
@@ -106,7 +107,7 @@ impl Agent {
         let app = |name| {
             app_of(&instance_of(&TaskId::named(&self.own_task(name)?.info.task_id.value)?)?.0)
         };
-        labels.any(|it| it.key == SOLE_WRITER_LABEL)
+        labels.any(|it| it.key == OwnLabel::SoleWriter.key())
             && app(other).is_none_or(|it| Some(it) == app(name))
     }
 

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use imbl::Vector;
 use model::copying::{decode, encode};
+use model::protocol::Addressee;
 use model::{FrameworkId, Instant};
 use overlay::Plan;
 use overlay::feed::{Replica, Update};
@@ -169,7 +170,7 @@ impl Agent {
     fn tell(&self, framework: &FrameworkId, report: &Report) -> Option<Effect> {
         self.send(agent_frame::Body::ExecutorMessage(ExecutorMessage {
             framework_id: v1::FrameworkId { value: framework.to_string() },
-            executor_id: v1::ExecutorId { value: model::NETWORK_ADDRESSEE.to_owned() },
+            executor_id: v1::ExecutorId { value: Addressee::Network.id().to_owned() },
             data: encode(report),
         }))
     }

@@ -4,10 +4,10 @@ use std::error::Error;
 use std::time::Duration;
 
 use bytes::Bytes;
+use model::protocol::OwnLabel;
 use model::v1::{ReservedBy, resources_in_form};
 use model::{Conversion, Instant, Source, Timestamp};
 use proto::link::{UpdateOperation, agent_frame};
-use proto::mesos::DELAYS_REMOVAL_LABEL;
 use proto::mesos::v1::{Operation, OperationState};
 use tracing::{error, info};
 
@@ -67,7 +67,8 @@ impl Agent {
         operation.statuses = vec![operation.latest_status.clone()];
         let caller = operation.framework_id.as_ref().map(|it| it.value.as_str());
         let destroyed = conversion.volumes_destroyed().filter_map(|(kind, _)| {
-            let has_waited = caller.is_some() && kind.label(DELAYS_REMOVAL_LABEL) == caller;
+            let has_waited =
+                caller.is_some() && kind.label(OwnLabel::DelaysRemoval.key()) == caller;
             Some((
                 self.holdings.folder(kind)?.clone(),
                 if has_waited { LONG_AGO } else { self.wall },

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use model::FrameworkId;
-use model::content::messages::ADDRESSEE;
+use model::protocol::Addressee;
 use proto::link::{ExecutorMessage, agent_frame};
 use proto::mesos::v1;
 
@@ -18,7 +18,7 @@ impl Agent {
     pub(super) fn send_report_of_store(&self, framework: &FrameworkId, data: Bytes) -> Vec<Effect> {
         Vec::from_iter(self.send(agent_frame::Body::ExecutorMessage(ExecutorMessage {
             framework_id: v1::FrameworkId { value: framework.to_string() },
-            executor_id: v1::ExecutorId { value: ADDRESSEE.to_owned() },
+            executor_id: v1::ExecutorId { value: Addressee::Content.id().to_owned() },
             data,
         })))
     }

@@ -4,7 +4,8 @@
 
 use std::time::Duration;
 
-use model::lifetime::{LIFETIME_LABEL, Patience, Rules};
+use model::lifetime::{Patience, Rules};
+use model::protocol::OwnLabel;
 use proto::mesos::v1;
 
 use super::{Plan, Verdict};
@@ -18,8 +19,8 @@ const NEVER_PASSED: &str = " (it has never passed)";
 
 /// What the label of a task says. Marathon writes it, so anything unreadable counts as no label.
 pub(crate) fn rules_of(task: &v1::TaskInfo) -> Rules {
-    let label = task.labels.iter().flat_map(|it| &it.labels).find(|it| it.key == LIFETIME_LABEL);
-    label.and_then(|it| model::copying::decode(it.value().as_bytes())).unwrap_or_default()
+    let label = OwnLabel::Lifetime.value_in(task.labels.as_ref());
+    label.and_then(|it| model::copying::decode(it.as_bytes())).unwrap_or_default()
 }
 
 /// The results during one launch of a task.

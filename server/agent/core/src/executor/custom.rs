@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use imbl::OrdSet;
+use model::protocol::OwnLabel;
 use model::{Instant, RequestId};
-use proto::mesos::{ENFORCE_KILLS_LABEL, v1};
+use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
 
 use super::demand::Demand;
@@ -95,8 +96,7 @@ impl Custom {
 
     /// Whether its framework wants it shut down if it does not carry out a kill.
     pub(crate) fn has_enforced_kills(&self) -> bool {
-        let mut labels = self.info.labels.iter().flat_map(|labels| &labels.labels);
-        labels.any(|label| label.key == ENFORCE_KILLS_LABEL && label.value() == "true")
+        OwnLabel::EnforceKills.is_on_in(self.info.labels.as_ref())
     }
 
     /// The time between SHUTDOWN and the kill, if it asks for one.

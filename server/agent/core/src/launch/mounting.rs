@@ -1,6 +1,7 @@
 //! Gives the mounts of a container the options that its task's label has for them.
 
-use model::mounting::{LABEL, Mounting, Relabel};
+use model::mounting::{Mounting, Relabel};
+use model::protocol::OwnLabel;
 use proto::mesos::v1::TaskInfo;
 
 use super::Spec;
@@ -8,16 +9,18 @@ use crate::container::{ContainerSpec, VolumeMount};
 use crate::docker_task::{Unrunnable, unsupported};
 use crate::engine_options::{Mount, MountKind};
 
+const KEY: &str = OwnLabel::Mounts.key();
+
 /// What lies in `work_dir` is the agent's, and other containers may mount it too.
 pub(super) fn apply(program: &TaskInfo, spec: &mut Spec, work_dir: &str) -> Result<(), Unrunnable> {
-    let label = program.labels.iter().flat_map(|it| &it.labels).find(|it| it.key == LABEL);
-    let mut mounting: Mounting = serde_json::from_str(label.map_or("{}", |it| it.value()))
-        .or_else(|error| unsupported(format!("the label {LABEL} cannot be read: {error}")))?;
+    let label = OwnLabel::Mounts.value_in(program.labels.as_ref());
+    let mut mounting: Mounting = serde_json::from_str(label.unwrap_or("{}"))
+        .or_else(|error| unsupported(format!("the label {KEY} cannot be read: {error}")))?;
     let Spec::Docker(spec) = spec else {
         return if mounting.options.is_empty() {
             Ok(())
         } else {
-            unsupported(format!("the label {LABEL} needs a container with an image"))
+            unsupported(format!("the label {KEY} needs a container with an image"))
         };
     };
     for (target, mut options) in std::mem::take(&mut mounting.options) {
@@ -27,7 +30,7 @@ pub(super) fn apply(program: &TaskInfo, spec: &mut Spec, work_dir: &str) -> Resu
             continue;
         }
         let Some(volume) = spec.volumes.iter().find(|it| it.target == target) else {
-            return unsupported(format!("the label {LABEL} names `{target}`, where no volume is"));
+            return unsupported(format!("the label {KEY} names `{target}`, where no volume is"));
         };
         if volume.source.starts_with(work_dir) {
             options.relabel = options.relabel.map(|_| Relabel::Shared);

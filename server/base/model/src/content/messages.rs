@@ -14,9 +14,6 @@ use super::Digest;
 use crate::copying::Remote;
 use crate::{AppId, Timestamp, VolumeId};
 
-/// The executor id under which an agent itself is addressed.
-pub const ADDRESSEE: &str = "ekiden.content";
-
 /// From Marathon to an agent. An agent reports only after the first one that its process has got.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {

@@ -6,7 +6,7 @@ use anyhow::{Result, bail, ensure};
 use compose::{Input, Project, task_of};
 use http::StatusCode;
 use model::PathId;
-use model::docker::DEFAULTS_LABEL;
+use model::protocol::OwnLabel;
 use serde_json::Value;
 use wire::marathon::additions::{DEFINITIONS_PATH, SERVICE};
 use wire::routes::{ROUTES_PATH, Routes};
@@ -53,7 +53,8 @@ async fn services(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> 
 }
 
 fn is_member(definition: &Value) -> bool {
-    definition["labels"][DEFAULTS_LABEL] == "true" || task_of(definition)[SERVICE].is_object()
+    definition["labels"][OwnLabel::DockerDefaults.key()] == "true"
+        || task_of(definition)[SERVICE].is_object()
 }
 
 /// The same for the jobs that have come from a compose file.

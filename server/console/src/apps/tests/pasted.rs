@@ -6,6 +6,7 @@ use axum::Extension;
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use console_data::compose::{PATH, Plan};
+use model::protocol::OwnLabel;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
 use web::auth::policy::samples::deployer;
@@ -83,7 +84,7 @@ async fn a_pasted_project_is_like_docker_unless_its_cluster_or_its_group_is_olde
     let core = Core::new();
     let container = json!({"type": "DOCKER", "docker": {"image": "i"}});
     let old = json!({"id": "/old/b", "container": container,
-        "labels": {model::docker::DEFAULTS_LABEL: "true"}});
+        "labels": {OwnLabel::DockerDefaults.key(): "true"}});
     core.create(old.to_string().as_bytes(), 1);
     for (is_upgraded, group, is_like_docker) in
         [(true, "/new", true), (false, "/new", false), (true, "/old", false)]

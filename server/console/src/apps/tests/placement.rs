@@ -6,6 +6,7 @@ use axum::http::Request;
 use console_data::{AgentMap, AppFit, Block, Emphasis, Fit, Holder, Unforeseen, WhatIf};
 use http_body_util::BodyExt as _;
 use master_core::Master;
+use model::protocol::OwnLabel;
 use model::v1::{attributes_from_v1, attributes_to_v1, resources_to_v1};
 use model::{Attributes, Epoch};
 use proto::link::{self, AgentDescription, agent_frame};
@@ -84,7 +85,8 @@ pub(super) fn mesos(agents: usize, core: &Core) -> Master {
     );
     let mut master = Master::new(config, Instant::ZERO, Timestamp::from_millis(0));
     let framework = |id: &str, name: &str| -> pb::FrameworkInfo {
-        let label = json!({"key": wire::mesos::MOVES_TASKS_LABEL, "value": (name == "marathon").to_string()});
+        let label =
+            json!({"key": OwnLabel::MovesTasks.key(), "value": (name == "marathon").to_string()});
         let info = json!({"id": {"value": id}, "name": name, "user": "root", "labels": {"labels": [label]}});
         serde_json::from_value(info).unwrap()
     };

@@ -122,7 +122,7 @@ fn offered(more: Value, gpus: u32, attributes: &[(&str, &str)]) -> Arc<Core> {
 
 #[tokio::test]
 async fn the_wrong_kind_of_agent_is_not_called_a_constraint() {
-    let lacks = model::lacks::ATTRIBUTE;
+    let lacks = model::protocol::LACKS_ATTRIBUTE;
     for (more, attribute, kind) in [
         (json!({"container": {"docker": {"image": "a"}}}), (lacks, "docker"), "no_docker_engine"),
         (json!({}), (lacks, "commands"), "no_mesos_containerizer"),

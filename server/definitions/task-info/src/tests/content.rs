@@ -1,6 +1,7 @@
 //! What a task says about the content store.
 
-use model::content::{Digest, PERMISSIONS_LABEL};
+use model::content::Digest;
+use model::protocol::OwnLabel;
 use serde_json::json;
 
 use super::launch;
@@ -30,10 +31,10 @@ fn a_task_names_its_trees_and_its_own_copies_with_its_app() {
 #[test]
 fn only_file_permissions_set_their_label() {
     let label = |permissions| {
-        let app = json!({"id": "/a", "cmd": "x", "labels": {PERMISSIONS_LABEL: "mine"},
+        let app = json!({"id": "/a", "cmd": "x", "labels": {OwnLabel::FilePermissions.key(): "mine"},
             "configFiles": {"key": "k"}, "filePermissions": permissions});
         let labels = task_info(&launch(app, &[1])).unwrap().labels.unwrap().labels;
-        labels.into_iter().find(|it| it.key == PERMISSIONS_LABEL)?.value
+        labels.into_iter().find(|it| it.key == OwnLabel::FilePermissions.key())?.value
     };
     assert_eq!(label(json!({})), None);
     assert_eq!(
@@ -44,12 +45,11 @@ fn only_file_permissions_set_their_label() {
 
 #[test]
 fn only_a_lifetime_sets_its_label() {
-    use model::lifetime::LIFETIME_LABEL;
     let label = |restart| {
-        let app = json!({"id": "/a", "cmd": "x", "labels": {LIFETIME_LABEL: "mine"},
+        let app = json!({"id": "/a", "cmd": "x", "labels": {OwnLabel::Lifetime.key(): "mine"},
             "service": {"lifetime": {"restart": restart}}});
         let labels = task_info(&launch(app, &[1])).unwrap().labels.unwrap().labels;
-        labels.into_iter().find(|it| it.key == LIFETIME_LABEL)?.value
+        labels.into_iter().find(|it| it.key == OwnLabel::Lifetime.key())?.value
     };
     assert_eq!(label("always"), None);
     assert_eq!(label("no").unwrap(), r#"{"mayEnd":true,"patientCheck":null}"#);
@@ -57,7 +57,7 @@ fn only_a_lifetime_sets_its_label() {
 
 #[test]
 fn only_the_member_service_sets_the_labels_for_mounts_and_hooks() {
-    let names = [model::mounting::LABEL, model::hooks::LABEL];
+    let names = [OwnLabel::Mounts.key(), OwnLabel::Hooks.key()];
     let labels = |service| {
         let volumes = json!([{"containerPath": "/x", "hostPath": "/srv", "mode": "RO"}]);
         let app = json!({"id": "/a", "labels": {names[0]: "mine", names[1]: "mine"},

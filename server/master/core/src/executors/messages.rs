@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use model::protocol;
 use model::{AgentId, ExecutorId, FrameworkId, copying};
 use proto::link::{ExecutorMessage, ShutdownExecutor, master_frame};
 use proto::mesos::v1 as pb;
@@ -77,7 +78,7 @@ impl Master {
     fn is_with_agent(&self, framework: &FrameworkId, executor: &pb::ExecutorId) -> bool {
         let has_role =
             |it: &Arc<Framework>| it.roles().iter().any(|role| role.as_str() == copying::ROLE);
-        model::addresses_agent(&executor.value)
+        protocol::Addressee::of(&executor.value).is_some_and(protocol::Addressee::is_agent)
             && self.frameworks.get(framework).is_some_and(has_role)
     }
 
@@ -197,7 +198,7 @@ mod tests {
             });
             let message = Some(call::Message {
                 agent_id: PbAgentId { value: "m-S0".into() },
-                executor_id: ExecutorId { value: copying::ADDRESSEE.into() },
+                executor_id: ExecutorId { value: protocol::Addressee::Volumes.id().into() },
                 data: vec![1].into(),
             });
             let call =

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use allocator::{Grant, Share};
-use model::lacks::{self, Lack};
+use model::lacks::Lack;
 use model::{AgentId, FrameworkId, OfferId};
 use proto::link::AgentDescription;
 use proto::mesos::v1 as pb;
@@ -102,7 +102,7 @@ fn lacks_of(agent: &AgentDescription) -> Option<pb::Attribute> {
     ];
     let value = Lack::text(all.into_iter().filter_map(|(lack, applies)| applies.then_some(lack)))?;
     Some(pb::Attribute {
-        name: lacks::ATTRIBUTE.to_owned(),
+        name: model::protocol::LACKS_ATTRIBUTE.to_owned(),
         r#type: pb::value::Type::Text.into(),
         text: Some(pb::value::Text { value }),
         ..pb::Attribute::default()

@@ -7,13 +7,13 @@
 
 use std::time::Duration;
 
+use model::protocol::OwnLabel;
 use model::{AgentId, TaskState, Timestamp};
 use proto::link::{UpdateDrain, UpdateStatus, master_frame};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{DrainState, KillPolicy, agent_info};
 use tracing::info;
-use wire::mesos::LEAVES_LAST_LABEL;
 
 use crate::agents::Agent;
 use crate::command::{LinkId, Timer};
@@ -242,8 +242,7 @@ impl Master {
 }
 
 fn leaves_last(task: &Task) -> bool {
-    let mut labels = task.description.labels.iter().flat_map(|it| &it.labels);
-    labels.any(|it| it.key == LEAVES_LAST_LABEL && it.value() == "true")
+    OwnLabel::LeavesLast.is_on_in(task.description.labels.as_ref())
 }
 
 fn supports_draining(agent: &Agent) -> bool {

@@ -9,12 +9,12 @@ mod roster;
 
 use std::sync::Arc;
 
+use model::protocol::OwnLabel;
 use model::{RequestId, TaskState};
 use proto::link::master_frame::Body;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::maintenance::{Schedule, Window};
 use proto::mesos::v1::scheduler::{Call, call};
-use wire::mesos::MOVES_TASKS_LABEL;
 
 use crate::fixture::{
     TestMaster, cluster, events, frames, framework_info, offers, persisted_at, reply, sent_updates,
@@ -72,7 +72,10 @@ fn busy() -> TestMaster {
 
 pub(crate) fn moves_tasks() -> pb::Labels {
     pb::Labels {
-        labels: vec![pb::Label { key: MOVES_TASKS_LABEL.into(), value: Some("true".into()) }],
+        labels: vec![pb::Label {
+            key: OwnLabel::MovesTasks.key().into(),
+            value: Some("true".into()),
+        }],
     }
 }
 

@@ -13,13 +13,13 @@ use marathon_core::scheduler_api::{
 };
 use marathon_core::{Command, Framework};
 use master_core::StreamId;
+use model::protocol::OwnLabel;
 use model::{FrameworkId, OfferId};
 use proto::mesos::v1;
 use proto::mesos::v1::framework_info::Capability;
 use proto::mesos::v1::framework_info::capability::Type as Kind;
 use proto::mesos::v1::scheduler::call::Subscribe;
 use proto::mesos::v1::scheduler::event::Type;
-use wire::mesos::{FOLLOWS_AGENTS_LABEL, MOVES_TASKS_LABEL};
 
 use crate::event::{Caller, Event, Message, NodeEvent, ProcessId, Side};
 use crate::network;
@@ -294,8 +294,9 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
 }
 
 fn subscribe_call(framework: Option<&FrameworkId>, follows_agents: bool) -> Subscribe {
-    let labels =
-        [MOVES_TASKS_LABEL].into_iter().chain(follows_agents.then_some(FOLLOWS_AGENTS_LABEL));
+    let labels = [OwnLabel::MovesTasks.key()]
+        .into_iter()
+        .chain(follows_agents.then_some(OwnLabel::FollowsAgents.key()));
     let label = |key: &str| v1::Label { key: key.to_owned(), value: Some("true".to_owned()) };
     let capability = |kind: Kind| Capability { r#type: Some(kind.into()) };
     Subscribe {

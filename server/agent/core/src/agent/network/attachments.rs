@@ -10,9 +10,9 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use model::identity::{app_of, instance_of, is_run, task_of_executor};
+use model::protocol::OwnLabel;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, copying};
 use overlay::{Plan, Range, names};
-use wire::mesos::NETWORK_KEEPER_LABEL;
 
 use super::Network;
 use crate::Agent;
@@ -187,9 +187,7 @@ impl Agent {
     fn keeper_named_by(&self, name: &ContainerName) -> Option<FrameworkId> {
         self.instance_in(name).filter(|(_, instance)| is_run(instance))?;
         let task = self.own_task(self.members(name).next().map_or(name, |it| &it.name))?;
-        let label =
-            task.info.labels.as_ref()?.labels.iter().find(|it| it.key == NETWORK_KEEPER_LABEL)?;
-        FrameworkId::named(label.value.as_ref()?)
+        FrameworkId::named(OwnLabel::NetworkKeeper.value_in(task.info.labels.as_ref())?)
     }
 
     /// Marathon names an executor after its task. A hidden holder goes by its member.

@@ -1,6 +1,7 @@
 //! Checks, from the first probe to the end of the task.
 
 use model::TaskState;
+use model::protocol::OwnLabel;
 use proto::link::{Ping, RunTask, master_frame};
 use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
@@ -220,7 +221,7 @@ fn invalid_checks_are_refused_at_launch() {
 
 /// `checked`, as a service with these rules.
 fn service(rules: &str) -> v1::TaskInfo {
-    let key = model::lifetime::LIFETIME_LABEL.to_owned();
+    let key = OwnLabel::Lifetime.key().to_owned();
     let labels = vec![v1::Label { key, value: Some(rules.to_owned()) }];
     v1::TaskInfo { labels: Some(v1::Labels { labels }), ..checked("t") }
 }

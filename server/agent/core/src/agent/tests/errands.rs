@@ -3,6 +3,7 @@
 use model::copying::{
     self, Job, Keys, LeaseStatus, Moment, Order, Outcome, Place, Report, Request, Status,
 };
+use model::protocol::Addressee;
 use model::v1::operations::{self as op, as_volume};
 use model::v1::resources_to_v1;
 use model::{Resources, VolumeId};
@@ -51,7 +52,7 @@ impl Harness {
     }
 
     fn request(&mut self, request: &Request) -> Vec<Effect> {
-        let executor_id = v1::ExecutorId { value: copying::ADDRESSEE.to_owned() };
+        let executor_id = v1::ExecutorId { value: Addressee::Volumes.id().to_owned() };
         let message = ExecutorMessage {
             framework_id: framework(),
             executor_id,

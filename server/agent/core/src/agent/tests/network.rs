@@ -1,5 +1,6 @@
 //! Launches on the cluster's network.
 
+use model::protocol::Addressee;
 use model::{AppId, copying};
 use overlay::feed::Feed;
 use overlay::messages::{Condition, Notice};
@@ -49,7 +50,7 @@ impl Harness {
         }
         let early = self.answer(master_frame::Body::ExecutorMessage(ExecutorMessage {
             framework_id: framework(),
-            executor_id: v1::ExecutorId { value: model::NETWORK_ADDRESSEE.to_owned() },
+            executor_id: v1::ExecutorId { value: Addressee::Network.id().to_owned() },
             data: copying::encode(&Notice::Update(feed.after(None).unwrap())),
         }));
         assert!(

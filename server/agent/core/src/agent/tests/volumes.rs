@@ -1,5 +1,6 @@
 //! Reservations and volumes: what is stored, what is mounted, and when data is deleted.
 
+use model::protocol::OwnLabel;
 use model::v1::operations::{self as op, as_volume};
 use model::v1::resources_to_v1;
 use model::{Resources, TaskState};
@@ -174,7 +175,7 @@ fn the_only_instance_of_an_app_shares_a_named_volume_with_others_but_not_with_it
         mount.set_mode(v1::volume::Mode::Rw);
         task.container.as_mut().unwrap().volumes.push(mount);
         let label =
-            v1::Label { key: model::docker::SOLE_WRITER_LABEL.into(), value: Some("true".into()) };
+            v1::Label { key: OwnLabel::SoleWriter.key().into(), value: Some("true".into()) };
         task.labels = is_sole.then(|| v1::Labels { labels: vec![label] });
         let effects = harness.run_info(task);
         if is_refused {
@@ -228,7 +229,7 @@ fn only_the_framework_that_has_waited_itself_gets_a_volume_deleted_at_once() {
     for (caller, deleted) in [(Some("F"), 1), (Some("G"), 0), (None, 0)] {
         let (mut harness, mut labelled) = (Harness::with_volume(), disk().remove(0));
         let label =
-            v1::Label { key: proto::mesos::DELAYS_REMOVAL_LABEL.into(), value: Some("F".into()) };
+            v1::Label { key: OwnLabel::DelaysRemoval.key().into(), value: Some("F".into()) };
         labelled.reservations[0].labels = Some(v1::Labels { labels: vec![label] });
         let own = vec![as_volume(labelled.clone(), "two", "data")];
         for info in [

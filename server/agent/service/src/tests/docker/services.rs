@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use model::protocol::OwnLabel;
 use proto::mesos::v1::{TaskInfo, TaskState};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -32,7 +33,7 @@ async fn a_subpath_shows_its_part_of_a_volume_and_no_link_leads_out() {
     let (mut connection, _) = master.admit().await;
     let with = |id, subpath: &str, script| {
         let options = json!({"options": {"/v": {"subpath": subpath}}});
-        task(id, &image, script, &volume, (model::mounting::LABEL, options))
+        task(id, &image, script, &volume, (OwnLabel::Mounts.key(), options))
     };
     for (id, subpath, script) in [("a", "part", "echo a > /v/new"), ("b", "file", "echo b >> /v")] {
         connection.run(with(id, subpath, script)).await;
@@ -57,7 +58,7 @@ async fn hooks_run_after_the_start_and_before_the_stop_also_through_a_restart() 
     let hook = |script: &str| json!([{"command": ["/bin/sh", "-c", script], "workingDir": "/v", "env": {"WHO": "hook"}}]);
     let with = |id, hooks: Value| {
         let script = "trap 'echo term >> /v/log; exit' TERM; while true; do sleep 0.1; done";
-        task(id, &image, script, &volume, (model::hooks::LABEL, hooks))
+        task(id, &image, script, &volume, (OwnLabel::Hooks.key(), hooks))
     };
     let log = || fs::read_to_string(volume.join("log")).unwrap_or_default();
     let (first, last) = (hook("echo post $WHO >> log"), hook("echo pre >> log"));

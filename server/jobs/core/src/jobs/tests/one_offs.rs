@@ -1,8 +1,7 @@
 //! A one-off container runs once, and its job is gone afterwards, whatever becomes of its client.
 
-use wire::sessions::ONE_OFF_LABEL;
-
 use super::*;
+use model::protocol::OwnLabel;
 
 fn one_off() -> World {
     World::with(json!({"oneOff": "/db"}))
@@ -44,11 +43,11 @@ fn it_is_removed_if_no_agent_takes_it_but_not_while_it_runs() {
 
 #[test]
 fn only_its_task_has_the_label_for_the_agent() {
-    let forged = World::with(json!({"labels": {ONE_OFF_LABEL: "true"}}));
+    let forged = World::with(json!({"labels": {OwnLabel::OneOff.key(): "true"}}));
     for (mut world, is_marked) in [(one_off(), true), (forged, false)] {
         assert_eq!(world.run("/a").is_err(), is_marked);
         let labels = world.offer(9).remove(0).labels.unwrap().labels;
-        assert_eq!(labels.iter().any(|it| it.key == ONE_OFF_LABEL), is_marked);
+        assert_eq!(labels.iter().any(|it| it.key == OwnLabel::OneOff.key()), is_marked);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Compose projects from before 0.25.0 get named volumes.
 
-use model::docker::{DEFAULTS_LABEL, HOLDER_IMAGE};
+use model::docker::HOLDER_IMAGE;
+use model::protocol::OwnLabel;
 use serde_json::json;
 use wire::volumes::Protection;
 
@@ -21,7 +22,7 @@ fn project(image: &str) -> World {
     };
     let volumes = ["data", "log"].map(own).concat();
     let container = json!({"docker": {"image": image}, "volumes": volumes});
-    world.roll_out(app("/shop/db", 1, json!({"container": container, "taskKillGracePeriodSeconds": 10, "labels": {DEFAULTS_LABEL: "true"}})));
+    world.roll_out(app("/shop/db", 1, json!({"container": container, "taskKillGracePeriodSeconds": 10, "labels": {OwnLabel::DockerDefaults.key(): "true"}})));
     world.roll_out(with_volume(
         "/shop/web",
         2,

@@ -203,7 +203,7 @@ fn an_agent_that_cannot_run_a_definition_is_passed_over_with_the_reason() {
     use RejectReason::{AgentTooOld, NoDockerEngine, NoMesosContainerizer, UnfulfilledConstraint};
     let mut world = world(3);
     for (agent, lack) in [("S0", "docker"), ("S1", "commands"), ("S2", "task-groups")] {
-        world.set_attributes(agent, &format!("{}:{lack}", model::lacks::ATTRIBUTE));
+        world.set_attributes(agent, &format!("{}:{lack}", model::protocol::LACKS_ATTRIBUTE));
     }
     world.deploy(pod("/p", 1, json!({})));
     let wanted = [NoDockerEngine, NoMesosContainerizer, AgentTooOld];

@@ -1,6 +1,6 @@
 //! Task groups, and what offers say about the agents that could run them.
 
-use model::lacks::ATTRIBUTE;
+use model::protocol::LACKS_ATTRIBUTE;
 use model::v1::resources_to_v1;
 use proto::link::{self, agent_frame};
 use proto::mesos::v1 as pb;
@@ -106,7 +106,7 @@ fn groups_wait_for_the_upgrade_of_the_agent_and_of_all_masters() {
         ..description(5051, TOTAL)
     };
     let (mut cluster, effects) = with_agent(cluster().framework("F"), old);
-    let attribute = offers(&effects)[0].attributes.iter().find(|it| it.name == ATTRIBUTE);
+    let attribute = offers(&effects)[0].attributes.iter().find(|it| it.name == LACKS_ATTRIBUTE);
     assert_eq!(attribute.unwrap().text.as_ref().unwrap().value, "docker/task-groups");
     assert!(refusal(&mut cluster).contains("upgrade it to version 0.16.0"));
     cluster.level = model::formats::PODS.level - 1;

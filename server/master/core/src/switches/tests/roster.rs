@@ -1,7 +1,7 @@
 //! What frameworks that follow the agents are told, and the tasks that leave last.
 
+use model::protocol::OwnLabel;
 use model::roster::Notice;
-use wire::mesos::{FOLLOWS_AGENTS_LABEL, LEAVES_LAST_LABEL};
 
 use super::agents::end_task;
 use super::*;
@@ -18,7 +18,7 @@ fn labels(keys: &[&str]) -> Option<pb::Labels> {
 fn follow(cluster: &mut TestMaster) -> Vec<Effect> {
     let (id, labels) = (
         Some(pb::FrameworkId { value: "m-0000".into() }),
-        labels(&[FOLLOWS_AGENTS_LABEL, MOVES_TASKS_LABEL]),
+        labels(&[OwnLabel::FollowsAgents.key(), OwnLabel::MovesTasks.key()]),
     );
     cluster.subscribe(pb::FrameworkInfo { id, labels, ..framework_info("F") })
 }
@@ -69,7 +69,8 @@ fn a_new_leader_lists_the_agents_that_are_not_back_yet() {
 #[test]
 fn a_task_leaves_last_even_after_the_drain_has_timed_out() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
-    let last = pb::TaskInfo { labels: labels(&[LEAVES_LAST_LABEL]), ..task("last", "cpus:1") };
+    let last =
+        pb::TaskInfo { labels: labels(&[OwnLabel::LeavesLast.key()]), ..task("last", "cpus:1") };
     cluster.accept(&[cluster.offer_on("m-S0")], &[task("t", "cpus:1"), last]);
     follow(&mut cluster);
     cluster.settings().drain_timeout = std::time::Duration::from_secs(2);

@@ -1,4 +1,5 @@
 use model::TaskState;
+use model::protocol::OwnLabel;
 use proto::link::master_frame;
 
 use crate::fixture::{
@@ -40,8 +41,7 @@ fn launch_progress_is_sent_only_to_frameworks_that_opt_in() {
     );
     let mut info = framework_info("F");
     info.id = Some(proto::mesos::v1::FrameworkId { value: "m-0000".into() });
-    let label =
-        serde_json::json!({"labels": [{"key": wire::mesos::PROGRESS_LABEL, "value": "true"}]});
+    let label = serde_json::json!({"labels": [{"key": OwnLabel::Progress.key(), "value": "true"}]});
     info.labels = Some(serde_json::from_value(label).unwrap());
     cluster.subscribe(info);
     let effects = launch(&mut cluster, "b", 3);
