@@ -1,6 +1,6 @@
 //! When an instance of a service has ended for good, and which app holds a deployment back.
 
-use model::{AppId, PathId, TaskState};
+use model::{AppId, PathId, TaskState, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::instance::{Condition, Instance};
@@ -48,9 +48,13 @@ fn is_exit(message: &str) -> bool {
 }
 
 impl Snapshot {
-    /// The apps in and below `group` with an instance that has ended. A second `docker compose up` starts those again.
-    pub fn ended_within<'a>(&'a self, group: &PathId) -> impl Iterator<Item = &'a AppId> + use<'a> {
-        within(&self.apps, group).filter(|(_, app)| app.counts.ended > 0).map(|(id, _)| id)
+    /// The apps that a deploy of the project `group` restarts because they have ended, as a second `docker compose up` does.
+    /// One that is part of a deployment which is going well has only just run.
+    pub(crate) fn due_again(&self, group: &PathId, now: Timestamp) -> Vec<AppId> {
+        let ended = within(&self.apps, group).filter(|(_, app)| app.counts.ended > 0);
+        let is_free =
+            |id: &&AppId| self.locks.get(*id).is_none_or(|it| self.gives_way(it, group, now));
+        ended.map(|(id, _)| id).filter(is_free).cloned().collect()
     }
 
     /// The app whose health the deployment of `app` waits for, once that has turned out bad. It may be `app` itself.

@@ -7,8 +7,9 @@ use super::operator::{apps, cluster, marked_with};
 use super::world::{World, id, update};
 use crate::Command;
 use crate::change::Outcome;
-use crate::command::{AfterKill, AppChange, StatusUpdate, TaskSelection};
+use crate::command::{AfterKill, AppChange, GroupChange, StatusUpdate, TaskSelection};
 use crate::instance::Condition;
+use crate::project::Project;
 use crate::run_spec::RunSpec;
 
 fn service(app: &str, mark: char, restart: &str, mut more: Value) -> RunSpec {
@@ -65,7 +66,7 @@ impl World {
 
     fn has_ended(&self) -> bool {
         let state = &self.core.state;
-        let has_ended = state.ended_within(&id("/p")).eq([&id("/p/a")]);
+        let has_ended = state.apps[&id("/p/a")].counts.ended > 0;
         assert_eq!(has_ended, self.live_tasks().is_empty());
         assert!(state.queue.is_empty() && state.deployments.is_empty());
         has_ended
@@ -163,6 +164,24 @@ fn a_restart_a_new_version_or_scaling_starts_an_ended_service_again() {
         world.wait(2);
         assert_eq!((&*world.marks("/p/a"), world.deployments().len()), (marks, 0));
         assert!(world.records.keys().all(|it| !it.contains("/exits/")), "{marks}");
+    }
+}
+
+#[test]
+fn a_second_deploy_starts_what_has_ended_and_nothing_else() {
+    let mut world = cluster();
+    let up = |world: &mut World| {
+        let all = ["/p/a", "/p/db"].map(|it| service(it, 'a', "on-failure", json!({})));
+        let project = Project { group: apps(all), ..Project::default() };
+        world.group("/p", GroupChange::Up(Box::new(project))).unwrap();
+        world.wait(8);
+        (world.marks("/p/a"), world.tasks_of("/p/db", 'a'), world.tasks.len())
+    };
+    let (_, db, _) = up(&mut world);
+    world.exit_with(0);
+    assert_eq!(world.marks("/p/a"), "");
+    for _ in 0..2 {
+        assert_eq!(up(&mut world), ("a".to_owned(), db.clone(), 3));
     }
 }
 
