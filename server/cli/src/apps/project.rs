@@ -194,7 +194,8 @@ async fn join(
 /// An app of which this is not known is watched for some seconds.
 fn is_well(row: &AppRow) -> bool {
     let AppRow { tally, concern, step, per_agent, .. } = row;
-    let is_up = tally.running >= tally.wanted && tally.unhealthy == 0;
+    // A service's row says how long it has run, so watching it takes no time unless it has just started.
+    let is_up = row.service.is_none() && tally.running >= tally.wanted && tally.unhealthy == 0;
     is_up && concern.is_none() && step.is_none() && (tally.wanted > 0 || per_agent.is_none())
 }
 

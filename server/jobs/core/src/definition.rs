@@ -282,6 +282,11 @@ fn task(job: &json::Definition, defaults: &Defaults) -> Result<RunSpec, InvalidD
         "/container/volumes",
         "a job has no `copy:` folders; use a named volume, `volume:NAME@sha256:…`",
     );
+    errors.forbid(
+        spec.lifetime().is_some_and(|it| it.restart.is_some()),
+        "/service/lifetime/restart",
+        "a job is not restarted; give it `retries`",
+    );
     errors.forbid(spec.vips().next().is_some(), "/", "a job has no VIPs; remove their labels");
     for (at, it) in spec.constraints().iter().enumerate() {
         let error = format!(

@@ -71,7 +71,11 @@ impl Edit {
         self.check_depth(old)?;
         let mut project = self.project.change(state, (!self.is_rollback).then_some(version));
         let mut draft = self.apply(old, &state.volumes, &project, version)?;
-        let users = project.users_in(&draft.tree);
+        let mut users = project.users_in(&draft.tree);
+        let own = self.group.as_ref().filter(|_| self.project.is_whole && !self.is_rollback);
+        users.extend(
+            own.into_iter().flat_map(|it| state.due_again(it, version.max(self.project.now))),
+        );
         users.iter().for_each(|app| draft.restart(app));
         let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).chain(&users).collect();
         let intents = ids.into_iter().filter_map(|app| {
