@@ -152,7 +152,7 @@ async fn follow(
     }
     let mut wait = Wait::new(api, &definition.parts[0].id, flags.waiting);
     wait.apps = plan.apps.iter().map(|it| it.id.clone()).collect();
-    wait.rolls_back = flags.rollback;
+    (wait.rolls_back, wait.gives_way) = (flags.rollback, true);
     let outcome = wait.join(Some(deployment)).await;
     if flags.waiting.detach || outcome.as_ref().is_err_and(|it| it.is::<Interrupted>()) {
         return outcome;
@@ -178,6 +178,7 @@ async fn join(
     let running = api.deployments(id).await?.into_iter().next();
     let mut wait = Wait::new(api, id, flags.waiting);
     wait.apps = definition.apps().map(|it| it.id.to_string()).collect();
+    wait.gives_way = true;
     if flags.waiting.detach || running.is_some() {
         return wait.join(running.as_deref().or(own)).await;
     }

@@ -46,6 +46,8 @@ pub(crate) struct Checks {
     /// How many instances for every agent have been launched, in a run that has such an app.
     pub(crate) every_agent: Option<usize>,
     pub(crate) names: Option<crate::names::Addresses>,
+    /// The releases that leaders have shown, in a run with a project.
+    pub(crate) releases: Option<std::collections::BTreeSet<String>>,
     pub(crate) runs: Option<crate::schedules::Runs>,
     pub(crate) started: Started,
     pub(crate) terminal: Terminal,
@@ -70,6 +72,7 @@ impl World {
             self.check_capacity(node, before);
             self.check_one_per_agent(node, before);
             self.check_runs(node);
+            self.check_project(node);
             self.check_content(node);
         }
     }

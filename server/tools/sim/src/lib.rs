@@ -30,6 +30,7 @@ mod network;
 mod node;
 mod operator;
 mod pods;
+mod projects;
 mod random;
 mod residents;
 mod schedules;
@@ -50,6 +51,7 @@ pub use crate::mixed::{Tally, run_mixed};
 pub use crate::names::run_with_names;
 pub use crate::operator::{Deeds, run_with_operator};
 pub use crate::pods::run_with_pods;
+pub use crate::projects::run_with_projects;
 pub use crate::schedules::run_with_jobs;
 pub use crate::world::{Options, Violation};
 

@@ -33,6 +33,9 @@ fn main() -> ExitCode {
             (|seed, options| Ok(sim::run_with_content(seed, options)?.0), rest)
         }
         ["jobs", rest @ ..] => (|seed, options| Ok(sim::run_with_jobs(seed, options)?.0), rest),
+        ["projects", rest @ ..] => {
+            (|seed, options| Ok(sim::run_with_projects(seed, options)?.0), rest)
+        }
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
         ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
         ["every-agent", rest @ ..] => {
@@ -67,7 +70,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | every-agent | jobs | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | every-agent | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -65,6 +65,7 @@ pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
         if id.parent().as_ref() == Some(group)
             && let Some(json) = deploy::deployed(api, &id, Kind::Job).await?
             && is_member(&json)
+            && json["oneOff"].is_null()
         {
             all.insert(id.name().unwrap_or_default().to_owned(), json);
         }

@@ -77,6 +77,7 @@ impl Edit {
             own.into_iter().flat_map(|it| state.due_again(it, version.max(self.project.now))),
         );
         users.iter().for_each(|app| draft.restart(app));
+        self.ended_services(state).for_each(|app| draft.renew(app));
         let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).chain(&users).collect();
         let intents = ids.into_iter().filter_map(|app| {
             let (original, target) = (old.get(app).cloned(), draft.tree.get(app).cloned());
@@ -114,6 +115,7 @@ impl Edit {
             .and_then(|()| plan::build(id, version, intents, &tree))
             .map_err(|CyclicDependencies(apps)| Refusal::CyclicDependencies(apps))?;
         check_sizes(&plan, &groups)?;
+        let plan = if self.project.is_whole { plan::with_ordered_stops(plan, old) } else { plan };
         let plan = if project.has_last_step() { plan.with_last_step() } else { plan };
         let own = self.group.as_ref().filter(|_| self.project.is_whole);
         let stays = |id: &&DeploymentId| {
@@ -121,6 +123,14 @@ impl Edit {
         };
         let locked_by = replaced.iter().filter(stays).cloned().collect();
         Ok(Planned { plan, tree, groups, kind, inherited, project, replaced, locked_by })
+    }
+
+    /// The services of a whole project that have ended. As under Docker Compose, each deploy starts them again.
+    fn ended_services<'a>(&'a self, state: &'a Snapshot) -> impl Iterator<Item = &'a AppId> {
+        let groups = self.group.iter().filter(|_| self.project.is_whole);
+        let is_listed = |id: &AppId| self.apps.iter().any(|it| it.app() == id);
+        let ended = groups.flat_map(|it| state.ended_within(it));
+        ended.filter(move |it| is_listed(it) && !state.locks.contains_key(*it))
     }
 
     /// `tree` has the definitions after the change.

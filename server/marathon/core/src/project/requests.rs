@@ -24,7 +24,9 @@ impl ProjectEdit {
         if let Some(jobs) = jobs {
             let listed = BTreeSet::from_iter(jobs.iter().map(|it| it.id().clone()));
             let had = std::mem::replace(&mut record.jobs, listed);
-            edit.jobs.extend(had.into_iter().map(|id| (id, None)));
+            let is_own =
+                |id: &PathId| state.jobs.jobs.get(id).is_some_and(|it| !it.definition.is_one_off());
+            edit.jobs.extend(had.into_iter().filter(is_own).map(|id| (id, None)));
             for new in jobs {
                 let old = state.jobs.jobs.get(new.id()).map(|it| &it.definition);
                 let is_same = old.is_some_and(|it| it.is_same_as(&new));

@@ -2,11 +2,11 @@
 //!
 //! A rollback is never refused for their sake. What cannot go back stays.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jobs_core::JobId;
-use model::PathId;
+use model::{PathId, Timestamp};
 
 use super::{ProjectChange, ProjectEdit, place_of};
 use crate::change::Transition;
@@ -20,7 +20,15 @@ use crate::tree::within;
 impl ProjectEdit {
     /// Takes back what a running deployment has brought. It locks only its apps, so what a later change has set stays.
     pub(crate) fn reverting(state: &Snapshot, deployment: &Deployment) -> Self {
-        let own = state.project_of(deployment).into_iter();
+        // An app that it has inherited goes back to before the deployments that it has replaced, and so do their jobs.
+        let mut versions = BTreeSet::new();
+        for intent in &deployment.plan.intents {
+            let before = |at: &Timestamp| state.changes.get(at)?.apps.get(&intent.app)?.before;
+            let all = std::iter::successors(Some(deployment.plan.version), before);
+            versions.extend(all.take_while(|it| Some(*it) > intent.versions().before));
+        }
+        versions.insert(deployment.plan.version);
+        let own = versions.iter().filter_map(|it| Some(&state.changes.get(it)?.project));
         let mut edit = Self::undoing(state, &PathId::root(), own);
         for later in state.changes.values().filter(|it| it.version > deployment.plan.version) {
             edit.jobs.retain(|id, _| !later.project.jobs.contains_key(id));
@@ -43,6 +51,8 @@ impl ProjectEdit {
             own.for_each(|(key, it)| join(&mut documents, key, it));
         }
         let mut edit = Self::default();
+        // The container of `ekiden run` belongs to a session, which has ended with it.
+        jobs.retain(|_, it| it.before.is_none_or(|old| !old.is_one_off()));
         for (id, Transition { before, after }) in jobs {
             // A pause that no change has brought is somebody's answer to trouble, and stays.
             let present = state.jobs.jobs.get(id).map(|it| it.definition.is_paused());

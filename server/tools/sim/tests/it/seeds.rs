@@ -146,6 +146,16 @@ fn seeds_pass_while_a_borrower_follows_its_data() {
 }
 
 #[test]
+fn no_leader_shows_half_of_a_project() {
+    let shown = (0..4).map(|seed| {
+        let run = sim::run_with_projects(seed, Options::default());
+        run.unwrap_or_else(|failure| panic!("{failure} (cargo xtask sim projects --seed {seed})")).1
+    });
+    let shown: usize = shown.sum();
+    assert!(shown > 20, "there were only {shown} releases");
+}
+
+#[test]
 fn seeds_pass_with_an_app_on_every_agent() {
     let launches = (0..12).map(|seed| {
         run_on_every_agent(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1

@@ -195,9 +195,11 @@ fn a_failed_migration_takes_back_the_jobs_and_a_first_one_stays_to_be_read() {
     world.end_run(MIGRATE, TaskState::Finished);
     assert_eq!((world.runs(MIGRATE), world.deployments().len()), (2, 0));
     world.up(with_migration('b'));
+    world.try_group("/shop", up(with_migration('c')), true);
+    world.wait(2);
     world.end_run(MIGRATE, TaskState::Failed);
     assert_eq!(world.parts(), "web=a migrate=a report=a key=a file=a");
-    assert_eq!([world.marks("/shop/db"), world.marks("/shop/web")], ["b", "a"]);
+    assert_eq!([world.marks("/shop/db"), world.marks("/shop/web")], ["c", "a"]);
     world.assert_stored();
 }
 
@@ -317,6 +319,41 @@ fn a_projects_files_outlast_its_changes_and_what_a_job_had_does_not() {
     world.restart();
     assert_eq!((world.parts(), is_kept(&world)), (all('b'), false));
     assert_eq!(world.records.keys().filter(|it| it.contains("/changes/")).count(), 2);
+}
+
+#[test]
+fn down_stops_an_app_only_after_those_that_depend_on_it() {
+    let mut world = cluster();
+    world.up(with_migration('a'));
+    world.end_run(MIGRATE, TaskState::Finished);
+    world.loses_kills = true;
+    world.group("/shop", DOWN).unwrap();
+    world.restart();
+    let is_wanted = |app| world.instances(app).iter().all(|it| it.is_wanted());
+    assert_eq!(["/shop/db", "/shop/web"].map(is_wanted), [true, false]);
+
+    world.loses_kills = false;
+    world.wait(120);
+    assert!(world.live_tasks().is_empty() && world.deployments().is_empty());
+}
+
+#[test]
+fn the_same_project_starts_a_service_again_that_has_ended_and_no_other() {
+    let mut world = cluster();
+    let service = json!({"service": {"lifetime": {"restart": "no"}}});
+    let group = apps([marked_with("/shop/seed", 1, 'a', service), web('a', json!({}))]);
+    world.up(Project { group: group.clone(), ..shop('a') });
+    let served = world.tasks_of("/shop/web", 'a');
+    world.set_state(&world.tasks_of("/shop/seed", 'a')[0], TaskState::Finished);
+    world.wait(30);
+    assert_eq!(world.marks("/shop/seed"), "");
+
+    world.up(Project { group, ..shop('a') });
+    world.wait(30);
+    assert_eq!(
+        (world.marks("/shop/seed").as_str(), world.tasks_of("/shop/web", 'a')),
+        ("a", served)
+    );
 }
 
 #[test]
