@@ -44,11 +44,20 @@ pub(super) struct Wait<'a> {
     /// The apps that must run. Trouble elsewhere in a group is not this change's.
     pub(super) apps: BTreeSet<String>,
     pub(super) rolls_back: bool,
+    /// Whether it is for a project, whose next deploy replaces a failing deployment by itself.
+    pub(super) gives_way: bool,
 }
 
 impl<'a> Wait<'a> {
     pub(super) fn new(api: &'a Api, scope: &'a PathId, flags: Waiting) -> Self {
-        Self { api, scope, flags, apps: [scope.to_string()].into(), rolls_back: false }
+        Self {
+            api,
+            scope,
+            flags,
+            apps: [scope.to_string()].into(),
+            rolls_back: false,
+            gives_way: false,
+        }
     }
 
     pub(super) async fn carry_out(&self, order: &Order) -> Result<()> {
@@ -127,6 +136,9 @@ impl<'a> Wait<'a> {
             }
             _ if verdict == Verdict::HasFailed => bail!(
                 "{problem}, and its `restart` does not start it again; deploy again when that is mended"
+            ),
+            _ if self.gives_way => bail!(
+                "{problem}; the cluster keeps trying until you deploy a fix, or run `ekiden app rollback {scope}` or `ekiden down {scope}`"
             ),
             _ => bail!(
                 "{problem}; the cluster keeps trying until you deploy a fix, roll back or destroy it, each with --force"

@@ -23,7 +23,7 @@ pub(crate) fn build(
     intents: Vec<Intent>,
     tree: &Tree,
 ) -> Result<DeploymentPlan, CyclicDependencies> {
-    let mut levels = Levels { tree, known: BTreeMap::new() };
+    let mut levels = Levels::new(tree);
     let mut stops = Vec::new();
     let mut starts = Vec::new();
     let mut by_level: BTreeMap<usize, Vec<Action>> = BTreeMap::new();
@@ -52,12 +52,26 @@ pub(crate) fn build(
     Ok(DeploymentPlan::new(id, version, steps.collect(), intents))
 }
 
+/// The same plan, but each app is stopped only after those that depended on it in the tree `old`.
+pub(crate) fn with_ordered_stops(plan: DeploymentPlan, old: &Tree) -> DeploymentPlan {
+    let DeploymentPlan { id, version, mut steps, intents, .. } = plan;
+    let is_stop = |it: &DeploymentStep| it.actions.iter().all(|it| it.kind == ActionKind::Stop);
+    let stops = steps.drain(..usize::from(steps.first().is_some_and(is_stop)));
+    let mut levels = Levels { counts_services: true, ..Levels::new(old) };
+    let mut by_level: BTreeMap<usize, Vec<Action>> = BTreeMap::new();
+    for action in stops.flat_map(|it| it.actions) {
+        by_level.entry(levels.of(&action.app).unwrap_or(0)).or_default().push(action);
+    }
+    let stops = by_level.into_values().rev().map(|actions| DeploymentStep { actions });
+    DeploymentPlan::new(id, version, stops.chain(steps).collect(), intents)
+}
+
 /// Checks that no app in these groups depends on itself, directly or indirectly.
 pub(crate) fn check_groups<'a>(
     mut groups: impl Iterator<Item = &'a AppId>,
     tree: &Tree,
 ) -> Result<(), CyclicDependencies> {
-    let mut levels = Levels { tree, known: BTreeMap::new() };
+    let mut levels = Levels::new(tree);
     groups.try_for_each(|group| levels.of(group).map(drop))
 }
 
@@ -67,6 +81,8 @@ struct Levels<'a> {
     tree: &'a Tree,
     /// The level of each node visited so far. A value of `None` means that the level is still being computed.
     known: BTreeMap<Node, Option<usize>>,
+    /// Whether a service has a level of its own, although it could wait for its turn within a step.
+    counts_services: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,7 +101,11 @@ struct Frame {
     level: usize,
 }
 
-impl Levels<'_> {
+impl<'a> Levels<'a> {
+    fn new(tree: &'a Tree) -> Self {
+        Self { tree, known: BTreeMap::new(), counts_services: false }
+    }
+
     /// Computes the dependency level of `app`. Does not use recursion, because a dependency chain may include every app
     /// and could overflow the stack.
     fn of(&mut self, app: &AppId) -> Result<usize, CyclicDependencies> {
@@ -98,7 +118,9 @@ impl Levels<'_> {
             if let Some(next) = frame.dependencies.pop() {
                 last_level = self.look_up(next, &mut path)?;
             } else if let Some(Frame { node, level, .. }) = path.pop() {
-                let takes_step = self.app(&node).is_some_and(|it| !self.finds_its_turn(&it));
+                let takes_step = self
+                    .app(&node)
+                    .is_some_and(|it| self.counts_services || !self.finds_its_turn(&it));
                 let level = level + usize::from(takes_step);
                 self.known.insert(node, Some(level));
                 last_level = Some(level);
