@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::map::Key;
 use crate::{Entry, Map, Ranges};
 
-/// How many entries and forwards fill an update, which then has about half a mebibyte.
+/// How many entries, forwards and names fill an update, which then has about half a mebibyte.
 const PAGE: usize = if cfg!(test) { 3 } else { 2_000 };
 /// How many removals are remembered. Whoever has missed an earlier one starts over.
 const MAX_REMOVALS: usize = if cfg!(test) { 2 } else { 10_000 };
@@ -27,6 +27,16 @@ pub struct Position {
     began: u64,
     /// That of the map, if the replica has a whole one.
     digest: Option<u64>,
+}
+
+impl Position {
+    /// Converts between a position in a feed, and what an agent that knows no zones is told for it.
+    ///
+    /// Such an agent lacks entries. Once it is upgraded, no feed recognises its position, and it starts over.
+    #[must_use]
+    pub fn disguised(self) -> Self {
+        Self { feed: !self.feed, digest: self.digest.map(|it| !it), ..self }
+    }
 }
 
 /// The way from one position to a later one.
@@ -44,6 +54,13 @@ impl Update {
     /// How many entries it has.
     pub fn size(&self) -> usize {
         self.entries.len()
+    }
+
+    /// The same for an agent that knows no zones.
+    #[must_use]
+    pub fn without_zones(mut self) -> Self {
+        self.entries.retain(Entry::predates_zones);
+        Self { from: self.from.map(Position::disguised), to: self.to.disguised(), ..self }
     }
 }
 
@@ -157,7 +174,7 @@ impl Feed {
 }
 
 /// Another build may hash differently, which only costs a start from nothing.
-fn hash(value: &impl Hash) -> u64 {
+pub(crate) fn hash(value: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()
@@ -170,6 +187,8 @@ fn page(all: &mut impl Iterator<Item = Entry>) -> Vec<Entry> {
     {
         if let Entry::Endpoint(.., Some(endpoint)) = &entry {
             forwards += endpoint.forwards.len();
+        } else if let Entry::Member(_, Some(member)) = &entry {
+            forwards += member.size();
         }
         entries.push(entry);
     }
@@ -293,6 +312,22 @@ mod tests {
             }
             prop_assert_eq!((replica.map(), feed.after(replica.position())), (feed.map(), None));
         }
+    }
+
+    #[test]
+    fn an_agent_that_knows_no_zones_follows_without_them_and_starts_over_when_it_does() {
+        let (mut feed, mut replica) = (Feed::new(1, Ranges::default()), Replica::default());
+        feed.set(Entry::Isolation(true));
+        for number in [1, 2] {
+            feed.set(entry(number, 1));
+            let update = feed.after(replica.position().map(Position::disguised)).unwrap();
+            let update = update.without_zones();
+            assert_eq!(update.entries, [entry(number, 1)]);
+            assert!(replica.apply(update));
+        }
+        let feed = successor(&feed, 0);
+        assert!(replica.apply(feed.after(replica.position()).unwrap()));
+        assert_eq!(replica.map(), feed.map());
     }
 
     #[test]

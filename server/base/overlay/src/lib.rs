@@ -19,13 +19,16 @@ pub mod names;
 mod plan;
 pub mod pool;
 mod ranges;
+pub mod refusals;
 pub mod rules;
 mod vip;
+mod zones;
 
 pub use self::map::{Endpoint, Entry, Forward, Machine, Map, Service, Transport};
 pub use self::plan::{NAME_SERVER_PORT, Plan, Site, TUNNEL_PORT};
 pub use self::ranges::{Range, Ranges};
 pub use self::vip::{Vip, VipHost};
+pub use self::zones::{Member, Seat};
 
 /// What definitions call the network.
 pub const NAME: &str = "ekiden";

@@ -1,12 +1,13 @@
 //! Everything that an agent has to know about the network.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
+use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
-use model::{AgentId, AppId, InstanceId};
+use model::{AgentId, AppId, InstanceId, PathId};
 use serde::{Deserialize, Serialize};
 
-use crate::{Range, Ranges, Vip};
+use crate::{Member, Range, Ranges, Vip};
 
 /// The agents, the virtual addresses, and the instances behind those. It is cheap to clone.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,6 +18,11 @@ pub struct Map {
     endpoints: OrdMap<AppId, OrdMap<InstanceId, Endpoint>>,
     /// Finds an endpoint by its address. Two have the same one while the end of the older is not known yet.
     tenants: OrdMap<Ipv4Addr, OrdSet<InstanceId>>,
+    members: OrdMap<AppId, Arc<Member>>,
+    /// Finds the members of a zone.
+    zones: OrdMap<String, OrdSet<AppId>>,
+    names: OrdMap<AppId, OrdMap<InstanceId, Vec<String>>>,
+    is_isolated: bool,
 }
 
 /// An agent that has, or has had, an endpoint.
@@ -77,6 +83,8 @@ pub enum Transport {
 }
 
 /// The present value of one thing in the map; `None` if it is gone.
+///
+/// Agents journal it, so a variant never changes, and a new one comes last.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Entry {
     /// An agent.
@@ -85,6 +93,12 @@ pub enum Entry {
     Service(Service, Option<Ipv4Addr>),
     /// An instance.
     Endpoint(AppId, InstanceId, Option<Endpoint>),
+    /// The zones of an app.
+    Member(AppId, Option<Member>),
+    /// The lasting names of an instance, as [`crate::names::key`] writes them.
+    Names(AppId, InstanceId, Vec<String>),
+    /// Whether projects and top-level groups are closed to each other.
+    Isolation(bool),
 }
 
 /// What an [`Entry`] is about.
@@ -93,6 +107,9 @@ pub(crate) enum Key {
     Machine(AgentId),
     Service(Service),
     Endpoint(AppId, InstanceId),
+    Member(AppId),
+    Names(AppId, InstanceId),
+    Isolation,
 }
 
 impl Entry {
@@ -101,11 +118,21 @@ impl Entry {
             Self::Machine(agent, _) => Key::Machine(agent.clone()),
             Self::Service(service, _) => Key::Service(service.clone()),
             Self::Endpoint(app, id, _) => Key::Endpoint(app.clone(), id.clone()),
+            Self::Member(app, _) => Key::Member(app.clone()),
+            Self::Names(app, id, _) => Key::Names(app.clone(), id.clone()),
+            Self::Isolation(_) => Key::Isolation,
         }
+    }
+
+    /// Whether agents before 0.28.0 can read it.
+    pub(crate) fn predates_zones(&self) -> bool {
+        matches!(self, Self::Machine(..) | Self::Service(..) | Self::Endpoint(..))
     }
 
     pub(crate) fn is_removal(&self) -> bool {
         matches!(self, Self::Machine(_, None) | Self::Service(_, None) | Self::Endpoint(.., None))
+            || matches!(self, Self::Member(_, None) | Self::Isolation(false))
+            || matches!(self, Self::Names(.., all) if all.is_empty())
     }
 }
 
@@ -163,6 +190,41 @@ impl Map {
         self.tenants.get(&address).filter(|all| all.len() == 1)?.get_min()
     }
 
+    /// What an app has if it is in any zone.
+    pub fn member(&self, app: &AppId) -> Option<&Member> {
+        self.members.get(app).map(|it| &**it)
+    }
+
+    pub(crate) fn members_of<'a>(
+        &'a self,
+        zone: &str,
+    ) -> impl Iterator<Item = (&'a AppId, &'a Member)> + use<'a> {
+        self.zones.get(zone).into_iter().flatten().filter_map(|it| Some((it, self.member(it)?)))
+    }
+
+    /// The members that lie directly in a group.
+    pub(crate) fn members_in<'a>(&'a self, group: &'a PathId) -> impl Iterator<Item = &'a Member> {
+        // No segment sorts before this one.
+        let first = PathId::resolve("0", group).ok();
+        let below = first.into_iter().flat_map(|first| self.members.range(first..));
+        let below = below.take_while(|(app, _)| app.is_within(group));
+        below.filter(|(app, _)| app.parent().as_ref() == Some(group)).map(|(_, it)| &**it)
+    }
+
+    /// The lasting names of instances, by their apps.
+    pub fn names(&self) -> &OrdMap<AppId, OrdMap<InstanceId, Vec<String>>> {
+        &self.names
+    }
+
+    pub(crate) fn is_isolated(&self) -> bool {
+        self.is_isolated
+    }
+
+    /// Whether anything could be closed to anything else.
+    pub fn has_borders(&self) -> bool {
+        self.is_isolated || !self.members.is_empty()
+    }
+
     /// Adds, replaces or removes one thing.
     pub fn set(&mut self, entry: Entry) {
         match entry {
@@ -180,6 +242,25 @@ impl Map {
                 }
                 put(&mut self.endpoints, app, Some(all).filter(|it| !it.is_empty()));
             }
+            Entry::Member(app, member) => self.set_member(&app, member),
+            Entry::Names(app, id, names) => {
+                let mut all = self.names.remove(&app).unwrap_or_default();
+                put(&mut all, id, Some(names).filter(|it| !it.is_empty()));
+                put(&mut self.names, app, Some(all).filter(|it| !it.is_empty()));
+            }
+            Entry::Isolation(is_isolated) => self.is_isolated = is_isolated,
+        }
+    }
+
+    fn set_member(&mut self, app: &AppId, member: Option<Member>) {
+        let member = member.map(Arc::new);
+        let old = put(&mut self.members, app.clone(), member.clone());
+        for zone in old.iter().flat_map(|it| it.zones.keys()) {
+            let others = self.zones.get(zone).map(|it| it.without(app));
+            put(&mut self.zones, zone.clone(), others.filter(|it| !it.is_empty()));
+        }
+        for zone in member.iter().flat_map(|it| it.zones.keys()) {
+            self.zones.entry(zone.clone()).or_default().insert(app.clone());
         }
     }
 
@@ -190,6 +271,12 @@ impl Map {
             Key::Endpoint(app, id) => {
                 Entry::Endpoint(app.clone(), id.clone(), self.endpoint(app, id).cloned())
             }
+            Key::Member(app) => Entry::Member(app.clone(), self.member(app).cloned()),
+            Key::Names(app, id) => {
+                let names = self.names.get(app).and_then(|all| all.get(id));
+                Entry::Names(app.clone(), id.clone(), names.cloned().unwrap_or_default())
+            }
+            Key::Isolation => Entry::Isolation(self.is_isolated),
         }
     }
 
@@ -197,7 +284,13 @@ impl Map {
         let machines = self.machines.keys().cloned().map(Key::Machine);
         let services = self.services.keys().cloned().map(Key::Service);
         let endpoints = self.endpoints().map(|(app, id, _)| Key::Endpoint(app.clone(), id.clone()));
-        machines.chain(services).chain(endpoints).map(|key| self.get(&key))
+        let members = self.members.keys().cloned().map(Key::Member);
+        let names = self
+            .names
+            .iter()
+            .flat_map(|(app, all)| all.keys().map(move |id| Key::Names(app.clone(), id.clone())));
+        let newer = members.chain(names).chain(self.is_isolated.then_some(Key::Isolation));
+        machines.chain(services).chain(endpoints).chain(newer).map(|key| self.get(&key))
     }
 }
 

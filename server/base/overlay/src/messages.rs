@@ -8,6 +8,7 @@ use model::probe::{Outcome, ProbeId, ProbeRequest};
 use serde::{Deserialize, Serialize};
 
 use crate::feed::{Position, Update};
+use crate::refusals::Refusal;
 
 /// From Marathon to an agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +30,8 @@ pub enum Report {
     Here(SocketAddr, Option<Progress>),
     /// Answers [`Notice::Probe`].
     Probed(u64, ProbeId, Outcome),
+    /// What the agent has refused since its last such report.
+    Refusals(Vec<Refusal>),
 }
 
 /// What an agent has made of the map.
@@ -38,6 +41,9 @@ pub struct Progress {
     pub position: Option<Position>,
     /// How that went.
     pub condition: Condition,
+    /// Agents before 0.28.0 do not, and could not read an update with zones.
+    #[serde(default)]
+    pub knows_zones: bool,
 }
 
 /// Whether the network works on a machine.

@@ -1,9 +1,12 @@
 //! The names of apps, instances and VIPs.
 
+mod members;
+
 use std::net::Ipv4Addr;
 
 use model::{AppId, InstanceId, PathId};
 
+pub use self::members::{Asker, look_up_for, name_at};
 use crate::{Map, NAME, Service};
 
 /// Compat: DC/OS names the VIPs of its Marathon so.
@@ -24,6 +27,13 @@ pub enum Meaning {
     Unclear,
     /// It is for other name servers to say.
     Foreign,
+    /// It is not ours, and must not be passed on: the asker has servers of its own, or no way out.
+    Declined,
+}
+
+/// A name as it is compared. Ids have no underscores, but the names in people's settings do.
+pub fn key(name: &str) -> String {
+    name.to_ascii_lowercase().replace('_', "-")
 }
 
 impl Service {
@@ -54,8 +64,7 @@ pub fn look_up(map: &Map, name: &str, group: Option<&PathId>) -> Meaning {
     if let Some(vip) = name.strip_suffix(VIP_DOMAIN) {
         return found(map.services().get(&Service::Vip(vip.to_owned())).map(|it| vec![*it]));
     }
-    // Ids have no underscores, but the names in people's settings do.
-    let name = name.replace('_', "-");
+    let name = key(name);
     if let Some((path, NAME)) = name.rsplit_once('.') {
         return found(addresses(map, path, |name| by_hostname(map, &PathId::root(), name)));
     }
@@ -118,9 +127,13 @@ pub fn aliased(map: &Map, line: &str, (own, address): (&AppId, Ipv4Addr)) -> Opt
 }
 
 /// The lines for the `/etc/hosts` of an app's container, as `name:address`. They work while no agent answers.
+///
+/// Members neither get a line nor have one, since a name may pass from one to another while the container runs.
 pub fn hosts(map: &Map, app: &AppId) -> Vec<String> {
     let group = app.parent().unwrap_or_else(PathId::root);
-    let neighbours = within(map, &group).filter(|(it, _)| it.parent().as_ref() == Some(&group));
+    let neighbours = within(map, &group).filter(|(it, _)| {
+        it.parent().as_ref() == Some(&group) && map.member(it).or(map.member(app)).is_none()
+    });
     let lines = neighbours.filter_map(|(it, address)| {
         let names =
             [bare(it).filter(|it| *it != "localhost")?.to_owned(), Service::App(it.clone()).name()];

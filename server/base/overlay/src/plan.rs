@@ -1,9 +1,9 @@
 //! The network as one agent sees it.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use model::AgentId;
+use model::{AgentId, AppId};
 
 use crate::{Map, Range};
 
@@ -22,12 +22,18 @@ pub struct Plan {
     pub map: Map,
     /// The subnet.
     pub subnet: Range,
+    /// The agent's own containers. They may connect before the map has their addresses.
+    pub tenants: BTreeMap<Ipv4Addr, AppId>,
 }
 
 impl Plan {
     /// `None` if the agent is not on the network.
     pub fn of(map: &Map, agent: &AgentId) -> Option<Self> {
-        map.subnet_of(agent).map(|subnet| Self { map: map.clone(), subnet })
+        map.subnet_of(agent).map(|subnet| Self {
+            map: map.clone(),
+            subnet,
+            tenants: BTreeMap::new(),
+        })
     }
 
     /// Whether both need the same devices and routes.

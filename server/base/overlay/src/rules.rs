@@ -3,10 +3,14 @@
 //! Only the first packet of a flow meets these rules, so changing them leaves open connections alone.
 
 mod frame;
+mod guard;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
+use model::AppId;
+
+use self::guard::Guard;
 use crate::{Endpoint, Map, NAME_SERVER_PORT, Plan, Service, Site, Transport};
 
 /// IANA has assigned it to nothing.
@@ -32,14 +36,16 @@ pub struct Rules {
     /// Who may send into the tunnel.
     agents: BTreeSet<IpAddr>,
     fronts: BTreeMap<Front, Vec<Backend>>,
+    guard: Option<Guard>,
 }
 
 impl Rules {
-    /// Those of an agent.
-    pub fn of(plan: &Plan, site: &Site) -> Self {
-        let (table, frame) = (format!("inet {}", site.name), frame::of(plan, site));
+    /// Those of an agent. `sees_bridge` says whether they also get the packets between neighbours on its bridge.
+    pub fn of(plan: &Plan, site: &Site, sees_bridge: bool) -> Self {
+        let (table, guard) = (format!("inet {}", site.name), Guard::of(plan));
+        let frame = frame::of(plan, site, sees_bridge, guard.is_some());
         let agents = plan.peers().into_values().filter(|_| site.tunnel.is_some()).collect();
-        let mut rules = Self { table, frame, agents, fronts: BTreeMap::new() };
+        let mut rules = Self { table, frame, agents, fronts: BTreeMap::new(), guard };
         for (app, _, endpoint) in plan.map.endpoints() {
             if let Some((front, address)) = plan.map.address_of(app).zip(endpoint.address) {
                 rules.add(
@@ -142,7 +148,31 @@ impl Rules {
                 front.choices(backends).map(|it| format!("add rule {table} {chain} {it}\n")),
             );
         }
+        if let Some(guard) = &self.guard {
+            let before = present.and_then(|it| it.guard.as_ref());
+            script += &guard.script(table, before.unwrap_or(&Guard::default()));
+        }
         script
+    }
+
+    /// Whether some app on the agent may not reach everything.
+    pub fn are_guarded(&self) -> bool {
+        self.guard.is_some()
+    }
+
+    /// Whether [`Self::script`] keeps the table of `present`, and so its counters.
+    pub fn continue_from(&self, present: &Self) -> bool {
+        self.frame == present.frame
+    }
+
+    /// Whether `present` knows a container of the agent that these do not.
+    pub fn forget_any_of(&self, present: &Self) -> bool {
+        let mut known = present.guard.iter().flat_map(|it| it.clients.keys());
+        known.any(|it| self.owner_of(*it) != present.owner_of(*it))
+    }
+
+    pub(crate) fn owner_of(&self, address: Ipv4Addr) -> Option<&AppId> {
+        self.guard.as_ref()?.owners.get(&address)
     }
 
     /// Whether a VIP leads to a host port of `ekiden local`.
@@ -234,9 +264,11 @@ mod tests {
     }
 
     fn script_after(change: Entry) -> String {
-        let (mut plan, before) = (plan(), Rules::of(&plan(), &site()));
+        let (mut plan, before) = (plan(), Rules::of(&plan(), &site(), true));
         plan.map.set(change);
-        Rules::of(&plan, &site()).script(Some(&before)).replace(" inet ekiden_c000020113bb", "")
+        Rules::of(&plan, &site(), true)
+            .script(Some(&before))
+            .replace(" inet ekiden_c000020113bb", "")
     }
 
     #[test]
@@ -248,6 +280,13 @@ add rule to_10.80.0.10 numgen random mod 266 < 256 dnat ip to 10.64.2.2
 add rule to_10.80.0.10 dnat ip to 10.64.1.9
 ";
         assert_eq!(script_for("/shop/db", endpoint(1, 9, 10)), wanted);
+    }
+
+    #[test]
+    fn a_neighbour_keeps_its_address_if_the_answers_can_be_translated() {
+        let script = |sees_bridge| Rules::of(&plan(), &site(), sees_bridge).script(None);
+        let hides_all = "ip saddr 10.64.1.0/24 ip daddr 10.64.1.0/24 ct status dnat snat";
+        assert_eq!([true, false].map(|it| script(it).contains(hides_all)), [false, true]);
     }
 
     #[test]
@@ -303,7 +342,7 @@ add rule to_10.80.0.10 dnat ip to 10.64.1.9
         let lines = flows.map(|(client, to, backend)| {
             format!("udp      17 29 src={client} dst={to} sport=9 dport=7 [UNREPLIED] src={backend} dst={client} sport=7 dport=9 use=1\n")
         });
-        let stale = Rules::of(&plan(), &site()).stale_flows(None, &plan(), &lines.concat());
+        let stale = Rules::of(&plan(), &site(), true).stale_flows(None, &plan(), &lines.concat());
         assert_eq!(format!("{stale:?}"), "{[10.80.0.10:7, 10.64.2.3:7]}");
     }
 }

@@ -1,16 +1,22 @@
 //! The part of the table that does not depend on the apps.
 
-use super::Front;
+use super::{Front, guard};
 use crate::plan::{BRIDGES, TUNNEL_PORT, TUNNELS};
 use crate::{Plan, Ranges, Site, Transport};
 
 /// The chains for translation run just before Docker's, which have the priorities -100 and 100.
-pub(super) fn of(plan: &Plan, site: &Site) -> String {
+pub(super) fn of(plan: &Plan, site: &Site, sees_bridge: bool, is_guarded: bool) -> String {
     let Ranges { containers, apps } = plan.map.ranges();
     let (subnet, gateway, bridge) = (plan.subnet, plan.subnet.gateway(), &site.bridge);
     let [own, spare, _] = plan.map.ranges().name_servers();
     let (.., to_spare) = Front(spare, Some((Transport::Udp, 53))).names();
     let tunnel = if site.tunnel.is_some() { of_tunnel(plan, site) } else { String::new() };
+    let (guard, judge) = if is_guarded {
+        (guard::frame(plan, site), format!(r#"iifname "{bridge}" meta nfproto ipv4 jump judge"#))
+    } else {
+        Default::default()
+    };
+    let unanswerable = unanswerable(plan, sees_bridge);
     format!(
         r#"
 map apps {{ type ipv4_addr : verdict; }}
@@ -35,8 +41,9 @@ chain admit {{
     iifname "{bridge}" ip saddr != {subnet} drop
     iifname "{bridge}" ip daddr 127.0.0.0/8 drop
 }}
-chain from_containers {{
+{guard}chain from_containers {{
     type nat hook prerouting priority -110;
+    {judge}
     iifname "{bridge}" jump translate
 }}
 chain from_machine {{
@@ -45,8 +52,7 @@ chain from_machine {{
 }}
 chain sources {{
     type nat hook postrouting priority 90;
-    # A neighbour would answer directly, and so from an address that the client has not asked.
-    ip saddr {subnet} ip daddr {subnet} ct status dnat snat ip to {gateway}
+    {unanswerable} ct status dnat snat ip to {gateway}
     # Docker would hide the client.
     ip saddr {subnet} ip daddr {containers} snat ip to ip saddr
 }}
@@ -63,6 +69,18 @@ chain unserved_here {{
 }}
 {tunnel}"#
     )
+}
+
+/// Matches the packets whose answers would not be translated back, and so would come from an address that the client has
+/// not asked. A container answers itself without any device, and a neighbour directly over the bridge.
+fn unanswerable(plan: &Plan, sees_bridge: bool) -> String {
+    let subnet = plan.subnet;
+    if !sees_bridge {
+        return format!("ip saddr {subnet} ip daddr {subnet}");
+    }
+    // A rule cannot compare two fields.
+    let selves = Vec::from_iter(subnet.hosts().map(|it| format!("{it} . {it}")));
+    format!("ip saddr . ip daddr {{ {} }}", selves.join(", "))
 }
 
 /// VXLAN proves nothing about its sender. So it is taken only from agents, and no container may send it in an agent's name.
