@@ -3,12 +3,18 @@
 use std::net::Ipv4Addr;
 
 use imbl::Vector;
+use model::AppId;
 use model::identity::app_of;
-use model::{AppId, PathId};
 use overlay::Map;
+use overlay::names::Asker;
 use serde::{Deserialize, Serialize};
 
 use crate::container::ContainerName;
+
+/// Where a container reads its name servers.
+pub const RESOLV_CONF: &str = "/etc/resolv.conf";
+/// The file among a container's secrets that the driver writes if the container mounts it there.
+pub const OWN_RESOLV_CONF: &str = "resolv.conf";
 
 /// The container that has an address, or had it last.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,10 +34,10 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// The group of the app at this address.
+    /// The container at this address.
     #[must_use]
-    pub fn group_of(&self, asker: Ipv4Addr) -> Option<PathId> {
-        let own = self.tenants.iter().find(|it| it.address == asker).map(|it| it.app.clone());
-        own.or_else(|| app_of(self.map.tenant_of(asker)?))?.parent()
+    pub fn asker_at(&self, address: Ipv4Addr) -> Option<Asker> {
+        let own = self.tenants.iter().find(|it| it.address == address).map(|it| it.app.clone());
+        Some(Asker { app: own.or_else(|| app_of(self.map.tenant_of(address)?))?, address })
     }
 }

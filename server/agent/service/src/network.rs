@@ -1,8 +1,10 @@
 //! Carries out the effects for the cluster's network. What it sets up stays when the agent stops.
 
+mod bridge;
 mod name_server;
 mod neighbours;
 mod programs;
+pub(crate) mod resolv_conf;
 mod wiring;
 
 use std::sync::Arc;
@@ -28,9 +30,15 @@ pub(super) struct Network {
 
 impl Network {
     pub(super) fn set_up(&self, plan: Option<Arc<Plan>>, is_review: bool) {
-        let wiring = Arc::clone(&self.wiring);
+        let (wiring, inbox) = (Arc::clone(&self.wiring), self.inbox.clone());
         self.spawn(async move {
-            Command::NetworkSetUp(Box::pin(wiring.lock().await.set_up(plan, is_review)).await)
+            let mut wiring = wiring.lock().await;
+            let condition = Box::pin(wiring.set_up(plan, is_review)).await;
+            let refusals = wiring.take_refusals();
+            if !refusals.is_empty() {
+                drop(inbox.send(Command::ConnectionsRefused(refusals)).await);
+            }
+            Command::NetworkSetUp(condition)
         });
     }
 

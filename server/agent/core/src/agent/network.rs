@@ -19,6 +19,7 @@ use model::{FrameworkId, Instant};
 use overlay::Plan;
 use overlay::feed::{Replica, Update};
 use overlay::messages::{Condition, Notice, Progress, Report};
+use overlay::refusals::Refusal;
 use proto::link::{ExecutorMessage, agent_frame};
 use proto::mesos::v1;
 
@@ -119,12 +120,19 @@ impl Agent {
                 .push(Effect::ArmTimer { at: now + REVIEW_INTERVAL, timer: Timer::ReviewNetwork });
         }
         if !it.is_busy && (it.has_news || it.is_review_due) {
-            it.plan = self.id.as_ref().and_then(|id| Plan::of(it.replica.map(), id)).map(Arc::new);
-            effects
-                .push(Effect::SetUpNetwork { plan: it.plan.clone(), is_review: it.is_review_due });
+            let plan = self.next_plan().map(Arc::new);
+            let it = &mut self.network;
+            it.plan.clone_from(&plan);
+            effects.push(Effect::SetUpNetwork { plan, is_review: it.is_review_due });
             (it.is_busy, it.has_news, it.is_review_due) = (true, false, false);
         }
         effects
+    }
+
+    fn next_plan(&self) -> Option<Plan> {
+        let plan = Plan::of(self.network.replica.map(), self.id.as_ref()?)?;
+        let live = self.network.tenants.iter().filter(|it| self.live(&it.name).is_some());
+        Some(Plan { tenants: live.map(|it| (it.address, it.app.clone())).collect(), ..plan })
     }
 
     pub(super) fn review_network(&mut self) -> Vec<Effect> {
@@ -155,11 +163,15 @@ impl Agent {
         effects
     }
 
+    pub(super) fn report_refusals(&self, all: Vec<Refusal>) -> Vec<Effect> {
+        Vec::from_iter(self.tell_keeper(&Report::Refusals(all)))
+    }
+
     /// Asks for the next update. A set-up that is due or under way does that when it ends.
     pub(super) fn report_network(&self) -> Option<Effect> {
         let it = Some(&self.network).filter(|it| !it.is_busy && !it.has_news)?;
-        let progress =
-            Progress { position: it.replica.position(), condition: it.condition.clone() };
+        let (position, condition) = (it.replica.position(), it.condition.clone());
+        let progress = Progress { position, condition, knows_zones: true };
         self.tell_keeper(&Report::Here(self.advertised()?, Some(progress)))
     }
 

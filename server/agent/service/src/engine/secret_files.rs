@@ -36,6 +36,11 @@ impl SecretFolder {
         Self(folder.into())
     }
 
+    /// The folder of one container.
+    pub(super) fn of(&self, container: &str) -> std::path::PathBuf {
+        self.0.join(container)
+    }
+
     /// Removes the files of a container, if it has any.
     pub(super) async fn remove(&self, container: &str) {
         let folder = self.0.join(container);

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use agent_core::Snapshot;
 use anyhow::{Context as _, Result};
-use hickory_proto::op::ResponseCode;
-use hickory_proto::rr::{RData, Record, RecordType};
+use hickory_proto::op::{Message, Query, ResponseCode};
+use hickory_proto::rr::rdata::PTR;
+use hickory_proto::rr::{Name, RData, Record, RecordType};
 use host::tasks::Tasks;
 use nameserver::{Decision, Forwarder, Resolver, Transport, name, sockets};
 use overlay::NAME_SERVER_PORT;
@@ -75,22 +76,47 @@ pub(super) async fn of_machine() -> Vec<IpAddr> {
     String::from_utf8_lossy(&text).lines().filter_map(server).collect()
 }
 
+/// The address that a name such as `2.1.64.10.in-addr.arpa` asks about.
+fn reversed(name: &str) -> Option<Ipv4Addr> {
+    let backwards: Ipv4Addr = name.strip_suffix(".in-addr.arpa")?.parse().ok()?;
+    Some(Ipv4Addr::from_bits(backwards.to_bits().swap_bytes()))
+}
+
+/// Answers such a question. Databases ask it about each client, and no other server could know.
+fn point(query: &Query, name: Option<String>, response: &mut Message) -> ResponseCode {
+    response.metadata.authoritative = true;
+    let Some(name) = name.and_then(|it| Name::from_ascii(it + ".").ok()) else {
+        return ResponseCode::NXDomain;
+    };
+    if matches!(query.query_type, RecordType::PTR | RecordType::ANY) {
+        response.answers = vec![Record::from_rdata(query.name.clone(), TTL, RData::PTR(PTR(name)))];
+    }
+    ResponseCode::NoError
+}
+
 impl sockets::Server for Answers {
     fn decide(&self, packet: &[u8], client: IpAddr, transport: Transport) -> Option<Decision> {
         let (IpAddr::V4(client), snapshot) = (client, Arc::clone(&self.snapshot.borrow())) else {
             return None;
         };
         nameserver::decide(&self.resolvers.borrow(), packet, transport, |query, _, response| {
-            let (name, group) = (name::text(&query.name), snapshot.network.group_of(client));
-            let (code, mut found) = match names::look_up(
-                &snapshot.network.map,
-                name.strip_suffix('.')?,
-                group.as_ref(),
-            ) {
+            let (name, asker) = (name::text(&query.name), snapshot.network.asker_at(client));
+            let (map, name) = (&snapshot.network.map, name.strip_suffix('.')?);
+            if let Some(address) = reversed(name).filter(|it| map.ranges().contains(*it))
+                && let Some(asker) = asker.as_ref().filter(|it| map.member(&it.app).is_some())
+            {
+                return Some(point(query, names::name_at(map, address, asker), response));
+            }
+            let meaning = match &asker {
+                Some(asker) => names::look_up_for(map, name, asker),
+                None => names::look_up(map, name, None),
+            };
+            let (code, mut found) = match meaning {
                 Meaning::Found(all) => (ResponseCode::NoError, all),
                 Meaning::Missing => (ResponseCode::NXDomain, Vec::new()),
                 Meaning::Unclear => return Some(ResponseCode::ServFail),
                 Meaning::Foreign => return None,
+                Meaning::Declined => return Some(ResponseCode::Refused),
             };
             response.metadata.authoritative = true;
             if matches!(query.query_type, RecordType::A | RecordType::ANY) {

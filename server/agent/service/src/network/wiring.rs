@@ -13,12 +13,14 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use containerizer::{BridgeNetwork, Containerizer as _, Docker};
 use overlay::links::{self, Links};
 use overlay::messages::Condition;
+use overlay::refusals::{self, Refusal, Tally};
 use overlay::rules::Rules;
 use overlay::{Plan, Site};
 use serde_json::Value;
 use tokio::sync::watch;
 use tracing::{debug, info};
 
+use super::bridge;
 use super::name_server::{self, NameServer};
 use super::neighbours::Neighbours;
 use super::programs::{BRIDGE, CONNTRACK, IP, IPTABLES, NFT};
@@ -36,6 +38,11 @@ pub(crate) struct Wiring {
     present: Option<(Arc<Plan>, Rules)>,
     /// Why the stale flows could not be ended the last time.
     flaw: Option<String>,
+    /// Why the rules do not see the packets between neighbours, if they do not.
+    blindness: Option<String>,
+    tally: Tally,
+    /// Not reported yet.
+    refusals: Vec<Refusal>,
 }
 
 impl Wiring {
@@ -47,7 +54,14 @@ impl Wiring {
             neighbours: Neighbours::default(),
             present: None,
             flaw: None,
+            blindness: None,
+            tally: Tally::default(),
+            refusals: Vec::new(),
         }
+    }
+
+    pub(super) fn take_refusals(&mut self) -> Vec<Refusal> {
+        std::mem::take(&mut self.refusals)
     }
 
     pub(super) async fn set_up(&mut self, plan: Option<Arc<Plan>>, is_review: bool) -> Condition {
@@ -79,14 +93,20 @@ impl Wiring {
         is_review: bool,
     ) -> Result<()> {
         let (before, mut old) = self.present.take().unzip();
-        let (site, rules) = (&agent.settings.site, Rules::of(&plan, &agent.settings.site));
-        let mut links = None;
+        let (site, mut links) = (&agent.settings.site, None);
         if is_review || before.as_ref().is_none_or(|it| !it.has_links_of(&plan)) {
             links = Some(provide_bridge(docker, &plan, agent).await?);
             self.name_server.serve(plan.subnet.gateway()).await?;
             let chain = NFT.run(&format!("list chain inet {} translate", site.name)).await;
             old = old.filter(|_| chain.is_ok_and(|it| it.contains("vmap")));
         }
+        let has_borders = plan.map.has_borders();
+        if links.is_some() || before.as_ref().is_some_and(|it| it.map.has_borders() != has_borders)
+        {
+            self.blindness = blindness(site, has_borders).await;
+        }
+        let rules = Rules::of(&plan, site, self.blindness.is_none());
+        self.count_refusals(site, old.as_ref(), &rules, is_review).await;
         let script = rules.script(old.as_ref());
         if !script.is_empty() {
             allow_hairpins(site).await?;
@@ -116,8 +136,42 @@ impl Wiring {
                 .err()
                 .map(|it| format!("UDP clients stay with instances that are gone: {it:#}"));
         }
+        let blindness = self.blindness.as_ref().filter(|_| rules.are_guarded());
         self.present = Some((plan, rules));
-        Ok(())
+        blindness.map_or(Ok(()), |reason| {
+            Err(anyhow!("its containers cannot be closed to each other; load the kernel's module br_netfilter: {reason}"))
+        })
+    }
+
+    /// Reads the counters at each review, and before `new` takes away what explains them.
+    async fn count_refusals(
+        &mut self,
+        site: &Site,
+        old: Option<&Rules>,
+        new: &Rules,
+        is_review: bool,
+    ) {
+        let is_kept = old.is_some_and(|it| new.continue_from(it));
+        if let Some(old) = old.filter(|it| it.are_guarded())
+            && (is_review || !is_kept || new.forget_any_of(old))
+        {
+            match NFT.run(&format!("list set inet {} {}", site.name, refusals::SET)).await {
+                Ok(listing) => self.refusals.extend(self.tally.news(&listing, old)),
+                Err(error) => debug!("cannot count the refused connections: {error:#}"),
+            }
+        }
+        if !is_kept {
+            self.tally = Tally::default();
+        }
+    }
+}
+
+/// A cluster without zones leaves the machine as it is.
+async fn blindness(site: &Site, has_borders: bool) -> Option<String> {
+    if has_borders {
+        bridge::filter(site).await.err().map(|it| format!("{it:#}"))
+    } else {
+        (!bridge::is_filtered_anyway().await).then(|| "it is not in use".to_owned())
     }
 }
 

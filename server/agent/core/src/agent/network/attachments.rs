@@ -17,10 +17,11 @@ use overlay::{Plan, Range, names};
 use super::Network;
 use crate::Agent;
 use crate::command::{LaunchFailure, Timer};
-use crate::container::{self, ContainerName};
+use crate::container::{self, ContainerName, ContainerSpec, VolumeMount};
 use crate::effect::Effect;
-use crate::network::Tenant;
+use crate::network::{OWN_RESOLV_CONF, RESOLV_CONF, Tenant};
 use crate::record::Entry;
+use crate::secrets::FOLDER;
 
 const TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -157,9 +158,23 @@ impl Agent {
         options.extra_hosts.extend(hosts);
         // The agent's name server asks those of `--default_container_dns` itself.
         options.dns.retain(|it| !self.settings.upstream_dns().contains(it));
+        let ours = plan.map.ranges().name_servers().map(|it| it.to_string());
+        let is_member = plan.map.member(&app).is_some();
         if options.dns.is_empty() {
-            options.dns.extend(plan.map.ranges().name_servers().map(|it| it.to_string()));
+            options.dns.extend(ours);
+            if is_member {
+                bypass_engine(
+                    spec,
+                    format!("{}/{FOLDER}/{name}/{OWN_RESOLV_CONF}", self.settings.work_dir),
+                );
+            }
+        } else if is_member {
+            // The engine asks three servers at most, and the next one when ours declines.
+            let count = ours.len().saturating_sub(options.dns.len()).max(1);
+            options.dns = [&ours[..count], &options.dns[..]].concat();
         }
+        // The rules have to know the address. Until they do, they drop what comes from it.
+        self.network.has_news |= plan.map.has_borders();
         let tenant = Tenant { name: name.clone(), address, app };
         self.network.house(tenant.clone());
         let mut effects = vec![Self::journal(Entry::Attached(tenant))];
@@ -201,5 +216,16 @@ impl Agent {
         };
         let (instance, _) = instance_of(&TaskId::named(task)?)?;
         Some((app_of(&instance)?, instance))
+    }
+}
+
+/// The engine's own name server knows the host names of all containers on the machine, whatever their zones, and so
+/// would give one project the `db` of another.
+fn bypass_engine(spec: &mut ContainerSpec, source: String) {
+    let mounts = spec.options.mounts.iter().map(|it| &it.target);
+    let mut targets = spec.volumes.iter().map(|it| &it.target).chain(mounts);
+    if !targets.any(|it| it == RESOLV_CONF) {
+        let is_writable = spec.options.is_read_only != Some(true);
+        spec.volumes.push(VolumeMount { source, target: RESOLV_CONF.to_owned(), is_writable });
     }
 }

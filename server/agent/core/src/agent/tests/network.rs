@@ -4,7 +4,7 @@ use model::protocol::Addressee;
 use model::{AppId, copying};
 use overlay::feed::Feed;
 use overlay::messages::{Condition, Notice};
-use overlay::{Endpoint, Entry, Machine, Service};
+use overlay::{Endpoint, Entry, Machine, Member, Seat, Service};
 use proto::link::{ExecutorMessage, RunTask, master_frame};
 use proto::mesos::v1;
 
@@ -26,7 +26,11 @@ impl Harness {
 
     /// Delivers a map with these instances, and ends the set-up for it.
     fn publish(&mut self, numbers: &[u8], condition: Condition) -> Vec<Effect> {
-        let (mut feed, app) = (Feed::default(), AppId::parse("/shop/web").unwrap());
+        self.publish_in(Feed::default(), numbers, condition)
+    }
+
+    fn publish_in(&mut self, mut feed: Feed, numbers: &[u8], condition: Condition) -> Vec<Effect> {
+        let app = AppId::parse("/shop/web").unwrap();
         let machine = Machine {
             is_mute: false,
             address: [127, 0, 0, 11].into(),
@@ -86,7 +90,7 @@ fn a_container_waits_for_its_map_and_its_address_is_not_reused_even_after_a_rest
         ["10.64.5.2", "10.80.0.1", "web:10.80.0.9"]
     );
     let before = harness.agent.snapshot().network;
-    assert_eq!(before.group_of([10, 64, 5, 2].into()).unwrap().as_str(), "/shop");
+    assert_eq!(before.asker_at([10, 64, 5, 2].into()).unwrap().app.as_str(), "/shop/web");
 
     harness.ended(&first, 0);
     harness.journal = harness.agent.checkpoint();
@@ -101,6 +105,21 @@ fn a_container_waits_for_its_map_and_its_address_is_not_reused_even_after_a_rest
     ));
     let reviewed = harness.apply(Command::NetworkSetUp(Condition::Working));
     assert_eq!(created(&reviewed).unwrap().options.ip.unwrap(), "10.64.5.3");
+}
+
+#[test]
+fn a_member_asks_only_the_agents_for_names_and_the_rules_learn_its_address_at_once() {
+    let (mut feed, app) = (Feed::default(), AppId::parse("/shop/web").unwrap());
+    let zones = [("shop_default".to_owned(), Seat::default())].into();
+    feed.set(Entry::Member(app.clone(), Some(Member { zones, ..Member::default() })));
+    let effects = waiting().0.publish_in(feed, &[1], Condition::Working);
+    let spec = created(&effects).unwrap();
+    assert!(spec.options.extra_hosts.is_empty());
+    assert!(spec.volumes.iter().any(|it| it.target == "/etc/resolv.conf"));
+    let Some(Effect::SetUpNetwork { plan: Some(plan), .. }) = effects.last() else {
+        panic!("{effects:?}")
+    };
+    assert_eq!(plan.tenants, [([10, 64, 5, 2].into(), app)].into());
 }
 
 #[test]
