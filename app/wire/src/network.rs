@@ -2,10 +2,14 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// Where Marathon serves it.
 pub const PATH: &str = "/ekiden/v1/network";
+/// Has an [`Isolation`].
+pub const ISOLATION_PATH: &str = "/ekiden/v1/network/isolation";
+/// With an app's id after it, has [`Refusals`].
+pub const REFUSALS_PATH: &str = "/ekiden/v1/network/refusals";
 /// Why an agent cannot join the network. Waiting does not help.
 pub const NEEDS_ROOT: &str = "only root can set it up; run the agent as root";
 
@@ -17,12 +21,44 @@ pub struct Network {
     pub container_range: String,
     /// The same for apps.
     pub app_range: String,
+    /// Whether projects and top-level groups are closed to each other.
+    pub isolated: bool,
     /// What does not work, each with its cure.
     pub problems: Vec<String>,
     /// The agents that have a subnet.
     pub agents: Vec<Agent>,
     /// The apps and pods that are on the network or have VIPs.
     pub apps: Vec<App>,
+}
+
+/// Whether projects and top-level groups are closed to each other.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Isolation {
+    /// Whether they are.
+    pub isolated: bool,
+}
+
+/// The connections from and to one app that the network has refused lately.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Refusals {
+    /// One for each client and target.
+    pub refusals: Vec<Refusal>,
+}
+
+/// The refused connections of one app to another.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Refusal {
+    /// The client; `None` if the reader may not see it.
+    pub from: Option<String>,
+    /// The target, likewise.
+    pub to: Option<String>,
+    /// Whether the target is no app, but outside the cluster's network.
+    pub outward: bool,
+    /// How many there were.
+    pub count: u64,
+    /// When the last one was reported.
+    pub last_ms: u64,
 }
 
 /// An agent on the network.
@@ -47,6 +83,8 @@ pub struct App {
     pub name: Option<String>,
     /// What that resolves to.
     pub address: Option<Ipv4Addr>,
+    /// Those that it is in.
+    pub zones: Vec<String>,
     /// Each as `host:port`.
     pub vips: Vec<String>,
     /// Those that have been launched.
@@ -62,7 +100,9 @@ pub struct Instance {
     pub agent: String,
     /// Its full name, if it is on the network.
     pub name: Option<String>,
-    /// What that resolves to, once the instance has started.
+    /// The names that its successor will have too.
+    pub names: Vec<String>,
+    /// What those resolve to, once the instance has started.
     pub address: Option<Ipv4Addr>,
     /// Whether it gets new connections.
     pub ready: bool,

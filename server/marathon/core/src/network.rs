@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use jobs_core::{Attempt, JobId};
 use matching::ports;
 use model::{AgentId, AppId, InstanceId};
-use overlay::{Endpoint, Forward, Map, Service, Transport};
+use overlay::{Endpoint, Forward, Map, Member, Service, Transport};
 
 use crate::endpoint;
 use crate::instance::{Instance, Run};
@@ -59,9 +59,31 @@ impl network_core::Apps for Snapshot {
         });
         all.filter(|(_, it)| it.is_attached || !it.forwards.is_empty()).chain(runs).collect()
     }
+
+    fn member_of(&self, app: &AppId) -> Option<Member> {
+        // The instances of a destroyed app stay in its zones until they have ended.
+        let launched = self.launched(app).map(|(.., spec)| spec);
+        self.spec_of(app).into_iter().chain(launched).find_map(RunSpec::membership)
+    }
+
+    fn names_of(&self, app: &AppId) -> BTreeMap<InstanceId, Vec<String>> {
+        let instances = self.launched(app).map(|(it, _, spec)| (&it.id, it.number(), Some(spec)));
+        let runs = self.attached_runs(app).map(|(id, _)| (id, Some(1), self.spec_of(app)));
+        let named = instances.chain(runs).filter_map(|(id, number, spec)| {
+            let all = spec?.identity()?.names(number?);
+            Some((id.clone(), all.iter().map(|it| overlay::names::key(it)).collect()))
+        });
+        named.collect()
+    }
 }
 
 impl Snapshot {
+    /// The present definition of an app, or the task of a job.
+    pub(crate) fn spec_of(&self, id: &AppId) -> Option<&RunSpec> {
+        let job = || self.jobs.jobs.get(id).map(|it| it.definition.spec());
+        self.tree.get(id).map(|it| &it.spec).or_else(job)
+    }
+
     /// The instances of `app` that may have a container, with their runs and definitions.
     fn launched(&self, app: &AppId) -> impl Iterator<Item = (&Instance, &Run, &RunSpec)> {
         let all = self

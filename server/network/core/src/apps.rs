@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::{AppId, InstanceId};
-use overlay::{Endpoint, Map, Service};
+use overlay::{Endpoint, Map, Member, Service};
 
 /// The apps as they are now. The core asks only when it updates the map, so a burst of changes costs one pass over an app.
 pub trait Apps {
@@ -18,4 +18,10 @@ pub trait Apps {
 
     /// The instances of `app` that belong in `map`.
     fn endpoints_of(&self, app: &AppId, map: &Map) -> BTreeMap<InstanceId, Endpoint>;
+
+    /// The zones of `app`, if it has any.
+    fn member_of(&self, app: &AppId) -> Option<Member>;
+
+    /// The lasting names of those of its instances that have any.
+    fn names_of(&self, app: &AppId) -> BTreeMap<InstanceId, Vec<String>>;
 }

@@ -15,5 +15,5 @@ mod snapshot;
 pub use apps::Apps;
 pub use effect::Effect;
 pub use network::Network;
-pub use records::{Records, without_machines};
-pub use snapshot::Snapshot;
+pub use records::{Records, isolation, without_machines};
+pub use snapshot::{Refused, Snapshot};

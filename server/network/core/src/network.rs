@@ -1,14 +1,16 @@
 //! Keeps the map of the cluster's network in step with the apps.
 //!
-//! Only the ranges, the agents' sockets and the claims on addresses are stored. A new leader derives the rest before it
+//! Only the ranges, the isolation, the agents' sockets and the claims on addresses are stored. A new leader derives the rest before it
 //! answers any agent.
 //!
 //! **Invariants:**
-//! * Until an app is on the network, nothing is stored or sent.
+//! * Until an app is on the network, nothing is sent, and nothing but the isolation is stored.
 //! * A claim is stored before an agent hears of it.
 
 mod agents;
+mod refusals;
 mod withdrawals;
+mod zones;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -99,7 +101,8 @@ impl Network {
 
     /// Goes on from the records of the last leader.
     pub fn restore(&mut self, records: Records, apps: &dyn Apps) {
-        let Records { ranges, subnets, addresses, sockets } = records;
+        let Records { ranges, subnets, addresses, sockets, is_isolated } = records;
+        self.snapshot.is_isolated = is_isolated;
         if ranges.is_none() && !apps.ids().iter().any(|it| apps.is_attached(it)) {
             return;
         }
@@ -160,6 +163,7 @@ impl Network {
         self.subnets.resize(ranges.subnet_count());
         self.addresses.resize(ranges.address_count());
         self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
+        self.feed.set(Entry::Isolation(self.snapshot.is_isolated));
         self.republish_peers();
         self.stale.extend(apps.ids());
         self.update_map(apps);
@@ -205,6 +209,7 @@ impl Network {
     fn review(&mut self, apps: &dyn Apps) {
         self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
         self.review_peers();
+        self.review_refusals();
         let limit = Timestamp::from_millis(self.wall.as_millis() - MEMORY);
         self.subnets.forget(limit);
         self.addresses.forget(limit);
@@ -247,6 +252,7 @@ impl Network {
             self.published.insert(app.clone(), services);
         }
         self.publish_endpoints(app, endpoints);
+        self.publish_zones(app, apps);
     }
 
     fn publish_services(&mut self, before: &BTreeSet<Service>, after: &BTreeSet<Service>) {

@@ -21,6 +21,8 @@ enum Stored<T> {
 #[derive(Debug)]
 pub(crate) enum Path {
     Ranges,
+    /// Exists while projects and top-level groups are closed to each other.
+    Isolation,
     Socket(AgentId),
     Subnet(u32),
     Address(u32),
@@ -33,6 +35,7 @@ impl Path {
             Some(("sockets", agent)) => AgentId::named(agent).map(Self::Socket),
             Some(("subnets", slot)) => slot.parse().ok().map(Self::Subnet),
             Some(("addresses", slot)) => slot.parse().ok().map(Self::Address),
+            None if rest == "isolation" => Some(Self::Isolation),
             _ => (rest == "ranges").then_some(Self::Ranges),
         }
     }
@@ -41,6 +44,7 @@ impl Path {
     pub(crate) fn write(self, value: Option<impl Serialize>) -> RecordWrite {
         let path = match self {
             Self::Ranges => format!("{PREFIX}/ranges"),
+            Self::Isolation => format!("{PREFIX}/isolation"),
             Self::Socket(agent) => format!("{PREFIX}/sockets/{agent}"),
             Self::Subnet(slot) => format!("{PREFIX}/subnets/{slot}"),
             Self::Address(slot) => format!("{PREFIX}/addresses/{slot}"),
@@ -49,6 +53,11 @@ impl Path {
             |it| postcard::to_stdvec(&Stored::V1(it)).expect("these records have no lists");
         RecordWrite { path, value: value.map(|it| encode(it).into()) }
     }
+}
+
+/// The write that turns isolation on or off. It needs [`model::formats::PROJECTS`].
+pub fn isolation(is_isolated: bool) -> RecordWrite {
+    Path::Isolation.write(is_isolated.then_some(true))
 }
 
 /// What becomes of a record when all machines are lost, if it is one of the network and has to change.
@@ -61,6 +70,7 @@ pub fn without_machines(path: &str) -> Option<RecordWrite> {
 #[derive(Debug, Default)]
 pub struct Records {
     pub(crate) ranges: Option<Ranges>,
+    pub(crate) is_isolated: bool,
     pub(crate) sockets: BTreeMap<AgentId, SocketAddr>,
     pub(crate) subnets: Pool<SocketAddr>,
     pub(crate) addresses: Pool<Service>,
@@ -74,6 +84,7 @@ impl Records {
     pub fn add(&mut self, path: &str, value: &[u8]) -> postcard::Result<()> {
         match Path::parse(path) {
             Some(Path::Ranges) => self.ranges = Some(read(value)?),
+            Some(Path::Isolation) => self.is_isolated = read(value)?,
             Some(Path::Socket(agent)) => drop(self.sockets.insert(agent, read(value)?)),
             Some(Path::Subnet(slot)) => self.subnets.restore(slot, read(value)?),
             Some(Path::Address(slot)) => self.addresses.restore(slot, read(value)?),

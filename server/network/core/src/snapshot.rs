@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use imbl::OrdMap;
-use model::AgentId;
+use imbl::{OrdMap, OrdSet};
+use model::{AgentId, AppId, Timestamp};
 use overlay::messages::Condition;
 use overlay::names::{self, Meaning};
 use overlay::{Map, Service};
@@ -16,6 +16,21 @@ pub struct Snapshot {
     pub map: Map,
     /// How it is on the agents that follow the map. Kept in memory only.
     pub conditions: OrdMap<AgentId, Condition>,
+    /// Whether projects and top-level groups are closed to each other.
+    pub is_isolated: bool,
+    /// The agents whose version knows no zones, so that their containers reach everything.
+    pub unguarded: OrdSet<AgentId>,
+    /// By client and target, which is `None` for the outside. Kept in memory only.
+    pub refusals: OrdMap<(AppId, Option<AppId>), Refused>,
+}
+
+/// The refused connections of one app to another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Refused {
+    /// How many there were.
+    pub count: u64,
+    /// When the last one was reported.
+    pub last: Timestamp,
 }
 
 impl Snapshot {
@@ -71,6 +86,8 @@ impl Snapshot {
         let mut all = Vec::new();
         if let Some(address) = self.map.address_of(spec.id()) {
             all.extend(names::bare(spec.id()).map(str::to_owned));
+            let member = spec.service().map(|it| &it.network);
+            all.extend(member.into_iter().flat_map(|it| it.all_names()).map(str::to_owned));
             all.extend([Service::App(spec.id().clone()).name(), address.to_string()]);
         }
         all.extend(self.vips_of(spec));

@@ -1,7 +1,7 @@
 //! A run in which apps and pods are on the cluster's network. A machine's kernel is the plan that it was last given.
 //!
 //! While the faults last, no address may change, and none may be given twice. Afterwards every kernel must lead each
-//! app's address to exactly the containers that run for it.
+//! app's address to exactly the containers that run for it, and know each of its own, since it drops what comes from others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -45,6 +45,11 @@ impl World {
             app["networks"] = json!([{"mode": "container", "name": overlay::NAME}]);
             app["container"]["portMappings"] =
                 json!([{"containerPort": 80, "labels": {"VIP_0": "/all:80"}}]);
+            // Pods have no zones. The count makes upgrades lead from one zone to another, and out of all.
+            let count = app["instances"].as_u64().filter(|it| it % 3 > 0 && !self.check.has_pods);
+            if let Some(count) = count {
+                app["service"]["network"] = json!({"zones": {format!("zone{}", count % 3): {}}});
+            }
         }
     }
 
@@ -110,6 +115,15 @@ impl World {
                 return Err(format!(
                     "machine {number} has an outdated network: {:?}",
                     machine.kernel
+                ));
+            }
+            let guarded = machine.kernel.as_ref().filter(|it| it.map.has_borders());
+            if let Some(plan) =
+                guarded.filter(|it| !own.iter().all(|own| it.tenants.contains_key(own)))
+            {
+                return Err(format!(
+                    "machine {number} runs {own:?}, but admits {:?}",
+                    plan.tenants
                 ));
             }
             running.extend(own);

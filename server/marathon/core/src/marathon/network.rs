@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use model::copying::ROLE;
-use model::{AgentId, AppId, AttributeValue, Role, TaskId, TaskState};
+use model::{AgentId, AppId, AttributeValue, RequestId, Role, TaskId, TaskState};
 use network_core::{Effect, Network};
 use overlay::messages::Report;
 
@@ -42,8 +42,16 @@ impl Marathon {
         }
     }
 
+    pub(super) fn isolate(&mut self, request: RequestId, is_isolated: bool) {
+        self.confirm(request, |core| {
+            core.with_network(|network, _| network.isolate(is_isolated));
+            Ok(())
+        });
+    }
+
     pub(super) fn network_reported(&mut self, agent: &AgentId, report: Report) {
         match report {
+            Report::Refusals(all) => self.with_network(|network, _| network.refused(all)),
             Report::Here(socket, progress) => {
                 self.with_network(|network, apps| network.reported(agent, socket, progress, apps));
             }

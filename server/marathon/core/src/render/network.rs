@@ -1,7 +1,10 @@
 //! Renders the state of the cluster's network.
 
+use model::AppId;
+use model::formats::PROJECTS;
+use network_core::Refused;
 use overlay::{Ranges, Service, names};
-use wire::network::{Agent, App, Instance, Network};
+use wire::network::{Agent, App, Instance, Network, Refusal};
 
 use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
@@ -17,6 +20,10 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
     problems.extend(
         conditions.iter().filter_map(|(id, it)| Some(format!("agent {id}: {}", it.problem()?))),
     );
+    let unguarded = snapshot.network.unguarded.iter().filter(|_| snapshot.network.is_isolated);
+    problems.extend(unguarded.map(|id| {
+        format!("agent {id}: its containers are not isolated; upgrade it to {}", PROJECTS.since)
+    }));
     let specs = || snapshot.apps.values().map(|it| &it.definition.spec);
     for spec in specs() {
         problems.extend(
@@ -39,6 +46,7 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
     Network {
         container_range: ranges.containers.to_string(),
         app_range: ranges.apps.to_string(),
+        isolated: snapshot.network.is_isolated,
         problems,
         agents: agents.collect(),
         apps: specs()
@@ -48,12 +56,29 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
     }
 }
 
+/// The refused connections from and to `app`. The names of apps that `snapshot` lacks are left out, since it may be a
+/// deployer's.
+pub fn refusals(snapshot: &Snapshot, app: &AppId) -> Vec<Refusal> {
+    let shown = |id: &AppId| snapshot.spec_of(id).map(|_| id.to_string());
+    let all = snapshot.network.refusals.iter().filter(|_| shown(app).is_some());
+    let own = all.filter(|((from, to), _)| from == app || to.as_ref() == Some(app));
+    let refusal = |((from, to), it): (&(AppId, Option<AppId>), &Refused)| Refusal {
+        from: shown(from),
+        to: to.as_ref().and_then(shown),
+        outward: to.is_none(),
+        count: it.count,
+        last_ms: it.last.as_millis().unsigned_abs(),
+    };
+    own.map(refusal).collect()
+}
+
 fn app(snapshot: &Snapshot, spec: &RunSpec) -> App {
     let (map, app) = (&snapshot.network.map, spec.id());
     let instances = map.endpoints_of(app).map(|(id, it)| Instance {
         id: id.to_string(),
         agent: it.agent.to_string(),
         name: it.is_attached.then(|| names::of_instance(app, id)),
+        names: map.names().get(app).and_then(|all| all.get(id)).cloned().unwrap_or_default(),
         address: it.address,
         ready: it.weight > 0,
     });
@@ -61,6 +86,7 @@ fn app(snapshot: &Snapshot, spec: &RunSpec) -> App {
         id: app.to_string(),
         name: map.address_of(app).map(|_| Service::App(app.clone()).name()),
         address: map.address_of(app),
+        zones: spec.zoned().into_iter().flat_map(|it| it.zones.keys()).cloned().collect(),
         vips: Vec::from_iter(snapshot.network.vips_of(spec)),
         instances: instances.collect(),
     }

@@ -1,16 +1,51 @@
-//! `/ekiden/v1/network`.
+//! `/ekiden/v1/network`, and what is below it.
 
 use axum::Json;
+use axum::extract::{Path, Request};
 use axum::http::Method;
-use marathon_core::render;
-use wire::network::Network;
+use marathon_core::{Command, render};
+use model::{AppId, formats};
+use wire::network::{Isolation, Network, Refusals};
 
-use super::Api;
 use super::error::ApiError;
+use super::{Api, body};
+
+pub(super) const REFUSALS_ROUTE: &str = "/ekiden/v1/network/refusals/{*rest}";
 
 pub(super) async fn state(api: Api, method: Method) -> Result<Json<Network>, ApiError> {
     if !matches!(method, Method::GET | Method::HEAD) {
         return Err(ApiError::method_not_allowed());
     }
     Ok(Json(render::network(&*api.snapshot().await?, api.backend.config().core.network_ranges)))
+}
+
+pub(super) async fn isolation(api: Api, request: Request) -> Result<Json<Isolation>, ApiError> {
+    match *request.method() {
+        Method::GET | Method::HEAD => {
+            Ok(Json(Isolation { isolated: api.snapshot().await?.network.is_isolated }))
+        }
+        Method::PUT => {
+            let wanted: Isolation = body::object(request).await?;
+            let is_isolated = wanted.isolated;
+            if is_isolated {
+                (api.require)(formats::PROJECTS)
+                    .map_err(|error| ApiError::unprocessable(error.to_string()))?;
+            }
+            api.perform(Box::new(move |request| Command::Isolate { request, is_isolated })).await?;
+            Ok(Json(wanted))
+        }
+        _ => Err(ApiError::method_not_allowed()),
+    }
+}
+
+pub(super) async fn refusals(
+    api: Api,
+    method: Method,
+    Path(id): Path<String>,
+) -> Result<Json<Refusals>, ApiError> {
+    if !matches!(method, Method::GET | Method::HEAD) {
+        return Err(ApiError::method_not_allowed());
+    }
+    let app = AppId::parse(&id).map_err(|error| ApiError::unprocessable(error.to_string()))?;
+    Ok(Json(Refusals { refusals: render::refusals(&*api.snapshot().await?, &app) }))
 }

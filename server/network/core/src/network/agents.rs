@@ -158,9 +158,15 @@ impl Network {
             self.admit_peer(agent, socket);
             self.publish(apps);
         }
+        let mut position = progress.as_ref().and_then(|it| it.position);
+        if progress.as_ref().is_some_and(|it| !it.knows_zones) {
+            self.snapshot.unguarded.insert(agent.clone());
+            position = position.map(Position::disguised);
+        } else {
+            self.snapshot.unguarded.remove(agent);
+        }
         let peer = self.peer(agent);
-        (peer.is_waiting, peer.position) =
-            (progress.is_some(), progress.as_ref().and_then(|it| it.position));
+        (peer.is_waiting, peer.position) = (progress.is_some(), position);
         // A refusal is left to expire, so that the agent is not tried again at once.
         if self.feed.map().subnet_of(agent).is_some() {
             self.set_condition(agent, progress.map(|it| it.condition));
@@ -255,7 +261,11 @@ impl Network {
         {
             peer.is_waiting = false;
             self.pace.spent += update.size().max(Pace::LEAST_COST);
-            self.tell(agent, Notice::Update(update));
+            let is_older = self.snapshot.unguarded.contains(agent);
+            self.tell(
+                agent,
+                Notice::Update(if is_older { update.without_zones() } else { update }),
+            );
         }
     }
 
@@ -274,6 +284,7 @@ impl Network {
             }
             if is_gone {
                 self.agents.remove(&agent);
+                self.snapshot.unguarded.remove(&agent);
             } else if socket.is_none() && endpoints != [0; 2] {
                 self.tell(&agent, Notice::RollCall);
             }

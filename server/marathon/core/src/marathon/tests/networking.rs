@@ -1,5 +1,7 @@
 //! The map of the cluster's network, and what agents are told of it.
 
+mod zones;
+
 use std::time::Duration;
 
 use model::TaskState;
@@ -42,7 +44,11 @@ impl World {
         let mut replica = Replica::default();
         for _ in 0..2 {
             self.calls.clear();
-            let progress = Progress { position: replica.position(), condition: condition.clone() };
+            let progress = Progress {
+                position: replica.position(),
+                condition: condition.clone(),
+                knows_zones: true,
+            };
             self.report_from("S0", [192, 0, 2, 7], Some(progress));
             if let Some(Notice::Update(update)) = self.notices().pop() {
                 replica.apply(update);
