@@ -1,12 +1,14 @@
 //! The network of a service, and its names there.
 
+mod zones;
+
 use std::collections::BTreeSet;
 
 use serde_json::json;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Problem, Result};
+use crate::{Difference, Problem, Result};
 
 impl Reader<'_, '_> {
     pub(super) fn network(&mut self, name: &str) -> Result<()> {
@@ -18,9 +20,23 @@ impl Reader<'_, '_> {
                 "host" | "none" => return self.detach(mode),
                 // It is often a VPN, which the service must not bypass.
                 other if other.contains(':') => return Err(mode.place.has(Problem::Unsupported)),
+                _ if self.cx.is_like_docker => {}
                 _ => self.cx.warn(mode, Problem::NotIsolated),
             }
         }
+        self.service.task["networks"] = json!([{"mode": "container", "name": "ekiden"}]);
+        self.service.task["container"]["portMappings"] = json!([]);
+        if self.cx.is_like_docker {
+            self.service.aliases = Some(BTreeSet::new());
+            return self.zones(name);
+        }
+        self.service.differences.extend(self.cx.input.knows_services.then_some(Difference::Zoned));
+        self.hosts_file(name)
+    }
+
+    /// The former behaviour: the names go into the `/etc/hosts` of all services.
+    fn hosts_file(&mut self, name: &str) -> Result<()> {
+        let node = self.node;
         let mut names =
             Vec::from_iter(node.at("container_name")?.into_iter().chain(node.at("hostname")?));
         for (_, network) in node.members_at("networks")? {
@@ -34,8 +50,6 @@ impl Reader<'_, '_> {
         }
         aliases.remove("localhost");
         self.service.aliases = Some(aliases);
-        self.service.task["networks"] = json!([{"mode": "container", "name": "ekiden"}]);
-        self.service.task["container"]["portMappings"] = json!([]);
         Ok(())
     }
 
