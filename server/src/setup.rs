@@ -43,6 +43,9 @@ pub(crate) enum SetupCommand {
         wishes: Wishes,
         #[command(flatten)]
         origin: origin::OriginFlags,
+        /// Closes projects and top-level groups to each other, as `ekiden network isolate` does.
+        #[arg(long)]
+        isolate: bool,
     },
     /// Makes this machine a part of a cluster.
     #[command(
@@ -124,8 +127,8 @@ async fn carry_out(command: SetupCommand) -> Result<()> {
     let machine = Machine::this()?;
     let _only_one = machine.claim()?;
     match command {
-        SetupCommand::Init { wishes, origin } => {
-            Box::pin(init::run(&machine, &wishes, &origin)).await
+        SetupCommand::Init { wishes, origin, isolate } => {
+            Box::pin(init::run(&machine, &wishes, &origin, isolate)).await
         }
         SetupCommand::Join { invitation, master, wishes } => {
             let invitation = invitation.parse().map_err(anyhow::Error::msg)?;

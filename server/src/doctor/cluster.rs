@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use wire::consumers::Consumers;
 use wire::machines::Machines;
 use wire::members::{self, LIST_PATH, MasterList, Members};
+use wire::network::{ISOLATION_PATH, Isolation};
 
 use super::findings::{self, Finding, Greeting, ok, problem, some_of, warning};
 use crate::setup::standing;
@@ -44,6 +45,7 @@ pub(super) async fn examine(target: Target) -> Vec<Finding> {
         .into_iter()
         .flatten()
         .find_map(|(_, body)| serde_json::from_slice::<MasterList>(&body).ok());
+    let http_port = list.as_ref().map(|it| it.http_port);
     // A single master may be behind a tunnel, under another address than it knows.
     let list = list.filter(|it| it.peers.len() > 1 || client.addresses().len() > 1);
     let masters =
@@ -66,6 +68,7 @@ pub(super) async fn examine(target: Target) -> Vec<Finding> {
         }
     }
     all.extend(protection(&greetings[0].address).await);
+    all.extend(Box::pin(isolation(&client, &greetings[0].address, http_port)).await);
     for Greeting { address, .. } in &greetings {
         if let Ok((StatusCode::SERVICE_UNAVAILABLE, why)) = get(address, "/health").await {
             let text = format!("{address} cannot work: {}", String::from_utf8_lossy(&why).trim());
@@ -102,6 +105,20 @@ async fn protection(master: &str) -> Vec<Finding> {
     );
     let found = [is_open.then_some(no_accounts), tls::cluster().is_none().then_some(no_tls)];
     found.into_iter().flatten().filter(|_| !is_local).collect()
+}
+
+/// Nothing if Marathon does not say: the other findings have the reason, or it is older than isolation.
+async fn isolation(client: &Client, master: &str, http_port: Option<u16>) -> Option<Finding> {
+    let marathon = client.only(&format!("{}:{}", master.rsplit_once(':')?.0, http_port?));
+    let answer = timeout(TIMEOUT, marathon.get::<Isolation>(ISOLATION_PATH)).await.ok()?.ok()?;
+    Some(match answer.isolated {
+        true => ok("network", "projects and top-level groups are closed to each other"),
+        false => warning(
+            "network",
+            "projects and top-level groups are open to each other",
+            "run `ekiden network isolate`, unless they need each other",
+        ),
+    })
 }
 
 async fn with_credentials(

@@ -15,6 +15,7 @@ use tokio::net::TcpStream;
 use web::auth::Login;
 use web::listen;
 use wire::members::Member;
+use wire::network::{ISOLATION_PATH, Isolation};
 
 use super::node::{DNS_API_PORT, Kind, Plan};
 use crate::flags::LocalFlags;
@@ -58,6 +59,11 @@ async fn is_ready(flags: &LocalFlags, existing: &[u8], login: &Login) -> Option<
     let host_of = |member: &Member| Some(flags.net.host(member.id.try_into().ok()?));
     for host in members.iter().filter_map(host_of) {
         get(host, 8080, "/ping").await?;
+    }
+    if flags.isolate {
+        let (marathon, wanted) =
+            (masters.only(&format!("{leader}:8080")), Isolation { isolated: true });
+        marathon.send(Method::PUT, ISOLATION_PATH, &wanted).await.ok()?;
     }
     for plan in Plan::all(flags) {
         match plan.kind {

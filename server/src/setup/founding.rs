@@ -44,6 +44,7 @@ pub(super) async fn found(
     machine: &Machine,
     application: &Application,
     origin: Option<&Origin>,
+    is_isolated: bool,
 ) -> Result<Founded> {
     let settings = machine.master()?.flags;
     let (flags, folder) = (&settings.mesos, machine.node(Service::Master).path().to_owned());
@@ -69,9 +70,15 @@ pub(super) async fn found(
         &node,
         register::config(&settings, application.address, Some(secret), Some(folder)),
     );
+    let written = async {
+        if is_isolated {
+            Box::pin(isolate(&node)).await.context("cannot store --isolate")?;
+        }
+        Box::pin(write_records(&registrar, &machines, application, authority, has_accounts)).await
+    };
     let founded = tokio::select! {
         error = Box::pin(lead(&node)) => Err(error),
-        founded = Box::pin(write_records(&registrar, &machines, application, authority, has_accounts)) => founded,
+        founded = Box::pin(written) => founded,
     };
     Box::pin(node.shutdown()).await;
     founded
@@ -83,6 +90,24 @@ async fn lead(node: &Node) -> anyhow::Error {
         match node.session().campaign(Election::Mesos, Bytes::new()).await {
             Ok(leadership) => leadership.lost().await,
             Err(error) => return error.into(),
+        }
+    }
+}
+
+/// Writes Marathon's record in its place. The feature level of a new cluster rises within moments.
+async fn isolate(node: &Node) -> Result<()> {
+    let (session, deadline) = (node.session(), Instant::now() + TIMEOUT);
+    let attempt = async || {
+        session.require(model::formats::PROJECTS)?;
+        let leadership = session.campaign(Election::Marathon, Bytes::new()).await?;
+        session.write(&leadership.fence, vec![marathon_core::records::isolation(true)]).await?;
+        leadership.resign().await;
+        anyhow::Ok(())
+    };
+    loop {
+        match attempt().await {
+            Err(_) if Instant::now() < deadline => sleep(PAUSE).await,
+            outcome => return outcome,
         }
     }
 }

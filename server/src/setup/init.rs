@@ -20,7 +20,12 @@ use super::settings::Files;
 use super::units::Units;
 use super::{Wishes, address, checks, join, leave, listed, print};
 
-pub(super) async fn run(machine: &Machine, wishes: &Wishes, origin: &OriginFlags) -> Result<()> {
+pub(super) async fn run(
+    machine: &Machine,
+    wishes: &Wishes,
+    origin: &OriginFlags,
+    is_isolated: bool,
+) -> Result<()> {
     let (wanted, units) = (wishes.services(true)?, Units::of(machine).await);
     if let Some(journal) = Journal::read(machine)? {
         ensure!(
@@ -31,6 +36,10 @@ pub(super) async fn run(machine: &Machine, wishes: &Wishes, origin: &OriginFlags
             ensure!(
                 origin.from.is_none(),
                 "this machine has a cluster already; `ekiden init` starts that, and `ekiden leave --force` makes way for a restored one"
+            );
+            ensure!(
+                !is_isolated,
+                "this machine has a cluster already; leave out --isolate, and run `ekiden network isolate`"
             );
             return Box::pin(again(machine, &journal, &wanted, wishes)).await;
         }
@@ -50,9 +59,10 @@ pub(super) async fn run(machine: &Machine, wishes: &Wishes, origin: &OriginFlags
     journal.is_founder = true;
     journal.write(machine, &Files::new())?;
     let newcomer = Newcomer::new(plan)?;
-    let Founded { cluster, authority, admission, password, lines: [master, agent] } =
-        Box::pin(founding::found(machine, &newcomer.application(Vec::new()), origin.as_ref()))
-            .await?;
+    let Founded { cluster, authority, admission, password, lines: [master, agent] } = Box::pin(
+        founding::found(machine, &newcomer.application(Vec::new()), origin.as_ref(), is_isolated),
+    )
+    .await?;
     (journal.cluster, journal.authority) = (cluster, Some(authority));
     newcomer.install(machine, &mut journal, &admission).await?;
     // The password comes before the start, so that it is not lost if the start fails.

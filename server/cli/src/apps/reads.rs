@@ -11,7 +11,7 @@ use wording::format::task_tag;
 
 use super::causes::{self, now_ms};
 use super::tables::{self, Use};
-use super::{Api, Kind, definition};
+use super::{Api, Kind, definition, network};
 use crate::client::Failure;
 use crate::flags::Format;
 use crate::output::{self, print, warn};
@@ -26,11 +26,13 @@ pub(super) async fn list(api: &Api, id: &PathId, is_quiet: bool, format: Format)
 
 pub(super) async fn status(api: &Api, id: &PathId, format: Format) -> Result<()> {
     let (detail, attention) = (api.detail(id).await?, api.attention(id).await?);
-    let json = json!({"app": detail.row, "instances": detail.instances, "addresses": detail.addresses, "attention": attention});
-    print(
-        &format
-            .show(&json, |_| tables::app(&detail, now_ms()) + &causes::all(&attention, now_ms()))?,
-    )
+    let refusals = network::refusals(api, id).await?;
+    let json = json!({"app": detail.row, "instances": detail.instances, "addresses": detail.addresses, "refusals": refusals, "attention": attention});
+    print(&format.show(&json, |_| {
+        tables::app(&detail, now_ms())
+            + &network::table(&refusals, now_ms())
+            + &causes::all(&attention, now_ms())
+    })?)
 }
 
 pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
