@@ -15,6 +15,7 @@ pub(crate) mod exec;
 mod finding;
 pub(crate) mod jobs;
 pub(crate) mod logs;
+pub(crate) mod network;
 pub(crate) mod one_off;
 mod order;
 pub(crate) mod project;

@@ -61,6 +61,9 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
         DailyCommand::Image { command, target } => {
             Box::pin(apps::content::commands::run(&Api::connect(target).await?, command)).await
         }
+        DailyCommand::Network { command, target } => {
+            apps::network::run(&Api::connect(target).await?, command).await
+        }
         DailyCommand::Logs { flags, target } => {
             Box::pin(apps::logs::run(&Api::connect(target).await?, &flags)).await
         }

@@ -86,6 +86,8 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("SET_WEBHOOK", App, "added", "add a webhook", "添加 Webhook"),
     ("REMOVE_WEBHOOK", App, "removed", "remove a webhook", "删除 Webhook"),
     ("ABDICATE", App, "made", "make Marathon's leader step down", "让 Marathon 的主节点退位"),
+    ("ISOLATE_NETWORK", Group, "closed", "close projects to each other", "将各项目彼此隔离"),
+    ("OPEN_NETWORK", Group, "opened", "open projects to each other", "取消各项目之间的隔离"),
     ("SIGN_IN", USER, "signed", "sign in", "登录"),
     ("SIGN_OUT", USER, "signed", "sign out", "退出登录"),
     ("ADD_USER", USER, "added", "add {}", "添加{}"),

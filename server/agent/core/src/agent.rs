@@ -200,6 +200,7 @@ impl Agent {
                 Vec::new()
             }
             Command::NetworkSetUp(condition) => self.network_set_up(now, condition),
+            Command::ConnectionsRefused(all) => self.report_refusals(all),
             Command::ProbeRelayed(report) => Vec::from_iter(self.tell_keeper(&report)),
             Command::FromStore(framework, data) => self.send_report_of_store(&framework, data),
             Command::TimerFired(timer) => self.timer_fired(now, timer),

@@ -90,6 +90,8 @@ pub enum Command {
     NamesakeFound(ContainerName),
     /// The set-up of the cluster's network has ended.
     NetworkSetUp(Condition),
+    /// Its rules have refused these connections.
+    ConnectionsRefused(Vec<overlay::refusals::Refusal>),
     /// A probe for Marathon has ended.
     ProbeRelayed(Report),
     /// The content store has a report for a framework.
@@ -129,6 +131,7 @@ impl Command {
             Self::Guarded(..) => "Guarded",
             Self::NamesakeFound(_) => "NamesakeFound",
             Self::NetworkSetUp(_) => "NetworkSetUp",
+            Self::ConnectionsRefused(_) => "ConnectionsRefused",
             Self::ProbeRelayed(_) => "ProbeRelayed",
             Self::FromStore(..) => "FromStore",
             Self::TimerFired(_) => "TimerFired",

@@ -48,6 +48,7 @@ pub(super) async fn run(
     let mut translation = translate(&input);
     let included = std::mem::take(&mut translation.compose_files);
     let project = told(translation)?;
+    Box::pin(super::network::mention_if_open(api, &group)).await;
     release.check(&Definition::new(project.definition())?)?;
     match &release.listing.unavailable {
         _ if input.is_current() => {}

@@ -70,6 +70,13 @@ pub enum DailyCommand {
         #[command(flatten)]
         target: MarathonTarget,
     },
+    /// Shows the cluster's network, and closes projects to each other.
+    Network {
+        #[command(subcommand)]
+        command: super::NetworkCommand,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
     /// Prints the output of all instances of an app or a group, in order of time.
     Logs {
         #[command(flatten)]

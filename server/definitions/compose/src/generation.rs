@@ -69,6 +69,8 @@ pub enum Difference {
     Pinned,
     /// Its image would be built unless a registry has it.
     Built,
+    /// Its networks would be closed to each other, and its names would come from the name server.
+    Zoned,
     /// This key would take effect.
     Honoured(&'static str),
     /// Its limit of memory would no longer be reserved.

@@ -144,7 +144,9 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     }
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
-    spread_aliases(&mut all, cx)?;
+    if !cx.is_like_docker {
+        spread_aliases(&mut all, cx)?;
+    }
     let restarts = Restarts::read(&nodes, &mut all, cx)?;
     root.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
 
@@ -175,7 +177,7 @@ fn read_head(root: &Node, cx: &mut Context<'_>) -> Result<()> {
     for list in ["volumes", "configs", "secrets"] {
         root.at(list)?;
     }
-    if let Some(networks) = root.at("networks")?.filter(|it| it.depth() > 0) {
+    if let Some(networks) = root.at("networks")?.filter(|it| it.depth() > 0 && !cx.is_like_docker) {
         cx.skip(networks, Problem::NotIsolated);
     }
     Ok(())

@@ -7,6 +7,7 @@ mod keys;
 mod lending;
 mod lifetimes;
 mod machines;
+mod networks;
 mod services;
 mod trees;
 mod volumes;

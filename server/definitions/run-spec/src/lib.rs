@@ -313,11 +313,12 @@ impl RunSpec {
         self
     }
 
-    /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances` differs.
+    /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances` and
+    /// `service.network` differs.
     ///
     /// Source: d2iq-archive/marathon: AppDefinition.isUpgrade.
     pub fn is_upgrade_from(&self, old: &Self) -> bool {
-        self.with_instances(old.instances) != *old
+        self.with_instances(old.instances).with_zones_of(old) != *old
     }
 }
 

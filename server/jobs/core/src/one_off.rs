@@ -141,12 +141,10 @@ impl Origin<'_> {
 }
 
 fn service(own: &Service) -> Service {
-    let mut network = own.network.clone();
-    network.aliases.clear();
     Service {
         docker_defaults: own.docker_defaults,
         machine: own.machine.clone(),
-        network,
+        network: own.network.without_names(),
         ..Service::default()
     }
 }

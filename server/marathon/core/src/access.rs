@@ -7,6 +7,7 @@
 mod content;
 mod host;
 mod view;
+mod zones;
 
 use std::fmt;
 use std::sync::Arc;
@@ -70,6 +71,10 @@ pub enum Forbidden {
         "app '{0}' has a VIP that could take the traffic of others; begin its name with one of your groups ({1}), or ask an operator"
     )]
     ForeignVip(AppId, Scope),
+    #[error(
+        "'{0}' would join, change or take a name in the network `{1}`, which belongs to a group outside yours ({2}); give it a name that begins with your group and `_`, or ask an operator"
+    )]
+    ForeignZone(AppId, String, Scope),
     #[error("only operators may do this")]
     OperatorsOnly,
 }
@@ -214,6 +219,7 @@ impl Scope {
             Request::Run { arguments, .. } => old.filter(|_| arguments.is_some()),
             Request::Remove { .. } | Request::Stop { .. } | Request::MarkSucceeded { .. } => None,
         };
+        changed.iter().try_for_each(|it| self.check_zones(state, it.spec()))?;
         changed.iter().try_for_each(|it| self.check_mounts(state, it.spec()))?;
         match changed.filter(|_| !self.may_access_agents).and_then(|it| host::access_of(it.spec()))
         {
@@ -234,6 +240,7 @@ impl Scope {
         if state.tree.get(spec.id()).is_none_or(|current| spec.is_upgrade_from(&current.spec)) {
             self.check_mounts(state, spec)?;
         }
+        self.check_zones(state, spec)?;
         self.check_vips(state, spec)
     }
 

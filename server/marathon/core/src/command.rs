@@ -37,6 +37,8 @@ pub enum Command {
     SetStrategy { request: RequestId, app: AppId, strategy: Strategy },
     /// A client sets an app's protection, or for the root group the default. Answered by `Reply::Done` or `Reply::Refused`.
     SetProtection { request: RequestId, app: AppId, protection: Protection },
+    /// An operator closes projects and top-level groups to each other, or opens them. Answered by `Reply::Done`.
+    Isolate { request: RequestId, is_isolated: bool },
     /// Writes or deletes a document (an opaque value stored for another component). Answered by `Reply::Done` or
     /// `Reply::Refused`.
     PutDocument(PutDocument),

@@ -238,6 +238,8 @@ fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
     let versions = state.live_instances(app).map(|instance| instance.version);
     let oldest = versions.min().filter(|version| *version < original.version);
     let running = oldest.and_then(|version| state.version_of(app, version));
+    // New names replace no instance, and so are rolled out at once.
+    let running = running.filter(|it| original.spec.is_upgrade_from(&it.spec));
     running.map_or(&original.spec, |it| &it.spec).with_instances(original.spec.instances())
 }
 

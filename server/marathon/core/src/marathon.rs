@@ -166,6 +166,7 @@ impl Marathon {
                     Ok(core.with_volumes(|it| it.protect(&app, protection))?)
                 });
             }
+            Command::Isolate { request, is_isolated } => self.isolate(request, is_isolated),
             Command::PutDocument(put) => self.confirm(put.request, |core| core.put_document(put)),
             Command::Balancer { request, name, report } => {
                 self.confirm(request, |core| core.balancer_reported(&name, report));

@@ -21,7 +21,7 @@ pub use change::{ChangePage, change, changes, dry_run, preview};
 pub use deployment::{deployment, deployment_result, deployments};
 pub(crate) use deployment::{plan, step};
 pub use group::{GroupEmbed, group, subtree, whole_group};
-pub use network::network;
+pub use network::{network, refusals};
 pub use pod::{pod_instance, pod_status};
 pub use progress::progress;
 pub use project::{project, project_plan};

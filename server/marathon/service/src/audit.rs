@@ -100,6 +100,8 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         Command::Content { change, .. } => content_note(change, state),
         Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
         Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
+        Command::Isolate { is_isolated: true, .. } => Note::new("ISOLATE_NETWORK"),
+        Command::Isolate { is_isolated: false, .. } => Note::new("OPEN_NETWORK"),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
         Command::PutDocument(it) => {
             let verb = if it.value.is_some() { "SET" } else { "REMOVE" };

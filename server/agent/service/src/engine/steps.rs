@@ -21,6 +21,7 @@ use tracing::{debug, warn};
 use super::{Containers, secret_files};
 use crate::content::Fetches;
 use crate::images::Held;
+use crate::network::resolv_conf;
 use crate::{tokens, volumes, work_dir};
 
 /// Interval between two progress reports of a pull.
@@ -97,6 +98,7 @@ impl Containers {
                     Spec::Sandbox(_) => &[],
                 };
                 secret_files::write(&launch.secret_files, volumes).await?;
+                resolv_conf::write(&self.secrets.of(launch.name.as_str()), &spec).await?;
                 match spec.as_ref() {
                     Spec::Docker(spec) => engine.create(spec).await,
                     Spec::Process(spec) => self.create_process(spec).await,

@@ -25,6 +25,7 @@ fn words(all: &BTreeSet<Difference>, is_job: bool) -> String {
         Difference::Pinned if is_job => "its image is pinned".to_owned(),
         Difference::Pinned => "its image is pinned, and the data in its VOLUMEs lasts".to_owned(),
         Difference::Built => "it is built unless a registry has it".to_owned(),
+        Difference::Zoned => "it reaches only the services that share a network with it".to_owned(),
         Difference::Lifetime => {
             "it ends, is checked and waits for others as under Docker".to_owned()
         }

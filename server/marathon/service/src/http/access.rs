@@ -88,6 +88,8 @@ const READABLE: &[&str] = &[
     "/ekiden/v1/openapi.json",
     wire::content::PATH,
     wire::network::PATH,
+    wire::network::ISOLATION_PATH,
+    super::network::REFUSALS_ROUTE,
     wire::routes::ROUTES_PATH,
     wire::secrets::PATH,
     wire::volumes::DEFAULT_PROTECTION_PATH,
