@@ -6,6 +6,7 @@ use indexmap::IndexSet;
 use model::content::Permissions;
 
 use crate::lending::Lending;
+use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::service::Usage;
 use crate::{Entry, Input, Place, Problem, Project, Remark, Result, Summary, Translation};
@@ -27,6 +28,8 @@ pub(crate) struct Context<'a> {
     pub(crate) usage: BTreeMap<String, Usage>,
     /// Those of `.env`.
     pub(crate) variables: BTreeMap<String, String>,
+    /// With Docker's behaviour, the value of `$COMPOSE_PROJECT_NAME`: the name as Compose spells it.
+    pub(crate) project_name: Option<String>,
     /// The first required variable without a value. Reading goes on, to find the others.
     pub(crate) lack: Option<Remark>,
     /// The value of `$PWD`, once that has been used.
@@ -54,6 +57,7 @@ impl<'a> Context<'a> {
             is_like_docker: input.is_like_docker(),
             usage: BTreeMap::new(),
             variables,
+            project_name: None,
             lack: None,
             working_directory: None,
             secrets,
@@ -99,7 +103,8 @@ impl<'a> Context<'a> {
 
     pub(crate) fn variable(&self, name: &str) -> Option<&String> {
         let Input { answers, environment, .. } = self.input;
-        answers.get(name).or(environment.get(name)).or(self.variables.get(name))
+        let project = self.project_name.as_ref().filter(|_| name == PROJECT_NAME);
+        project.or(answers.get(name)).or(environment.get(name)).or(self.variables.get(name))
     }
 
     /// Like [`Self::variable`], for one that has no default.

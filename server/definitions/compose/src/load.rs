@@ -8,7 +8,9 @@ use wording::format::clipped;
 use crate::context::{Context, MAX_DEPTH, tidied};
 use crate::interpolation::Filling;
 use crate::node::{Node, Tag, Value};
-use crate::{Place, Problem, Result, dotenv, include, lending, paths, run_line, yaml};
+use crate::{
+    Place, Problem, Result, dotenv, include, lending, paths, project_name, run_line, yaml,
+};
 
 pub(crate) const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 /// These may be a map, or a list of `name=value`.
@@ -127,6 +129,10 @@ fn name_project(documents: &[Node], cx: &mut Context<'_>) -> Result<()> {
     let chosen = cx.input.group.as_ref().and_then(|it| it.name()).map(str::to_owned);
     let name = chosen.or(cx.variable(PROJECT_NAME).cloned()).or(name);
     cx.variables.extend(name.map(|it| (PROJECT_NAME.to_owned(), it)));
+    if cx.is_like_docker {
+        let deployed = project_name::deployed(cx).map(str::to_owned);
+        cx.project_name = Some(deployed.unwrap_or_else(|| project_name::written(cx)));
+    }
     Ok(())
 }
 

@@ -5,9 +5,11 @@ mod hooks;
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
+
 use super::Reader;
 use crate::node::Node;
-use crate::{Difference, Problem, Result, dotenv};
+use crate::{Difference, Form, Mount, Problem, Result, dotenv};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Shape {
@@ -71,6 +73,8 @@ pub(crate) const OPTIONS: [(&str, &str, Shape); 49] = [
     ("working_dir", "workdir", Shape::One),
 ];
 
+/// What a seccomp profile is called in the sandbox.
+const PROFILE: &str = "seccomp.json";
 /// A project with the former behaviour gets a warning for each of these.
 const SINCE_SERVICES: [&str; 6] =
     ["cpu_rt_period", "cpu_rt_runtime", "label_file", "post_start", "pre_stop", "volumes_from"];
@@ -103,8 +107,27 @@ impl Reader<'_, '_> {
             values
                 .into_iter()
                 .filter(|it| !it.is_empty())
-                .for_each(|it| self.parameter(option, it));
+                .try_for_each(|it| self.option(option, it, node))?;
         }
+        Ok(())
+    }
+
+    /// Compose reads a seccomp profile from the user's disk, so the agent has to get it from the store.
+    fn option(&mut self, option: &'static str, mut value: String, node: &Node) -> Result<()> {
+        if option == "security-opt"
+            && self.cx.is_like_docker
+            && self.cx.is_current
+            && let Some(path) = seccomp_file(&value)
+        {
+            let tree = self.cx.tree(path, None, &node.place)?;
+            if !tree.is_file {
+                return Err(node.place.has(Problem::MissingFile(path.to_owned())));
+            }
+            let file = Mount { form: Form::Files, name: PROFILE, tree: Some(tree.digest) };
+            self.service.task["fetch"] = json!([{"uri": file.host_path()}]);
+            value = format!("seccomp={PROFILE}");
+        }
+        self.parameter(option, value);
         Ok(())
     }
 
@@ -132,6 +155,12 @@ impl Reader<'_, '_> {
         self.device_rates()?;
         self.hooks()
     }
+}
+
+/// The user's file that an item of `security_opt` names. An absolute path is one of the agent, as for mounts.
+fn seccomp_file(option: &str) -> Option<&str> {
+    let path = option.strip_prefix("seccomp")?.strip_prefix(['=', ':'])?;
+    (!matches!(path, "unconfined" | "builtin") && !path.starts_with('/')).then_some(path)
 }
 
 /// Sorted, so that their order in the file restarts nothing.

@@ -1,6 +1,7 @@
 //! The rarer keys, the limits, and the name of a project.
 
 use super::includes::new;
+use super::trees::after;
 use super::*;
 
 fn service(members: &str) -> Translation {
@@ -132,4 +133,33 @@ fn two_projects_with_one_group_do_not_replace_each_other() {
         let chosen = deploy(other, Some(&first), Some("/my-shop"));
         assert!(deploy(name, Some(&chosen), None).project.is_ok());
     }
+}
+
+#[test]
+fn a_seccomp_profile_of_the_user_goes_to_the_agent() {
+    let with = |path| {
+        let text = file(&format!("security_opt: ['seccomp:{path}']"));
+        after(None, &text, |it| it.knows_services = true)
+    };
+    let all = with("./a.conf");
+    assert_eq!(all.parameters("a", "security-opt"), ["seccomp=seccomp.json"]);
+    assert!(all.json("a")["fetch"][0]["uri"].as_str().unwrap().starts_with("files:seccomp.json@"));
+    assert_eq!(with("unconfined").parameters("a", "security-opt"), ["seccomp:unconfined"]);
+    assert!(with("gone.json").error().contains("`gone.json` is missing"));
+}
+
+#[test]
+fn the_variable_has_the_name_of_the_project_as_compose_spells_it() {
+    let all = with(&file("user: $COMPOSE_PROJECT_NAME"), &[], |input| {
+        (input.knows_services, input.name) = (true, Some("My_Shop.2".to_owned()));
+    });
+    assert_eq!(all.parameters("a", "user"), ["my_shop2"]);
+    assert_eq!(all.json("a")["id"], "/my-shop-2/a");
+}
+
+#[test]
+fn five_hundred_services_may_each_have_a_container_name() {
+    let line = |at| format!("  s{at}: {{image: i, container_name: c{at}}}\n");
+    let all = new(&("services:\n".to_owned() + &String::from_iter((0..500).map(line))), &[]);
+    assert_eq!(all.project.unwrap().members.len(), 500);
 }
