@@ -143,6 +143,8 @@ impl Origin<'_> {
 fn service(own: &Service) -> Service {
     Service {
         docker_defaults: own.docker_defaults,
+        // Without its subpath, it would get a whole volume.
+        mounts: own.mounts.clone(),
         machine: own.machine.clone(),
         network: own.network.without_names(),
         ..Service::default()
