@@ -37,7 +37,7 @@ fn with(restart: &str) -> World {
 }
 
 impl World {
-    fn status_of(&self, app: &str, mark: char, state: TaskState) -> StatusUpdate {
+    fn update_of(&self, app: &str, mark: char, state: TaskState) -> StatusUpdate {
         let task = &self.tasks_of(app, mark)[0];
         update(task, &self.tasks[task].agent, state)
     }
@@ -46,7 +46,7 @@ impl World {
     fn end_as(&mut self, mark: char, state: TaskState, message: &str) {
         let ended = StatusUpdate {
             message: Some(message.to_owned()),
-            ..self.status_of("/p/a", mark, state)
+            ..self.update_of("/p/a", mark, state)
         };
         self.tasks.get_mut(&ended.task).unwrap().state = state;
         self.send(Command::StatusUpdate(ended));
@@ -59,7 +59,7 @@ impl World {
     }
 
     fn finds(&mut self, app: &str, mark: char, is_healthy: bool) {
-        let status = self.status_of(app, mark, TaskState::Running);
+        let status = self.update_of(app, mark, TaskState::Running);
         self.send(Command::StatusUpdate(StatusUpdate { healthy: Some(is_healthy), ..status }));
         self.wait(2);
     }
@@ -104,7 +104,7 @@ fn an_exit_counts_once_wherever_the_leader_crashes() {
     for effects in 0..5 {
         let mut world = with("on-failure:1");
         for has_ended in [false, true] {
-            let first = world.status_of("/p/a", 'a', TaskState::Failed);
+            let first = world.update_of("/p/a", 'a', TaskState::Failed);
             let failed =
                 StatusUpdate { message: Some("Container exited with status 1".into()), ..first };
             world.tasks.get_mut(&failed.task).unwrap().state = TaskState::Failed;
