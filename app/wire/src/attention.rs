@@ -441,6 +441,11 @@ pub enum Shortage {
         /// The path of the volume, or the app that should have it.
         app: String,
     },
+    /// It uses the network of an app that has no running instance where it could run itself.
+    NoNetworkOf {
+        /// That app.
+        app: String,
+    },
     /// The agents cannot set up the cluster's network.
     NoClusterNetwork,
     /// The agents are in another region than the master, and no constraint names a region.

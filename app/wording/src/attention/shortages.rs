@@ -128,6 +128,13 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
                 "正在等待卷 {app}：该卷不存在、没有空闲磁盘，或与其他卷不在同一节点。"
             )
         }
+        Shortage::NoNetworkOf { app } => {
+            say!(
+                lang,
+                "It waits for {app}, whose network it uses.",
+                "正在等待 {app}：它使用该应用的网络。"
+            )
+        }
         Shortage::AgentTooOld => say!(
             lang,
             "The available agents are too old for it. Upgrade them.",

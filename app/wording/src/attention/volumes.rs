@@ -138,6 +138,11 @@ pub(super) fn with_data(lang: Lang, host: &str, why: Option<&Shortage>) -> Strin
         Some(Shortage::PortTaken { port }) => {
             say!(lang, "Port {port} is in use there.", "端口 {port} 在该节点上已被占用。")
         }
+        Some(Shortage::NoOffer) => say!(
+            lang,
+            "That agent takes no task now. Bring it back, or go on without its paths.",
+            "该节点目前不接受任务。请恢复该节点，或放弃其上的路径继续运行。"
+        ),
         Some(why) => shortage(lang, why),
         None => say!(
             lang,

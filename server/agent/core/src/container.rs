@@ -14,6 +14,9 @@ use crate::engine_options::EngineOptions;
 
 pub use model::docker::{HOLDER_IMAGE, HOLDER_PROGRAM};
 
+/// The label with [`ContainerSpec::name`], on a container that has an [`EngineOptions::known_name`].
+pub const NAME_LABEL: &str = "ekiden.name";
+
 /// Everything an engine needs to create one container.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ContainerSpec {

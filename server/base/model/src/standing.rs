@@ -14,6 +14,17 @@ pub struct Standing {
     pub number: Option<u32>,
     /// The task in whose network namespace it runs.
     pub network_of: Option<TaskId>,
+    /// The name of its container in the engine. It follows from the definition and the number, and so is not stored.
+    pub container_name: Option<String>,
+}
+
+/// Whether a task may ask for this name: the engine takes it, and agents give none like it to their own containers.
+#[must_use]
+pub fn is_container_name(name: &str) -> bool {
+    (2..=253).contains(&name.len())
+        && name.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
+        && !["kept-", "mesos-", "process-"].iter().any(|it| name.starts_with(it))
 }
 
 impl Standing {

@@ -22,7 +22,8 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
     let changed = app.definition.info.last_config_change_at.as_millis();
     let since = changed.clamp(newest - OUTDATED_MS, newest);
     let offers = entry.offers.last_unused.values().map(|it| &**it);
-    let mut offers = offers.filter(|it| it.timestamp.as_millis() >= since);
+    let recent = Vec::from_iter(offers.filter(|it| it.timestamp.as_millis() >= since));
+    let mut offers = recent.iter().copied();
     let mut waiting = snapshot.instances_of(spec.id()).filter(|it| it.waits_for_launch());
     if let Some((instance, home)) = waiting.find_map(|it| Some((it, snapshot.volumes_of(it)?))) {
         let own = entry
@@ -36,8 +37,11 @@ pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortag
         });
         return at_home(spec, home, own.as_ref());
     }
+    if let Some(found) = super::machines::shortage(snapshot, spec, &recent) {
+        return found;
+    }
     if spec.has_mounts() {
-        return of_user(snapshot, spec, &Vec::from_iter(offers));
+        return of_user(snapshot, spec, &recent);
     }
     let mut vacant = app.coverage.iter().flat_map(|it| &it.vacant);
     if let Some((id, agent)) = vacant.find_map(|it| snapshot.roster.agents.get_key_value(it)) {

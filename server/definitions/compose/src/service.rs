@@ -9,6 +9,7 @@ mod identity;
 mod image;
 mod lifetime;
 mod local;
+mod machine;
 mod mounts;
 mod network;
 pub(crate) mod options;
@@ -21,6 +22,7 @@ use serde_json::{Value, json};
 
 pub use self::lifetime::Kind;
 pub(crate) use self::local::Usage;
+pub(crate) use self::machine::settle_machines;
 pub(crate) use self::mounts::count_mounts;
 pub(crate) use self::ports::OF_BALANCERS;
 use crate::context::Context;

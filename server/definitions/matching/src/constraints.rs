@@ -92,7 +92,7 @@ impl Tally {
 }
 
 /// Whether the constraints allow a first instance on an agent with this name and these attributes.
-pub(crate) fn admit(spec: &RunSpec, host: &str, attributes: &Attributes) -> bool {
+pub fn admit(spec: &RunSpec, host: &str, attributes: &Attributes) -> bool {
     spec.constraints().iter().all(|it| {
         Tally::default().allows(it, field_value(&it.field, host, attributes).as_deref(), 1)
     })

@@ -18,7 +18,7 @@ mod suitability;
 use model::{Attributes, Kind, Resources, Role, Scalar};
 use run_spec::{RunSpec, VersionedRunSpec};
 
-pub use constraints::{Spread, field_value};
+pub use constraints::{Spread, admit, field_value};
 pub use home::{Home, LocalVolume, Mounted};
 pub use reason::RejectReason;
 
@@ -65,8 +65,7 @@ pub fn place_at_home(
 /// Whether an app that runs on every agent is meant for this one. That an agent is too old is to be mended, and no excuse.
 pub fn belongs_on(spec: &RunSpec, host: &str, attributes: &Attributes) -> bool {
     let objection = suitability::objection(spec, attributes);
-    matches!(objection, None | Some(RejectReason::AgentTooOld))
-        && constraints::admit(spec, host, attributes)
+    matches!(objection, None | Some(RejectReason::AgentTooOld)) && admit(spec, host, attributes)
 }
 
 /// Finds the disk for a second set of volumes of an instance, and nothing else.

@@ -9,7 +9,7 @@ use model::{AppId, Scalar, Source};
 use super::{Constraint, InvalidDefinition, Message, Mount, Operator, OwnCopy, RunSpec, Tree};
 
 /// With this label set to `true`, an app says that any agent has what it needs at its host paths.
-const MAY_MOVE_LABEL: &str = "EKIDEN_MAY_MOVE";
+pub(crate) const MAY_MOVE_LABEL: &str = "EKIDEN_MAY_MOVE";
 /// Nobody expects to find the files of these folders on another machine.
 const NO_DATA: [&str; 9] =
     ["/dev", "/etc", "/proc", "/run", "/sys", "/tmp", "/var/cache", "/var/log", "/var/run"];
@@ -188,7 +188,8 @@ impl RunSpec {
             |path: &Path| path.is_absolute() && !NO_DATA.iter().any(|it| path.starts_with(it));
         let (path, _) =
             self.host_volumes().find(|(path, it)| it.is_writable && holds_data(Path::new(path)))?;
-        (!self.is_resident() && !self.has_mounts() && !is_pinned && !may_move).then_some(path)
+        (!self.is_resident() && !self.has_mounts() && !is_pinned && !may_move && !self.stays())
+            .then_some(path)
     }
 
     /// Whether its instances can run `new` with the volumes that they have. `least` says how far the size of the volume

@@ -60,6 +60,8 @@ pub(super) fn of_pod(launch: &Launch, pod: &Pod) -> v1::ContainerInfo {
 
 fn with_docker(info: v1::ContainerInfo, launch: &Launch, docker: &Docker) -> v1::ContainerInfo {
     let (network, network_infos) = match launch.spec().networking() {
+        // The agent puts it into the other task's network. Whatever goes wrong before that, it has no way out.
+        _ if launch.spec().network_of().is_some() => (Network::None, Vec::new()),
         Networking::Host { .. } => (Network::Host, Vec::new()),
         // Only so that tools which inspect the task see the labels.
         Networking::Bridge { labels, .. } => {

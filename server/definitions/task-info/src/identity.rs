@@ -1,5 +1,6 @@
 //! The options of `docker run` that say who an instance of a service is.
 
+use model::standing::Standing;
 use proto::mesos::v1::Parameter;
 use run_spec::{Docker, Networking};
 
@@ -7,6 +8,13 @@ use crate::Launch;
 
 /// Compose takes a container for its own only if that has `….config-hash` too, which is therefore left out.
 const COMPOSE: &str = "com.docker.compose";
+
+/// What the agent is told. Only one container can have a name, so the first instance of an app gets it.
+pub(super) fn standing(launch: &Launch) -> Standing {
+    let identity = launch.spec().identity().filter(|_| launch.standing.number == Some(1));
+    let container_name = identity.and_then(|it| it.container_name.clone());
+    Standing { container_name, ..launch.standing.clone() }
+}
 
 /// They go before the definition's own, which win.
 pub(super) fn parameters(launch: &Launch, docker: &Docker) -> Vec<Parameter> {
@@ -43,8 +51,7 @@ mod tests {
     use crate::tests::launch;
 
     fn task(mode: &str, hostname: Option<&str>, number: Option<u32>) -> TaskInfo {
-        let identity =
-            json!({"name": "shop-web", "project": "shop", "service": "web", "hostname": hostname});
+        let identity = json!({"name": "shop-web", "project": "shop", "service": "web", "hostname": hostname, "containerName": "site"});
         let app: Value = json!({"id": "/web/nginx", "networks": [{"mode": mode}],
             "container": {"type": "DOCKER", "docker": {"image": "x"}},
             "labels": {OwnLabel::Standing.key(): r#"{"networkOf":"theirs"}"#},
@@ -81,10 +88,16 @@ mod tests {
     }
 
     #[test]
+    fn the_first_instance_gets_the_containers_name() {
+        let standing = Standing::of(&task("container/bridge", None, Some(1))).unwrap();
+        assert_eq!(standing.container_name.unwrap(), "site");
+    }
+
+    #[test]
     fn a_label_of_the_definition_cannot_forge_a_standing() {
         for number in [None, Some(2)] {
             let standing = Standing::of(&task("container/bridge", None, number));
-            assert_eq!(standing, Some(Standing { number, network_of: None }));
+            assert_eq!(standing, Some(Standing { number, ..Standing::default() }));
         }
     }
 }

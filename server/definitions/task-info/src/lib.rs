@@ -58,7 +58,9 @@ fn of_workload(
             String::from_utf8_lossy(&json).into_owned(),
         );
     }
-    own_labels.extend(launch.standing.label().map(|it| (OwnLabel::Standing.key().to_owned(), it)));
+    own_labels.extend(
+        identity::standing(launch).label().map(|it| (OwnLabel::Standing.key().to_owned(), it)),
+    );
     if spec.has_docker_defaults() {
         own_labels.insert(OwnLabel::DockerDefaults.key().to_owned(), "true".to_owned());
     }

@@ -17,6 +17,7 @@ mod job_gates;
 mod jobs;
 mod kills;
 mod launches;
+mod machines;
 mod mounts;
 mod network;
 mod numbers;
@@ -167,6 +168,9 @@ impl Marathon {
                 });
             }
             Command::Isolate { request, is_isolated } => self.isolate(request, is_isolated),
+            Command::ReleaseMachine { request, id, host } => {
+                self.confirm(request, |core| core.release_machine(&id, host.as_deref()));
+            }
             Command::PutDocument(put) => self.confirm(put.request, |core| core.put_document(put)),
             Command::Balancer { request, name, report } => {
                 self.confirm(request, |core| core.balancer_reported(&name, report));

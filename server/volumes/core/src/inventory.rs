@@ -11,7 +11,7 @@ use run_spec::RunSpec;
 use wire::volumes::{NEVER_MS, Protection, State};
 
 use crate::copies::Observation;
-use crate::{Attachment, Lifecycle, NewVolume, Owner, User, VolumeSet};
+use crate::{Attachment, Berth, Lifecycle, NewVolume, Owner, Tie, User, VolumeSet};
 
 /// All volumes. A copy is cheap, because the maps are shared.
 #[derive(Debug, Clone, Default)]
@@ -30,8 +30,12 @@ pub struct Inventory {
     pub requested: OrdMap<VolumePath, NewVolume>,
     /// The apps for which `volume:APP/NAME` means the named volume NAME.
     pub(crate) aliases: OrdSet<AppId>,
+    /// By the group and the service, which may have been destroyed.
+    pub(crate) ties: OrdMap<PathId, OrdMap<AppId, Arc<Tie>>>,
     /// From here on, all is kept in memory only.
     pub users: OrdMap<AppId, Arc<User>>,
+    /// Of the services that cannot run on any machine.
+    pub(crate) berths: OrdMap<AppId, Berth>,
     /// The users with a mount of each name, whichever app it names besides.
     pub(crate) by_name: OrdMap<VolumePath, OrdSet<AppId>>,
     /// The apps whose upgrade waits for room beside their data: what the agent has, and why that will not do.
@@ -72,6 +76,7 @@ impl Inventory {
             protections: select(&self.protections, |it| shows(it.place())),
             requested: select(&self.requested, |it| shows(it.group())),
             by_name: select(&self.by_name, |it| shows(it.group())),
+            ties: select(&self.ties, &shows),
             users: select(&self.users, &shows),
             ..self.clone()
         }

@@ -8,6 +8,7 @@
 //! | attachment | the instance or the users that have a set mounted, or wait to |
 //! | snapshot | the content of a set at one moment, in a restic repository |
 //! | transfer | a move, a restore or an import; it fills a new set. Those of linked volumes form a *convoy* |
+//! | tie | the machine on which a service has written to a path; with those that have to be there too, it forms a *party* |
 //! | line | the sets that have taken each other's place; each has a higher *generation* than the one before |
 //!
 //! The core runs inside Marathon's and writes into the same log entries. It knows nothing of Marathon: it is told of
@@ -27,6 +28,7 @@ mod request;
 mod reservation;
 mod rules;
 mod set;
+mod ties;
 mod users;
 mod volumes;
 
@@ -42,5 +44,6 @@ pub use request::{
 };
 pub use reservation::{ROLE, is_role, role_within};
 pub use set::{Lifecycle, VolumeSet, has_disk_without};
+pub use ties::{Berth, Neighbour, Site, Tie};
 pub use users::User;
 pub use volumes::{Prepared, Seat, Settings, Volumes};

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
 
 use crate::copies::Discard;
-use crate::{NewVolume, Owner, VolumeSet};
+use crate::{NewVolume, Owner, Tie, VolumeSet};
 
 const PREFIX: &str = "/marathon-extensions";
 
@@ -31,6 +31,8 @@ pub(crate) enum Path {
     Protection(Owner),
     Request(VolumePath),
     Alias(AppId),
+    /// Needs [`model::formats::PROJECTS`].
+    Tie(AppId),
     DefaultProtection,
     /// The era in which the agents have last been heard.
     Era,
@@ -47,6 +49,7 @@ impl Path {
             ["volumes", "protections", path] => Self::Protection(Owner::Name(decode(path)?)),
             ["volumes", "requests", path] => Self::Request(decode(path)?),
             ["volumes", "aliases", id] => Self::Alias(app(id)?),
+            ["volumes", "ties", id] => Self::Tie(app(id)?),
             ["volumes", "default-protection"] => Self::DefaultProtection,
             ["volumes", "era"] => Self::Era,
             ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
@@ -83,6 +86,7 @@ impl fmt::Display for Path {
             }
             Self::Request(path) => write!(f, "{PREFIX}/volumes/requests/{}", encode(path)),
             Self::Alias(app) => write!(f, "{PREFIX}/volumes/aliases/{}", app.safe_path()),
+            Self::Tie(app) => write!(f, "{PREFIX}/volumes/ties/{}", app.safe_path()),
             Self::DefaultProtection => write!(f, "{PREFIX}/volumes/default-protection"),
             Self::Era => write!(f, "{PREFIX}/volumes/era"),
             Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
@@ -113,6 +117,10 @@ pub(crate) fn put_alias(app: &AppId) -> RecordWrite {
     Path::Alias(app.clone()).put(())
 }
 
+pub(crate) fn put_tie(app: &AppId, tie: &Tie) -> RecordWrite {
+    Path::Tie(app.clone()).put_json(tie)
+}
+
 pub(crate) fn put_protection(owner: &Owner, protection: &Protection) -> RecordWrite {
     Path::Protection(owner.clone()).put_json(protection)
 }
@@ -136,6 +144,7 @@ pub struct Records {
     pub(crate) protections: OrdMap<Owner, Protection>,
     pub(crate) requested: OrdMap<VolumePath, NewVolume>,
     pub(crate) aliases: OrdSet<AppId>,
+    pub(crate) ties: Vec<(AppId, Tie)>,
     pub(crate) default_protection: Protection,
     pub(crate) era: u64,
     pub(crate) discards: Vec<(AgentId, String, Discard)>,
@@ -171,6 +180,7 @@ impl Records {
             Some(Path::Protection(of)) => drop(self.protections.insert(of, read_json(value)?)),
             Some(Path::Request(path)) => drop(self.requested.insert(path, read_json(value)?)),
             Some(Path::Alias(app)) => drop(self.aliases.insert(app)),
+            Some(Path::Tie(app)) => self.ties.push((app, read_json(value)?)),
             Some(Path::Discard(agent, name)) => {
                 // Versions before 0.23.0 write only the time, and read no further.
                 let (until, known_parts) =
@@ -189,7 +199,7 @@ impl Records {
 pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
     let path = Path::parse(path)?;
     let Path::Set(_) = path else {
-        return matches!(path, Path::Discard(..)).then(|| path.delete());
+        return matches!(path, Path::Discard(..) | Path::Tie(_)).then(|| path.delete());
     };
     let mut set: VolumeSet = read_json(value).ok()?;
     let copies = Arc::make_mut(&mut set.copies);

@@ -137,6 +137,20 @@ pub enum VolumeRefusal {
     #[error("volumes that one task mounts must be on one agent, but {small} is on {from} and {large} on {to}; run `ekiden volume move {small} --host {to}` first", small = .0[0].0, from = .0[0].1, large = .0[1].0, to = .0[1].1)]
     Apart(Box<[(String, String); 2]>),
     /// HTTP 422.
+    #[error("nothing in '{0}' is tied to a machine by a path of its own group; check the id")]
+    NotTied(AppId),
+    /// HTTP 422.
+    #[error("no agent named `{0}` takes tasks; `ekiden agents list` shows those that do")]
+    NoMachine(String),
+    /// HTTP 409.
+    #[error(
+        "'{0}' has its paths on {1}, which takes tasks; drain that first, or name another machine with `--host`"
+    )]
+    MachineInUse(AppId, String),
+    /// HTTP 409.
+    #[error("the master has not listed its agents yet; try again in a moment")]
+    MachinesUnknown,
+    /// HTTP 422.
     #[error(
         "'{0}' mounts a volume of the app '{1}', and so cannot mount others; use named volumes for all"
     )]

@@ -46,6 +46,9 @@ impl Inventory {
             if new.has_mounts() && old.is_none_or(|old| !old.mounts().eq(new.mounts())) {
                 self.check_mounts(new, &created, after)?;
             }
+            if old.is_none_or(|old| self.check_tie(old).is_ok()) {
+                self.check_tie(new)?;
+            }
             if new.is_resident() && new.instances() > 1 {
                 self.check_unshared(new, after)?;
             }

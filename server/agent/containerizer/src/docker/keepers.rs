@@ -87,7 +87,7 @@ impl Docker {
         Ok(())
     }
 
-    async fn description(&self, container: &str) -> Result<Option<Value>, Error> {
+    pub(super) async fn description(&self, container: &str) -> Result<Option<Value>, Error> {
         let (operation, path) = (
             format!("inspect container `{container}`"),
             format!("/containers/{}/json", encoded(container)),

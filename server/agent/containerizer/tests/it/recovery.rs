@@ -39,6 +39,41 @@ async fn an_agent_finds_its_own_containers_again_and_no_others() {
 }
 
 #[tokio::test]
+async fn a_container_with_a_known_name_is_found_again_and_leaves_that_to_its_successor() {
+    let fixture = Fixture::new();
+    let known = format!("known-{}", fixture.id);
+    let named = |task: &str| {
+        let mut spec = fixture.shell(task, "sleep 60");
+        spec.labels.insert(agent_core::container::NAME_LABEL.to_owned(), spec.name.clone());
+        spec.options.known_name = Some(known.clone());
+        spec
+    };
+    let holder = || {
+        crate::engine::docker(&[
+            "inspect",
+            "-f",
+            "{{index .Config.Labels \"ekiden.name\"}}",
+            &known,
+        ])
+    };
+    let [old, new, other] =
+        ["db.instance-1._app.1", "db.instance-2._app.1", "web.instance-3._app.1"].map(named);
+    fixture.docker.create(&old).await.unwrap();
+
+    let restarted = Docker::new(DockerConfig::default());
+    assert_eq!(restarted.containers(LABEL, &fixture.id).await.unwrap()[0].name, old.name);
+    for (spec, expected) in [(&old, &old), (&other, &old), (&new, &new)] {
+        restarted.create(spec).await.unwrap();
+        restarted.start(&spec.name).await.unwrap();
+        assert_eq!(holder(), expected.name);
+    }
+    assert_eq!(restarted.containers(LABEL, &fixture.id).await.unwrap().len(), 3);
+    restarted.stop(&new.name, Duration::ZERO).await.unwrap();
+    assert!(matches!(restarted.wait(&new.name).await, Exit::Exited { .. }));
+    assert_eq!(holder(), "");
+}
+
+#[tokio::test]
 async fn a_container_that_has_run_is_not_started_again() {
     let fixture = Fixture::new();
     let spec = fixture.shell("once", "echo run >> /mnt/mesos/sandbox/runs");

@@ -14,6 +14,7 @@ mod time_limits;
 
 mod launching;
 mod linking;
+mod namespaces;
 mod network;
 mod property;
 mod restarting;

@@ -1,12 +1,13 @@
 //! What the instances of a service are called, and Compose's labels.
 
+use model::standing::is_container_name;
 use run_spec::service::Identity;
 use serde_json::json;
 use wire::marathon::additions::SERVICE;
 
 use super::Reader;
-use crate::Result;
 use crate::project_name::{self, MAX_NAME};
+use crate::{Problem, Result};
 
 impl Reader<'_, '_> {
     pub(super) fn identity(&mut self, name: &str) -> Result<()> {
@@ -23,6 +24,13 @@ impl Reader<'_, '_> {
                 node.parsed("my-name", |it| Identity::is_hostname(it).then(|| it.to_owned()))?;
             identity["hostname"] = name.into();
             self.service.parameters.retain(|(key, _)| *key != "hostname");
+        }
+        if let Some(node) = self.node.at("container_name")?.filter(|it| it.text() != Ok("")) {
+            match node.text()? {
+                name if is_container_name(name) => identity["containerName"] = name.into(),
+                // It still is a name on the network.
+                name => self.cx.warn(node, Problem::OptionIgnored(name.to_owned())),
+            }
         }
         self.service.task[SERVICE]["identity"] = identity;
         Ok(())

@@ -21,3 +21,49 @@ fn a_service_is_named_as_by_compose_and_keeps_the_spelling_of_its_first_deploy()
     assert_eq!(second.json("web-1")["service"]["identity"], web);
     assert_eq!(of(text).parameters("mq", "hostname"), ["rabbit"]);
 }
+
+#[test]
+fn only_a_path_that_keeps_nobody_on_a_machine_is_warned_of() {
+    let text = "services:
+  db: {image: i, volumes: ['/srv/db:/d']}
+  backup: {image: i, volumes: ['/srv:/s:ro', '/opt/tools:/t:ro']}
+  each: {image: i, volumes: ['/srv/db/logs:/l'], deploy: {mode: global}}";
+    let project = new(text);
+    assert_eq!(project.json("backup")["service"]["machine"], json!({"stays": true}));
+    let on_agent = |it: &str| Problem::OnAgent(it.to_owned());
+    assert_eq!(project.problems(), ["/opt/tools", "/srv/db/logs"].map(on_agent));
+    let former = of(text);
+    assert!(former.json("db").get("service").is_none());
+    let kept = with(text, &[], |input| {
+        input.knows_services = true;
+        input.deployed.insert("db".to_owned(), former.json("db").clone());
+    });
+    assert!(kept.member("db").differences.contains(&Difference::Stays("/srv/db".to_owned())));
+}
+
+#[test]
+fn a_service_can_use_the_network_of_another_but_then_has_none_of_its_own() {
+    let file = |members: &str| {
+        format!(
+            "services: {{My_Vpn: {{image: i, container_name: tunnel, restart: always}}, a: {{image: i, {members}}}}}"
+        )
+    };
+    for mode in ["service:My_Vpn", "container:tunnel"] {
+        let project = new(&file(&format!("network_mode: '{mode}'")));
+        let guest = project.json("a");
+        assert_eq!(guest["service"]["machine"]["networkOf"], "my-vpn");
+        assert_eq!(guest["dependencies"], json!(["/shop/my-vpn"]));
+        assert_eq!(project.json("my-vpn")["service"]["identity"]["containerName"], "tunnel");
+        assert!(guest.get("networks").is_none());
+    }
+    for (members, words) in [
+        ("network_mode: 'service:My_Vpn', ports: ['1:1']", "a.ports: does not go with the network"),
+        ("network_mode: 'service:My_Vpn', deploy: {mode: global}", "be global"),
+        ("network_mode: 'service:vpn'", "vpn"),
+        ("network_mode: 'container:foreign'", "is not supported"),
+    ] {
+        let error = new(&file(members)).error();
+        assert!(error.contains(words), "{error}");
+    }
+    assert!(of(&file("network_mode: 'service:My_Vpn'")).error().contains("is not supported"));
+}

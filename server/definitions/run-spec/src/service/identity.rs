@@ -1,5 +1,6 @@
 //! `service.identity`: what the instances are called.
 
+use model::standing::is_container_name;
 use serde::{Deserialize, Serialize};
 
 use super::is_default;
@@ -22,6 +23,9 @@ pub struct Identity {
     /// The host name of every instance, in place of its own name.
     #[serde(skip_serializing_if = "is_default")]
     pub hostname: Option<String>,
+    /// The name of the first instance's container in its engine.
+    #[serde(skip_serializing_if = "is_default")]
+    pub container_name: Option<String>,
     /// The project that Compose's label names.
     #[serde(skip_serializing_if = "is_default")]
     pub project: Option<String>,
@@ -53,7 +57,12 @@ impl Identity {
         if is_default(self) {
             return;
         }
-        let Self { name, hostname, project, service } = self;
+        let Self { name, hostname, container_name, project, service } = self;
+        errors.forbid(
+            container_name.as_ref().is_some_and(|it| !is_container_name(it)),
+            "/service/identity/containerName",
+            "must be a name that Docker takes, and must not begin with `mesos-`, `process-` or `kept-`",
+        );
         let texts = [
             ("name", name, MAX_NAME),
             ("hostname", hostname, MAX_HOSTNAME),
@@ -158,6 +167,7 @@ mod tests {
             json!({"name": "a b"}),
             json!({"name": "-"}),
             json!({"hostname": "a"}),
+            json!({"name": "a", "containerName": "mesos-S1.a"}),
             json!({"name": "a", "hostname": "h".repeat(65)}),
             json!({"name": "a", "project": "p"}),
         ] {

@@ -7,7 +7,8 @@ use std::time::Duration;
 use matching::offer::Offer;
 use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
 use matching::{Mounted, Placement, RejectReason, Spread};
-use model::{FrameworkId, Resources, Role, copying, identity};
+use model::standing::Standing;
+use model::{AgentId, FrameworkId, Resources, Role, copying, identity};
 use proto::mesos::v1;
 use task_info::{Launch, task_info};
 
@@ -31,6 +32,8 @@ pub struct Surroundings {
     pub maintenance_lead: Option<Duration>,
     /// The named volumes of the [waiting](Jobs::waiting) jobs, as far as a run may start on them.
     pub mounted: BTreeMap<JobId, Mounted>,
+    /// The only agents on which some of them may start, because of paths or of another app's network.
+    pub standings: BTreeMap<JobId, BTreeMap<AgentId, Standing>>,
 }
 
 struct Launching<'a> {
@@ -66,6 +69,9 @@ impl Queue for Launching<'_> {
         if task.spec.has_mounts()
             && self.around.mounted.get(id).is_none_or(|it| it.agent != offer.agent)
         {
+            return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
+        }
+        if self.around.standings.get(id).is_some_and(|it| !it.contains_key(&offer.agent)) {
             return Some(Err(vec![RejectReason::NoCorrespondingReservationFound]));
         }
         let placement =
@@ -167,6 +173,7 @@ impl Jobs {
             unreachable_since: None,
             end: None,
         };
+        let standing = around.standings.get(job.id()).and_then(|it| it.get(&offer.agent));
         let mut info = task_info(&Launch {
             definition: Arc::clone(&job.definition.task),
             instance: run.instance.clone(),
@@ -179,11 +186,11 @@ impl Jobs {
             resources: placement.used.clone(),
             env_vars_prefix: Arc::clone(&around.env_vars_prefix),
             has_enforced_role: false,
-            standing: Default::default(),
+            standing: standing.cloned().unwrap_or_default(),
             mounted: around.mounted.get(job.id()).cloned(),
         })?;
         task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());
-        if attempt.is_attached {
+        if attempt.is_attached || job.definition.spec().network_of().is_some() {
             // Agents let only frameworks with this role onto the network.
             self.join(&Role::from(copying::ROLE));
         }

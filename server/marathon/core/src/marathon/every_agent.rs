@@ -57,6 +57,7 @@ impl Marathon {
         let hosts =
             agents.iter().map(|(id, it)| (id.clone(), it.as_ref().map(|it| it.host.clone())));
         self.with_volumes(|it| it.agents_listed(hosts.collect(), is_complete));
+        self.machines_listed(&agents);
         let members = super::content::members(&agents);
         for (id, agent) in agents {
             match agent {

@@ -21,6 +21,7 @@ impl Marathon {
     }
 
     pub(super) fn review_mounts(&mut self, id: &AppId) {
+        self.review_machine(id);
         let job = self.state.jobs.jobs.get(id);
         let definition = self.state.tree.get(id).or(job.map(|it| &it.definition.task));
         let original =

@@ -8,7 +8,7 @@ use matching::numbers::{Numbers, Tenure};
 use model::AgentId;
 
 use super::Marathon;
-use super::own_copies::{Vacancies, is_limited};
+use super::own_copies::is_limited;
 use crate::instance::Instance;
 use crate::run_spec::VersionedRunSpec;
 
@@ -44,7 +44,7 @@ impl Marathon {
     fn homes(&self, definition: &VersionedRunSpec) -> BTreeMap<u32, AgentId> {
         let spec = &definition.spec;
         // All other instances with copies are on one agent, which finds the copy for each number itself.
-        if !(Vacancies::apply_to(spec) || (spec.has_own_copies() && spec.is_on_every_agent())) {
+        if !(self.goes_by_copies(spec) || (spec.has_own_copies() && spec.is_on_every_agent())) {
             return BTreeMap::new();
         }
         let copies = self.state.content.copies.get(spec.id()).into_iter().flatten();

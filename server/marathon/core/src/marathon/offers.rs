@@ -84,6 +84,16 @@ impl Queue for Launching<'_> {
         if definition.spec.is_resident() && core.volumes.awaits_data(app) {
             return Some(Err(reasons));
         }
+        let standing = core.standing_on(&definition.spec, offer);
+        let is_bound = core.state.volumes.berth_of(app).is_some_and(|it| it.host().is_some());
+        let Some(standing) = standing else {
+            // A machine is chosen only if the service fits there, and that is the reason to show.
+            let misfit = || {
+                let alone = Spread::new(&definition);
+                matching::place(&definition, offer, left, &alone, &mut core.entropy).err()
+            };
+            return Some(Err((!is_bound).then(misfit).flatten().unwrap_or(reasons)));
+        };
         if definition.spec.has_mounts() {
             if core.volumes.mounted_for(&definition.spec, &offer.agent).is_none() {
                 // A volume gets no agent on which its user does not fit, and that is the reason to show.
@@ -100,7 +110,7 @@ impl Queue for Launching<'_> {
                 }
                 return Some(Err(reasons));
             }
-        } else if core.avoids(offer) {
+        } else if core.avoids(offer) && !is_bound {
             // Compat: report maintenance as the reason for refusing the offer. The original Marathon reports an
             // unfulfilled constraint instead, which hides the real cause.
             return Some(Err(vec![RejectReason::AgentMaintenance]));
@@ -122,7 +132,7 @@ impl Queue for Launching<'_> {
             None => None,
         };
         let core = &mut *self.core;
-        let mut vacancies = Vacancies::apply_to(&definition.spec).then(|| {
+        let mut vacancies = core.goes_by_copies(&definition.spec).then(|| {
             self.vacancies.entry(app.clone()).or_insert_with(|| core.vacancies(&definition.spec))
         });
         let is_at_home = choice.is_some_and(|it| it.is_at_home);
@@ -141,7 +151,7 @@ impl Queue for Launching<'_> {
                 if let Some((number, (_, all))) = number.zip(self.numbers.get_mut(app)) {
                     all.take(number);
                 }
-                let standing = Standing { number, network_of: None };
+                let standing = Standing { number, ..standing };
                 self.launch(&instance, &definition, offer, placement, standing)
             }
             Err(reasons) => Some(Err(reasons)),
@@ -217,6 +227,7 @@ impl Marathon {
         offers.iter_mut().for_each(|it| self.mark_if_detached(it));
         self.stop_vacating_offered(&offers);
         self.catch_up();
+        self.tie_waiting(&offers);
         self.start_moves(&offers);
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
         offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));

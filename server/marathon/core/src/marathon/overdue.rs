@@ -57,6 +57,13 @@ impl Marathon {
         let app = self.state.apps.get(&instance.app);
         let strategy =
             app.map(|app| app.definition.spec.unreachable_strategy()).unwrap_or_default();
+        // A replacement could only wait for the same machine.
+        let is_tied = self
+            .state
+            .volumes
+            .tied_host(&instance.app)
+            .is_some_and(|it| instance.host() == Some(it));
+        let strategy = if is_tied { UnreachableStrategy::Disabled } else { strategy };
         let UnreachableStrategy::Window { inactive_after, expunge_after } = strategy else {
             return self.put(instance, Write::Behind);
         };

@@ -35,6 +35,7 @@ impl Vacancies {
             && !spec.is_on_every_agent()
             && !spec.has_mounts()
             && !spec.is_resident()
+            && spec.network_of().is_none()
     }
 
     pub(super) fn admits(&self, agent: &AgentId) -> bool {
@@ -62,6 +63,11 @@ pub(super) fn is_limited(spec: &RunSpec) -> bool {
 }
 
 impl Marathon {
+    /// Like [`Vacancies::apply_to`]. A berth would decide first too.
+    pub(super) fn goes_by_copies(&self, spec: &RunSpec) -> bool {
+        Vacancies::apply_to(spec) && self.state.volumes.berth_of(spec.id()).is_none()
+    }
+
     pub(super) fn vacancies(&self, spec: &RunSpec) -> Vacancies {
         if self.state.content.is_calling {
             return Vacancies::default();
@@ -121,6 +127,7 @@ impl Marathon {
                 || self.vacating.includes(agent)
                 || window.is_some_and(|it| it.contains(&self.wall())))
                 && self.state.content.agents.contains_key(agent)
+                && self.state.volumes.tied_host(spec.id()).is_none_or(|host| host == &*it.host)
                 && matching::belongs_on(spec, &it.host, &it.attributes)
         })
     }

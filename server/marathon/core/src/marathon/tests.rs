@@ -26,6 +26,7 @@ mod keeping;
 mod large;
 mod lending;
 mod lifetimes;
+mod machines;
 mod named;
 mod networking;
 mod numbering;

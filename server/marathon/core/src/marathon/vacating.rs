@@ -51,6 +51,10 @@ impl Vacating {
         self.agents.get(agent)
     }
 
+    pub(super) fn all(&self) -> BTreeSet<AgentId> {
+        self.agents.keys().cloned().collect()
+    }
+
     pub(super) fn includes(&self, agent: &AgentId) -> bool {
         self.agents.contains_key(agent)
     }
@@ -64,6 +68,7 @@ impl Marathon {
             && !instance.is_resident()
             && occupied_agent(instance).is_some_and(|agent| self.vacating.includes(agent))
             && !self.is_user(&instance.app)
+            && !self.is_bound(instance)
     }
 
     pub(super) fn inverse_offers(&mut self, offers: Vec<InverseOffer>) {

@@ -121,7 +121,7 @@ impl InstanceRecord {
             Self::V3(stored, number, network_of) => {
                 let mut instance = stored.restore(id, Vec::new())?;
                 if let Some(run) = &mut instance.run {
-                    run.standing = Standing { number, network_of };
+                    run.standing = Standing { number, network_of, container_name: None };
                 }
                 Ok(instance)
             }

@@ -165,6 +165,8 @@ impl From<effect::Refusal> for ApiError {
                 | V::Exists(..)
                 | V::Unplaced(_)
                 | V::Named(_)
+                | V::MachineInUse(..)
+                | V::MachinesUnknown
                 | V::Stopping
                 | V::NothingToAccept
                 | V::Deleting
@@ -191,9 +193,13 @@ impl From<effect::Refusal> for ApiError {
             | R::OnEveryAgent(..)
             | R::NoRoster(_)
             | R::Content(S::TooManyNames | S::Missing(..) | S::NoImage(_) | S::NoTree(_))
-            | R::Volume(V::NotOwn(..) | V::Unsuitable(..) | V::Strategy(..)) => {
-                Self::unprocessable(message)
-            }
+            | R::Volume(
+                V::NotOwn(..)
+                | V::NotTied(_)
+                | V::NoMachine(_)
+                | V::Unsuitable(..)
+                | V::Strategy(..),
+            ) => Self::unprocessable(message),
             R::TooDeep(_) => run_spec::InvalidDefinition::rule("/id", validation_message).into(),
             R::Role(..) => run_spec::InvalidDefinition::rule("/role", validation_message).into(),
             R::SecretUnknown(..) => {

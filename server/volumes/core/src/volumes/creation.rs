@@ -146,6 +146,11 @@ impl Volumes {
             self.inventory.requested.get(path).and_then(|it| it.host.as_deref()),
         );
         let (demand, anchors) = (self.inventory.demand(path)?, self.inventory.linked_sets(&owner));
+        let berth = self.berth_of_volume(&owner).filter(|_| host.is_none() && anchors.is_empty());
+        let host = match &berth {
+            Some(berth) => Some(berth.host()?),
+            None => host,
+        };
         if host.is_some() || !anchors.is_empty() {
             // Beside a volume that is leaving, it would be left behind.
             let anchor = anchors

@@ -87,9 +87,22 @@ impl Volumes {
     pub fn note_stray(&mut self, task: &TaskId, agent: Option<&AgentId>) {
         if let Some(agent) = agent {
             self.strays.insert(task.clone(), agent.clone());
-        } else if self.strays.remove(task).is_some_and(|it| !self.awaiting(&it).is_empty()) {
+        } else if self
+            .strays
+            .remove(task)
+            .is_some_and(|it| !self.awaiting(&it).is_empty() || self.is_tied(task))
+        {
             self.effects.push(Effect::WantOffers);
         }
+    }
+
+    fn is_tied(&self, task: &TaskId) -> bool {
+        app_of_task(task).is_some_and(|it| self.inventory.tied_host(&it).is_some())
+    }
+
+    /// Whether a task of `app` that was given up is still ending on `agent`.
+    pub fn has_stray(&self, app: &AppId, agent: &AgentId) -> bool {
+        self.strays.iter().any(|(task, at)| at == agent && app_of_task(task).as_ref() == Some(app))
     }
 
     /// The volumes that `spec` names, if a task may start on them on `agent` now.
@@ -118,7 +131,7 @@ impl Volumes {
                         && alive >= it.spec.instances().max(spec.instances()) as usize
                 })
         };
-        let group_of = |task| app_of(&instance_of(task)?.0)?.parent();
+        let group_of = |task| app_of_task(task)?.parent();
         self.inventory.users_of(&set.owner).iter().any(is_in_the_way)
             || self
                 .strays
@@ -137,4 +150,8 @@ impl Volumes {
         let there = users.filter(|(_, it)| !it.is_job && it.tasks_on(&set.agent).next().is_some());
         self.effects.extend(there.map(|(id, _)| Effect::Evict(id.clone(), set.agent.clone())));
     }
+}
+
+fn app_of_task(task: &TaskId) -> Option<AppId> {
+    app_of(&instance_of(task)?.0)
 }
