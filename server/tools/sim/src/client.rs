@@ -199,6 +199,7 @@ impl World {
         self.vary_network(&mut posted);
         self.vary_dependencies(&mut posted);
         self.vary_spread(&mut posted, &mut instances);
+        self.vary_ties(&mut posted);
         if self.check.has_pods
             && app.as_str() != "/batch"
             && posted["container"]["volumes"].is_null()

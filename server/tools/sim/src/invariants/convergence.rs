@@ -58,6 +58,7 @@ impl World {
         self.check_names_settled(published)?;
         self.check_content_settled(published)?;
         self.check_every_agent_settled(published)?;
+        self.check_numbers_settled(published)?;
         self.check_agents_settled()
     }
 

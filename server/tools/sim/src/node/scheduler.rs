@@ -61,6 +61,7 @@ impl World {
     /// Only a run that needs the roster asks for it, since its events would give every seed another course.
     fn needs_roster(&self) -> bool {
         self.check.every_agent.is_some()
+            || self.check.ties.is_some()
             || self.check.data.is_some()
             || self.check.content.is_some()
     }
