@@ -20,6 +20,7 @@ pub(crate) mod one_off;
 mod order;
 pub(crate) mod project;
 pub(crate) mod reads;
+mod release;
 mod session;
 mod tables;
 mod wait;
@@ -68,6 +69,7 @@ pub(crate) async fn run(api: &Api, command: AppCommand) -> Result<()> {
         AppCommand::Promote(it) => {
             changes::steer(api, &it.of.id, "promote", Some(it.waiting)).await
         }
+        AppCommand::Release { of, host, yes } => release::run(api, &of.id, host, yes).await,
         AppCommand::Pause(it) => changes::steer(api, &it.id, "pause", None).await,
         AppCommand::Resume(it) => changes::steer(api, &it.of.id, "resume", Some(it.waiting)).await,
         AppCommand::Destroy { change, yes } => changes::destroy(api, &change, yes).await,

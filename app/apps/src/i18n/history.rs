@@ -101,6 +101,7 @@ pub fn request(lang: Lang, entry: &Entry) -> String {
         "CANCEL_TRANSFER" => ("Stop of a move or restore", "取消迁移或恢复"),
         "EXPORT_SNAPSHOT_KEY" => ("Export of the snapshot key", "导出快照密钥"),
         "SET_PROTECTION" => ("Change of the snapshot schedule", "更改快照计划"),
+        "RELEASE_MACHINE" => ("Release of its machine", "解除与机器的绑定"),
         "DELETE_VOLUME" => ("Deletion of a volume", "删除卷"),
         "SET_SECRET" => ("Change of a secret", "设置密钥"),
         "REMOVE_SECRET" => ("Removal of a secret", "删除密钥"),

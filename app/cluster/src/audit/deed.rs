@@ -43,6 +43,7 @@ const ROUTES: &[(&str, &str)] = &[
     ("POST /ekiden/v1/volumes/*/key", "EXPORT_SNAPSHOT_KEY"),
     ("PUT /ekiden/v1/protection*", "SET_PROTECTION"),
     ("DELETE /ekiden/v1/protection*", "SET_PROTECTION"),
+    ("POST /ekiden/v1/release*", "RELEASE_MACHINE"),
     ("DELETE /ekiden/v1/volumes/*", "DELETE_VOLUME"),
     ("PUT /ekiden/v1/secrets*", "SET_SECRET"),
     ("DELETE /ekiden/v1/secrets*", "REMOVE_SECRET"),

@@ -69,6 +69,7 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("MOVE_VOLUME", App, "moved", "move a volume of {}", "迁移{}的卷"),
     ("CANCEL_TRANSFER", App, "cancelled", "cancel a move or restore of {}", "取消{}的迁移或恢复"),
     ("EXPORT_SNAPSHOT_KEY", App, "exported", "export the snapshot key of {}", "导出{}的快照密钥"),
+    ("RELEASE_MACHINE", App, "released", "release the machine of {}", "解除{}与机器的绑定"),
     ("SET_PROTECTION", App, "changed", "change the snapshot schedule of {}", "更改{}的快照计划"),
     ("RESET_DELAY", App, "reset", "reset the delay of {}", "重置{}的延迟"),
     ("LAUNCH_NESTED_CONTAINER_SESSION", App, "opened", "open a terminal or command in {}", "在{}中打开终端或运行命令"),

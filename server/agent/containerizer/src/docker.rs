@@ -19,6 +19,7 @@ mod keepers;
 mod live;
 mod log;
 mod mesos_defaults;
+mod names;
 mod networks;
 mod one_off;
 mod output;
@@ -59,6 +60,7 @@ pub use self::credentials::CredentialFiles;
 pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
+pub use self::names::Names;
 pub use self::networks::BridgeNetwork;
 pub use self::one_off::Gates;
 pub use self::output::mark_incomplete;
@@ -95,6 +97,8 @@ pub struct DockerConfig {
     pub session_notes: Option<PathBuf>,
     /// The same for the client that starts containers and for the one that opens sessions.
     pub gates: Gates,
+    /// The same for all clients of an agent.
+    pub names: Names,
 }
 
 impl Default for DockerConfig {
@@ -112,6 +116,7 @@ impl Default for DockerConfig {
             open_files: None,
             session_notes: None,
             gates: Gates::default(),
+            names: Names::default(),
         }
     }
 }
@@ -197,7 +202,9 @@ impl Docker {
         .map_err(|source| self.error(operation, header_timeout, source))?;
         // Add the API version to each request's path ourselves. This version of bollard accepts an API version as a
         // setting, but does not put it into requests.
+        let names = self.names();
         Ok(client.with_request_modifier(move |mut request| {
+            names.redirect(request.uri_mut());
             if let Ok(uri) = version.prefixed(request.uri()) {
                 *request.uri_mut() = uri;
             }
@@ -335,7 +342,10 @@ impl Docker {
                 let _ended_or_broken = client.wait_container(name, Some(options)).next().await;
             }
             match self.exit(name).await {
-                Ok(Some(exit)) => return exit,
+                Ok(Some(exit)) => {
+                    self.return_name(name).await;
+                    return exit;
+                }
                 Ok(None) => {}
                 Err(Error::UnknownContainer { .. }) => return Exit::Vanished,
                 Err(error) => {
@@ -391,7 +401,8 @@ impl Containerizer for Docker {
                 true => self.create_container(&self.with_mesos_defaults(spec).await?).await?,
                 false => self.create_container(spec).await?,
             }
-            self.connect_networks(spec).await
+            self.connect_networks(spec).await?;
+            self.claim_name(spec).await
         }
         .boxed()
     }
@@ -446,7 +457,7 @@ impl Containerizer for Docker {
                 })
                 .await;
             self.forget(name);
-            ignore_unknown(removed)
+            ignore_unknown(removed).inspect(|()| self.config.names.forget(name))
         }
         .boxed()
     }
@@ -464,7 +475,11 @@ impl Containerizer for Docker {
                     client.list_containers(Some(options)).await
                 })
                 .await?;
-            Ok(summaries.into_iter().filter_map(found).collect())
+            let known = |it: ContainerSummary| {
+                let id = it.id.clone();
+                Some(self.config.names.recognise(found(it)?, id))
+            };
+            Ok(summaries.into_iter().filter_map(known).collect())
         }
         .boxed()
     }

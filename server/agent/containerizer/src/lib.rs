@@ -31,7 +31,7 @@ use model::hooks::Hook;
 
 pub use crate::docker::{
     BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, Gates, KeptOutput, LocalImage,
-    OutputLimit, Removal, mark_incomplete,
+    Names, OutputLimit, Removal, mark_incomplete,
 };
 pub use crate::engines::Engines;
 pub use crate::error::Error;

@@ -25,6 +25,7 @@ mod leases;
 mod leftovers;
 mod link;
 mod mounts;
+mod namespaces;
 mod network;
 mod operations;
 mod recovery;

@@ -14,6 +14,8 @@ pub struct EngineOptions {
     pub user: Option<String>,
     /// `--workdir`.
     pub working_directory: Option<String>,
+    /// The name that it has in the engine while it runs, if that is free.
+    pub known_name: Option<String>,
     /// `--domainname`.
     pub domain_name: Option<String>,
     /// `--stop-signal`.

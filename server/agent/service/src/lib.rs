@@ -191,7 +191,9 @@ async fn recover_and_start(
     let talkers = process.clone();
     let weights = process.clone().map(|it| (it, format!("agent-{}", work_dir.identity())));
     let gates = docker.as_ref().map(Docker::gates).unwrap_or_default();
-    let engines = engines(&config, &work_dir, process, gates, &tracker, stop.clone());
+    let names = docker.as_ref().map(Docker::names).unwrap_or_default();
+    let engines =
+        engines(&config, &work_dir, process, (gates, names.clone()), &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
@@ -237,7 +239,7 @@ async fn recover_and_start(
         work_dir: work_dir.path().to_owned(),
         docker: docker.is_some().then(|| {
             let (socket, credentials) = (config.docker_socket.clone(), config.credentials.clone());
-            Docker::new(DockerConfig { socket, credentials, ..DockerConfig::default() })
+            Docker::new(DockerConfig { socket, credentials, names, ..DockerConfig::default() })
         }),
         images: images.clone(),
         copier: Arc::clone(&copier),
@@ -442,7 +444,7 @@ fn engines(
     config: &AgentConfig,
     work_dir: &WorkDir,
     process: Option<Process>,
-    gates: containerizer::Gates,
+    (gates, names): (containerizer::Gates, containerizer::Names),
     tracker: &TaskTracker,
     stop: CancellationToken,
 ) -> Engines {
@@ -460,6 +462,7 @@ fn engines(
                 stdout_limit: config.output_limits[0],
                 stderr_limit: config.output_limits[1],
                 gates,
+                names,
                 ..DockerConfig::default()
             });
             let probed = docker.clone();

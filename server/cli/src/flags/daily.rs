@@ -168,6 +168,17 @@ pub enum AppCommand {
         #[arg(long, value_name = "VERSION", value_parser = Timestamp::parse)]
         to: Option<Timestamp>,
     },
+    /// Lets go of the machine that a service or a project is tied to by its paths.
+    Release {
+        #[command(flatten)]
+        of: Subject,
+        /// Goes to this agent. Otherwise the present one must be lost or drained.
+        #[arg(long)]
+        host: Option<String>,
+        /// Does not ask first.
+        #[arg(long, short)]
+        yes: bool,
+    },
     /// Takes a canary or blue/green upgrade to its next stage.
     Promote(Steering),
     /// Holds the running deployment of an app.

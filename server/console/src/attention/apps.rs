@@ -86,7 +86,7 @@ impl<'a> Diagnosis<'a> {
                     Cause::NoPlace { why: Shortage::WithData { why: None, .. }, .. }
                 )
         });
-        let lost = lost.or_else(|| unreachable(app, instances()));
+        let lost = lost.or_else(|| unreachable(app, instances()).map(|it| self.if_tied(app, it)));
         let all = [running, lost, no_place.or_else(|| self.held_back(app)), self.rollback(app)];
         let mut all: Vec<_> = all.into_iter().flatten().collect();
         all.sort_by_key(|concern| concern.severity);
@@ -125,6 +125,19 @@ impl<'a> Diagnosis<'a> {
         }
         fixes.extend(self.undo(app));
         Some((why, fixes))
+    }
+
+    /// Nothing replaces an unreachable instance that is tied to its machine, so the concern says where its data is.
+    fn if_tied(&self, app: &App, lost: Concern) -> Concern {
+        let spec = &app.definition.spec;
+        let tied = self.snapshot.volumes.tied_host(spec.id());
+        match (tied.and_then(|_| super::machines::shortage(self.snapshot, spec, &[])), &lost.cause)
+        {
+            (Some((why, fixes)), &Cause::Unreachable { instances }) => {
+                Concern { cause: Cause::NoPlace { instances, why }, fixes, ..lost }
+            }
+            _ => lost,
+        }
     }
 
     fn waiting(&self, app: &App) -> u32 {

@@ -67,6 +67,10 @@ pub fn task_of(definition: &Value) -> &Value {
 pub enum Difference {
     /// Its image would be pinned, and the `VOLUME`s of an app would last.
     Pinned,
+    /// Its instances would get lasting host names, and Compose's labels.
+    Numbered,
+    /// It would stay on its machine, because of this path.
+    Stays(String),
     /// Its image would be built unless a registry has it.
     Built,
     /// Its networks would be closed to each other, and its names would come from the name server.

@@ -109,6 +109,16 @@ impl Problem {
                 "a secret must have 1 byte to 64 KiB",
                 "密钥的大小必须在 1 字节到 64 KiB 之间"
             ),
+            Self::NetworkOf(name) => say!(
+                lang,
+                "does not go with the network of the service `{name}`; move it to that service",
+                "不能与服务 `{name}` 的网络同时使用；请将其移到该服务中"
+            ),
+            Self::NoNetworkToShare(name) => say!(
+                lang,
+                "uses the network of `{name}`, which must therefore keep running, and be global if this service is",
+                "使用了 `{name}` 的网络，因此后者必须持续运行；如果本服务是 global，后者也必须是"
+            ),
             Self::Unsupported => say!(
                 lang,
                 "is not supported, and the service would behave differently without it; remove it if that is all right",

@@ -142,6 +142,7 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
             return Err(node.place.has(Problem::Twice(namesake.id)));
         }
     }
+    crate::service::settle_machines(&mut all, cx)?;
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
     if !cx.is_like_docker {

@@ -68,6 +68,8 @@ pub enum Problem {
     Unsupported,
     UnknownOption(String),
     NeedsShell,
+    NetworkOf(String),
+    NoNetworkToShare(String),
     OpenQuote,
     PortTaken {
         port: u16,

@@ -245,6 +245,7 @@ impl Scope {
     }
 
     fn check_mounts(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
+        self.check_network_of(state, spec)?;
         state.volumes.named_in(spec).iter().try_for_each(|it| self.check_data_of(state, it))
     }
 

@@ -39,6 +39,9 @@ pub enum Command {
     SetProtection { request: RequestId, app: AppId, protection: Protection },
     /// An operator closes projects and top-level groups to each other, or opens them. Answered by `Reply::Done`.
     Isolate { request: RequestId, is_isolated: bool },
+    /// A client lets go of the machine that the services within `id` are tied to, perhaps for `host`. Answered by `Reply::Done`
+    /// or `Reply::Refused`.
+    ReleaseMachine { request: RequestId, id: PathId, host: Option<String> },
     /// Writes or deletes a document (an opaque value stored for another component). Answered by `Reply::Done` or
     /// `Reply::Refused`.
     PutDocument(PutDocument),

@@ -102,6 +102,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
         Command::Isolate { is_isolated: true, .. } => Note::new("ISOLATE_NETWORK"),
         Command::Isolate { is_isolated: false, .. } => Note::new("OPEN_NETWORK"),
+        Command::ReleaseMachine { id, .. } => Note::new("RELEASE_MACHINE").with_subject(id),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
         Command::PutDocument(it) => {
             let verb = if it.value.is_some() { "SET" } else { "REMOVE" };

@@ -29,6 +29,7 @@ mod info;
 mod jobs;
 mod label_selector;
 mod logging;
+mod machines;
 mod member;
 mod metrics;
 mod negotiate;
@@ -244,6 +245,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/volumes/{id}/move", any(copies::relocate))
         .route("/ekiden/v1/volumes/{id}/cancel", any(copies::cancel))
         .route("/ekiden/v1/protection/{*rest}", any(copies::protection))
+        .route("/ekiden/v1/release/{*rest}", any(machines::release))
         .route(one_offs::ROUTE, any(one_offs::start))
         .route(content::ITEM_ROUTE, any(content::member))
         .merge(

@@ -50,6 +50,7 @@ pub(crate) struct Checks {
     pub(crate) releases: Option<std::collections::BTreeSet<String>>,
     pub(crate) runs: Option<crate::schedules::Runs>,
     pub(crate) started: Started,
+    pub(crate) ties: Option<crate::ties::Ties>,
     pub(crate) terminal: Terminal,
     pub(crate) updates: Updates,
 }
@@ -71,6 +72,7 @@ impl World {
             }
             self.check_capacity(node, before);
             self.check_one_per_agent(node, before);
+            self.check_ties(node);
             self.check_runs(node);
             self.check_project(node);
             self.check_content(node);

@@ -34,6 +34,7 @@ mod projects;
 mod random;
 mod residents;
 mod schedules;
+mod ties;
 mod trace;
 mod world;
 
@@ -53,6 +54,7 @@ pub use crate::operator::{Deeds, run_with_operator};
 pub use crate::pods::run_with_pods;
 pub use crate::projects::run_with_projects;
 pub use crate::schedules::run_with_jobs;
+pub use crate::ties::run_with_ties;
 pub use crate::world::{Options, Violation};
 
 use crate::world::World;

@@ -12,6 +12,7 @@ mod mounting;
 mod requests;
 mod room;
 mod succession;
+mod tying;
 mod unwritten;
 mod upkeep;
 
@@ -64,6 +65,8 @@ enum Timer {
     Hearing,
     /// A named volume may make do with agents that it has declined.
     Placing(VolumePath),
+    /// A service may make do with a machine on which not all of its party fits.
+    Tying,
 }
 
 /// The state machine. Its public methods are its commands.
@@ -89,6 +92,7 @@ pub struct Volumes {
     /// Whether every master knows named volumes.
     has_names: bool,
     creation: creation::Creation,
+    tying: tying::Tying,
     /// The tasks without an instance that are alive, with their agents.
     strays: BTreeMap<TaskId, AgentId>,
     /// The offer that has just come for each app that is cramped.
@@ -129,6 +133,7 @@ impl Volumes {
             unsettled: BTreeSet::new(),
             has_names: false,
             creation: creation::Creation::default(),
+            tying: tying::Tying::default(),
             strays: BTreeMap::new(),
             fresh_offers: BTreeMap::new(),
             definitions: BTreeMap::new(),
@@ -159,6 +164,7 @@ impl Volumes {
         for (agent, name, discard) in records.discards {
             self.restore_discard(&agent, name, discard);
         }
+        records.ties.into_iter().for_each(|(app, tie)| self.index_tie(&app, Some(tie)));
         self.inventory.protections = records.protections;
         self.inventory.default_protection = records.default_protection;
         self.creation.due.extend(records.requested.keys().cloned());
@@ -224,6 +230,7 @@ impl Volumes {
                 Timer::Inspection(agent) => self.inspect_again(&agent),
                 Timer::Hearing => self.review_hearing(),
                 Timer::Placing(path) => self.widen_search(path),
+                Timer::Tying => self.effects.push(Effect::WantOffers),
             }
         }
     }

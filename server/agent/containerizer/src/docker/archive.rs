@@ -167,11 +167,12 @@ impl Docker {
                 let piece = timeout(STALL, input.next()).await.unwrap_or_else(stalled)?;
                 Some((piece.map(Frame::data), input))
             });
-        let request = Request::put(format!("/v{version}{address}"))
+        let mut request = Request::put(format!("/v{version}{address}"))
             .header(header::HOST, "docker")
             .header(header::CONTENT_TYPE, "application/x-tar")
             .body(StreamBody::new(pieces.boxed()))
             .map_err(|it| broken(&it))?;
+        self.config.names.redirect(request.uri_mut());
         let engine = UnixStream::connect(&self.config.socket).await.map_err(|it| broken(&it))?;
         let response = client::start(engine, request).await.map_err(|it| broken(&it))?;
         self.accepted(&operation, response).await.map(drop).map_err(|it| it.to_string())

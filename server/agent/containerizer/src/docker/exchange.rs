@@ -34,6 +34,7 @@ impl Docker {
             operation: operation.to_owned(),
             message: error.to_string(),
         })?;
+        self.config.names.redirect(request.uri_mut());
         let host = header::HeaderValue::from_static("docker");
         request.headers_mut().insert(header::HOST, host);
         let connected = UnixStream::connect(&self.config.socket).await;

@@ -39,6 +39,10 @@ pub(super) struct Facts {
 impl Docker {
     /// Creates the container. Also succeeds if an earlier attempt created the container but its response was lost.
     pub(super) async fn create_container(&self, spec: &ContainerSpec) -> Result<(), Error> {
+        // An earlier attempt may have renamed it, so that the engine would make a second one.
+        if self.config.names.has(&spec.name) {
+            return Ok(());
+        }
         let mut attempts = 0;
         loop {
             let refused = match self.try_to_create(spec).await {
@@ -92,7 +96,12 @@ impl Docker {
         let operation = format!("create container `{}`", spec.name);
         let version = self.api(&operation, self.config.call_timeout).await?;
         let facts = self.facts().await?;
-        let body = create::body(spec, version, &facts, self.config.cgroup.as_deref()).await?;
+        let mut spec = std::borrow::Cow::Borrowed(spec);
+        if let Some(other) = spec.network.mode().strip_prefix("container:") {
+            let mode = format!("container:{}", self.config.names.reference(other));
+            spec.to_mut().network = agent_core::container::Network::Named(mode);
+        }
+        let body = create::body(&spec, version, &facts, self.config.cgroup.as_deref()).await?;
         let platform = spec.options.platform.as_deref();
         let platform = platform.map(|platform| format!("&platform={}", encoded(platform)));
         let path = format!(

@@ -138,9 +138,11 @@ impl Agent {
             resources.extend(borrowed(&program, parent));
             self.share_memory(parent, &mut program);
         }
-        let launch = self
-            .lend(&mut program)
-            .and_then(|lent| Ok((Launch::of(program, context, &self.holdings, &lent)?, lent)));
+        let standing = model::standing::Standing::of(&program);
+        let launch = self.lend(&mut program).and_then(|lent| {
+            let launch = Launch::of(program, context, &self.holdings, &lent)?;
+            Ok((self.with_standing(launch, standing)?, lent))
+        });
         let (launch, lent) = match launch {
             Ok((launch, lent)) => (Arc::new(launch), lent),
             Err(refusal) => return self.end_executor(now, name, refused(&refusal)),

@@ -24,6 +24,8 @@ fn words(all: &BTreeSet<Difference>, is_job: bool) -> String {
     let words = all.iter().map(|it| match it {
         Difference::Pinned if is_job => "its image is pinned".to_owned(),
         Difference::Pinned => "its image is pinned, and the data in its VOLUMEs lasts".to_owned(),
+        Difference::Numbered => "it gets a lasting host name".to_owned(),
+        Difference::Stays(path) => format!("{path} keeps it on its machine"),
         Difference::Built => "it is built unless a registry has it".to_owned(),
         Difference::Zoned => "it reaches only the services that share a network with it".to_owned(),
         Difference::Lifetime => {

@@ -18,6 +18,9 @@ impl Reader<'_, '_> {
             match mode.text()? {
                 "bridge" | "default" | "" => {}
                 "host" | "none" => return self.detach(mode),
+                other if other.contains(':') && self.cx.is_like_docker => {
+                    return self.share_network(mode);
+                }
                 // It is often a VPN, which the service must not bypass.
                 other if other.contains(':') => return Err(mode.place.has(Problem::Unsupported)),
                 _ if self.cx.is_like_docker => {}

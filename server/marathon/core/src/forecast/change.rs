@@ -128,6 +128,10 @@ impl Change {
             Some(original) => original.updated(spec.clone(), version),
             None => VersionedRunSpec::new(spec.clone(), version),
         });
+        if let Some(tie) = state.volumes.tie_for(spec) {
+            let there = state.roster.agents.iter().filter(|(_, it)| it.host == tie.site.host);
+            there.for_each(|(agent, _)| trial.pin(app, agent));
+        }
         state.volumes.sets_named_in(spec).iter().for_each(|it| trial.pin(app, &it.agent));
         if spec.is_resident() {
             return Self::of_residents(state, target, trial);

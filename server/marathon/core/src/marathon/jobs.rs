@@ -50,6 +50,7 @@ impl Marathon {
             Command::Offers(mut offers) => {
                 offers.iter_mut().for_each(|it| self.mark_if_detached(it));
                 let around = Surroundings {
+                    standings: self.standings_of_jobs(&offers),
                     keeper: self.state.framework.clone(),
                     env_vars_prefix: self.settings.env_vars_prefix.clone(),
                     maintenance_lead: self.settings.maintenance_lead,

@@ -156,6 +156,15 @@ fn no_leader_shows_half_of_a_project() {
 }
 
 #[test]
+fn seeds_pass_with_services_that_stay_on_their_machine() {
+    let launches = (0..6).map(|seed| {
+        sim::run_with_ties(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
+    });
+    let launches: usize = launches.sum();
+    assert!(launches > 30, "the writers were launched only {launches} times");
+}
+
+#[test]
 fn seeds_pass_with_an_app_on_every_agent() {
     let launches = (0..12).map(|seed| {
         run_on_every_agent(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1

@@ -68,7 +68,8 @@ impl Volumes {
                 continue;
             };
             if own.contains_key(id)
-                && !matching::belongs_on(&definition.spec, &offer.host, &offer.attributes)
+                && !(matching::belongs_on(&definition.spec, &offer.host, &offer.attributes)
+                    && self.may_follow(id, &offer.host))
             {
                 return Err(vec![RejectReason::UnfulfilledConstraint]);
             }
