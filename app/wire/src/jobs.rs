@@ -152,6 +152,9 @@ pub struct Job {
     /// Whether an upgrade has changed the meaning of a schedule since the job was last stored.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rescheduled: bool,
+    /// Whether it is a one-off container, and so no member of its group's project.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub one_off: bool,
     /// When the next run is due.
     pub next_run_ms: Option<u64>,
     /// How many runs have not ended.

@@ -110,8 +110,9 @@ impl Origin<'_> {
         }
         task["tty"] = wishes.tty.into();
         task["constraints"] = self.constraints(&task["constraints"]);
-        task["service"] = json!(spec.service().map(service));
-        task["container"]["volumes"] = volumes(spec, &task["container"]["volumes"]);
+        let volumes = volumes(spec, &task["container"]["volumes"]);
+        task["service"] = json!(spec.service().map(|it| service(it, &volumes)));
+        task["container"]["volumes"] = volumes.into();
         let container = spec.workload().container.as_ref();
         if container.is_some_and(|it| it.containerizer == Containerizer::Docker) {
             set_docker_program(&mut task, spec, wishes);
@@ -140,11 +141,13 @@ impl Origin<'_> {
     }
 }
 
-fn service(own: &Service) -> Service {
+fn service(own: &Service, volumes: &[Value]) -> Service {
+    // Without its subpath, it would get a whole volume.
+    let mut mounts = own.mounts.clone();
+    mounts.retain(|path, _| volumes.iter().any(|it| it["containerPath"] == *path));
     Service {
         docker_defaults: own.docker_defaults,
-        // Without its subpath, it would get a whole volume.
-        mounts: own.mounts.clone(),
+        mounts,
         machine: own.machine.clone(),
         network: own.network.without_names(),
         ..Service::default()
@@ -152,7 +155,7 @@ fn service(own: &Service) -> Service {
 }
 
 /// The volumes as a job can have them. `rendered` has the files of secrets after those of `spec`.
-fn volumes(spec: &RunSpec, rendered: &Value) -> Value {
+fn volumes(spec: &RunSpec, rendered: &Value) -> Vec<Value> {
     let lent =
         |name: &str| format!("{VOLUME_PREFIX}{}/{name}", spec.id().name().unwrap_or_default());
     let is_persistent = |path: &str| spec.persistent_volumes().any(|(name, _)| name == path);

@@ -34,6 +34,7 @@ pub fn summary(job: &Job) -> json::Job {
         after: definition.after.iter().map(ToString::to_string).collect(),
         paused: definition.is_paused(),
         rescheduled: definition.is_rescheduled(),
+        one_off: definition.is_one_off(),
         next_run_ms: job.next_due.map(millis),
         active: job.active().count(),
         successes: job.ledger.successes.count,

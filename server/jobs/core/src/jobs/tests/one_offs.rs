@@ -57,6 +57,11 @@ fn nothing_makes_it_run_again_or_wait_for_it() {
     for job in [json!({}), json!({"oneOff": "/db"}), json!({"id": "/b", "after": ["/a"]})] {
         assert_eq!(world.put(job), Err(Refusal::OneOff(id("/a"))));
     }
+    let batch = [(id("/a"), Some(Arc::clone(&world.job("/a").definition)))].into();
+    assert_eq!(
+        Snapshot::default().check_batch(&batch, world.now.wall),
+        Err(Refusal::OneOff(id("/a")))
+    );
     for job in [json!({"oneOff": "/db", "retries": 1}), json!({"oneOff": "/bank/db"})] {
         assert!(format!("{:?}", definition(job).unwrap_err()).contains("/oneOff"));
     }
