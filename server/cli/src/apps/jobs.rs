@@ -70,7 +70,12 @@ impl Api {
         self.find_job(id).await?.ok_or_else(|| jobs_core::Refusal::Unknown(id.clone()).into())
     }
 
+    /// Without one-off containers.
     pub(super) async fn jobs_within(&self, group: &PathId) -> Result<Vec<Job>> {
+        Ok(self.all_jobs_within(group).await?.into_iter().filter(|it| !it.one_off).collect())
+    }
+
+    async fn all_jobs_within(&self, group: &PathId) -> Result<Vec<Job>> {
         let List { mut jobs } = self.get(PATH).await?;
         jobs.retain(|it| PathId::parse(&it.id).is_ok_and(|it| it.is_within(group)));
         Ok(jobs)
@@ -91,7 +96,7 @@ async fn list(api: &Api, id: &PathId, format: Format) -> Result<()> {
     if let Some(job) = api.find_job(id).await? {
         return print(&format.show(job.runs.as_slice(), tables::runs)?);
     }
-    let jobs = api.jobs_within(id).await?;
+    let jobs = api.all_jobs_within(id).await?;
     ensure!(id.is_root() || !jobs.is_empty(), jobs_core::Refusal::Unknown(id.clone()));
     print(&format.show(jobs.as_slice(), tables::jobs)?)
 }

@@ -73,6 +73,9 @@ impl Snapshot {
             }
         }
         batch.values().flatten().try_for_each(|new| {
+            if new.is_one_off() {
+                return Err(Refusal::OneOff(new.id().clone()));
+            }
             check_schedules(new, self.jobs.get(new.id()), now)?;
             after.check_parents(new)
         })

@@ -58,7 +58,8 @@ impl ProjectEdit {
             let present = state.jobs.jobs.get(id).map(|it| it.definition.is_paused());
             let by_hand = present.filter(|it| after.is_some_and(|new| new.is_paused() != *it));
             let old = before.map(|old| by_hand.map_or(Arc::clone(old), |it| old.paused(it).into()));
-            edit.jobs.insert(id.clone(), old);
+            // The client of a one-off container has left with it.
+            edit.jobs.insert(id.clone(), old.filter(|it| !it.is_one_off()));
         }
         for (key, Transition { before, after }) in documents {
             let present = state.documents.get(key).map(|it| &it.value);
