@@ -1,6 +1,6 @@
 //! The balancers, name servers and webhooks that follow a cluster, and whether they can do their work.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 
@@ -82,6 +82,9 @@ pub struct Balancer {
     pub allows_raw_labels: bool,
     /// The backends whose service port it could not open.
     pub closed: BTreeSet<String>,
+    /// The published ports that it knows of, and whether it serves each. Versions before 0.28.0 serve none.
+    #[serde(default)]
+    pub published: Option<BTreeMap<u16, bool>>,
     /// The backends that HAProxy does not accept.
     pub refused: BTreeSet<String>,
     /// One entry for each app in a canary or blue/green upgrade that it serves as HTTP.
@@ -99,6 +102,7 @@ impl Balancer {
             self.groups.len(),
             self.closed.len(),
             self.refused.len(),
+            self.published.as_ref().map_or(0, BTreeMap::len),
             self.upgrades.len(),
         ]
         .iter()

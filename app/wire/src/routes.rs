@@ -2,6 +2,7 @@
 //! drained tasks.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -54,8 +55,27 @@ pub struct Port {
     pub is_tcp: bool,
     /// Protocol of the first health check on this port, such as `MESOS_HTTP`.
     pub health_check: Option<String>,
+    /// Whether the app has the member `service`, so that its slow answers and quiet connections are awaited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_service: bool,
+    /// The further number under which it is published.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<Claim>,
     /// The tasks that traffic is currently routed to.
     pub targets: Vec<Target>,
+}
+
+/// A published port.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Claim {
+    /// 0 if any will do.
+    pub port: u16,
+    /// The only address of the machine on which it is open.
+    pub address: Option<IpAddr>,
+    /// Whether the machine of each task opens it, or else the service port. Balancers then leave both to it.
+    pub is_on_machine: bool,
+    /// Whether another app has it, so that this one has only its service port.
+    pub is_taken: bool,
 }
 
 /// A backend: the host and port of a task that receives traffic.

@@ -1,11 +1,14 @@
 //! Computes the addresses at which load balancers serve an app, so that the console can show them. Does no I/O.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+mod published;
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use console_data::{Addresses, PortAddresses};
 use wire::consumers::Balancer;
 use wire::routes::{App, Target};
 
+use self::published::State;
 use super::labels::Options;
 use super::plan::{self, Plan, Service, Settings};
 
@@ -41,9 +44,12 @@ pub fn addresses(app: &App, balancers: &[(&str, &Balancer)]) -> Addresses {
             virtual_hosts: service.map(|it| urls(&it.options, (80, 443))).unwrap_or_default(),
             ..PortAddresses::default()
         };
+        let mut notes = published::of_machines(port, &mut addresses);
         for (machine, balancer) in balancers {
-            add_served(&mut addresses, (app, index), machine, balancer);
+            notes.extend(add_served(&mut addresses, (app, index), machine, balancer));
         }
+        notes.extend(published::unserved(port, &addresses));
+        notes.into_iter().for_each(|it| plan.warn(&app.id, it));
         ports.push(addresses);
     }
     let warnings = plan.warnings.into_iter().map(|warning| warning.message).collect();
@@ -64,38 +70,49 @@ fn settings(balancer: &Balancer) -> Settings {
     }
 }
 
-/// Adds what one balancer makes of a port of the app.
+/// Adds what one balancer makes of a port of the app. Returns a warning if that is not the published port.
 fn add_served(
     port: &mut PortAddresses,
     (app, index): (&App, usize),
     machine: &str,
     balancer: &Balancer,
-) {
+) -> Option<String> {
     let settings = settings(balancer);
     if !settings.serves(app, index) {
-        return;
+        return None;
     }
-    let service = Plan::default().service(&settings, app, index).ok().flatten();
+    let service = match Plan::default().service(&settings, app, index) {
+        Ok(None) if app.ports[index].claim.is_some_and(|it| it.is_on_machine) => return None,
+        found => found.ok().flatten(),
+    };
     let Some(service) = service.filter(|it| !balancer.refused.contains(&it.backend)) else {
         port.is_blocked = true;
-        return;
+        return None;
     };
     if port.served_hosts.is_empty() {
         port.served_hosts = urls(&service.options, (balancer.http_port, balancer.https_port));
     }
-    match service.binds.first().filter(|_| !balancer.closed.contains(&service.backend)) {
-        Some(bind) => {
-            let ip = Some(bind.ip()).filter(|ip| !ip.is_unspecified()).or(balancer.own_ip);
-            let host = ip.as_ref().map_or_else(|| machine.to_owned(), IpAddr::to_string);
-            port.served_ports.push(service_address(&service, &host));
-        }
-        None => port.is_blocked = true,
+    let ip = service.binds.first().map(SocketAddr::ip).or(balancer.ips.first().copied());
+    let ip = ip.filter(|ip| !ip.is_unspecified()).or(balancer.own_ip);
+    let host = ip.as_ref().map_or_else(|| machine.to_owned(), IpAddr::to_string);
+    let state = service.published.as_ref().map(|it| (it, State::of(it, balancer)));
+    port.awaits_balancer |= matches!(state, Some((_, State::Unknown)))
+        || (matches!(state, Some((_, State::Taken))) && !service.is_on_machine);
+    if let Some((published, State::Open)) = state {
+        port.served_ports.push(published::address(&service, published, &settings, &host));
+    } else if service.is_on_machine {
+        return None;
+    } else if service.binds.is_empty() || balancer.closed.contains(&service.backend) {
+        port.is_blocked = true;
+    } else {
+        port.served_ports.push(service_address(&service, &host, service.port));
     }
+    state.and_then(|(published, state)| state.warning(published.port, &host, service.port))
 }
 
 /// A URL, unless a label says that the port does not speak HTTP. A port that is balanced as TCP passes HTTP too.
-fn service_address(service: &Service, host: &str) -> String {
-    let address = with_port(host, service.port);
+fn service_address(service: &Service, host: &str, port: u16) -> String {
+    let address = with_port(host, port);
     match service.options.is_http {
         Some(false) => address,
         _ if service.options.certificates.is_empty() => format!("http://{address}/"),
@@ -143,8 +160,14 @@ mod tests {
     fn through(balancers: &[(&str, &Balancer)], labels: &[(&str, &str)]) -> Addresses {
         let target =
             Target { task: "t".to_owned(), host: "::1".to_owned(), port: 31000, weight: 1 };
-        let port =
-            Port { service_port: 10000, is_tcp: true, health_check: None, targets: vec![target] };
+        let port = Port {
+            service_port: 10000,
+            is_tcp: true,
+            health_check: None,
+            is_of_service: false,
+            claim: None,
+            targets: vec![target],
+        };
         let labels =
             labels.iter().map(|&(name, value)| (format!("HAPROXY_{name}"), value.to_owned()));
         let (id, labels) = ("/web".to_owned(), labels.collect());

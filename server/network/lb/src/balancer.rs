@@ -149,7 +149,8 @@ impl Balancer {
         plan.certificates = certificates.iter().map(|it| self.haproxy.relative(it)).collect();
         self.refusals.review(&plan).await?;
         self.refusals.remove_from(&mut plan);
-        machine::close_taken_ports(&self.settings, &mut plan, &self.loaded.plan).await;
+        let running = self.haproxy.is_running().then_some(&self.loaded.plan);
+        machine::close_taken_ports(&self.settings, &mut plan, running).await;
         if self.change_servers(&plan).await {
             return Ok(());
         }

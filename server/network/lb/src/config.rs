@@ -5,19 +5,20 @@
 //! forwards any further request to the current worker through `handover.sock`, and closes the connection after the
 //! response.
 
+mod published;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::{self, Formatter};
 use std::net::SocketAddr;
 
 use super::plan::{Plan, Server, Service, Settings};
+use super::published::Door;
 
-const HEAD: &str = "\
-global
-  # Otherwise a second HAProxy on the same port would silently get a share of the connections.
+const HEAD: &str =
+    "  # Otherwise a second HAProxy on the same port would silently get a share of the connections.
   noreuseport
   fd-hard-limit 100000
-  hard-stop-after 1h
   # Since 3.3, the default ends a worker after 50 reloads, whatever its connections.
   mworker-max-reloads 1000000
   set-var proc.leaving int(0)
@@ -29,6 +30,7 @@ defaults
   retries 5
   option redispatch 1
   option http-server-close
+  option clitcpka
   hash-type consistent
   timeout connect 3s
   timeout client 30s
@@ -51,7 +53,9 @@ frontend from_old_workers
   use_backend %[var(txn.backend)]
 
 backend current_worker
-  timeout server 1h
+  # The current worker has the timeouts that count.
+  timeout server 24d
+  timeout tunnel 24d
   http-request set-header x-ekiden-backend %[var(txn.backend)]
   server current unix@handover.sock send-proxy-v2
 ";
@@ -69,6 +73,8 @@ const FORWARD: &str = "  option idle-close-on-response
 /// fail. Otherwise retries could keep alternating between dead servers.
 const CHECK: &str =
     " check inter 2s downinter 500ms fall 2 rise 1 observe layer4 error-limit 2 on-error mark-down";
+/// For the backend of a service. HAProxy's longest timeout is 24 days, and keep-alive probes find the peers that are gone.
+const PATIENCE: &str = "  timeout server 1d\n  timeout tunnel 24d\n  option srvtcpka\n";
 const CHOOSE: &str = "  http-request set-var(txn.backend)";
 const UNDECIDED: &str = "!{ var(txn.backend) -m found }";
 /// HAProxy reads at most 64 words from a line.
@@ -77,20 +83,14 @@ const WORDS_PER_LINE: usize = 50;
 /// Renders HAProxy's configuration. `list` is the name of the file that lists the plan's certificates.
 pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
     let text = fmt::from_fn(|f| {
+        // A reload must not end the WebSockets of a service.
+        let is_patient = plan.services.iter().any(|it| it.is_patient);
+        writeln!(f, "global\n  hard-stop-after {}", if is_patient { "24d" } else { "1h" })?;
         f.write_str(HEAD)?;
-        http(f, settings, plan)?;
-        if !plan.certificates.is_empty() {
-            let tls = format!(" ssl crt-list {list}");
-            http_frontend(
-                f,
-                settings,
-                "marathon_https_in",
-                &settings.addresses(settings.https_port),
-                &tls,
-            )?;
-            virtual_hosts(f, plan)?;
-            f.write_str(FORWARD)?;
+        if !plan.lacks_http {
+            http(f, settings, plan)?;
         }
+        https(f, settings, plan, list)?;
         http_frontend(
             f,
             settings,
@@ -146,6 +146,10 @@ fn http_frontend(
     options: &str,
 ) -> fmt::Result {
     frontend(f, name, binds, options)?;
+    trusted(f, settings)
+}
+
+fn trusted(f: &mut Formatter<'_>, settings: &Settings) -> fmt::Result {
     if settings.trusted_proxies.is_empty() {
         return writeln!(f, "  acl trusted always_false");
     }
@@ -167,10 +171,13 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
         )?;
     }
     http_frontend(f, settings, "marathon_http_in", &settings.addresses(settings.http_port), "")?;
+    site(f, plan)?;
+    let publisher = plan.behind(&Door::Http).map(|at| &plan.services[at].backend);
     if settings.challenges.is_some() {
+        let is_ours = if publisher.is_some() { published::own_challenges(f, plan)? } else { "" };
         writeln!(
             f,
-            "{CHOOSE} str(acme_challenges) if {{ path_beg /.well-known/acme-challenge/ }}"
+            "{CHOOSE} str(acme_challenges) if {{ path_beg /.well-known/acme-challenge/ }}{is_ours}"
         )?;
     }
     virtual_hosts(f, plan)?;
@@ -192,11 +199,33 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
             "  http-request redirect prefix https://%[var(txn.host)]{port} code 301 if {{ var(txn.backend) -m str {backend} }} !{{ var(txn.secure) -m found }}"
         )?;
     }
+    if let Some(backend) = publisher {
+        writeln!(f, "{CHOOSE} str({backend}) if {UNDECIDED}")?;
+    }
     f.write_str(FORWARD)
 }
 
-fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
+fn https(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan, list: &str) -> fmt::Result {
+    let publisher = plan.behind(&Door::Https).map(|at| &plan.services[at]);
+    let (binds, tls) = (settings.addresses(settings.https_port), format!(" ssl crt-list {list}"));
+    if let Some(publisher) = publisher {
+        published::pass_through(f, &binds, plan, publisher)?;
+    }
+    if plan.certificates.is_empty() {
+        return Ok(());
+    }
+    frontend(f, "marathon_https_in", if publisher.is_some() { &[] } else { &binds[..] }, &tls)?;
+    if publisher.is_some() {
+        writeln!(f, "  bind {} mode 600 accept-proxy{tls}", published::OWN_TLS)?;
+    }
+    trusted(f, settings)?;
     site(f, plan)?;
+    virtual_hosts(f, plan)?;
+    f.write_str(FORWARD)
+}
+
+/// Chooses the backend, after [`site`].
+fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
     for Service { backend, options, .. } in &plan.services {
         acl(f, &format!("{backend} var(txn.site) -m str"), &options.vhosts)?;
     }
@@ -236,6 +265,8 @@ fn site(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
 
 fn service_port(f: &mut Formatter<'_>, settings: &Settings, service: &Service) -> fmt::Result {
     let Service { backend, binds, options, .. } = service;
+    let published = service.published_binds().iter().filter(|it| !binds.contains(it));
+    let binds = &Vec::from_iter(binds.iter().chain(published).copied());
     if binds.is_empty() {
         return Ok(());
     }
@@ -262,6 +293,7 @@ fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
         format!("backend {backend}\n  balance {}\n  mode {}", balance(service), mode(service))
     });
     writeln!(f, "\n{head}")?;
+    f.write_str(if service.is_patient { PATIENCE } else { "" })?;
     acl(f, "network_allowed src", &options.allowed_networks)?;
     if !options.allowed_networks.is_empty() {
         let refusal =

@@ -150,13 +150,14 @@ impl Feed {
 
     async fn keep_beating(&self, pulse: &Pulse) {
         loop {
+            let news = pulse.news();
             let json = serde_json::to_vec(&pulse.heartbeat(self.client.own_ip().await));
             if let Err(error) =
                 self.request(Method::PUT, &self.listed_at, json.ok().map(Bytes::from)).await
             {
                 debug!("could not tell Marathon how this balancer is: {error:#}");
             }
-            sleep(web::consumers::HEARTBEAT).await;
+            let _ = timeout(web::consumers::HEARTBEAT, news).await;
         }
     }
 

@@ -35,7 +35,8 @@ impl Pulse {
 
     pub(super) fn heartbeat(&self, own_ip: Option<std::net::IpAddr>) -> Heartbeat {
         let (status, settings) = (self.status.borrow(), &self.settings);
-        let closed = status.plan.services.iter().filter(|service| service.binds.is_empty());
+        let closed =
+            status.plan.services.iter().filter(|it| it.binds.is_empty() && !it.is_on_machine);
         let balancer = Balancer {
             ips: settings.ips.iter().copied().take(Balancer::MAX_ENTRIES).collect(),
             own_ip,
@@ -44,10 +45,24 @@ impl Pulse {
             https_port: settings.https_port,
             allows_raw_labels: settings.allows_raw_labels,
             closed: closed.take(Balancer::MAX_ENTRIES).map(|it| it.backend.clone()).collect(),
+            published: Some(
+                status.plan.published_ports().into_iter().take(Balancer::MAX_ENTRIES).collect(),
+            ),
             refused: status.plan.refused.iter().take(Balancer::MAX_ENTRIES).cloned().collect(),
             upgrades: self.upgrades.borrow().clone(),
         };
         Heartbeat { problem: status.problem(), balancer: Some(balancer) }
+    }
+
+    /// Resolves once the published ports are no longer as they are now. `ekiden deploy` waits to hear of that.
+    pub(super) fn news(&self) -> impl Future<Output = ()> + use<> {
+        let mut status = self.status.clone();
+        let known = status.borrow().plan.published_ports();
+        async move {
+            if status.wait_for(|it| it.plan.published_ports() != known).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
     }
 
     /// Never returns. It runs beside the heartbeats, so that a slow HAProxy does not make the balancer look dead.

@@ -21,6 +21,7 @@ mod heartbeat;
 mod labels;
 mod machine;
 mod plan;
+mod published;
 mod refusals;
 mod servers;
 #[cfg(test)]
@@ -31,11 +32,13 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use http::{HeaderMap, Method};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::info;
 use web::AllowedHost;
+use wire::routes::ROUTES_PATH;
 
 pub use self::addresses::addresses;
 use self::admin::{Admin, Status};
@@ -113,8 +116,11 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     for &ip in ips {
         // Test that HAProxy's ports can be bound. This gives a specific error, whereas HAProxy would only report that
         // it cannot start.
-        for port in [settings.http_port, settings.app_id_port] {
-            listen::bind(SocketAddr::new(ip, port)).await?;
+        listen::bind(SocketAddr::new(ip, settings.app_id_port)).await?;
+        if let Err(error) = listen::bind(SocketAddr::new(ip, settings.http_port)).await.map(drop)
+            && !Box::pin(is_lent(&client, settings.http_port)).await
+        {
+            return Err(error.into());
         }
         let listener = listen::bind(SocketAddr::new(ip, settings.admin_port)).await?;
         let access = Access::new(ip, config.allowed_hosts.clone(), Vec::new());
@@ -143,4 +149,11 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     balancer.stop().await;
     shutdown::drain(&stop, &tracker).await;
     outcome
+}
+
+/// Whether a service may have this port for want of a balancer. It can hand the port over only to one that runs.
+async fn is_lent(client: &Client, port: u16) -> bool {
+    let answer = client.send(Method::GET, ROUTES_PATH, HeaderMap::new(), None).await;
+    let routes = answer.ok().and_then(|(_, body)| serde_json::from_slice(&body).ok());
+    routes.is_some_and(|it| published::is_on_machines(&it, port))
 }

@@ -12,6 +12,7 @@ use web::listen;
 use wire::routes::Routes;
 
 use super::plan::{Plan, Settings};
+use super::published::Door;
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
@@ -90,20 +91,47 @@ async fn look_up_until_found(name: String) -> IpAddr {
 
 /// Removes from `plan` the ports that cannot be bound. Ports in the `running` plan are not tested, because HAProxy has
 /// already bound them.
-pub(super) async fn close_taken_ports(settings: &Settings, plan: &mut Plan, running: &Plan) {
-    let held: BTreeSet<_> = running.services.iter().flat_map(|service| &service.binds).collect();
+pub(super) async fn close_taken_ports(
+    settings: &Settings,
+    plan: &mut Plan,
+    running: Option<&Plan>,
+) {
+    let services = running.into_iter().flat_map(|it| &it.services);
+    let held =
+        BTreeSet::from_iter(services.flat_map(|it| it.binds.iter().chain(it.published_binds())));
+    let new =
+        |binds: &[SocketAddr]| binds.iter().copied().filter(|it| !held.contains(it)).collect();
     for at in 0..plan.services.len() {
-        let new = plan.services[at].binds.iter().copied().filter(|bind| !held.contains(bind));
-        if let Some(reason) = bind_error(new.collect()).await {
+        let (binds, published) =
+            (new(&plan.services[at].binds), new(plan.services[at].published_binds()));
+        if let Some(reason) = bind_error(binds).await {
             plan.close_port(at, &reason);
         }
+        if let Some(reason) = bind_error(published).await {
+            plan.close_published(at, &reason);
+        }
     }
-    if running.certificates.is_empty()
-        && !plan.certificates.is_empty()
+    if running.is_none_or(|it| it.lacks_http)
+        && let Some(reason) = bind_error(settings.addresses(settings.http_port)).await
+    {
+        plan.lacks_http = true;
+        close_door(plan, &Door::Http, &reason);
+        plan.warn("http", format!("{reason}; if a service has the port, deploy its project again"));
+    }
+    let has_https = |it: &Plan| !it.certificates.is_empty() || it.behind(&Door::Https).is_some();
+    if !running.is_some_and(has_https)
+        && has_https(plan)
         && let Some(reason) = bind_error(settings.addresses(settings.https_port)).await
     {
         plan.certificates.clear();
+        close_door(plan, &Door::Https, &reason);
         plan.warn("https", reason);
+    }
+}
+
+fn close_door(plan: &mut Plan, door: &Door, reason: &str) {
+    if let Some(at) = plan.behind(door) {
+        plan.close_published(at, reason);
     }
 }
 

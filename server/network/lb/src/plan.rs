@@ -12,6 +12,7 @@ use wire::routes::{App, Routes};
 use super::certificates::Served;
 use super::colours;
 use super::labels::{self, Options};
+use super::published::Published;
 
 /// The settings that come from flags.
 #[derive(Debug, Clone)]
@@ -74,6 +75,11 @@ pub(super) struct Service {
     pub(super) port: u16,
     /// Addresses to bind for the service port; empty if the port is already in use.
     pub(super) binds: Vec<SocketAddr>,
+    pub(super) published: Option<Published>,
+    /// Whether its tasks' machines have the service port, so that only its virtual hosts are served.
+    pub(super) is_on_machine: bool,
+    /// Whether slow answers and quiet connections are awaited as without a balancer.
+    pub(super) is_patient: bool,
     pub(super) is_http: bool,
     pub(super) is_checked: bool,
     pub(super) options: Options,
@@ -93,7 +99,7 @@ pub(super) type Servers = BTreeMap<String, BTreeMap<String, Server>>;
 /// A warning that something is not served as requested.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) struct Warning {
-    /// The id of an app, or `https`.
+    /// The id of an app, `http` or `https`.
     pub(super) subject: String,
     pub(super) message: String,
 }
@@ -108,6 +114,8 @@ pub(super) struct Plan {
     pub(super) warnings: BTreeSet<Warning>,
     /// The backends that were taken out because HAProxy does not accept them.
     pub(super) refused: BTreeSet<String>,
+    /// Whether something else has the port for HTTP.
+    pub(super) lacks_http: bool,
 }
 
 impl Plan {
@@ -183,13 +191,7 @@ impl Plan {
         }
     }
 
-    pub(super) fn service(
-        &mut self,
-        settings: &Settings,
-        app: &App,
-        index: usize,
-    ) -> Result<Option<Service>, String> {
-        let declared = &app.ports[index];
+    fn options(&mut self, settings: &Settings, app: &App, index: usize) -> Result<Options, String> {
         let mut options = Options::default();
         for (label, value) in &app.labels {
             let Some((_, name)) = labels::split(label).filter(|(at, _)| *at == index) else {
@@ -200,10 +202,32 @@ impl Plan {
                 self.warn(&app.id, format!("{} {warning}", label.escape_debug()));
             }
         }
-        if options.is_disabled {
+        Ok(options)
+    }
+
+    pub(super) fn service(
+        &mut self,
+        settings: &Settings,
+        app: &App,
+        index: usize,
+    ) -> Result<Option<Service>, String> {
+        let (declared, mut options) = (&app.ports[index], self.options(settings, app, index)?);
+        let published = Published::of(settings, declared, options.bind_address);
+        let is_on_machine = declared.claim.is_some_and(|it| it.is_on_machine);
+        if options.is_disabled
+            || (is_on_machine && published.is_none() && options.vhosts.is_empty())
+        {
             return Ok(None);
         }
         let prefix = format!("HAPROXY_{index}_");
+        if let Some(address) = declared.claim.and_then(|it| it.address) {
+            return Err(format!(
+                "it is open only on {address}; give {prefix}VHOST to another port"
+            ));
+        }
+        if published.as_ref().is_some_and(|it| it.impose_mode(&mut options)) {
+            self.warn(&app.id, format!("{prefix}MODE has no effect on the ports 80 and 443"));
+        }
         if !declared.is_tcp {
             return Err(format!("HAProxy does not balance UDP; set {prefix}ENABLED to false"));
         }
@@ -227,6 +251,7 @@ impl Plan {
         }
         let port = options.port.unwrap_or(declared.service_port);
         let binds = match options.bind_address {
+            _ if is_on_machine => Vec::new(),
             None => settings.addresses(port),
             Some(ip) if settings.ips.iter().any(|ours| covers(*ours, ip)) => {
                 vec![SocketAddr::new(ip, port)]
@@ -250,6 +275,9 @@ impl Plan {
             backend,
             port,
             binds,
+            published,
+            is_on_machine,
+            is_patient: declared.is_of_service,
             is_http,
             is_checked,
             options,
@@ -281,11 +309,14 @@ impl Plan {
         self.services.push(service);
     }
 
-    /// Assigns each listen address to one service. A port assigned by Marathon wins over a port requested by a label.
+    /// Assigns each listen address to one service. A published port wins, then one assigned by Marathon, then one
+    /// requested by a label.
     fn assign_ports(&mut self, settings: &Settings) {
         let own =
             [settings.http_port, settings.https_port, settings.admin_port, settings.app_id_port];
-        let mut order: Vec<_> = (0..self.services.len()).collect();
+        let published = self.assign_published(&own);
+        let mut order = Vec::from_iter(0..self.services.len());
+        order.retain(|at| !self.services[*at].is_on_machine);
         order.sort_by_key(|at| self.services[*at].options.port.is_some());
         let mut owners: BTreeMap<u16, Vec<(IpAddr, usize)>> = BTreeMap::new();
         for at in order {
@@ -293,9 +324,11 @@ impl Plan {
             let owners = owners.entry(*port).or_default();
             let overlaps =
                 |ip| binds.iter().any(|bind| covers(ip, bind.ip()) || covers(bind.ip(), ip));
+            let publisher = published.get(port).copied().filter(|it| *it != at);
+            let owner = publisher.or_else(|| Some(owners.iter().find(|(ip, _)| overlaps(*ip))?.1));
             if own.contains(port) {
                 self.close_port(at, "the balancer itself uses it; choose another port");
-            } else if let Some(&(_, owner)) = owners.iter().find(|(ip, _)| overlaps(*ip)) {
+            } else if let Some(owner) = owner {
                 let reason = format!("{} uses it; choose another port", self.services[owner].app);
                 self.close_port(at, &reason);
             } else {

@@ -158,6 +158,8 @@ fn sample(settings: &Settings) -> Plan {
             service_port,
             is_tcp: true,
             health_check: Some(check.to_owned()),
+            is_of_service: false,
+            claim: None,
             targets: vec![target],
         };
         App { id: "/sample".to_owned(), labels: BTreeMap::new(), ports: vec![port], upgrade: None }

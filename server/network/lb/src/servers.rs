@@ -38,7 +38,10 @@ impl Loaded {
 
     /// Returns the runtime commands that apply `plan`, and the resulting state; `None` if a reload is required.
     pub(super) fn change_to(&self, plan: &Plan) -> Option<(Vec<String>, Self)> {
-        if self.plan.services != plan.services || self.plan.certificates != plan.certificates {
+        let Plan { services, certificates, lacks_http, .. } = &self.plan;
+        if (services, certificates, *lacks_http)
+            != (&plan.services, &plan.certificates, plan.lacks_http)
+        {
             return None;
         }
         let mut disabled = self.disabled.clone();

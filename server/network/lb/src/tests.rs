@@ -1,6 +1,7 @@
 //! Tests how routes are turned into plans, HAProxy configurations and runtime commands.
 
 mod haproxy;
+mod published;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -47,6 +48,8 @@ fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
             service_port,
             is_tcp: true,
             health_check: None,
+            is_of_service: false,
+            claim: None,
             targets: vec![target("t1", 1)],
         }],
     }

@@ -55,12 +55,12 @@ const LABELS: &[&[(&str, &str)]] = &[
     )],
 ];
 
-fn program() -> String {
+pub(super) fn program() -> String {
     std::env::var("EKIDEN_TEST_HAPROXY").unwrap_or_else(|_| "/usr/sbin/haproxy".to_owned())
 }
 
 /// Writes a certificate for each name, and makes the plan use it with these filters.
-fn add_certificates(plan: &mut Plan, folder: &TempDir, all: &[(&str, &str)]) {
+pub(super) fn add_certificates(plan: &mut Plan, folder: &TempDir, all: &[(&str, &str)]) {
     for (number, (name, filters)) in all.iter().enumerate() {
         let file = folder.path().join(format!("{number}.pem"));
         std::fs::write(&file, fixtures::tls::self_signed(name).concat()).unwrap();
@@ -102,7 +102,7 @@ fn haproxy_takes_every_value_of_marathon_lb_without_a_warning() {
 }
 
 /// Starts a server that answers with `name` and the forwarding headers that it got.
-async fn upstream(name: &'static str) -> u16 {
+pub(super) async fn upstream(name: &'static str) -> u16 {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let answer = async move |headers: HeaderMap| {
@@ -114,7 +114,7 @@ async fn upstream(name: &'static str) -> u16 {
     port
 }
 
-async fn curl(args: &[&str]) -> String {
+pub(super) async fn curl(args: &[&str]) -> String {
     let output = tokio::process::Command::new("curl")
         .args(["-sk", "--noproxy", "*", "-m", "20", "-w", " %{http_code}"])
         .args(args)
