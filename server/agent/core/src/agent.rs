@@ -28,6 +28,7 @@ mod mounts;
 mod namespaces;
 mod network;
 mod operations;
+mod ports;
 mod recovery;
 mod store;
 mod supply;
@@ -202,6 +203,7 @@ impl Agent {
             }
             Command::NetworkSetUp(condition) => self.network_set_up(now, condition),
             Command::ConnectionsRefused(all) => self.report_refusals(all),
+            Command::PortsTried(asker, answer) => self.ports_tried(&asker, answer),
             Command::ProbeRelayed(report) => Vec::from_iter(self.tell_keeper(&report)),
             Command::FromStore(framework, data) => self.send_report_of_store(&framework, data),
             Command::TimerFired(timer) => self.timer_fired(now, timer),

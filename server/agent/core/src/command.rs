@@ -92,6 +92,8 @@ pub enum Command {
     NetworkSetUp(Condition),
     /// Its rules have refused these connections.
     ConnectionsRefused(Vec<overlay::refusals::Refusal>),
+    /// The ports that a framework has asked about have been tried.
+    PortsTried(FrameworkId, overlay::ports::Answer),
     /// A probe for Marathon has ended.
     ProbeRelayed(Report),
     /// The content store has a report for a framework.
@@ -132,6 +134,7 @@ impl Command {
             Self::NamesakeFound(_) => "NamesakeFound",
             Self::NetworkSetUp(_) => "NetworkSetUp",
             Self::ConnectionsRefused(_) => "ConnectionsRefused",
+            Self::PortsTried(..) => "PortsTried",
             Self::ProbeRelayed(_) => "ProbeRelayed",
             Self::FromStore(..) => "FromStore",
             Self::TimerFired(_) => "TimerFired",

@@ -106,6 +106,8 @@ pub enum Effect {
         /// Whether to look for what others have removed since the last time.
         is_review: bool,
     },
+    /// Find out which of these ports of the machine are taken. The answer is `PortsTried`.
+    TryPorts(FrameworkId, overlay::ports::Question),
     /// Probe a container for the leader of Marathon with this number. The answer is `ProbeRelayed`.
     RelayProbe(u64, ProbeRequest),
     /// Hand a framework's request to the content store, which answers with `FromStore`.

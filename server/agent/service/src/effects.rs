@@ -70,6 +70,7 @@ impl EffectRunner {
             }
             Effect::Unguard(folder) => self.copier.guards.release(folder),
             Effect::SetUpNetwork { plan, is_review } => self.network.set_up(plan, is_review),
+            Effect::TryPorts(asker, question) => self.network.try_ports(asker, question),
             Effect::RelayProbe(term, request) => self.network.probe(term, request),
             Effect::ForStore(framework, data) => self.content.request(framework, &data),
             Effect::Exit(message) => {
