@@ -113,6 +113,7 @@ impl AppsConsole {
             {
                 Some(BeyondRole::HostAccess { setting })
             }
+            Forbidden::PublishedPort(_, setting, _) => Some(BeyondRole::HostAccess { setting }),
             Forbidden::HostAccess(..) => draft
                 .is_none_or(|it| RunSpec::parse(it.clone()).is_ok())
                 .then_some(BeyondRole::Command),

@@ -60,7 +60,7 @@ impl RunSpec {
         self
     }
 
-    fn set_service_ports(&mut self, ports: &[u16]) {
+    pub(crate) fn set_service_ports(&mut self, ports: &[u16]) {
         match &mut self.networking {
             Networking::Host { port_definitions, .. } => {
                 for (definition, port) in port_definitions.iter_mut().zip(ports) {

@@ -317,6 +317,11 @@ fn check_members(task: &Value) -> Result<(), InvalidDefinition> {
             format!("is not for the task of a job, which has {}", TASK_MEMBERS.join(", ")),
         );
     }
+    errors.forbid(
+        task["service"]["ports"]["published"].as_array().is_some_and(|it| !it.is_empty()),
+        "/service/ports",
+        "is only for apps; a job publishes no ports",
+    );
     for name in dropped(&task["container"]) {
         errors.add(
             format!("/container/docker/{name}"),

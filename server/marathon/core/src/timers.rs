@@ -16,6 +16,8 @@ pub(crate) enum Timer {
     Revive(Role),
     /// An app's back-off may have ended.
     Backoff(AppId),
+    /// An app that opens ports of its machine may use an offer that it has had to decline.
+    MachinePorts(AppId),
     /// Kills may have to be repeated.
     Kills,
     /// The launch of an instance may have timed out.

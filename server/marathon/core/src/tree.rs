@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 use model::{AppId, PathId, Role, Timestamp};
+use network_core::claims::Claims;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Scope;
@@ -46,6 +47,8 @@ pub struct Tree {
     /// Ports of `range` that no app uses.
     free: OrdSet<u16>,
     range: RangeInclusive<u16>,
+    /// The published ports that apps hold.
+    pub(crate) claims: Claims,
     /// As in [`crate::Settings`].
     pub(crate) role: Role,
 }
@@ -68,6 +71,7 @@ impl Tree {
             uses: OrdMap::new(),
             free,
             range,
+            claims: Claims::default(),
             role,
         }
     }
@@ -95,11 +99,13 @@ impl Tree {
             *self.uses.entry(port).or_insert(0) += 1;
             self.free.remove(&port);
         }
+        self.claims.insert(&definition.spec);
         self.definitions.insert(app, definition);
     }
 
     pub(crate) fn remove(&mut self, app: &AppId) {
         let Some(definition) = self.definitions.remove(app) else { return };
+        self.claims.remove(&definition.spec);
         for port in definition.spec.service_ports() {
             match self.uses.get(&port).copied() {
                 Some(count) if count > 1 => drop(self.uses.insert(port, count - 1)),

@@ -100,6 +100,8 @@ pub struct Volumes {
     definitions: BTreeMap<AppId, Arc<VersionedRunSpec>>,
     /// The agents that are being drained, or are due for maintenance.
     vacated: BTreeSet<AgentId>,
+    /// The agents on which each app may not start yet.
+    withheld: BTreeMap<AppId, BTreeSet<AgentId>>,
     /// All sets, also the incoming ones.
     by_label: BTreeMap<InstanceId, Arc<VolumeSet>>,
     /// The labels of the unconfirmed sets, which an offer may show not to exist.
@@ -138,6 +140,7 @@ impl Volumes {
             fresh_offers: BTreeMap::new(),
             definitions: BTreeMap::new(),
             vacated: BTreeSet::new(),
+            withheld: BTreeMap::new(),
             by_label: BTreeMap::new(),
             doubtful: BTreeSet::new(),
             reviewed: BTreeMap::new(),

@@ -1,7 +1,9 @@
 //! `ports`, and the virtual host.
 //!
-//! A published port becomes a service port of the load balancers, so that it follows the instances. What they cannot
-//! serve is opened on the instance's own agent: UDP, ranges, and a port that is meant for one address only.
+//! `claims` has the present behaviour. With the former one, a published port becomes a service port of the load
+//! balancers, and what they cannot serve is opened on the instance's own agent: UDP, ranges, and ports with an address.
+
+mod claims;
 
 use std::net::IpAddr;
 
@@ -10,7 +12,7 @@ use serde_json::json;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Problem, Published, Result};
+use crate::{Difference, Problem, Published, Result};
 
 const EXAMPLE: &str = "\"8080:80\" | \"127.0.0.1:5353:53/udp\"";
 
@@ -20,7 +22,7 @@ pub(crate) const OF_BALANCERS: [u16; 4] = [80, 443, 9090, 9091];
 /// The first port and the last.
 type Range = (u16, u16);
 
-#[derive(Debug, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 struct Port {
     address: Option<IpAddr>,
     outer: Option<Range>,
@@ -88,10 +90,16 @@ impl Reader<'_, '_> {
         if self.service.aliases.is_none() {
             return Ok(());
         }
+        if self.cx.is_like_docker {
+            return self.claim_ports();
+        }
         let all =
             self.node.list("ports")?.iter().map(Port::read).collect::<Result<IndexSet<_>>>()?;
+        if self.cx.input.knows_services && all.iter().any(|it| it.outer.is_some()) {
+            self.service.differences.insert(Difference::Ports);
+        }
         let (direct, mut mapped): (Vec<_>, Vec<_>) = all.into_iter().partition(Port::is_direct);
-        self.virtual_host(&mut mapped)?;
+        self.virtual_host(&mut mapped, |_| true)?;
         let mut mappings = Vec::new();
         for (index, Port { outer, inner: (inner, _), protocol, .. }) in
             mapped.into_iter().enumerate()
@@ -111,6 +119,12 @@ impl Reader<'_, '_> {
             *group = group.as_str().unwrap_or("external").into();
         }
         self.service.task["container"]["portMappings"] = mappings.into();
+        self.publish_directly(direct);
+        Ok(())
+    }
+
+    /// Leaves these ports to the engine, without a claim.
+    fn publish_directly(&mut self, direct: Vec<Port>) {
         for Port { address, outer, inner, protocol } in direct {
             let (outer, inner) =
                 (written(outer.unwrap_or(inner)), format!("{}/{protocol}", written(inner)));
@@ -122,10 +136,10 @@ impl Reader<'_, '_> {
                 self.service.constraints.insert(vec!["hostname".to_owned(), "UNIQUE".to_owned()]);
             }
         }
-        Ok(())
     }
 
-    fn virtual_host(&mut self, mapped: &mut Vec<Port>) -> Result<()> {
+    /// A port that is meant but not `is_usable` gets a second mapping for the virtual host.
+    fn virtual_host(&mut self, mapped: &mut Vec<Port>, is_usable: fn(&Port) -> bool) -> Result<()> {
         let Some(hosts) = self.node.at("x-ekiden.vhost")? else { return Ok(()) };
         let exposed = self.node.list("expose")?.first().filter(|_| mapped.is_empty());
         let chosen = self.node.at("x-ekiden.port")?.or(exposed);
@@ -135,9 +149,12 @@ impl Reader<'_, '_> {
         let is_meant = |it: &Port| {
             it.protocol == "tcp" && chosen.as_ref().is_none_or(|own| own.inner == it.inner)
         };
-        let index = mapped.iter().position(is_meant).unwrap_or(mapped.len());
+        let index =
+            mapped.iter().position(|it| is_meant(it) && is_usable(it)).unwrap_or(mapped.len());
         if index == mapped.len() {
-            mapped.push(chosen.ok_or_else(|| {
+            let again = mapped.iter().find(|it| is_meant(it));
+            let again = again.map(|it| Port { address: None, outer: None, ..*it });
+            mapped.push(again.or(chosen).ok_or_else(|| {
                 hosts.expected("x-ekiden: {vhost: shop.example.com, port: 8080}")
             })?);
         }

@@ -100,6 +100,7 @@ impl Marathon {
             volumes,
             content,
             network,
+            machine_ports: Default::default(),
             jobs: Jobs::new(
                 Default::default(),
                 start.seed.swap_bytes(),

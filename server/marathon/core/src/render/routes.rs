@@ -1,7 +1,7 @@
 //! Renders the routes for load balancers: each app's service ports, and the task addresses behind them.
 
 use model::AppId;
-use wire::routes::{App, Port, Routes, Target, Upgrade};
+use wire::routes::{App, Claim, Port, Routes, Target, Upgrade};
 
 use crate::endpoint;
 use crate::run_spec::{CheckPort, Networking, Protocol, RunSpec};
@@ -27,6 +27,8 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
         service_port,
         is_tcp: protocol.transports().contains(&"tcp"),
         health_check: health_check(spec, index),
+        is_of_service: spec.service().is_some(),
+        claim: claim(spec, index),
         targets: traffic.iter().filter_map(|to| target(snapshot, spec, to, index)).collect(),
     });
     let labels = spec.labels().iter().filter(|(name, _)| name.starts_with("HAPROXY_"));
@@ -35,6 +37,15 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
         labels: labels.map(|(name, value)| (name.clone(), value.clone())).collect(),
         ports: ports.collect(),
         upgrade: upgrade(snapshot, app),
+    })
+}
+
+fn claim(spec: &RunSpec, index: usize) -> Option<Claim> {
+    spec.claimed_ports().find(|it| it.claim.mapping == index).map(|it| Claim {
+        port: it.claim.port,
+        address: it.claim.address,
+        is_on_machine: it.is_on_machine(),
+        is_taken: it.claim.is_taken,
     })
 }
 

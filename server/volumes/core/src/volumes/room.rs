@@ -51,6 +51,11 @@ impl Volumes {
             .collect()
     }
 
+    /// Keeps the volumes of these apps off these agents, for the offers that come next.
+    pub fn withhold(&mut self, agents: BTreeMap<AppId, BTreeSet<AgentId>>) {
+        self.withheld = agents;
+    }
+
     /// Checks that the users of `owners` fit into `left` of `offer`, after those that are bound to its agent already.
     pub(super) fn fit_users(
         &mut self,
@@ -72,6 +77,10 @@ impl Volumes {
                     && self.may_follow(id, &offer.host))
             {
                 return Err(vec![RejectReason::UnfulfilledConstraint]);
+            }
+            let is_withheld = self.withheld.get(id).is_some_and(|it| it.contains(&offer.agent));
+            if is_withheld && own.contains_key(id) {
+                return Err(vec![RejectReason::InsufficientPorts]);
             }
             let wanted = match need {
                 Need::All if !user.is_job => definition.spec.instances() as usize,

@@ -41,7 +41,7 @@ pub(super) fn assert_minimum_capacity(served: &BTreeSet<InstanceId>, core: &Mara
             let spec = &app.definition.spec;
             let required =
                 f64::from(spec.instances()) * spec.upgrade_strategy().minimum_health_capacity;
-            let required = if spec.has_exclusive_data() {
+            let required = if spec.has_exclusive_data() || spec.machine_ports().next().is_some() {
                 required.min(f64::from(spec.instances()) - 1.0)
             } else {
                 required

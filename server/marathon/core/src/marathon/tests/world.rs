@@ -12,6 +12,8 @@ use model::{
     AgentId, AppId, Attributes, Conversion, FrameworkId, Instant, Kind, OfferId, RequestId,
     Resources, Role, TaskId, TaskState, Timestamp,
 };
+use overlay::messages::{Notice, Report};
+use overlay::ports::{Answer, Question};
 use proto::mesos::v1::offer::Operation;
 use serde_json::{Value, json};
 use wire::marathon::Event;
@@ -53,6 +55,11 @@ pub(super) struct World {
     offer_count: u64,
     /// Whether tasks stay in staging until a test changes their state.
     pub(super) holds_tasks: bool,
+    /// The ports that programs have on the machines.
+    pub(super) taken_ports: BTreeSet<(AgentId, u16)>,
+    /// Whether the questions about them get no answer.
+    pub(super) loses_port_questions: bool,
+    port_questions: Vec<(AgentId, Question)>,
     /// Whether the master sends a roster.
     pub(super) lists_agents: bool,
     /// The agents that get no offers.
@@ -166,6 +173,9 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
         requests: 0,
         offer_count: 0,
         holds_tasks: false,
+        taken_ports: BTreeSet::new(),
+        loses_port_questions: false,
+        port_questions: Vec::new(),
         lists_agents: false,
         deactivated: BTreeSet::new(),
         loses_launches: false,
@@ -300,6 +310,9 @@ impl World {
                 *self.roles.get_mut(&role).unwrap() = false;
                 self.agents.values_mut().for_each(|agent| drop(agent.filtered.remove(&role)));
             }
+            Call::Network { agent, notice: Notice::TryPorts(question) } => {
+                self.port_questions.push((agent, question))
+            }
             Call::AcceptInverseOffer { .. }
             | Call::Shutdown { .. }
             | Call::Content { .. }
@@ -384,7 +397,10 @@ impl World {
             let run = launch.instance.run.as_ref().unwrap();
             let resources = launch.resources.clone();
             let own = resources.filter(|it| it.volume().is_none()).without_reservations();
-            assert_eq!(own, matching::wanted(&launch.definition, &run.ports));
+            // A port of the machine takes the place of the offered one.
+            if launch.definition.spec.machine_ports().next().is_none() {
+                assert_eq!(own, matching::wanted(&launch.definition, &run.ports));
+            }
             left = left.checked_sub(&resources).expect("a task fits the offer it is launched on");
             self.start(run, resources);
         }
@@ -442,6 +458,7 @@ impl World {
                 && !self.deliver_offers()
                 && !self.deliver_reports()
                 && !self.answer_probes()
+                && !self.try_ports()
             {
                 return;
             }
@@ -452,6 +469,21 @@ impl World {
     fn deliver_reconcile_replies(&mut self) -> bool {
         let Some(reply) = self.reconcile_replies.pop_front() else { return false };
         self.send(Command::StatusUpdate(reply));
+        true
+    }
+
+    fn try_ports(&mut self) -> bool {
+        let Some((agent, Question { id, sockets })) = self.port_questions.pop() else {
+            return false;
+        };
+        let is_taken = |port| self.taken_ports.contains(&(agent.clone(), port));
+        let are_taken = sockets.iter().map(|it| is_taken(it.port)).collect();
+        if !self.loses_port_questions {
+            self.send(Command::NetworkReported(
+                agent,
+                Report::PortsTried(Answer { id, are_taken }),
+            ));
+        }
         true
     }
 

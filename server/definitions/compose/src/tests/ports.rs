@@ -1,0 +1,71 @@
+//! Published ports.
+
+use super::*;
+
+fn like_docker(members: &str) -> Translation {
+    with(&file(members), &[], |input| input.knows_services = true)
+}
+
+fn inner_ports(app: &Value) -> Vec<u64> {
+    let mappings = app["container"]["portMappings"].as_array().unwrap();
+    mappings.iter().map(|it| it["containerPort"].as_u64().unwrap()).collect()
+}
+
+#[test]
+fn every_published_port_becomes_a_claim_that_the_client_does_not_judge() {
+    let all = like_docker(
+        "ports: ['80:81', '443:443/udp', '127.0.0.1:5432:5432', '82', '9090-9091:90-91', '[::]:80:81', '1-99:1-99']",
+    );
+    assert_eq!(inner_ports(all.json("a")), [81, 443, 5432, 82, 90, 91]);
+    assert_eq!(
+        all.json("a")["service"]["ports"]["published"],
+        json!([
+            {"mapping": 0, "port": 80},
+            {"mapping": 1, "port": 443},
+            {"mapping": 2, "port": 5432, "address": "127.0.0.1"},
+            {"mapping": 4, "port": 9090},
+            {"mapping": 5, "port": 9091},
+        ])
+    );
+    assert_eq!((all.parameters("a", "publish"), all.problems()), (vec!["1-99:1-99/tcp"], vec![]));
+    let taken = [(80, "/b".to_owned()), (5432, "/b".to_owned())];
+    assert_eq!(all.project.unwrap().check_ports(taken.into()), Ok(()));
+}
+
+#[test]
+fn a_port_that_is_known_to_speak_http_is_balanced_as_such() {
+    let all = like_docker(
+        "ports: ['81:80', '443:80', '82:82', {target: 83, app_protocol: http, mode: host, name: b}, {target: 80, app_protocol: grpc}]",
+    );
+    let is_http = |index| all.json("a")["labels"][format!("HAPROXY_{index}_MODE")] == "http";
+    assert_eq!(
+        ([0, 1, 2, 3, 4].map(is_http), all.problems()),
+        ([true, false, false, true, false], vec![])
+    );
+}
+
+#[test]
+fn a_virtual_host_gets_a_port_that_balancers_can_read() {
+    for (ports, index, inner) in [
+        ("['443:443', '80:80']", 1, &[443, 80][..]),
+        ("['127.0.0.1:81:82']", 1, &[82, 82]),
+        ("['8080:82']", 0, &[82]),
+    ] {
+        let all = like_docker(&format!("ports: {ports}, x-ekiden: {{vhost: a.test}}"));
+        assert_eq!(all.json("a")["labels"][format!("HAPROXY_{index}_VHOST")], "a.test", "{ports}");
+        assert_eq!(inner_ports(all.json("a")), inner);
+    }
+}
+
+#[test]
+fn a_former_project_keeps_its_ports_and_is_told_the_difference() {
+    let text = file("ports: ['8080:80']");
+    let before = of(&text);
+    let after = with(&text, &[], |input| {
+        input.knows_services = true;
+        input.deployed.insert("a".to_owned(), before.json("a").clone());
+    });
+    assert_eq!(after.json("a"), before.json("a"));
+    assert_eq!(after.json("a")["container"]["portMappings"][0]["servicePort"], 8080);
+    assert!(after.member("a").differences.contains(&Difference::Ports));
+}
