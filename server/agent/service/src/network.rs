@@ -3,6 +3,7 @@
 mod bridge;
 mod name_server;
 mod neighbours;
+mod ports;
 mod programs;
 pub(crate) mod resolv_conf;
 mod wiring;

@@ -18,6 +18,7 @@ pub mod messages;
 pub mod names;
 mod plan;
 pub mod pool;
+pub mod ports;
 mod ranges;
 pub mod refusals;
 pub mod rules;

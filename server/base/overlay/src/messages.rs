@@ -15,6 +15,8 @@ use crate::refusals::Refusal;
 pub enum Notice {
     /// Asks for a [`Report::Here`].
     RollCall,
+    /// Asks for a [`Report::PortsTried`], whether or not the agent follows the map.
+    TryPorts(crate::ports::Question),
     /// Answers one, as soon as there is news.
     Update(Update),
     /// Answers one with the reason why the agent gets no subnet.
@@ -28,6 +30,8 @@ pub enum Notice {
 pub enum Report {
     /// Where the agent is, and how far it has got if it follows the map.
     Here(SocketAddr, Option<Progress>),
+    /// Answers [`Notice::TryPorts`].
+    PortsTried(crate::ports::Answer),
     /// Answers [`Notice::Probe`].
     Probed(u64, ProbeId, Outcome),
     /// What the agent has refused since its last such report.

@@ -209,6 +209,8 @@ fn item(member: &Member, spec: &RunSpec) -> Item {
     let port = |it: &Published| match it {
         Published::Balanced { inner, outer: None, .. } => inner.to_string(),
         Published::Balanced { inner, outer: Some(outer), .. } => format!("{outer} → {inner}"),
+        Published::Claimed { inner, outer: None, .. } => inner.clone(),
+        Published::Claimed { inner, outer: Some(outer), .. } => format!("{outer} → {inner}"),
         Published::Direct { inner, outer, .. } => format!("{outer} → {inner}"),
     };
     Item {

@@ -73,6 +73,8 @@ pub enum Difference {
     Stays(String),
     /// Its image would be built unless a registry has it.
     Built,
+    /// Its published ports would be claimed, on the balancers or else on its machine.
+    Ports,
     /// Its networks would be closed to each other, and its names would come from the name server.
     Zoned,
     /// This key would take effect.

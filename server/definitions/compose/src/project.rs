@@ -55,6 +55,8 @@ pub struct Member {
 pub enum Published {
     /// Through the load balancers. `index` counts the ports of the app.
     Balanced { index: usize, inner: u16, outer: Option<u16> },
+    /// Wherever the cluster decides, for the port of the app that `index` counts.
+    Claimed { index: usize, inner: String, outer: Option<u16> },
     /// On the agent of each instance, perhaps only at one address. The ports may be ranges.
     Direct { address: Option<IpAddr>, inner: String, outer: String },
 }

@@ -8,6 +8,7 @@ mod lending;
 mod lifetimes;
 mod machines;
 mod networks;
+mod ports;
 mod services;
 mod trees;
 mod volumes;

@@ -39,7 +39,9 @@ pub(super) fn of_task(launch: &Launch, workload: &Workload) -> Option<v1::Contai
     volumes.sort_by_key(|it| it.host_path.is_none());
     let info = v1::ContainerInfo { volumes, ..plain };
     Some(match (container.containerizer, &container.docker) {
-        (Containerizer::Docker, Some(docker)) => with_docker(info, launch, docker),
+        (Containerizer::Docker, Some(docker)) => {
+            crate::machine_ports::opened(with_docker(info, launch, docker), launch)
+        }
         (Containerizer::Docker | Containerizer::Mesos, docker) => v1::ContainerInfo {
             mesos: docker.as_ref().map(|it| MesosInfo { image: Some(image(it, workload)) }),
             linux_info: linux_info(&container.linux),
@@ -158,10 +160,10 @@ fn network(name: Option<&str>, own: &BTreeMap<String, String>) -> v1::NetworkInf
 fn published(launch: &Launch, on: Option<&str>) -> Vec<v1::network_info::PortMapping> {
     let mappings = launch.spec().networking().port_mappings().unwrap_or_default();
     let mut all = Vec::new();
-    for (mapping, host_port) in mappings.iter().zip(&launch.ports) {
+    for (index, (mapping, host_port)) in mappings.iter().zip(&launch.ports).enumerate() {
         let names = &mapping.network_names;
         let applies = on.is_none_or(|on| names.is_empty() || names.iter().any(|it| it == on));
-        if *host_port == 0 || !applies {
+        if *host_port == 0 || !applies || crate::machine_ports::includes(launch, index) {
             continue;
         }
         let container_port =

@@ -12,6 +12,7 @@ mod group;
 mod health_check;
 mod identity;
 mod launch;
+mod machine_ports;
 mod mounts_and_hooks;
 
 use std::collections::BTreeMap;

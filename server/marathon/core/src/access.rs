@@ -6,6 +6,7 @@
 
 mod content;
 mod host;
+mod ports;
 mod view;
 mod zones;
 
@@ -71,6 +72,10 @@ pub enum Forbidden {
         "app '{0}' has a VIP that could take the traffic of others; begin its name with one of your groups ({1}), or ask an operator"
     )]
     ForeignVip(AppId, Scope),
+    #[error(
+        "app '{0}' publishes {1}, which only operators may claim, unless Marathon runs with --trust_deployers; {2}"
+    )]
+    PublishedPort(AppId, String, &'static str),
     #[error(
         "'{0}' would join, change or take a name in the network `{1}`, which belongs to a group outside yours ({2}); give it a name that begins with your group and `_`, or ask an operator"
     )]
@@ -240,6 +245,7 @@ impl Scope {
         if state.tree.get(spec.id()).is_none_or(|current| spec.is_upgrade_from(&current.spec)) {
             self.check_mounts(state, spec)?;
         }
+        self.check_published_ports(state, spec)?;
         self.check_zones(state, spec)?;
         self.check_vips(state, spec)
     }

@@ -3,6 +3,7 @@
 //! This module only reads a snapshot of the state. Real changes and previews use the same code, so a dry run cannot
 //! disagree with the real run.
 
+mod claims;
 mod planning;
 mod preview;
 mod volumes;

@@ -17,6 +17,7 @@ mod job_gates;
 mod jobs;
 mod kills;
 mod launches;
+mod machine_ports;
 mod machines;
 mod mounts;
 mod network;
@@ -83,6 +84,7 @@ pub struct Marathon {
     following: every_agent::Following,
     volumes: Volumes,
     network: network_core::Network,
+    machine_ports: machine_ports::MachinePorts,
     content: content_core::Content,
     jobs: jobs_core::Jobs,
     probes: probing::Probes,
@@ -276,6 +278,7 @@ impl Marathon {
             match timer {
                 Timer::Revive(_) => {} // Handled after every command by `ask_for_offers`.
                 Timer::Backoff(app) => self.refresh_launchable(&app),
+                Timer::MachinePorts(_) => self.subscription.wants_offers = true,
                 Timer::Kills => self.send_kills(),
                 Timer::Launch(instance) => self.check_launch(&instance),
                 Timer::Unreachable(instance) => self.check_unreachable(&instance),

@@ -210,7 +210,7 @@ fn capacity(target: &VersionedRunSpec, healthy: usize) -> (usize, usize) {
 /// now.
 ///
 /// If `min` equals `cap` and that many instances are healthy, no instance could be stopped or started, so `cap` is
-/// temporarily raised by one. If the new instance needs the data of the old, `min` is lowered instead.
+/// temporarily raised by one. If the new instance needs the data or the ports of the old, `min` is lowered instead.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
@@ -219,7 +219,7 @@ fn capacity(target: &VersionedRunSpec, healthy: usize) -> (usize, usize) {
 fn capacity_for(target: &VersionedRunSpec, wanted: usize, healthy: usize) -> (usize, usize) {
     let strategy = target.spec.upgrade_strategy();
     let min = round_up(wanted as f64 * strategy.minimum_health_capacity);
-    if target.spec.has_exclusive_data() {
+    if target.spec.has_exclusive_data() || target.spec.machine_ports().next().is_some() {
         return (min.min(wanted.saturating_sub(1)), wanted);
     }
     let cap = (wanted as f64 * (1.0 + strategy.maximum_over_capacity) + SLACK).floor() as usize;

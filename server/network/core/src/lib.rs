@@ -7,10 +7,12 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod apps;
+pub mod claims;
 mod effect;
 mod network;
 mod records;
 mod snapshot;
+pub mod survey;
 
 pub use apps::Apps;
 pub use effect::Effect;

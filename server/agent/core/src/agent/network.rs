@@ -84,13 +84,15 @@ impl Agent {
             tracing::warn!("ignoring a message about the network that this version cannot read");
             return Vec::new();
         };
-        if self.network.keeper.as_ref() != Some(&sender) {
+        let is_for_all = matches!(notice, Notice::TryPorts(_));
+        if self.network.keeper.as_ref() != Some(&sender) && !is_for_all {
             let socket = self.advertised().filter(|_| notice == Notice::RollCall);
             return Vec::from_iter(
                 socket.and_then(|it| self.tell(&sender, &Report::Here(it, None))),
             );
         }
         match notice {
+            Notice::TryPorts(question) => vec![self.try_ports(sender, question)],
             Notice::RollCall => Vec::from_iter(self.report_network()),
             Notice::Update(update) if self.network.apply(update.clone()) => {
                 self.network.has_news |= !self.network.replica.expects_more();
@@ -179,7 +181,7 @@ impl Agent {
         self.tell(self.network.keeper.as_ref()?, report)
     }
 
-    fn tell(&self, framework: &FrameworkId, report: &Report) -> Option<Effect> {
+    pub(super) fn tell(&self, framework: &FrameworkId, report: &Report) -> Option<Effect> {
         self.send(agent_frame::Body::ExecutorMessage(ExecutorMessage {
             framework_id: v1::FrameworkId { value: framework.to_string() },
             executor_id: v1::ExecutorId { value: Addressee::Network.id().to_owned() },

@@ -27,6 +27,10 @@ fn words(all: &BTreeSet<Difference>, is_job: bool) -> String {
         Difference::Numbered => "it gets a lasting host name".to_owned(),
         Difference::Stays(path) => format!("{path} keeps it on its machine"),
         Difference::Built => "it is built unless a registry has it".to_owned(),
+        Difference::Ports => {
+            "80 and 443 are served, and 8080, 9090, 9091 and ports without a balancer are its machine's"
+                .to_owned()
+        }
         Difference::Zoned => "it reaches only the services that share a network with it".to_owned(),
         Difference::Lifetime => {
             "it ends, is checked and waits for others as under Docker".to_owned()

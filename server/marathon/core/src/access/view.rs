@@ -24,10 +24,11 @@ impl Scope {
             .iter()
             .filter_map(|(id, it)| Some((id.clone(), self.deployment(state, it)?)));
         // Apps can also use the secrets of the groups above them.
-        let secrets = state
-            .documents
-            .iter()
-            .filter(|(key, _)| secret_of(key).is_some_and(|secret| self.overlaps(secret.scope())));
+        let secrets = state.documents.iter().filter(|(key, _)| {
+            // A preview needs to know whether there are balancers, which decides where ports are opened.
+            key.collection == crate::document::Collection::Balancers
+                || secret_of(key).is_some_and(|secret| self.overlaps(secret.scope()))
+        });
         let arriving =
             state.arriving.iter().filter(|id| app_of(id).is_some_and(|app| self.contains(&app)));
         // Every field is listed explicitly, so that a new field cannot become visible by accident.

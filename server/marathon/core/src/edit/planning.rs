@@ -8,6 +8,7 @@ use model::{AppId, PathId, Timestamp};
 use volumes_core::Inventory;
 
 use super::Edit;
+use super::claims::Decided;
 use crate::change::{Kind, Transition};
 use crate::command::AppChange;
 use crate::deployment::{DeploymentPlan, Intent};
@@ -56,6 +57,7 @@ struct Draft {
     version: Timestamp,
     /// Service ports that are unused both before and after the edit.
     free_ports: OrdSet<u16>,
+    claims: Decided,
     /// Groups that may have changed.
     groups: BTreeSet<PathId>,
 }
@@ -70,7 +72,7 @@ impl Edit {
         let old = &state.tree;
         self.check_depth(old)?;
         let mut project = self.project.change(state, (!self.is_rollback).then_some(version));
-        let mut draft = self.apply(old, &state.volumes, &project, version)?;
+        let mut draft = self.apply(state, &project, version)?;
         let mut users = project.users_in(&draft.tree);
         let own = self.group.as_ref().filter(|_| self.project.is_whole && !self.is_rollback);
         users.extend(
@@ -240,11 +242,11 @@ impl Edit {
 
     fn apply(
         &self,
-        old: &Tree,
-        volumes: &Inventory,
+        state: &Snapshot,
         project: &ProjectChange,
         version: Timestamp,
     ) -> Result<Draft, Refusal> {
+        let (old, volumes) = (&state.tree, &state.volumes);
         let mut free_ports = old.free_ports().clone();
         for port in self.apps.iter().filter_map(AppChange::spec).flat_map(RunSpec::service_ports) {
             free_ports.remove(&port);
@@ -254,6 +256,7 @@ impl Edit {
             volumes: volumes.clone(),
             version,
             free_ports,
+            claims: Decided::new(state, &self.apps),
             groups: BTreeSet::new(),
         };
         for (id, job) in &project.jobs {
@@ -362,10 +365,12 @@ impl Draft {
     fn with_ports(&self, spec: &RunSpec, old: Option<&RunSpec>) -> Result<RunSpec, Refusal> {
         let range = self.tree.port_range();
         let (min, max) = (*range.start(), *range.end());
+        let spec = self.claims.of(spec);
+        let free = self.free_ports.iter().copied().filter(|it| self.claims.leaves(*it));
         self.volumes
             .converted(spec)
             .unwrap_or_else(|| spec.clone())
-            .with_service_ports(old, self.free_ports.iter().copied(), range)
+            .with_service_ports(old, free, range)
             .map_err(|_| Refusal::ServicePortsExhausted { min, max })
     }
 

@@ -55,6 +55,7 @@ impl Marathon {
             Report::Here(socket, progress) => {
                 self.with_network(|network, apps| network.reported(agent, socket, progress, apps));
             }
+            Report::PortsTried(answer) => self.ports_tried(agent, &answer),
             Report::Probed(term, id, outcome) if term == self.network.term() => {
                 self.probed(id, outcome)
             }

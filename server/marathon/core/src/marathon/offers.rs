@@ -55,6 +55,9 @@ impl Queue for Launching<'_> {
 
     fn place(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
         self.core.launches.waiting(app).next()?;
+        if self.core.machine_ports.withholds(app, &offer.agent) {
+            return None;
+        }
         let mut reasons = vec![RejectReason::NoCorrespondingReservationFound];
         let own = self
             .core
@@ -232,6 +235,7 @@ impl Marathon {
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
         offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
         for (role, mut offers) in by_role {
+            self.survey_ports(&role, &offers);
             let mut operations = Operations::new();
             if volumes_core::is_role(&role) {
                 operations = self.with_volumes(|it| it.offered(&role, &mut offers));
@@ -310,7 +314,7 @@ impl Marathon {
         instance: &Instance,
         definition: &Arc<VersionedRunSpec>,
         offer: &Offer,
-        ports: Vec<u16>,
+        mut ports: Vec<u16>,
         resources: Resources,
         standing: Standing,
     ) -> Launch {
@@ -320,6 +324,7 @@ impl Marathon {
             || self.state.locks.contains_key(&instance.app)
             || self.vacating.concerns(&instance.app)
             || (instance.condition == Condition::Scheduled && instance.checks.blocks_traffic());
+        self.take_machine_ports(&definition.spec, &offer.agent, &mut ports);
         instance.incarnation += 1;
         instance.version = definition.version;
         instance.condition = Condition::Provisioned;

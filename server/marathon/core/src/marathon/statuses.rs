@@ -170,6 +170,7 @@ impl Marathon {
     fn run_ended(&mut self, mut instance: Instance, condition: Condition, has_started: bool) {
         if let Some(run) = &instance.run {
             self.forget_drain(run.lead());
+            self.release_machine_ports(&instance, &run.agent);
         }
         instance.condition = condition;
         instance.since = self.wall();

@@ -35,6 +35,7 @@ mod operator;
 mod pods;
 mod projects;
 mod properties;
+mod publishing;
 mod rebalancing;
 mod recovering;
 mod rehearsing;
