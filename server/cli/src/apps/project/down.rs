@@ -24,8 +24,8 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
         format!("cannot take {id} down: that needs the right to deploy it, and masters of version 0.28.0; otherwise use `ekiden app destroy`")
     })?;
     let path = format!("{PATH}{id}?volumes={volumes}");
-    let dry_run = format!("{path}&dryRun=true");
-    let plan = api.client.read::<Plan>(Method::DELETE, &dry_run, Vec::new());
+    let preview = format!("{path}&dryRun=true");
+    let plan = api.client.read::<Plan>(Method::DELETE, &preview, Vec::new());
     let plan = plan.await.with_context(|| format!("cannot take {id} down"))?;
     if plan.is_empty {
         note(&format!("{id} has no app and no job."));

@@ -145,8 +145,8 @@ mod tests {
 
     fn shop() -> Source {
         let file = |path: &str| (PathBuf::from(path), format!("services: {{}} # {}\n", path.len()));
-        let given = ["/home/a/shop/compose.yaml", "/home/a/shop/a.yaml"].map(file);
-        gather(given.into(), vec![file("/home/a/shop/../common/base.yaml")], &["x".to_owned()])
+        let given = ["/srv/a/shop/compose.yaml", "/srv/a/shop/a.yaml"].map(file);
+        gather(given.into(), vec![file("/srv/a/shop/../common/base.yaml")], &["x".to_owned()])
     }
 
     #[test]

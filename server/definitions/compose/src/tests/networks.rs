@@ -39,7 +39,7 @@ networks:
 #[test]
 fn projects_of_one_name_in_two_groups_share_no_network() {
     let all = with(&file("init: true"), &[], |input| {
-        (input.knows_services, input.group) = (true, model::PathId::parse("/team/shop").ok());
+        (input.knows_services, input.group) = (true, PathId::parse("/team/shop").ok());
     });
     assert_eq!(all.network("a")["zones"], json!({"team/shop_default": {}}));
 }

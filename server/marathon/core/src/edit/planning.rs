@@ -79,7 +79,6 @@ impl Edit {
             own.into_iter().flat_map(|it| state.due_again(it, version.max(self.project.now))),
         );
         users.iter().for_each(|app| draft.restart(app));
-        self.ended_services(state).for_each(|app| draft.renew(app));
         let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).chain(&users).collect();
         let intents = ids.into_iter().filter_map(|app| {
             let (original, target) = (old.get(app).cloned(), draft.tree.get(app).cloned());
@@ -125,14 +124,6 @@ impl Edit {
         };
         let locked_by = replaced.iter().filter(stays).cloned().collect();
         Ok(Planned { plan, tree, groups, kind, inherited, project, replaced, locked_by })
-    }
-
-    /// The services of a whole project that have ended. As under Docker Compose, each deploy starts them again.
-    fn ended_services<'a>(&'a self, state: &'a Snapshot) -> impl Iterator<Item = &'a AppId> {
-        let groups = self.group.iter().filter(|_| self.project.is_whole);
-        let is_listed = |id: &AppId| self.apps.iter().any(|it| it.app() == id);
-        let ended = groups.flat_map(|it| state.ended_within(it));
-        ended.filter(move |it| is_listed(it) && !state.locks.contains_key(*it))
     }
 
     /// `tree` has the definitions after the change.

@@ -148,7 +148,8 @@ impl Marathon {
     fn usable_sites(&self) -> impl Fn() -> Vec<Site> + use<> {
         let (agents, vacated) = (self.state.roster.agents.clone(), self.vacating.all());
         move || {
-            let open = agents.iter().filter(|(id, it)| !it.is_deactivated && !vacated.contains(id));
+            let open =
+                agents.iter().filter(|(id, it)| !it.is_deactivated && !vacated.contains(*id));
             let site = |it: &Agent| Site {
                 host: Arc::clone(&it.host),
                 attributes: Arc::clone(&it.attributes),

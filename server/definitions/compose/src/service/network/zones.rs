@@ -30,27 +30,27 @@ impl Reader<'_, '_> {
         let (node, mut all) = (self.node, BTreeMap::<_, Zone>::new());
         if let Some(mode) = node.at("network_mode")?.filter(|it| it.text() != Ok("")) {
             let name = match mode.text()? {
-                "bridge" | DEFAULT => format!("{}_bridge", self.project()),
+                "bridge" | DEFAULT => format!("{}_bridge", self.zone_prefix()),
                 _ => zone_name(mode)?,
             };
             return Ok([(name, Zone::default())].into());
         }
         for (key, seat) in node.members_at("networks")? {
-            let (name, internal) = self.declared(key, seat)?;
+            let (name, internal) = self.declared_zone(key, seat)?;
             let zone = all.entry(name).or_default();
             zone.internal |= internal;
             zone.aliases.extend(names(seat.list("aliases")?)?);
         }
         if all.is_empty() {
-            let (name, internal) = self.declared(DEFAULT, node)?;
+            let (name, internal) = self.declared_zone(DEFAULT, node)?;
             all.insert(name, Zone { internal, ..Zone::default() });
         }
         Ok(all)
     }
 
     /// The name that Docker would give a network of the file, and whether it is internal.
-    fn declared(&mut self, key: &str, user: &Node) -> Result<(String, bool)> {
-        let own = format!("{}_{key}", self.project());
+    fn declared_zone(&mut self, key: &str, user: &Node) -> Result<(String, bool)> {
+        let own = format!("{}_{key}", self.zone_prefix());
         let found = self.root.at("networks")?.map(|it| it.member(key)).transpose()?.flatten();
         let Some(network) = found else {
             let unknown = Problem::Unknown { name: key.to_owned(), list: "networks" };
@@ -77,7 +77,7 @@ impl Reader<'_, '_> {
     }
 
     /// What the names of the project's networks begin with: its name as Docker has it, after the groups that it lies in.
-    fn project(&self) -> String {
+    fn zone_prefix(&self) -> String {
         let input = self.cx.input;
         let written = self.cx.variables.get(PROJECT_NAME).map_or("", |it| it).to_ascii_lowercase();
         let group =

@@ -58,7 +58,7 @@ impl World {
         self.wait(8);
     }
 
-    fn finds(&mut self, app: &str, mark: char, is_healthy: bool) {
+    fn check_finds(&mut self, app: &str, mark: char, is_healthy: bool) {
         let status = self.update_of(app, mark, TaskState::Running);
         self.send(Command::StatusUpdate(StatusUpdate { healthy: Some(is_healthy), ..status }));
         self.wait(2);
@@ -129,7 +129,7 @@ fn a_kill_a_lost_machine_or_a_failed_launch_ends_no_service() {
             it.kill(TaskSelection::OfApp { app: id("/p/a"), host: None }, AfterKill::Relaunch);
             it.end_as('a', TaskState::Finished, "Container exited with status 0");
         },
-        |it| it.lose_agent(&it.instances("/p/a")[0].agent().unwrap().to_string()),
+        |it| it.lose_agent(it.instances("/p/a")[0].agent().unwrap().clone().as_str()),
         |it| it.end_as('a', TaskState::Failed, "The machine was rebooted"),
         |it| {
             it.end_as(
@@ -246,11 +246,11 @@ fn a_check_that_has_never_passed_holds_back_only_those_who_ask_for_health() {
     world.restart();
     world.wait(2);
     assert_eq!(running(&world), [1, 0, 0, 1, 1]);
-    world.finds("/p/db", 'a', false);
+    world.check_finds("/p/db", 'a', false);
     assert_eq!(running(&world), [1, 0, 1, 1, 1]);
     assert_eq!(world.obstacle("/p/strict").as_deref(), Some("/p/db"));
     assert_eq!(world.traffic("/p/db").len(), 1, "it is not hidden");
-    world.finds("/p/db", 'a', true);
+    world.check_finds("/p/db", 'a', true);
     assert_eq!(running(&world), [1; 5]);
     assert_eq!(world.outcome(&deploying), Some(Outcome::Succeeded));
 }
@@ -262,9 +262,9 @@ fn a_job_that_asks_for_health_runs_only_then() {
     world.put_job(json!({"id": "/p/migrate", "dependencies": ["/p/db"], "task": task})).unwrap();
     let web = service("/p/web", 'a', "always", json!({"dependencies": ["/p/migrate"]}));
     world.deploy_group("/p", apps([checked("/p/db", 'a', json!({})), web]));
-    world.finds("/p/db", 'a', false);
+    world.check_finds("/p/db", 'a', false);
     assert_eq!((world.runs("/p/migrate"), world.obstacle("/p/db").is_some()), (0, true));
-    world.finds("/p/db", 'a', true);
+    world.check_finds("/p/db", 'a', true);
     assert_eq!((world.runs("/p/migrate"), &*world.marks("/p/web")), (1, ""));
 }
 
@@ -280,14 +280,14 @@ fn only_an_upgrade_from_a_healthy_version_waits_for_health() {
             assert_eq!(world.outcome(&deploying), Some(Outcome::Succeeded));
             assert_eq!(world.marks("/p/a"), mark.to_string());
         }
-        world.finds("/p/a", 'b', true);
+        world.check_finds("/p/a", 'b', true);
         let deploying = world.deploy(checked("/p/a", 'c', more));
         world.wait(8);
-        world.finds("/p/a", 'c', false);
+        world.check_finds("/p/a", 'c', false);
         assert_eq!((&*world.marks("/p/a"), world.outcome(&deploying)), (meanwhile, None));
         assert_eq!(world.obstacle("/p/a").as_deref(), Some("/p/a"));
         assert_eq!(String::from_iter(world.traffic("/p/a").iter().map(|it| it.0)), meanwhile[..1]);
-        world.finds("/p/a", 'c', true);
+        world.check_finds("/p/a", 'c', true);
         assert_eq!(
             (&*world.marks("/p/a"), world.outcome(&deploying)),
             ("c", Some(Outcome::Succeeded))
@@ -300,8 +300,8 @@ fn the_last_instance_of_a_service_is_never_taken_out_of_traffic() {
     let mut world = cluster();
     world.deploy(checked("/p/a", 'a', json!({})).with_instances(2));
     assert_eq!(world.traffic("/p/a").len(), 2);
-    world.finds("/p/a", 'a', true);
+    world.check_finds("/p/a", 'a', true);
     assert_eq!(world.traffic("/p/a").len(), 1, "a healthy one is preferred");
-    world.finds("/p/a", 'a', false);
+    world.check_finds("/p/a", 'a', false);
     assert_eq!(world.traffic("/p/a").len(), 2);
 }

@@ -54,7 +54,7 @@ fn agent_of(host: &str) -> String {
 }
 
 impl World {
-    fn up(&mut self, specs: impl IntoIterator<Item = RunSpec>) {
+    fn bring_up(&mut self, specs: impl IntoIterator<Item = RunSpec>) {
         let put = |spec| AppChange::Put { spec: Box::new(spec), based_on: None };
         self.change(specs.into_iter().map(put).collect(), true).unwrap();
         self.rest();
@@ -101,7 +101,7 @@ fn shop(mark: usize) -> [RunSpec; 3] {
 /// The shop on a machine that no search would choose by itself.
 fn with_shop_on_last_host() -> World {
     let mut world = World::with_names();
-    world.up(shop(0));
+    world.bring_up(shop(0));
     assert_eq!(world.let_go("/shop", Some("host2")), Reply::Done);
     assert_eq!(world.machine_of(&SHOP), "host2");
     world
@@ -111,7 +111,7 @@ fn with_shop_on_last_host() -> World {
 fn services_stay_with_their_paths_through_upgrades_crashes_failovers_and_down_and_up() {
     let mut world = with_shop_on_last_host();
     for mark in 1..4 {
-        world.up(shop(mark));
+        world.bring_up(shop(mark));
         world.fail_tasks();
         world.restart();
         world.rest();
@@ -121,8 +121,11 @@ fn services_stay_with_their_paths_through_upgrades_crashes_failovers_and_down_an
     world.change(down.into(), false).unwrap();
     world.rest();
     world.restart();
-    world.up([service("/shop/renamed", &["/srv/db/data"]), service("/other/db", &["/srv/files"])]);
-    world.up([service("/third/player", &["/srv/files/music:ro"])]);
+    world.bring_up([
+        service("/shop/renamed", &["/srv/db/data"]),
+        service("/other/db", &["/srv/files"]),
+    ]);
+    world.bring_up([service("/third/player", &["/srv/files/music:ro"])]);
     for app in ["/shop/renamed", "/other/db", "/third/player"] {
         assert_eq!(world.running_hosts(app), ["host2"], "{app}");
     }
@@ -146,8 +149,8 @@ fn a_service_that_takes_on_the_tie_stays_where_it_has_run() {
     for host in ["host0", "host1", "host2"] {
         let mut world = World::with_names();
         let former = json!({"container": container(&["/srv/db"]), "constraints": [["hostname", "IS", host]]});
-        world.up([app("/shop/db", 1, former)]);
-        world.up(shop(0));
+        world.bring_up([app("/shop/db", 1, former)]);
+        world.bring_up(shop(0));
         assert_eq!(world.machine_of(&SHOP), host);
     }
 }
@@ -186,7 +189,7 @@ fn a_tie_holds_when_its_machine_comes_back_with_another_agent_id() {
 fn paths_and_named_volumes_begin_on_one_machine_and_part_only_on_request() {
     let mut world = World::with_names();
     // Linked only through each other, and the last by a constraint.
-    world.up([
+    world.bring_up([
         service("/shop/a", &["/a"]),
         service("/shop/b", &["/a:ro", "one"]),
         service("/shop/c", &["one", "two"]),
@@ -198,10 +201,10 @@ fn paths_and_named_volumes_begin_on_one_machine_and_part_only_on_request() {
     world.rest();
     assert_eq!(world.machine_of(&["a", "b", "c", "d", "e"]), "host1");
 
-    world.up([on("host2", "/shop/far", &["three"])]);
+    world.bring_up([on("host2", "/shop/far", &["three"])]);
     let refusal = world.put(service("/shop/far", &["three", "/a"])).unwrap_err().to_string();
     assert!(refusal.contains("ekiden volume move /shop/three --host host1"), "{refusal}");
-    world.up([service("/shop/far", &["three", "/far"])]);
+    world.bring_up([service("/shop/far", &["three", "/far"])]);
     assert_eq!(world.machine_of(&["far"]), "host2");
 }
 
@@ -209,10 +212,11 @@ fn paths_and_named_volumes_begin_on_one_machine_and_part_only_on_request() {
 fn a_party_begins_on_a_machine_that_holds_all_of_it() {
     let mut world = World::with_names();
     *world.total_of("S1") = model::Resources::parse("cpus:9;mem:900;ports:[31000-31009]").unwrap();
-    world.up(["a", "b"].map(|it| with(&format!("/shop/{it}"), &["/srv"], json!({"cpus": 3}))));
+    world
+        .bring_up(["a", "b"].map(|it| with(&format!("/shop/{it}"), &["/srv"], json!({"cpus": 3}))));
     assert_eq!(world.machine_of(&["a", "b"]), "host1");
     // No machine holds these two, and one is better than none.
-    world.up(["a", "b"].map(|it| with(&format!("/big/{it}"), &["/big"], json!({"cpus": 4}))));
+    world.bring_up(["a", "b"].map(|it| with(&format!("/big/{it}"), &["/big"], json!({"cpus": 4}))));
     assert_eq!(world.running_on().len(), 3);
 }
 
@@ -220,11 +224,11 @@ fn a_party_begins_on_a_machine_that_holds_all_of_it() {
 fn constraints_and_global_services_outrank_a_tie() {
     let mut world = World::with_names();
     let each = with("/shop/each", &["/data"], json!({"onEveryAgent": true}));
-    world.up([on("host1", "/shop/a", &["/data"]), on("host2", "/shop/b", &["/data"]), each]);
+    world.bring_up([on("host1", "/shop/a", &["/data"]), on("host2", "/shop/b", &["/data"]), each]);
     assert_eq!([world.machine_of(&["a"]), world.machine_of(&["b"])], ["host1", "host2"]);
     assert_eq!(BTreeSet::from_iter(world.running_hosts("/shop/each")).len(), 3);
-    world.up([on("host0", "/shop/a", &["/data"])]);
-    world.up([service("/shop/a", &["/data"]), service("/shop/b", &["/data"])]);
+    world.bring_up([on("host0", "/shop/a", &["/data"])]);
+    world.bring_up([service("/shop/a", &["/data"]), service("/shop/b", &["/data"])]);
     assert_eq!([world.machine_of(&["a"]), world.machine_of(&["b"])], ["host0", "host2"]);
 }
 
@@ -234,8 +238,8 @@ fn what_has_labels_runs_beside_the_service_with_dockers_socket() {
     let mut labelled = container(&[]);
     labelled["docker"]["parameters"] = json!([{"key": "label", "value": "traefik.enable=true"}]);
     let web = with("/shop/web", &[], json!({"container": labelled})).with_instances(3);
-    world.up([web, service("/shop/plain", &[]).with_instances(3)]);
-    world.up([on("host1", "/shop/proxy", &["/var/run/docker.sock:ro"])]);
+    world.bring_up([web, service("/shop/plain", &[]).with_instances(3)]);
+    world.bring_up([on("host1", "/shop/proxy", &["/var/run/docker.sock:ro"])]);
     assert_eq!(world.running_hosts("/shop/web"), ["host1"; 3]);
     assert_eq!(BTreeSet::from_iter(world.running_hosts("/shop/plain")).len(), 3);
 }
@@ -243,7 +247,7 @@ fn what_has_labels_runs_beside_the_service_with_dockers_socket() {
 #[test]
 fn a_guest_runs_only_in_the_network_of_a_live_task_and_follows_its_successor() {
     let mut world = World::with_names();
-    world.up([guest(&[])]);
+    world.bring_up([guest(&[])]);
     assert!(world.live_tasks().is_empty());
     let assert_joined = |world: &World| {
         let host = world.machine_of(&["vpn", "guest"]);
@@ -251,15 +255,15 @@ fn a_guest_runs_only_in_the_network_of_a_live_task_and_follows_its_successor() {
         assert_eq!(world.task_and_network("/shop/guest").1.as_ref(), Some(&vpn));
         (host, vpn)
     };
-    world.up([on("host1", "/shop/vpn", &[])]);
+    world.bring_up([on("host1", "/shop/vpn", &[])]);
     let (_, first) = assert_joined(&world);
     world.restart();
     world.set_state(&first, TaskState::Failed);
     world.rest();
     assert_ne!(assert_joined(&world).1, first);
-    world.up([on("host2", "/shop/vpn", &[])]);
+    world.bring_up([on("host2", "/shop/vpn", &[])]);
     assert_eq!(assert_joined(&world).0, "host2");
-    world.up([service("/shop/vpn", &[])]);
+    world.bring_up([service("/shop/vpn", &[])]);
     let (host, _) = assert_joined(&world);
     world.drain(&agent_of(&host));
     world.rest();
@@ -273,10 +277,10 @@ fn a_guest_runs_only_in_the_network_of_a_live_task_and_follows_its_successor() {
 fn the_owner_of_a_network_stays_with_the_data_of_its_guest() {
     for mount in ["/downloads", "downloads"] {
         let mut world = World::with_names();
-        world.up([service("/shop/vpn", &[]), guest(&[mount])]);
+        world.bring_up([service("/shop/vpn", &[]), guest(&[mount])]);
         let home = world.machine_of(&["vpn", "guest"]);
         for mark in ["a", "b", "c"] {
-            world.up([with("/shop/vpn", &[], json!({"env": {"MARK": mark}}))]);
+            world.bring_up([with("/shop/vpn", &[], json!({"env": {"MARK": mark}}))]);
             world.restart();
             world.rest();
             assert_eq!(world.machine_of(&["vpn", "guest"]), home, "{mount}");
@@ -291,11 +295,11 @@ fn a_deployer_shares_only_the_network_of_what_it_may_deploy() {
         let scope = Scope::from_iter([id(group)]).with_agent_access(is_trusted);
         scope.check_definition(&world.core.state, &guest(&[]))
     };
-    world.up([service("/shop/vpn", &[])]);
+    world.bring_up([service("/shop/vpn", &[])]);
     assert_eq!(check(&world, "/shop", false), Ok(()));
     let outside = check(&world, "/shop/guest", true);
     assert!(matches!(outside, Err(Refusal::Forbidden(Forbidden::Outside(..)))));
-    world.up([service("/shop/vpn", &["/dev/net/tun"])]);
+    world.bring_up([service("/shop/vpn", &["/dev/net/tun"])]);
     let privileged = check(&world, "/shop", false);
     assert!(matches!(privileged, Err(Refusal::Forbidden(Forbidden::HostAccess(..)))));
     assert_eq!(check(&world, "/shop", true), Ok(()));
