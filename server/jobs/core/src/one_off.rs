@@ -8,7 +8,7 @@
 use model::PathId;
 use model::docker::VOLUME_PREFIX;
 use model::protocol::OwnLabel;
-use run_spec::service::Service;
+use run_spec::service::{Machine, Service};
 use run_spec::{Command, Containerizer, RunSpec, Storage, Tree, Violations, Volume, render};
 use serde_json::{Map, Value, json};
 use wire::jobs as json;
@@ -69,7 +69,7 @@ pub enum Unfit {
 pub struct Origin<'a> {
     /// The definition of the app, or the task of the job.
     pub spec: &'a RunSpec,
-    /// Where it runs, or has run last.
+    /// The machine that it stays on, or else where it runs or has run last.
     pub host: Option<&'a str>,
 }
 
@@ -111,7 +111,8 @@ impl Origin<'_> {
         task["tty"] = wishes.tty.into();
         task["constraints"] = self.constraints(&task["constraints"]);
         let volumes = volumes(spec, &task["container"]["volumes"]);
-        task["service"] = json!(spec.service().map(|it| service(it, &volumes)));
+        task["service"] =
+            json!(spec.service().map(|it| service(it, &volumes, self.host.is_some())));
         task["container"]["volumes"] = volumes.into();
         let container = spec.workload().container.as_ref();
         if container.is_some_and(|it| it.containerizer == Containerizer::Docker) {
@@ -141,14 +142,15 @@ impl Origin<'_> {
     }
 }
 
-fn service(own: &Service, volumes: &[Value]) -> Service {
+fn service(own: &Service, volumes: &[Value], has_host: bool) -> Service {
     // Without its subpath, it would get a whole volume.
     let mut mounts = own.mounts.clone();
     mounts.retain(|path, _| volumes.iter().any(|it| it["containerPath"] == *path));
     Service {
         docker_defaults: own.docker_defaults,
         mounts,
-        machine: own.machine.clone(),
+        // A tie outlasts its job, so it makes one only if the app has yet to follow it.
+        machine: Machine { stays: own.machine.stays && !has_host, ..own.machine.clone() },
         network: own.network.without_names(),
         ..Service::default()
     }

@@ -145,3 +145,25 @@ fn what_has_no_single_container_is_refused() {
     let long = json!({"id": format!("/a.{}", "b".repeat(60)), "container": docker(&[])});
     assert_eq!(job(long, json!({}))["id"].as_str().unwrap().len(), 64);
 }
+
+#[test]
+fn a_service_keeps_its_zones_and_its_machine_but_not_its_names() {
+    let mut container = docker(&[]);
+    container["volumes"] = json!([{"containerPath": "/srv", "hostPath": "/srv", "mode": "RW"}]);
+    let mounts = json!({"/srv": {"mustExist": true}});
+    let service = json!({
+        "identity": {"name": "shop-db", "hostname": "rabbit"}, "lifetime": {"restart": "always"},
+        "network": {"zones": {"shop_back": {"aliases": ["sql"], "internal": true}}, "names": ["pg"]},
+        "machine": {"stays": true}, "mounts": mounts,
+    });
+    let networks = json!([{"mode": "container", "name": "ekiden"}]);
+    let app = json!({"container": container, "networks": networks, "service": service});
+    let job = job(app.clone(), json!({}));
+    let network = json!({"zones": {"shop_back": {"internal": true}}});
+    assert_eq!(job["task"]["service"], json!({"mounts": mounts, "network": network}));
+    assert_eq!(job["task"]["constraints"], json!([["hostname", "CLUSTER", "node-2"]]));
+    assert!(parameters(&job).contains(&"hostname=rabbit".to_owned()));
+
+    let first = Origin { spec: &origin(app), host: None }.job(&OneOff::default(), 1).unwrap();
+    assert_eq!(first.task["service"]["machine"], json!({"stays": true}));
+}

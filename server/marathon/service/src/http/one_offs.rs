@@ -46,12 +46,17 @@ pub(super) async fn start(
 }
 
 fn origin<'a>(state: &'a Snapshot, id: &PathId) -> Option<Origin<'a>> {
-    let Some(app) = state.apps.get(id) else {
-        let job = state.jobs.jobs.get(id)?;
-        let last = job.runs.values().rev().find_map(|it| it.attempts.last());
-        return Some(Origin { spec: job.definition.spec(), host: last.map(|it| &*it.host) });
+    let (spec, latest) = match state.apps.get(id) {
+        Some(app) => {
+            let running = state.instances_of(id).find_map(|it| Some(&*it.run.as_ref()?.host));
+            let failed = app.last_failure.as_ref().map(|it| it.host.as_str());
+            (&app.definition.spec, running.or(failed))
+        }
+        None => {
+            let job = state.jobs.jobs.get(id)?;
+            let last = job.runs.values().rev().find_map(|it| it.attempts.last());
+            (job.definition.spec(), last.map(|it| &*it.host))
+        }
     };
-    let running = state.instances_of(id).find_map(|it| Some(&*it.run.as_ref()?.host));
-    let host = running.or_else(|| Some(app.last_failure.as_ref()?.host.as_str()));
-    Some(Origin { spec: &app.definition.spec, host })
+    Some(Origin { spec, host: state.volumes.berth_of(id).map_or(latest, |it| it.host()) })
 }

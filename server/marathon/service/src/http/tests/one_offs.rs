@@ -18,6 +18,10 @@ async fn a_deployer_runs_only_what_it_could_define_in_its_groups() {
     expect(&api, "PUT /v2/apps/shop/host", json!({"container": of_host, "instances": 0}), 201)
         .await;
     expect(&api, "PUT /ekiden/v1/jobs/shop/seed", json!({"task": {"container": image}}), 200).await;
+    let service = json!({"machine": {"networkOf": "host"}});
+    let beside =
+        json!({"container": image, "instances": 0, "portDefinitions": [], "service": service});
+    expect(&api, "PUT /v2/apps/shop/side", beside, 201).await;
     let [owner, other, viewer] =
         [deployer("/shop"), deployer("/blog"), Role::Viewer].map(|it| with_role(&api, it));
     for (caller, name, body, status, words) in [
@@ -25,6 +29,7 @@ async fn a_deployer_runs_only_what_it_could_define_in_its_groups() {
         (&owner, "seed", Null, 201, "/shop/seed-run-"),
         (&api, "host", Null, 201, "/shop/host-run-"),
         (&owner, "host", Null, 403, "can give access to the agent"),
+        (&owner, "side", Null, 403, "'/shop/host' has"),
         (&owner, "db", json!({"privileged": true}), 400, "privileged"),
         (&owner, "gone", Null, 404, "no app or job"),
         (&other, "db", Null, 403, "outside your groups"),
