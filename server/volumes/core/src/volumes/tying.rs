@@ -303,6 +303,10 @@ impl Volumes {
             }
         }
         open.retain(|offer| together.iter().all(|it| site(offer).suits(it.spec())));
+        // Another machine may have their published ports free.
+        for agents in together.iter().filter_map(|it| self.withheld.get(it.spec().id())) {
+            open.retain(|it| !agents.contains(&it.agent));
+        }
         open.sort_by_cached_key(|it| std::cmp::Reverse(it.resources.unreserved().mem()));
         let since = *self.tying.searches.entry(spec.id().clone()).or_insert(self.now);
         if let Some(roomy) = open.iter().copied().find(|it| self.holds(&together, it)) {
