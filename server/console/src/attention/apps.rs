@@ -87,7 +87,12 @@ impl<'a> Diagnosis<'a> {
                 )
         });
         let lost = lost.or_else(|| unreachable(app, instances()).map(|it| self.if_tied(app, it)));
-        let all = [running, lost, no_place.or_else(|| self.held_back(app)), self.rollback(app)];
+        let all = [
+            running,
+            lost,
+            no_place.or_else(|| self.held_back(app)).or_else(|| self.holds_drain(app)),
+            self.rollback(app),
+        ];
         let mut all: Vec<_> = all.into_iter().flatten().collect();
         all.sort_by_key(|concern| concern.severity);
         all
@@ -125,6 +130,17 @@ impl<'a> Diagnosis<'a> {
         }
         fixes.extend(self.undo(app));
         Some((why, fixes))
+    }
+
+    /// Nothing replaces a tied instance whose machine is being drained.
+    fn holds_drain(&self, app: &App) -> Option<Concern> {
+        let spec = &app.definition.spec;
+        let host = self.snapshot.volumes.tied_host(spec.id())?;
+        let agent = self.snapshot.instances_of(spec.id()).find_map(|it| it.agent())?;
+        self.snapshot.roster.agents.get(agent).filter(|it| it.is_emptying && &*it.host == host)?;
+        let (why, fixes) = super::machines::shortage(self.snapshot, spec, &[])?;
+        let cause = Cause::NoPlace { instances: 1, why };
+        Some(Concern { fixes, ..Concern::new(Severity::Warning, subject(app), cause) })
     }
 
     /// Nothing replaces an unreachable instance that is tied to its machine, so the concern says where its data is.

@@ -111,8 +111,7 @@ impl Origin<'_> {
         task["tty"] = wishes.tty.into();
         task["constraints"] = self.constraints(&task["constraints"]);
         let volumes = volumes(spec, &task["container"]["volumes"]);
-        task["service"] =
-            json!(spec.service().map(|it| service(it, &volumes, self.host.is_some())));
+        task["service"] = json!(spec.service().map(|it| service(it, spec.stays(), &volumes)));
         task["container"]["volumes"] = volumes.into();
         let container = spec.workload().container.as_ref();
         if container.is_some_and(|it| it.containerizer == Containerizer::Docker) {
@@ -130,11 +129,13 @@ impl Origin<'_> {
         task
     }
 
-    /// Named volumes place their users themselves. Nothing else would lead to the other data of a machine.
+    /// Named volumes and ties place their users themselves. Nothing else would lead to the other data of a machine.
     fn constraints(self, rendered: &Value) -> Value {
         let all = self.spec.constraints().iter().zip(rendered.as_array().into_iter().flatten());
         let kept = all.filter(|(it, _)| !it.operator.counts()).map(|(_, json)| json.clone());
-        let is_placed = self.spec.has_mounts() || self.spec.is_resident();
+        let is_placed = self.spec.has_mounts()
+            || self.spec.is_resident()
+            || !self.spec.tying_paths().is_empty();
         let has_data = self.spec.host_volumes().next().is_some()
             || self.spec.external_volumes().next().is_some();
         let host = self.host.filter(|_| has_data && !is_placed);
@@ -142,15 +143,15 @@ impl Origin<'_> {
     }
 }
 
-fn service(own: &Service, volumes: &[Value], has_host: bool) -> Service {
+fn service(own: &Service, stays: bool, volumes: &[Value]) -> Service {
     // Without its subpath, it would get a whole volume.
     let mut mounts = own.mounts.clone();
     mounts.retain(|path, _| volumes.iter().any(|it| it["containerPath"] == *path));
     Service {
         docker_defaults: own.docker_defaults,
         mounts,
-        // A tie outlasts its job, so it makes one only if the app has yet to follow it.
-        machine: Machine { stays: own.machine.stays && !has_host, ..own.machine.clone() },
+        // A single container of a service that is on several machines must not tie its paths to one.
+        machine: Machine { stays, ..own.machine.clone() },
         network: own.network.without_names(),
         ..Service::default()
     }

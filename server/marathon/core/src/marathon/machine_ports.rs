@@ -49,7 +49,10 @@ impl Marathon {
         let (held, id) = (self.held_ports(spec.id()), self.entropy.next_u64());
         self.machine_ports.survey.begin(spec, held, (self.now, id));
         let home = self.state.volumes.sets_named_in(spec).first().map(|it| it.agent.clone());
-        let is_bound = home.is_some() || spec.is_resident() || spec.is_on_every_agent();
+        let has_berth =
+            self.state.volumes.berth_of(spec.id()).is_some_and(|it| it.host().is_some());
+        let is_bound =
+            home.is_some() || has_berth || spec.is_resident() || spec.is_on_every_agent();
         let possible =
             offers.iter().filter(|it| home.as_ref().is_none_or(|home| *home == it.agent));
         for offer @ Offer { agent, resources, .. } in possible {
