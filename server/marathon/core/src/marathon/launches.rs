@@ -59,6 +59,11 @@ impl Launches {
         added > 0
     }
 
+    /// The apps that could use the offers of some role now.
+    pub(super) fn launchable(&self) -> impl Iterator<Item = &AppId> {
+        self.roles.keys()
+    }
+
     pub(super) fn turns(&mut self, role: &Role) -> &mut Turns {
         self.launchable.entry(role.clone()).or_default()
     }

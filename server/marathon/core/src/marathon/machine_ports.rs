@@ -29,13 +29,13 @@ impl MachinePorts {
 }
 
 impl Marathon {
-    /// Runs before the offers of a role are used, also before a new volume would tie an app to one of their agents.
-    pub(super) fn survey_ports(&mut self, role: &Role, offers: &[Offer]) {
+    /// Runs before offers are used, also before a new volume or a path would tie an app to one of their agents.
+    pub(super) fn survey_ports(&mut self, offers: &[Offer]) {
         let (launches, tree) = (&self.launches, &self.state.tree);
         let waits = |app: &AppId| launches.waiting(app).next().is_some();
         self.machine_ports.survey.tidy(waits, |app| tree.get(app).is_some());
         self.machine_ports.withheld.clear();
-        let apps = self.launches.turns(role).apps.iter().filter_map(|it| self.state.tree.get(it));
+        let apps = self.launches.launchable().filter_map(|it| self.state.tree.get(it));
         let apps = apps.filter(|it| it.spec.machine_ports().next().is_some());
         for definition in Vec::from_iter(apps.cloned()) {
             self.ask_for_ports(&definition, offers);
@@ -48,13 +48,12 @@ impl Marathon {
         let (spec, alone) = (&definition.spec, Spread::new(definition));
         let (held, id) = (self.held_ports(spec.id()), self.entropy.next_u64());
         self.machine_ports.survey.begin(spec, held, (self.now, id));
-        let home = self.state.volumes.sets_named_in(spec).first().map(|it| it.agent.clone());
-        let has_berth =
-            self.state.volumes.berth_of(spec.id()).is_some_and(|it| it.host().is_some());
-        let is_bound =
-            home.is_some() || has_berth || spec.is_resident() || spec.is_on_every_agent();
+        let volumes = &self.state.volumes;
+        let berth = volumes.berth_of(spec.id()).and_then(|it| it.host()).map(str::to_owned);
+        let home = volumes.sets_named_in(spec).first().map(|it| it.host.to_string()).or(berth);
+        let is_bound = home.is_some() || spec.is_resident() || spec.is_on_every_agent();
         let possible =
-            offers.iter().filter(|it| home.as_ref().is_none_or(|home| *home == it.agent));
+            offers.iter().filter(|it| home.as_ref().is_none_or(|home| **home == *it.host));
         for offer @ Offer { agent, resources, .. } in possible {
             // An offer that is of no use is not withheld either, so that the launch queue says what it lacks.
             let has_room = spec.is_resident()

@@ -51,9 +51,13 @@ impl Volumes {
             .collect()
     }
 
-    /// Keeps the volumes of these apps off these agents, for the offers that come next.
+    /// Keeps the new volumes and ties of these apps off these agents, for the offers that come next.
     pub fn withhold(&mut self, agents: BTreeMap<AppId, BTreeSet<AgentId>>) {
         self.withheld = agents;
+    }
+
+    pub(super) fn withholds(&self, app: &AppId, agent: &AgentId) -> bool {
+        self.withheld.get(app).is_some_and(|it| it.contains(agent))
     }
 
     /// Checks that the users of `owners` fit into `left` of `offer`, after those that are bound to its agent already.
@@ -78,8 +82,7 @@ impl Volumes {
             {
                 return Err(vec![RejectReason::UnfulfilledConstraint]);
             }
-            let is_withheld = self.withheld.get(id).is_some_and(|it| it.contains(&offer.agent));
-            if is_withheld && own.contains_key(id) {
+            if self.withholds(id, &offer.agent) && own.contains_key(id) {
                 return Err(vec![RejectReason::InsufficientPorts]);
             }
             let wanted = match need {

@@ -113,9 +113,11 @@ fn a_deploy_moves_ports_to_the_first_balancer_and_back_after_the_last() {
 }
 
 #[test]
-fn an_instance_goes_where_its_port_is_free_and_so_does_its_new_volume() {
+fn an_instance_goes_where_its_port_is_free_and_so_do_its_new_volume_and_its_tie() {
     let volume = json!({"containerPath": "/d", "hostPath": "volume:d", "mode": "RW", "persistent": {"size": 1}});
-    for more in [json!({}), json!({"container": {"volumes": [volume]}})] {
+    let path = json!({"containerPath": "/d", "hostPath": "/srv", "mode": "RW"});
+    let tied = json!({"container": {"volumes": [path]}, "service": {"machine": {"stays": true}}});
+    for more in [json!({}), json!({"container": {"volumes": [volume]}}), tied] {
         for (taken, free) in [(["S0", "S1"], "host2"), (["S1", "S2"], "host0")] {
             let mut world = World::with_names();
             world.occupy(&taken, 9090);
