@@ -185,6 +185,7 @@ impl Marathon {
         &mut self,
         offers: &[Offer],
     ) -> BTreeMap<JobId, BTreeMap<AgentId, Standing>> {
+        self.survey_ports(offers);
         self.tie_waiting(offers);
         let bound = self.jobs.waiting().filter(|it| {
             self.state.volumes.berth_of(it.id()).is_some()

@@ -230,12 +230,12 @@ impl Marathon {
         offers.iter_mut().for_each(|it| self.mark_if_detached(it));
         self.stop_vacating_offered(&offers);
         self.catch_up();
+        self.survey_ports(&offers);
+        self.tie_waiting(&offers);
         self.start_moves(&offers);
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
         offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
         for (role, mut offers) in by_role {
-            self.survey_ports(&role, &offers);
-            self.tie_waiting(&offers);
             let mut operations = Operations::new();
             if volumes_core::is_role(&role) {
                 operations = self.with_volumes(|it| it.offered(&role, &mut offers));

@@ -303,10 +303,6 @@ impl Volumes {
             }
         }
         open.retain(|offer| together.iter().all(|it| site(offer).suits(it.spec())));
-        // Another machine may have their published ports free.
-        for agents in together.iter().filter_map(|it| self.withheld.get(it.spec().id())) {
-            open.retain(|it| !agents.contains(&it.agent));
-        }
         open.sort_by_cached_key(|it| std::cmp::Reverse(it.resources.unreserved().mem()));
         let since = *self.tying.searches.entry(spec.id().clone()).or_insert(self.now);
         if let Some(roomy) = open.iter().copied().find(|it| self.holds(&together, it)) {
@@ -320,6 +316,9 @@ impl Volumes {
 
     /// Whether the instances of `members`, and the volumes that they have yet to get, fit into `offer`.
     fn holds(&mut self, members: &[&Sharer], offer: &Offer) -> bool {
+        if members.iter().any(|it| self.withholds(it.spec().id(), &offer.agent)) {
+            return false;
+        }
         let owners =
             BTreeSet::from_iter(members.iter().flat_map(|it| self.inventory.named_in(it.spec())));
         let demands = owners.iter().filter_map(|it| self.inventory.demand(it.path()?));
