@@ -45,7 +45,8 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
     {
         return serde_json::json!({"secret": name});
     }
-    if variable_of(path).is_some_and(is_secret) {
+    let of_hook = || Some(path.strip_prefix("service.hooks.")?.split_once(".env.")?.1);
+    if variable_of(path).or_else(of_hook).is_some_and(is_secret) {
         return Value::from(HIDDEN);
     }
     match value {
@@ -168,6 +169,12 @@ mod tests {
 
     use super::*;
     use crate::marathon::App;
+
+    #[test]
+    fn the_password_of_a_hook_is_hidden() {
+        let service = |password| json!({"hooks": {"preStop": [{"env": {"A": "a", "DB_PASSWORD": password}}]}});
+        assert_eq!(without_secrets("service", &service("tiger")), service(HIDDEN));
+    }
 
     #[test]
     fn a_changed_password_is_hidden_and_still_differs() {
