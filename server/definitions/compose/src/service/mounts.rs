@@ -169,6 +169,11 @@ impl Reader<'_, '_> {
         let options = Vec::from_iter(options.into_iter().filter(|(_, it)| it.text() != Ok("")));
         let is_external = volume.read("external", Node::switch)? == Some(true);
         if driver == "local" && options.is_empty() && !is_external {
+            if self.cx.is_like_docker
+                && let Some(name) = volume.at("name")?
+            {
+                self.cx.warn(name, Problem::NotSharedByName);
+            }
             let size = volume.read("x-ekiden.size", Node::mebibytes)?.unwrap_or(SIZE);
             return self.persistent(item, &name, &name, size);
         }
