@@ -151,6 +151,11 @@ impl Problem {
                 "has no effect before version 0.28 of the cluster, and for an older project `ekiden deploy --adopt`",
                 "在集群升级到 0.28 版之前不起作用；较早部署的项目还需运行 `ekiden deploy --adopt`"
             ),
+            Self::NotSharedByName => say!(
+                lang,
+                "the volume belongs to this project, and no other finds it by this name; to share one, make it `external` in both",
+                "该卷属于本项目，其他项目无法按此名称找到它；如需共用，请在两个项目中都将其设为 `external`"
+            ),
             Self::UnseenVolumes(name) => say!(
                 lang,
                 "the image of `{name}` has not been inspected, so its `VOLUME`s are not shared; list them under its `volumes`",

@@ -82,6 +82,7 @@ pub enum Problem {
     NotBuilt,
     NotIncluded,
     UnseenVolumes(String),
+    NotSharedByName,
     OtherProfile,
     LeftOut(String),
     EmptyFolder(String),
