@@ -359,11 +359,7 @@ impl World {
             }
             Effect::DeleteFolder(folder) => self.delete_folder(machine, folder),
             Effect::SetUpNetwork { plan, .. } => self.begin_set_up(machine, plan),
-            // No program of a simulated machine listens on a port.
-            Effect::TryPorts(asker, overlay::ports::Question { id, sockets }) => {
-                let answer = overlay::ports::Answer { id, are_taken: vec![false; sockets.len()] };
-                self.enqueue_for_agent(machine, Command::PortsTried(asker, answer));
-            }
+            Effect::TryPorts(asker, question) => self.try_ports(machine, asker, &question),
             Effect::RelayProbe(term, request) => self.relay_probe(machine, term, &request),
             Effect::ForStore(framework, data) => self.store_receives(machine, framework, &data),
             Effect::Exit(reason) => {

@@ -221,6 +221,9 @@ impl World {
     /// failed. Starting the container anyway does not violate an invariant, because a request to remove the container
     /// is then already queued behind this start request.
     fn start(&mut self, machine: usize, name: &str, has_timed_out: bool) -> EngineReply {
+        if self.lacks_port(machine, name) {
+            return EngineReply::Failed("port is already allocated".to_owned());
+        }
         let Some(container) = self.machines[machine].engine.containers.get_mut(name) else {
             return EngineReply::Unknown;
         };
