@@ -57,6 +57,9 @@ pub struct PortAddresses {
     /// Whether a balancer of its group cannot serve the service port.
     #[serde(default)]
     pub is_blocked: bool,
+    /// Whether it is published on the machine of each instance, so that `endpoints` are its addresses.
+    #[serde(default)]
+    pub is_on_machine: bool,
     /// Whether a balancer has yet to say that it has opened the published port, or has said that it could not.
     #[serde(default)]
     pub awaits_balancer: bool,

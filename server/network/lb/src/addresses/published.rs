@@ -61,6 +61,8 @@ pub(super) fn of_machines(declared: &Port, addresses: &mut PortAddresses) -> Vec
     let Some(Claim { port, address, is_on_machine, is_taken }) = declared.claim else {
         return Vec::new();
     };
+    addresses.is_on_machine = is_on_machine;
+    addresses.service_port.take_if(|_| is_on_machine);
     let shown = || declared.targets.iter().take(PortAddresses::ENDPOINTS);
     if let Some(address) = address {
         let on =
