@@ -72,11 +72,13 @@ pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
     let names = detail.addresses.iter().map(|it| &it.network).filter(|it| !it.is_empty());
     text.extend(names.map(|it| fact("Network", PLAIN, &it.join(", "))));
     let ports = detail.addresses.iter().flat_map(|it| &it.ports);
-    text.extend(
-        ports
-            .flat_map(|it| it.served_hosts.iter().chain(&it.served_ports))
-            .map(|it| fact("Address", PLAIN, it)),
-    );
+    let addresses = ports.flat_map(|it| {
+        let own = it.endpoints.iter().filter(|_| it.is_on_machine);
+        it.served_hosts.iter().chain(&it.served_ports).chain(own)
+    });
+    text.extend(addresses.map(|it| fact("Address", PLAIN, it)));
+    let warnings = detail.addresses.iter().flat_map(|it| &it.warnings);
+    text.extend(warnings.map(|it| fact("Warning", YELLOW, it)));
     let instance = |it: &InstanceRow| {
         [
             plain(task_tag(&it.task)),

@@ -197,6 +197,7 @@ impl World {
         }
         self.vary_loan(&mut posted, &mut instances);
         self.vary_network(&mut posted);
+        self.vary_ports(&mut posted);
         self.vary_dependencies(&mut posted);
         self.vary_spread(&mut posted, &mut instances);
         self.vary_ties(&mut posted);

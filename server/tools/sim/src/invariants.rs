@@ -43,6 +43,7 @@ pub(crate) struct Checks {
     pub(crate) epochs: Epochs,
     pub(crate) residents: Option<Residents>,
     pub(crate) has_pods: bool,
+    pub(crate) ports: Option<crate::ports::Holders>,
     /// How many instances for every agent have been launched, in a run that has such an app.
     pub(crate) every_agent: Option<usize>,
     pub(crate) names: Option<crate::names::Addresses>,
@@ -71,6 +72,7 @@ impl World {
                 residents.decided(&marathon.decided(), self.now);
             }
             self.check_capacity(node, before);
+            self.check_ports(node);
             self.check_one_per_agent(node, before);
             self.check_ties(node);
             self.check_runs(node);

@@ -9,7 +9,7 @@ use model::PathId;
 use model::protocol::OwnLabel;
 use serde_json::Value;
 use wire::marathon::additions::{DEFINITIONS_PATH, SERVICE};
-use wire::routes::{ROUTES_PATH, Routes};
+use wire::routes::{Port, ROUTES_PATH, Routes};
 
 use crate::apps::{Api, Kind, deploy};
 use crate::client::Failure;
@@ -73,6 +73,12 @@ pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
     Ok(all)
 }
 
+/// The TCP ports that a port of an app keeps from others.
+fn numbers(port: &Port) -> impl Iterator<Item = u16> {
+    let claimed = port.claim.filter(|it| port.is_tcp && !it.is_taken);
+    claimed.map(|it| it.port).into_iter().chain([port.service_port])
+}
+
 /// Refuses a project that would take the place or the port of something else.
 pub(super) async fn check(
     api: &Api,
@@ -109,7 +115,7 @@ pub(super) async fn check(
     let others = routes.apps.iter().filter(|it| !is_own(&it.id));
     Ok(project.check_ports(
         others
-            .flat_map(|app| app.ports.iter().map(|it| (it.service_port, app.id.clone())))
+            .flat_map(|app| app.ports.iter().flat_map(numbers).map(|it| (it, app.id.clone())))
             .collect(),
     )?)
 }

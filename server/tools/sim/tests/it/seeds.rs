@@ -156,6 +156,17 @@ fn no_leader_shows_half_of_a_project() {
 }
 
 #[test]
+fn seeds_pass_with_services_that_publish_one_port() {
+    let launches = (0..4).map(|seed| {
+        sim::run_with_ports(seed, Options::default())
+            .unwrap_or_else(|failure| panic!("{failure}"))
+            .1
+    });
+    let launches: usize = launches.sum();
+    assert!(launches > 4, "only {launches} tasks got the port");
+}
+
+#[test]
 fn seeds_pass_with_services_that_stay_on_their_machine() {
     let launches = (0..6).map(|seed| {
         sim::run_with_ties(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
