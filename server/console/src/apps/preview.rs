@@ -1,8 +1,11 @@
 //! Converts the result of a rollback dry run into the preview that the rollback dialog shows.
 
-use console_data::{InstanceCounts, RollbackPreview};
+use console_data::{AppChange, InstanceCounts, RollbackPreview};
 use marathon_core::edit::{AppPreview, Preview};
 use marathon_core::effect::Refusal;
+use marathon_core::project::ProjectChange;
+use serde_json::Value;
+use wire::hidden::HIDDEN;
 
 use super::difference::{change, json};
 use super::records::changed_group;
@@ -14,7 +17,7 @@ const MAX_NAMED: usize = 100;
 
 /// Builds the rollback preview for `query` from the result of the dry run.
 pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> RollbackPreview {
-    let Preview { mut apps, groups, locked_by, .. } = match dry_run {
+    let Preview { mut apps, groups, locked_by, project, .. } = match dry_run {
         Ok(preview) => preview,
         Err(refusal) => {
             return RollbackPreview {
@@ -34,17 +37,39 @@ pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> Roll
             total(std::slice::from_ref(app)),
         )
     });
+    let others = beside_apps(&project);
+    let unlisted = [apps.len(), groups.len(), others.len()].map(|it| it.saturating_sub(MAX_NAMED));
+    let others = others.into_iter().take(MAX_NAMED).map(|it| (it, InstanceCounts::default()));
     RollbackPreview {
         query,
         total: total(&apps),
-        apps: named.collect(),
+        apps: named.chain(others).collect(),
         groups: groups.iter().take(MAX_NAMED).map(|(id, group)| changed_group(id, group)).collect(),
-        unlisted: count(
-            apps.len().saturating_sub(MAX_NAMED) + groups.len().saturating_sub(MAX_NAMED),
-        ),
+        unlisted: count(unlisted.iter().sum::<usize>()),
         locked_by: locked_by.iter().map(ToString::to_string).collect(),
         refusal: None,
     }
+}
+
+/// The jobs and secrets that go back with a project.
+fn beside_apps(project: &ProjectChange) -> Vec<AppChange> {
+    let jobs = project.jobs.iter().map(|(id, it)| {
+        // The members of its task are compared and hidden as an app's are.
+        let [before, after] = [&it.before, &it.after].map(|side| {
+            let job = &side.as_ref()?.json;
+            let mut all = job.task.clone();
+            all.extend(serde_json::json!(job).as_object()?.clone());
+            all.remove("task");
+            Some(Value::Object(all))
+        });
+        change(id.as_str(), before.as_ref(), after.as_ref())
+    });
+    let secrets = project.secrets().map(|(path, [was, is])| {
+        let value = |mask: String| serde_json::json!({"secret": mask});
+        let (before, after) = (value(HIDDEN.to_owned()), value(format!("{HIDDEN}•")));
+        change(path, was.then_some(&before), is.then_some(&after))
+    });
+    jobs.chain(secrets).collect()
 }
 
 fn total(apps: &[AppPreview]) -> InstanceCounts {

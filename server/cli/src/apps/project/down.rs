@@ -20,6 +20,10 @@ const MAX_LISTED: usize = 500;
 pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
     let DownFlags { id, volumes, yes, dry_run, force, waiting } = flags;
     anyhow::ensure!(!id.is_root(), "/ is every app of the cluster; name a group");
+    anyhow::ensure!(
+        api.rows(id).await?.iter().all(|it| it.id != id.as_str()),
+        "{id} is an app, but `down` takes a group; use `ekiden app destroy {id}`"
+    );
     find(api, id).await?.with_context(|| {
         format!("cannot take {id} down: that needs the right to deploy it, and masters of version 0.28.0; otherwise use `ekiden app destroy`")
     })?;

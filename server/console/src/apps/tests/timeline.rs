@@ -123,6 +123,30 @@ async fn a_preview_covers_its_scope_and_names_removals_first() {
 }
 
 #[tokio::test]
+async fn a_preview_names_the_jobs_and_secrets_of_a_project_without_their_values() {
+    use marathon_core::command::{ChangeGroup, GroupChange};
+    let core = Core::new();
+    for value in ["hunter1", "hunter2"] {
+        let task = serde_json::json!({"cmd": "work", "env": {"PASSWORD": value}});
+        let job = serde_json::from_value(serde_json::json!({"id": "/shop/report", "task": task}));
+        let key = marathon_core::secret::SecretPath::parse("/shop/key").unwrap();
+        let project = marathon_core::project::Project {
+            jobs: Some(vec![jobs_core::Definition::of_client(job.unwrap()).unwrap().into()]),
+            secrets: [(key, Some(value.into()))].into(),
+            ..Default::default()
+        };
+        let (id, change) = (AppId::parse("/shop").unwrap(), GroupChange::Up(Box::new(project)));
+        let change = ChangeGroup { request: RequestId(1), id, change, force: false, caller: None };
+        core.apply(Command::ChangeGroup(change));
+    }
+    let last = changes(&core, "scope=/shop").await.rows.remove(0).version;
+    let preview = changes(&core, &format!("version={last}&before=/shop")).await.preview.unwrap();
+    let named = Vec::from_iter(preview.apps.iter().map(|it| (&*it.0.app, it.0.fields.len())));
+    assert_eq!(named, [("/shop/report", 1), ("/shop/key", 1)]);
+    assert!(!format!("{preview:?}").contains("hunter"));
+}
+
+#[tokio::test]
 async fn a_canary_shows_its_share_and_what_it_waits_for() {
     for (wait, text) in [(Some(600), "The stage ends in "), (None, "Waiting for promotion.")] {
         let core = canary(wait);

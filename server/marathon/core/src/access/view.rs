@@ -138,7 +138,13 @@ impl Scope {
         self.groups.iter().any(|group| change.touches(group)).then(|| {
             let (apps, groups) =
                 (self.select(&change.apps), self.select_with_parents(&change.groups));
+            let secrets = change
+                .project
+                .documents
+                .iter()
+                .filter(|(key, _)| secret_of(key).is_some_and(|it| self.contains(it.scope())));
             let project = ProjectChange {
+                documents: secrets.map(|(key, it)| (key.clone(), it.clone())).collect(),
                 jobs: self.select(&change.project.jobs),
                 runs: change.project.runs.iter().filter(|it| self.contains(it)).cloned().collect(),
                 ..ProjectChange::default()
