@@ -205,7 +205,7 @@ impl<'a> Wait<'a> {
         for row in rows.iter().filter(|it| it.per_agent == Some(1) && self.apps.contains(&it.id)) {
             self.warn_of_gaps(row).await?;
         }
-        let state = if rows.is_empty() { "nothing is left".to_owned() } else { summary(&rows) };
+        let state = if rows.is_empty() { "no app is left".to_owned() } else { summary(&rows) };
         note(&format!("{} {}: {state}", paint(GREEN, "Done."), self.scope));
         Ok(())
     }
