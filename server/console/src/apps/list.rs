@@ -35,7 +35,8 @@ struct Entry<'a> {
 impl<'a> Entry<'a> {
     fn of(snapshot: &Snapshot, now: Instant, app: &'a App) -> Self {
         let spec = &app.definition.spec;
-        let [cpus, mem, _] = spec.footprint().map(|it| it.to_f64() * f64::from(app.wanted()));
+        let instances = f64::from(app.wanted().saturating_sub(app.counts.ended));
+        let [cpus, mem, _] = spec.footprint().map(|it| it.to_f64() * instances);
         Self {
             app,
             id: spec.id().as_str(),

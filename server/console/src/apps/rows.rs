@@ -65,7 +65,7 @@ fn waits_for_offer(snapshot: &Snapshot, app: &AppId) -> bool {
 pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     let spec = &app.definition.spec;
     let status = status(snapshot, now, app);
-    let instance_count = f64::from(app.wanted());
+    let instance_count = f64::from(app.wanted().saturating_sub(app.counts.ended));
     let running = snapshot.locks.get(spec.id()).and_then(|id| snapshot.deployments.get(id));
     let tasks = || {
         let instances = snapshot.instances_of(spec.id());
