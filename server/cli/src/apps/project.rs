@@ -152,6 +152,9 @@ async fn follow(
     }
     let mut wait = Wait::new(api, &definition.parts[0].id, flags.waiting);
     wait.apps = plan.apps.iter().map(|it| it.id.clone()).collect();
+    // `Done` is about all services, as with `docker compose up --wait`. But a change is not taken back for another's fault.
+    let services = definition.apps().filter(|it| definition.json_of(it)["service"].is_object());
+    wait.apps.extend(services.filter(|_| !flags.rollback).map(|it| it.id.to_string()));
     (wait.rolls_back, wait.gives_way) = (flags.rollback, true);
     let outcome = wait.join(Some(deployment)).await;
     if flags.waiting.detach || outcome.as_ref().is_err_and(|it| it.is::<Interrupted>()) {
