@@ -159,6 +159,8 @@ impl Edit {
             self.group.iter().any(|id| groups.get(id).is_some_and(Transition::is_structural));
         match kind_of(intents, groups) {
             _ if self.is_rollback => Kind::Rollback,
+            // Jobs alone make no group, so a project can be older than its group.
+            Kind::Create if project.jobs.values().any(|it| it.before.is_some()) => Kind::Update,
             kind if project.is_empty() || is_structural => kind,
             // The record of a scaling expires early, and `ekiden app rollback` looks for updates.
             Kind::Create

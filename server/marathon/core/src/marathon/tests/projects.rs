@@ -290,6 +290,7 @@ fn only_the_projects_own_jobs_leave_with_its_file_and_one_can_become_an_app() {
     let former_jobs = [id("/shop/gone"), id("/shop/web")].into();
     let adoption = world.up(Project { former_jobs, ..shop('a') });
     assert_eq!(world.parts(), "web=a own=work report=a key=a file=a");
+    assert_eq!(world.kinds(), [crate::change::Kind::Update]);
     world.up(Project { jobs: None, former_jobs: [id("/shop/own")].into(), ..shop('b') });
     assert_eq!(world.parts(), "web=b own=work report=a key=b file=b");
 
