@@ -1,6 +1,7 @@
 //! Carries out the effects for the cluster's network. What it sets up stays when the agent stops.
 
 mod bridge;
+mod lodgers;
 mod name_server;
 mod neighbours;
 mod ports;

@@ -9,6 +9,7 @@
 #![deny(missing_docs)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+pub mod bindings;
 pub mod feed;
 #[cfg(test)]
 mod fixtures;

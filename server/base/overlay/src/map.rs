@@ -216,7 +216,8 @@ impl Map {
         &self.names
     }
 
-    pub(crate) fn is_isolated(&self) -> bool {
+    /// Whether projects and top-level groups are closed to each other.
+    pub fn is_isolated(&self) -> bool {
         self.is_isolated
     }
 

@@ -1,5 +1,6 @@
 //! The names of apps, instances and VIPs.
 
+pub mod hosts_file;
 mod members;
 
 use std::net::Ipv4Addr;
@@ -128,7 +129,7 @@ pub fn aliased(map: &Map, line: &str, (own, address): (&AppId, Ipv4Addr)) -> Opt
 
 /// The lines for the `/etc/hosts` of an app's container, as `name:address`. They work while no agent answers.
 ///
-/// Members neither get a line nor have one, since a name may pass from one to another while the container runs.
+/// Members neither get a line nor have one, since these never change. They have [`hosts_file`].
 pub fn hosts(map: &Map, app: &AppId) -> Vec<String> {
     let group = app.parent().unwrap_or_else(PathId::root);
     let neighbours = within(map, &group).filter(|(it, _)| {

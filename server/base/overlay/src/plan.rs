@@ -1,6 +1,6 @@
 //! The network as one agent sees it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use model::{AgentId, AppId};
@@ -46,6 +46,12 @@ impl Plan {
     pub(crate) fn peers(&self) -> BTreeMap<Range, IpAddr> {
         let all = self.map.machines().values().filter_map(|it| Some((it.subnet?, it.address)));
         all.filter(|(subnet, _)| *subnet != self.subnet).collect()
+    }
+
+    /// The subnets of the other agents that can answer names while this one is down.
+    pub fn spares(&self) -> BTreeSet<Range> {
+        let able = self.map.machines().values().filter(|it| !it.is_mute).filter_map(|it| it.subnet);
+        able.filter(|it| *it != self.subnet).collect()
     }
 
     /// The next `count` agents on other machines that are said to work, in a ring by subnet. So every agent is somebody's neighbour.

@@ -97,8 +97,7 @@ impl Rules {
     /// The spares are the next agents in a ring, so that each stands in for only two others. A small ring repeats,
     /// because the engine passes on an error only if the last server answers.
     fn add_name_servers(&mut self, plan: &Plan) {
-        let able = plan.map.machines().values().filter(|it| !it.is_mute).filter_map(|it| it.subnet);
-        let spares: BTreeSet<_> = able.filter(|it| *it != plan.subnet).collect();
+        let spares = plan.spares();
         let others = spares.range(plan.subnet..).chain(spares.range(..plan.subnet)).copied();
         let ring = [plan.subnet].into_iter().chain(others).cycle();
         for (front, subnet) in plan.map.ranges().name_servers().into_iter().zip(ring) {

@@ -1,10 +1,11 @@
-//! Finds, creates and removes the engine's networks.
+//! Finds, creates and removes the engine's networks, and lists their containers.
 
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 
 use bytes::Bytes;
 use http::{Method, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Docker;
 use super::exchange::encoded;
@@ -29,7 +30,57 @@ pub struct BridgeNetwork<'a> {
     pub mtu: u32,
 }
 
+/// A container on a network.
+#[derive(Debug)]
+pub struct Attachment {
+    container: String,
+    /// Its address there.
+    pub address: Ipv4Addr,
+    /// Its Ethernet address.
+    pub mac: String,
+}
+
 impl Docker {
+    /// The containers on a network, with those that are starting.
+    ///
+    /// # Errors
+    /// When the engine does not answer, or has no such network.
+    pub async fn attachments(&self, network: &str) -> Result<Vec<Attachment>, Error> {
+        let (operation, path) =
+            (format!("look up network `{network}`"), format!("/networks/{}", encoded(network)));
+        let (status, answer) =
+            self.send_versioned(&operation, Method::GET, &path, Bytes::new()).await?;
+        if !status.is_success() {
+            return Err(self.refused(&operation, status, &answer));
+        }
+        let described: Value = serde_json::from_slice(&answer)
+            .map_err(|error| Error::Malformed { operation, message: error.to_string() })?;
+        let all = described["Containers"].as_object().into_iter().flatten();
+        let attachments = all.filter_map(|(id, it)| {
+            let address = it["IPv4Address"].as_str()?.split('/').next()?.parse().ok()?;
+            let mac = it["MacAddress"].as_str()?.to_owned();
+            Some(Attachment { container: id.clone(), address, mac })
+        });
+        Ok(attachments.collect())
+    }
+
+    /// The main process of such a container, unless it does not run, and its `/etc/hosts`, unless it has mounted its own.
+    ///
+    /// # Errors
+    /// When the engine does not answer.
+    pub async fn process_and_hosts(
+        &self,
+        attachment: &Attachment,
+    ) -> Result<Option<(u64, Option<PathBuf>)>, Error> {
+        let described: Value = match self.inspect_container(&attachment.container).await {
+            Err(Error::UnknownContainer { .. }) => return Ok(None),
+            found => serde_json::from_str(&found?.json).unwrap_or_default(),
+        };
+        let hosts = described[0]["HostsPath"].as_str().map(PathBuf::from);
+        let hosts = hosts.filter(|it| it.ends_with(format!("{}/hosts", attachment.container)));
+        Ok(described[0]["State"]["Pid"].as_u64().filter(|it| *it > 0).map(|pid| (pid, hosts)))
+    }
+
     /// Removes a network, if it exists.
     ///
     /// # Errors

@@ -19,6 +19,7 @@ pub(super) const BRIDGE: Program = Program { name: "bridge", package: "iproute2"
 pub(super) const NFT: Program = Program { name: "nft", package: "nftables" };
 pub(super) const IPTABLES: Program = Program { name: "iptables", package: "iptables" };
 pub(super) const MODPROBE: Program = Program { name: "modprobe", package: "kmod" };
+pub(super) const NSENTER: Program = Program { name: "nsenter", package: "util-linux" };
 pub(super) const CONNTRACK: Program = Program { name: "conntrack", package: "conntrack" };
 
 #[derive(Clone, Copy)]

@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use tracing::{debug, info};
 
 use super::bridge;
+use super::lodgers::{self, Lodgers};
 use super::name_server::{self, NameServer};
 use super::neighbours::Neighbours;
 use super::programs::{BRIDGE, CONNTRACK, IP, IPTABLES, NFT};
@@ -34,6 +35,7 @@ pub(crate) struct Wiring {
     docker: Option<Docker>,
     name_server: NameServer,
     neighbours: Neighbours,
+    lodgers: Lodgers,
     /// What the kernel has; unknown after a start or a failure.
     present: Option<(Arc<Plan>, Rules)>,
     /// Why the stale flows could not be ended the last time.
@@ -52,6 +54,7 @@ impl Wiring {
             name_server: NameServer::new(snapshot.clone()),
             snapshot,
             neighbours: Neighbours::default(),
+            lodgers: Lodgers::default(),
             present: None,
             flaw: None,
             blindness: None,
@@ -70,7 +73,7 @@ impl Wiring {
         let outcome = if let Some(plan) = plan {
             self.apply(&docker, &agent, plan, is_review).await
         } else {
-            (self.present, self.flaw, self.neighbours) = Default::default();
+            (self.present, self.flaw, self.neighbours, self.lodgers) = Default::default();
             remove_network(&docker, agent.settings.work_dir.as_ref())
                 .await
                 .map(|()| self.name_server.stop())
@@ -80,6 +83,7 @@ impl Wiring {
                 .neighbours
                 .problem()
                 .or(self.flaw.clone())
+                .or_else(|| self.lodgers.problem())
                 .map_or(Condition::Working, Condition::Impaired),
             Err(error) => Condition::Broken(format!("{error:#}")),
         }
@@ -136,6 +140,7 @@ impl Wiring {
                 .err()
                 .map(|it| format!("UDP clients stay with instances that are gone: {it:#}"));
         }
+        self.lodgers.tend(docker, site, (Arc::clone(&plan), rules.are_guarded()));
         let blindness = self.blindness.as_ref().filter(|_| rules.are_guarded());
         self.present = Some((plan, rules));
         blindness.map_or(Ok(()), |reason| {
@@ -196,6 +201,7 @@ async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
     }
     set_exceptions(site, false).await?;
     admit_routed_packets(site, None).await?;
+    lodgers::unbind(site).await;
     if NFT.run("list tables").await.is_ok_and(|it| it.contains(&site.name)) {
         NFT.run(&format!("delete table inet {}", site.name)).await?;
         info!("left the cluster's network");
