@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use jobs_core::Definition;
 use model::PathId;
 
 use super::{Forbidden, Scope, require};
@@ -15,7 +16,28 @@ use crate::snapshot::Snapshot;
 impl Scope {
     /// In a zone of others, an app keeps what an operator has given it, and gets nothing more.
     pub(super) fn check_zones(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
-        let old = state.spec_of(spec.id());
+        self.check_claims(state, spec, state.spec_of(spec.id()))
+    }
+
+    /// A one-off container may be where its origin is, as long as its id takes no name that others could ask for.
+    pub(super) fn check_zones_of_job(
+        &self,
+        state: &Snapshot,
+        job: &Definition,
+    ) -> Result<(), Refusal> {
+        let tag = job.id().name().and_then(|it| it.rsplit_once("-run-")).map(|(_, tag)| tag);
+        let has_tag = tag.is_some_and(|it| it.len() == 8 && u32::from_str_radix(it, 16).is_ok());
+        let origin = job.json.one_off.as_deref().and_then(|it| PathId::parse(it).ok());
+        let origin = origin.filter(|it| has_tag && self.contains(it));
+        self.check_claims(state, job.spec(), state.spec_of(origin.as_ref().unwrap_or(job.id())))
+    }
+
+    fn check_claims(
+        &self,
+        state: &Snapshot,
+        spec: &RunSpec,
+        old: Option<&RunSpec>,
+    ) -> Result<(), Refusal> {
         spec.zoned().into_iter().flat_map(|it| it.zones.keys()).try_for_each(|zone| {
             let before = old.map(|it| claims(it, zone)).unwrap_or_default();
             require(claims(spec, zone).is_subset(&before) || self.owns(state, zone), || {

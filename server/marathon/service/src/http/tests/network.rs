@@ -6,6 +6,7 @@ use axum::Router;
 use model::formats;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
+use web::auth::Role;
 
 use super::TestMarathon;
 use super::description::routes;
@@ -39,4 +40,41 @@ async fn the_network_waits_until_every_master_knows_it() {
     let refusal =
         expect(&router(api, Router::new()), "PUT /v2/apps/a", with_vip("/a:1"), 422).await;
     assert!(refusal.contains("version 0.18.0"), "{refusal}");
+}
+
+#[tokio::test]
+async fn only_an_operator_isolates_and_only_once_every_master_knows_how() {
+    let (put, get) = ("PUT /ekiden/v1/network/isolation", "GET /ekiden/v1/network/isolation");
+    let state = |isolated| json!({"isolated": isolated});
+    let operator = TestMarathon::leading().1;
+    for is_isolated in [true, false] {
+        expect(&operator, put, state(is_isolated), 200).await;
+        for role in [Role::Viewer, deployer("/")] {
+            let user = with_role(&operator, role);
+            expect(&user, put, state(!is_isolated), 403).await;
+            let seen = expect(&user, get, Value::Null, 200).await;
+            assert_eq!(serde_json::from_str::<Value>(&seen).unwrap(), state(is_isolated));
+        }
+    }
+    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
+    api.require = Arc::new(|format| format.require(formats::PROJECTS.level - 1));
+    let refusal = expect(&router(api, Router::new()), put, state(true), 422).await;
+    assert!(refusal.contains("version 0.28.0"), "{refusal}");
+}
+
+#[tokio::test]
+async fn a_deployers_one_off_container_is_in_the_zones_that_an_operator_has_given_its_app() {
+    let operator = TestMarathon::leading().1;
+    let task = json!({"container": {"docker": {"image": "a"}}, "networks": [{"name": "ekiden"}],
+        "service": {"network": {"zones": {"blog_default": {}}}}});
+    let mut app = task.clone();
+    app["instances"] = json!(0);
+    expect(&operator, "PUT /v2/apps/shop/guest", app, 201).await;
+    let dana = with_role(&operator, deployer("/shop"));
+    expect(&dana, "POST /ekiden/v1/one-offs/shop/guest", Value::Null, 201).await;
+    for (name, origin) in [("db", "/shop/guest"), ("other-run-0000000a", "/shop/other")] {
+        let job = json!({"oneOff": origin, "task": task});
+        let refusal = expect(&dana, &format!("PUT /ekiden/v1/jobs/shop/{name}"), job, 403).await;
+        assert!(refusal.contains("blog_default"), "{refusal}");
+    }
 }
