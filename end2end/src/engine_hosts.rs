@@ -78,7 +78,7 @@ impl EngineHost {
     /// Everything that the network could change on the host.
     pub async fn wiring(&self) -> Result<String> {
         let script = "ip -o link | cut -d: -f2 | grep -v veth; ip route | cut -d' ' -f1
-                      nft list tables inet; iptables -S INPUT; iptables -S DOCKER-USER; iptables -t raw -S | grep -- '-i ek' || true";
+                      nft list tables inet; nft list tables bridge; iptables -S INPUT; iptables -S DOCKER-USER; iptables -t raw -S | grep -- '-i ek' || true";
         self.host.run(script).await
     }
 }

@@ -201,8 +201,10 @@ async fn bad_tokens_are_refused(
     newcomer.refuses(&expiring, "the token expired at").await?;
 
     let mut stranger = switch.host(9).await?;
-    stranger.set_up("ekiden init --no-agent").await?;
+    stranger.set_up("ekiden init --no-agent --isolate").await?;
     has_nodes(&stranger, &[9], &[]).await?;
+    prints(&stranger, "ekiden doctor", "groups are closed to each other").await?;
+    prints(master, "ekiden doctor", "groups are open to each other").await?;
     newcomer.refuses(&for_agents.replace("@192.0.2.1", "@192.0.2.9"), "nothing was sent").await?;
     stranger.refuses(for_agents, "belongs to another cluster").await?;
     stranger.refuses("ekiden leave", "add --force").await

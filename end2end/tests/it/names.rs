@@ -205,13 +205,29 @@ async fn restarts_break_nothing(cluster: &mut TwoAgents) -> Result<()> {
     cluster.start_master().await
 }
 
+/// The second agent is not on the network yet.
+async fn zones_keep_their_names_without_their_only_agent(machine: &EngineHost) -> Result<()> {
+    let member = |id: &str| {
+        let mut app = web(id, 11);
+        app["service"] = json!({"network": {"zones": {"site_default": {}}}});
+        app
+    };
+    Marathon(&machine.host, "127.0.0.1").deploy(json!([member("/site/web")])).await?;
+    Marathon(&machine.host, "127.0.0.1").deploy(json!([member("/site/db")])).await?;
+    machine.sees("site/web", "cat /etc/hosts", "db.site.ekiden").await?;
+    machine.sees("site/web", "wget -qO- db", "/site/db").await?;
+    machine.host.run("ekiden local kill agent-1 --process_only --data=local").await?;
+    machine.exec("site/web", "wget -qO- db").await?;
+    machine.host.run("ekiden local start agent-1 --data=local").await.map(drop)
+}
+
 #[tokio::test]
 async fn a_local_cluster_has_names_too_and_leaves_a_network_of_the_same_name_alone() -> Result<()> {
     let switch = Switch::start().await?;
     let mut machine = EngineHost::start(&switch, 1).await?;
     let untouched = machine.wiring().await?;
     let start = format!(
-        "ekiden local --agents=2 --docker_socket={} --data=local --fresh",
+        "ekiden local --agents=2 --docker_socket={} --data=local --isolate --fresh",
         machine.engine.socket().display()
     );
     machine.host.start(&format!(
@@ -220,6 +236,7 @@ async fn a_local_cluster_has_names_too_and_leaves_a_network_of_the_same_name_alo
     ))?;
     let marathon = Marathon(&machine.host, "127.0.0.1");
     marathon.idle().await?;
+    zones_keep_their_names_without_their_only_agent(&machine).await.context("one agent")?;
     let app = web("/shop/pod", 12);
     let container = json!({"name": "a", "resources": {"cpus": 0.1, "mem": 32}, "image": {"id": IMAGE},
         "exec": {"command": {"shell": app["cmd"]}}});
@@ -230,7 +247,10 @@ async fn a_local_cluster_has_names_too_and_leaves_a_network_of_the_same_name_alo
     marathon.deploy(json!([web(WEB, 11), bridged(12)])).await?;
     machine.sees(WEB, "wget -qO- pod", "/shop/pod").await?;
     machine.sees("shop/pod", "wget -qO- web", "/shop/web").await?;
-    machine.sees(WEB, &format!("wget -qO- old.{VIPS}:81"), "/old").await?;
+    let to_other_group = format!("wget -qO- old.{VIPS}:81");
+    machine.sees(WEB, &to_other_group, "Connection refused").await?;
+    machine.host.run("EKIDEN_URL=http://127.0.0.1:8080 ekiden network open").await?;
+    machine.sees(WEB, &to_other_group, "/old").await?;
 
     machine.engine.docker(&["network", "create", "--subnet=10.9.9.0/24", "ekiden"]).await?;
     marathon.deploy(json!([web("/own", 11)])).await?;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use agent_core::Command;
 use marathon_core::Snapshot;
+use model::RequestId;
 use model::probe::{Outcome, ProbeRequest};
 use overlay::messages::{Condition, Report as AgentReport};
 use overlay::{Plan, Service};
@@ -50,6 +51,17 @@ impl World {
             if let Some(count) = count {
                 app["service"]["network"] = json!({"zones": {format!("zone{}", count % 3): {}}});
             }
+        }
+    }
+
+    /// Now and then, an operator closes the groups to each other or opens them.
+    pub(crate) fn vary_isolation(&mut self, node: usize) {
+        if self.check.names.is_some() && !self.nodes[node].disk.is_full && self.random.percent(10) {
+            let (request, is_isolated) = (RequestId(u64::MAX), self.random.percent(70));
+            self.enqueue_for_marathon(
+                node,
+                marathon_core::Command::Isolate { request, is_isolated },
+            );
         }
     }
 
@@ -115,6 +127,12 @@ impl World {
                 return Err(format!(
                     "machine {number} has an outdated network: {:?}",
                     machine.kernel
+                ));
+            }
+            let is_isolated = published.network.is_isolated;
+            if machine.kernel.as_ref().is_some_and(|it| it.map.is_isolated() != is_isolated) {
+                return Err(format!(
+                    "machine {number} does not know that isolation is {is_isolated}"
                 ));
             }
             let guarded = machine.kernel.as_ref().filter(|it| it.map.has_borders());
