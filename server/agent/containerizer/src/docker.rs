@@ -61,7 +61,7 @@ pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
 pub use self::names::Names;
-pub use self::networks::BridgeNetwork;
+pub use self::networks::{Attachment, BridgeNetwork};
 pub use self::one_off::Gates;
 pub use self::output::mark_incomplete;
 pub use self::rotation::{KeptOutput, OutputLimit};

@@ -30,8 +30,8 @@ use model::Timestamp;
 use model::hooks::Hook;
 
 pub use crate::docker::{
-    BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, Gates, KeptOutput, LocalImage,
-    Names, OutputLimit, Removal, mark_incomplete,
+    Attachment, BridgeNetwork, Caveat, CredentialFiles, Docker, DockerConfig, Gates, KeptOutput,
+    LocalImage, Names, OutputLimit, Removal, mark_incomplete,
 };
 pub use crate::engines::Engines;
 pub use crate::error::Error;

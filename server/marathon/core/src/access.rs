@@ -224,7 +224,7 @@ impl Scope {
             Request::Run { arguments, .. } => old.filter(|_| arguments.is_some()),
             Request::Remove { .. } | Request::Stop { .. } | Request::MarkSucceeded { .. } => None,
         };
-        changed.iter().try_for_each(|it| self.check_zones(state, it.spec()))?;
+        changed.iter().try_for_each(|it| self.check_zones_of_job(state, it))?;
         changed.iter().try_for_each(|it| self.check_network_of(state, it.spec()))?;
         changed.iter().try_for_each(|it| self.check_mounts(state, it.spec()))?;
         match changed.filter(|_| !self.may_access_agents).and_then(|it| host::access_of(it.spec()))

@@ -100,6 +100,7 @@ impl World {
         });
         let leading: Vec<usize> = leading.collect();
         let Some(node) = self.random.pick(&leading) else { return };
+        self.vary_isolation(node);
         let name = self.random.pick(&["/web", "/group/api", "/batch"]).unwrap_or("/web");
         let name = if name == "/batch" && self.check.copies.has_borrower { BORROWER } else { name };
         let Ok(app) = AppId::parse(name) else { return };
