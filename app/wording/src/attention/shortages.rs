@@ -131,8 +131,8 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
         Shortage::NoNetworkOf { app } => {
             say!(
                 lang,
-                "It waits for {app}, whose network it uses.",
-                "正在等待 {app}：它使用该应用的网络。"
+                "It waits for {app}, whose namespaces it uses.",
+                "正在等待 {app}：它使用该应用的命名空间。"
             )
         }
         Shortage::AgentTooOld => say!(

@@ -12,10 +12,24 @@ use crate::protocol::OwnLabel;
 pub struct Standing {
     /// The lasting number of its instance, from 1.
     pub number: Option<u32>,
-    /// The task in whose network namespace it runs.
-    pub network_of: Option<TaskId>,
-    /// The name of its container in the engine. It follows from the definition and the number, and so is not stored.
+    /// The task in whose namespaces it runs.
+    pub guest_of: Option<TaskId>,
+    /// Which of them. This and the rest follow from the definition, and so are not stored.
+    pub namespaces: Vec<Namespace>,
+    /// The name of its container in the engine.
     pub container_name: Option<String>,
+}
+
+/// What one container can use of another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Namespace {
+    /// Its addresses and ports.
+    Network,
+    /// Its processes.
+    Pid,
+    /// Its shared memory.
+    Ipc,
 }
 
 /// Whether a task may ask for this name: the engine takes it, and agents give none like it to their own containers.

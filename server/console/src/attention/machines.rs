@@ -15,9 +15,9 @@ pub(super) fn shortage(
 ) -> Option<(Shortage, Vec<Fix>)> {
     let id = spec.id();
     let waits_for_network = || {
-        let app = spec.network_of()?.to_string();
+        let app = spec.guest_of()?.to_string();
         let is_beside = |it: &&&UnusedOffer| {
-            let mut others = spec.network_of().into_iter().flat_map(|it| running_on(snapshot, &it));
+            let mut others = spec.guest_of().into_iter().flat_map(|it| running_on(snapshot, &it));
             others.any(|agent| agent == it.offer.agent)
         };
         Some(match offers.iter().find(is_beside) {
@@ -40,7 +40,7 @@ pub(super) fn shortage(
             run(format!("ekiden volume move {} --host {host}", set.owner)),
         ),
         (None, (Shortage::NoOffer, _))
-            if is_open && !offers.is_empty() && spec.network_of().is_some() =>
+            if is_open && !offers.is_empty() && spec.guest_of().is_some() =>
         {
             return waits_for_network();
         }

@@ -13,7 +13,8 @@ const COMPOSE: &str = "com.docker.compose";
 pub(super) fn standing(launch: &Launch) -> Standing {
     let identity = launch.spec().identity().filter(|_| launch.standing.number == Some(1));
     let container_name = identity.and_then(|it| it.container_name.clone());
-    Standing { container_name, ..launch.standing.clone() }
+    let namespaces = launch.spec().service().map(|it| it.machine.namespaces()).unwrap_or_default();
+    Standing { namespaces, container_name, ..launch.standing.clone() }
 }
 
 /// They go before the definition's own, which win.
@@ -27,7 +28,7 @@ pub(super) fn parameters(launch: &Launch, docker: &Docker) -> Vec<Parameter> {
     let is_on_host = matches!(launch.spec().networking(), Networking::Host { .. })
         && !has(&["net", "network"], "none");
     // As under Docker, a container has the name of the machine or the container whose namespaces it uses.
-    let is_guest = is_on_host || has(&["uts"], "host") || launch.standing.network_of.is_some();
+    let is_guest = is_on_host || has(&["uts"], "host") || launch.spec().network_of().is_some();
     let host = if is_guest { identity.hostname.clone() } else { identity.host(number) };
     let labels = identity.project.iter().zip(&identity.service).flat_map(|(project, service)| {
         [
@@ -54,7 +55,7 @@ mod tests {
         let identity = json!({"name": "shop-web", "project": "shop", "service": "web", "hostname": hostname, "containerName": "site"});
         let app: Value = json!({"id": "/web/nginx", "networks": [{"mode": mode}],
             "container": {"type": "DOCKER", "docker": {"image": "x"}},
-            "labels": {OwnLabel::Standing.key(): r#"{"networkOf":"theirs"}"#},
+            "labels": {OwnLabel::Standing.key(): r#"{"guestOf":"theirs"}"#},
             "service": {"identity": identity}});
         let mut launch = launch(app, &[1]);
         launch.standing.number = number;

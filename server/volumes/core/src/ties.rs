@@ -175,7 +175,7 @@ impl Inventory {
     pub(crate) fn sharers(&self, neighbours: Vec<Neighbour>) -> Vec<Sharer> {
         let specs = neighbours.iter().map(|it| &it.definition.spec);
         let uses =
-            BTreeMap::from_iter(specs.filter_map(|it| Some((it.id().clone(), it.network_of()?))));
+            BTreeMap::from_iter(specs.filter_map(|it| Some((it.id().clone(), it.guest_of()?))));
         let sharer = |known: Neighbour| {
             let spec = &known.definition.spec;
             // The limit ends a cycle, whose members then wait for each other.

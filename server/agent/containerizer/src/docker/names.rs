@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use agent_core::container::{ContainerName, ContainerSpec, FoundContainer, NAME_LABEL};
+use agent_core::container::{ContainerName, ContainerSpec, FoundContainer, NAME_LABEL, Network};
 use bytes::Bytes;
 use http::{Method, StatusCode, Uri};
 use model::TaskId;
@@ -39,9 +39,16 @@ impl Names {
         self.all().remove(name);
     }
 
-    /// What the engine takes for the container `name`.
-    pub(super) fn reference(&self, name: &str) -> String {
-        self.all().get(name).map_or(name, String::as_str).to_owned()
+    /// Puts their ids in the place of the containers whose namespaces `spec` uses.
+    pub(super) fn within(&self, mut spec: ContainerSpec) -> ContainerSpec {
+        let network = if let Network::Named(mode) = &mut spec.network { Some(mode) } else { None };
+        for mode in network.into_iter().chain(&mut spec.options.pid).chain(&mut spec.options.ipc) {
+            let id = mode.strip_prefix("container:").and_then(|it| self.all().get(it).cloned());
+            if let Some(id) = id {
+                *mode = format!("container:{id}");
+            }
+        }
+        spec
     }
 
     /// Leads a request for a container to its id.

@@ -1,9 +1,9 @@
-//! Carries out a task's standing: gives its container a name that people know, and the network namespace of another task.
+//! Carries out a task's standing: gives its container a name that people know, and the namespaces of another task.
 //!
 //! **Invariant:** a container is created in the namespace that it asks for, or not at all.
 
 use model::copying;
-use model::standing::{Standing, is_container_name};
+use model::standing::{Namespace, Standing, is_container_name};
 
 use crate::Agent;
 use crate::container::{NAME_LABEL, Network};
@@ -20,7 +20,8 @@ impl Agent {
     ) -> Result<Launch, Unrunnable> {
         let unreadable =
             || Unrunnable::Unsupported("the task's standing cannot be read".to_owned());
-        let Standing { network_of, container_name, .. } = standing.ok_or_else(unreadable)?;
+        let Standing { guest_of, namespaces, container_name, .. } =
+            standing.ok_or_else(unreadable)?;
         if let Spec::Docker(spec) = &mut launch.spec
             && let Some(name) = container_name
         {
@@ -30,7 +31,7 @@ impl Agent {
             spec.labels.insert(NAME_LABEL.to_owned(), spec.name.clone());
             spec.options.known_name = Some(name);
         }
-        let Some(task) = network_of else { return Ok(launch) };
+        let Some(task) = guest_of else { return Ok(launch) };
         let own = self.live(&launch.name).map(|it| &it.framework);
         // Jobs are a framework of their own. The role is what lets them onto the cluster's network too.
         let is_trusted = own
@@ -44,12 +45,21 @@ impl Agent {
         let (Some(other), Spec::Docker(spec)) = (self.live_names(is_meant).pop(), &mut launch.spec)
         else {
             return Err(Unrunnable::Options(format!(
-                "it needs the network of the task {task}, which does not run here"
+                "it needs the namespaces of the task {task}, which does not run here"
             )));
         };
-        spec.network = Network::Named(format!("container:{other}"));
-        // The engine gives it the other's `resolv.conf`, and refuses those of `--default_container_dns`.
-        spec.options.dns.clear();
+        for namespace in namespaces {
+            let mode = format!("container:{other}");
+            match namespace {
+                Namespace::Network => {
+                    spec.network = Network::Named(mode);
+                    // The engine gives it the other's `resolv.conf`, and refuses those of `--default_container_dns`.
+                    spec.options.dns.clear();
+                }
+                Namespace::Pid => spec.options.pid = Some(mode),
+                Namespace::Ipc => spec.options.ipc = Some(mode),
+            }
+        }
         Ok(launch)
     }
 }

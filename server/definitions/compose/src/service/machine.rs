@@ -1,4 +1,4 @@
-//! What keeps a service on a machine: its paths there, and `network_mode: service:…`.
+//! What keeps a service on a machine: its paths there, and the namespaces of another service.
 
 use std::path::PathBuf;
 
@@ -16,9 +16,27 @@ use crate::{Difference, Kind, Problem, Result};
 const OF_OWN_NETWORK: [&str; 8] =
     ["dns", "expose", "extra_hosts", "hostname", "links", "mac_address", "networks", "ports"];
 
+/// The members of `machine` that name the service whose namespaces are used.
+const SHARED: [&str; 3] = ["networkOf", "pidOf", "ipcOf"];
+
 impl Reader<'_, '_> {
-    /// `mode` is `service:NAME`, or `container:NAME` with the `container_name` of a service.
     pub(super) fn share_network(&mut self, mode: &Node) -> Result<()> {
+        let name = self.share("network", mode)?;
+        for key in OF_OWN_NETWORK {
+            if let Some(node) = self.node.at(key)?.filter(|it| it.depth() > 0 || it.text().is_ok())
+            {
+                return Err(node.place.has(Problem::NetworkOf(name)));
+            }
+        }
+        self.service.task["portDefinitions"] = json!([]);
+        // Old and new would listen in one namespace.
+        self.service.stops_first = true;
+        Ok(())
+    }
+
+    /// Uses the `network`, `pid` or `ipc` of `service:NAME`, or of `container:NAME` with the `container_name` of a service.
+    /// Returns the name of that service.
+    pub(super) fn share(&mut self, namespace: &str, mode: &Node) -> Result<String> {
         let services = self.root.members_at("services")?;
         let (name, _) = match mode.text()?.split_once(':') {
             Some(("service", name)) => {
@@ -36,27 +54,27 @@ impl Reader<'_, '_> {
             }
             _ => return Err(mode.place.has(Problem::Unsupported)),
         };
-        for key in OF_OWN_NETWORK {
-            if let Some(node) = self.node.at(key)?.filter(|it| it.depth() > 0 || it.text().is_ok())
-            {
-                return Err(node.place.has(Problem::NetworkOf(name.to_owned())));
-            }
+        let id = id_of(name);
+        // Two other services may be on two machines.
+        if self.service.guest_of().is_some_and(|it| it != id) {
+            return Err(mode.place.has(Problem::Unsupported));
         }
-        self.service.task[SERVICE]["machine"]["networkOf"] = id_of(name).into();
         // As under Compose, it waits for the other to start, unless `depends_on` asks for more.
         if self.service.kind != Kind::Scheduled
             && !self.node.at("depends_on")?.is_some_and(|it| it.has(name))
         {
-            self.service.task[SERVICE]["lifetime"]["dependsOn"][id_of(name)] = json!(Need::Started);
+            self.service.task[SERVICE]["lifetime"]["dependsOn"][&id] = json!(Need::Started);
         }
-        self.service.task["portDefinitions"] = json!([]);
-        // Old and new would listen in one namespace.
-        self.service.stops_first = true;
-        Ok(())
+        self.service.task[SERVICE]["machine"][format!("{namespace}Of")] = id.into();
+        Ok(name.to_owned())
     }
 }
 
 impl Service {
+    fn guest_of(&self) -> Option<&str> {
+        SHARED.iter().find_map(|it| self.task[SERVICE]["machine"][*it].as_str())
+    }
+
     fn is_global(&self) -> bool {
         self.own.get("onEveryAgent").is_some()
     }
@@ -96,7 +114,7 @@ pub(crate) fn settle_machines(all: &mut Services, cx: &mut Context<'_>) -> Resul
     for at in 0..all.len() {
         all[at].task[SERVICE]["machine"]["stays"] = true.into();
         let service = &all[at];
-        let Some(name) = service.task[SERVICE]["machine"]["networkOf"].as_str() else { continue };
+        let Some(name) = service.guest_of() else { continue };
         let unknown = || Problem::Unknown { name: name.to_owned(), list: "services" };
         let other = all.get(name).ok_or_else(|| service.place.has(unknown()))?;
         if other.kind.is_job() || (service.is_global() && !other.is_global()) {

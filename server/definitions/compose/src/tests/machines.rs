@@ -67,3 +67,15 @@ fn a_service_can_use_the_network_of_another_but_then_has_none_of_its_own() {
     }
     assert!(of(&file("network_mode: 'service:My_Vpn'")).error().contains("is not supported"));
 }
+
+#[test]
+fn pid_and_ipc_can_be_those_of_one_other_service() {
+    let file = |ipc: &str| {
+        format!(
+            "services: {{a: {{image: i}}, b: {{image: i}}, c: {{image: i, pid: 'service:a', ipc: 'service:{ipc}'}}}}"
+        )
+    };
+    let machine = json!({"stays": true, "pidOf": "a", "ipcOf": "a"});
+    assert_eq!(new(&file("a")).json("c")["service"]["machine"], machine);
+    assert!(new(&file("b")).error().contains("is not supported"));
+}

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use model::AppId;
+use model::standing::Namespace;
 use serde::{Deserialize, Serialize};
 
 use super::is_default;
@@ -32,22 +33,45 @@ pub struct Machine {
     /// The name of the app of its group in whose network namespace it runs.
     #[serde(skip_serializing_if = "is_default")]
     pub network_of: Option<String>,
+    /// The same for its processes. All three must name one app.
+    #[serde(skip_serializing_if = "is_default")]
+    pub pid_of: Option<String>,
+    /// The same for its shared memory.
+    #[serde(skip_serializing_if = "is_default")]
+    pub ipc_of: Option<String>,
 }
 
 impl Machine {
+    /// What it uses of another app.
+    pub fn namespaces(&self) -> Vec<Namespace> {
+        self.others().map(|(it, _)| it).collect()
+    }
+
+    fn others(&self) -> impl Iterator<Item = (Namespace, &String)> {
+        let all = [
+            (Namespace::Network, &self.network_of),
+            (Namespace::Pid, &self.pid_of),
+            (Namespace::Ipc, &self.ipc_of),
+        ];
+        all.into_iter().filter_map(|(it, name)| Some((it, name.as_ref()?)))
+    }
+
     pub(super) fn check(&self, spec: &RunSpec, errors: &mut Violations) {
         errors.forbid(
             !is_default(self) && !spec.is_docker(),
             "/service/machine",
             "needs a container of type DOCKER",
         );
+        let other = spec.guest_of();
+        for (_, name) in self.others() {
+            errors.forbid(
+                other.as_ref().and_then(AppId::name) != Some(name.as_str()),
+                "/service/machine",
+                format!("must name one other app of the same group, got `{name}`"),
+            );
+        }
         let Some(name) = &self.network_of else { return };
         let at = "/service/machine/networkOf";
-        errors.forbid(
-            spec.network_of().is_none(),
-            at,
-            format!("must be the name of another app of the same group, got `{name}`"),
-        );
         let has_none = matches!(spec.networking(), Networking::Host { port_definitions, .. } if port_definitions.is_empty());
         errors.forbid(
             !has_none,
@@ -67,7 +91,12 @@ impl Machine {
 impl RunSpec {
     /// The app in whose network namespace it runs.
     pub fn network_of(&self) -> Option<AppId> {
-        let name = self.service()?.machine.network_of.as_ref()?;
+        self.service()?.machine.network_of.as_ref().and(self.guest_of())
+    }
+
+    /// The app in any of whose namespaces it runs.
+    pub fn guest_of(&self) -> Option<AppId> {
+        let (_, name) = self.service()?.machine.others().next()?;
         let other = AppId::resolve(name, &self.id().parent()?).ok()?;
         (other.name() == Some(name) && other != *self.id()).then_some(other)
     }
@@ -196,6 +225,8 @@ mod tests {
         }
         let docker = json!({"image": "i", "parameters": [{"key": "net", "value": "host"}]});
         assert_eq!(of("vpn", json!({"container": {"type": "DOCKER", "docker": docker}})), None);
+        let two = json!({"service": {"machine": {"networkOf": "vpn", "pidOf": "db"}}});
+        assert!(parse(&[], &two).is_err());
         assert_eq!(of("vpn", json!({"portDefinitions": [{"port": 0}]})), None);
     }
 }

@@ -190,7 +190,7 @@ impl Jobs {
             mounted: around.mounted.get(job.id()).cloned(),
         })?;
         task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());
-        if attempt.is_attached || job.definition.spec().network_of().is_some() {
+        if attempt.is_attached || job.definition.spec().guest_of().is_some() {
             // Agents let only frameworks with this role onto the network.
             self.join(&Role::from(copying::ROLE));
         }

@@ -11,14 +11,14 @@ impl Scope {
     /// Checks that a deployer may define the app whose network `spec` uses, since it reaches all that listens there.
     pub(super) fn check_network_of(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
         let mut seen = std::collections::BTreeSet::new();
-        let mut next = spec.network_of();
+        let mut next = spec.guest_of();
         while let Some(other) = next.take().filter(|it| seen.insert(it.clone())) {
             self.check_id(&other)?;
             let Some(definition) = state.tree.get(&other) else { break };
             if let Some(access) = access_of(&definition.spec).filter(|_| !self.may_access_agents) {
                 return Err(Forbidden::HostAccess(other, access).into());
             }
-            next = definition.spec.network_of();
+            next = definition.spec.guest_of();
         }
         Ok(())
     }

@@ -26,7 +26,7 @@ impl Marathon {
     pub(super) fn review_machine(&mut self, id: &AppId) {
         let Some(group) = id.parent() else { return };
         let has_needs = |it: &RunSpec| {
-            it.network_of().is_some() || (it.stays() && !it.machine_paths().is_empty())
+            it.guest_of().is_some() || (it.stays() && !it.machine_paths().is_empty())
         };
         if !self.volumes.follows_group(&group)
             && !self.state.present_spec(id).is_some_and(has_needs)
@@ -35,7 +35,7 @@ impl Marathon {
         }
         let neighbours = self.note_group(&group);
         let followers =
-            neighbours.iter().filter(|it| it.definition.spec.network_of().as_ref() == Some(id));
+            neighbours.iter().filter(|it| it.definition.spec.guest_of().as_ref() == Some(id));
         for follower in followers {
             if follower.is_job {
                 self.jobs.revive();
@@ -108,12 +108,12 @@ impl Marathon {
     /// Ends the tasks of `app` that are left alone in the network namespace of a task that has ended.
     fn follow_network(&mut self, app: &AppId) {
         self.end_tasks(app, |core, it| {
-            let used = it.run.as_ref().and_then(|it| it.standing.network_of.as_ref());
+            let used = it.run.as_ref().and_then(|it| it.standing.guest_of.as_ref());
             let lives =
                 |task| core.state.instance_of_task(task).is_some_and(|it| it.condition.is_active());
             !it.condition.is_unreachable() && used.is_some_and(|it| !lives(it))
         });
-        let follows = self.state.tree.get(app).is_some_and(|it| it.spec.network_of().is_some());
+        let follows = self.state.tree.get(app).is_some_and(|it| it.spec.guest_of().is_some());
         self.subscription.wants_offers |= follows && self.launches.waiting(app).next().is_some();
     }
 
@@ -166,7 +166,7 @@ impl Marathon {
         {
             return None;
         }
-        let Some(other) = spec.network_of() else { return Some(Standing::default()) };
+        let Some(other) = spec.guest_of() else { return Some(Standing::default()) };
         let is_on_all = self.state.tree.get(&other)?.spec.is_on_every_agent();
         let running = self.state.live_instances(&other).filter(|it| {
             it.condition == Condition::Running
@@ -177,7 +177,7 @@ impl Marathon {
         let first =
             running.min_by_key(|it| (self.displaces(it), it.number(), Reverse(it.version)))?;
         let run = first.run.as_ref().filter(|it| it.agent == offer.agent)?;
-        Some(Standing { network_of: Some(run.lead().clone()), ..Standing::default() })
+        Some(Standing { guest_of: Some(run.lead().clone()), ..Standing::default() })
     }
 
     /// The same for each job that waits and cannot run anywhere, on each agent of `offers` that it can.
@@ -189,7 +189,7 @@ impl Marathon {
         self.tie_waiting(offers);
         let bound = self.jobs.waiting().filter(|it| {
             self.state.volumes.berth_of(it.id()).is_some()
-                || it.definition.spec().network_of().is_some()
+                || it.definition.spec().guest_of().is_some()
         });
         let standings = |spec: &RunSpec| {
             offers

@@ -35,7 +35,7 @@ impl Vacancies {
             && !spec.is_on_every_agent()
             && !spec.has_mounts()
             && !spec.is_resident()
-            && spec.network_of().is_none()
+            && spec.guest_of().is_none()
     }
 
     pub(super) fn admits(&self, agent: &AgentId) -> bool {

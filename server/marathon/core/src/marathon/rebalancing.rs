@@ -96,7 +96,7 @@ impl Marathon {
         let all = || instances.values().map(|instance| &**instance);
         if spec.has_exclusive_data()
             || spec.is_on_every_agent()
-            || spec.network_of().is_some()
+            || spec.guest_of().is_some()
             || self.state.volumes.berth_of(spec.id()).is_some()
             || instances.len() != spec.instances() as usize
             || !all().all(|it| self.is_steady(it))

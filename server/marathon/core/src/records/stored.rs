@@ -97,7 +97,7 @@ pub(super) enum InstanceRecord {
     V1(StoredInstance),
     /// With several tasks. Needs the feature level of pods.
     V2(StoredInstance, Vec<StoredTask>),
-    /// With its number, and the task whose network it uses. Needs [`model::formats::PROJECTS`].
+    /// With its number, and the task whose namespaces it uses. Needs [`model::formats::PROJECTS`].
     V3(StoredInstance, Option<u32>, Option<TaskId>),
 }
 
@@ -107,7 +107,7 @@ impl From<&Instance> for InstanceRecord {
         match (StoredTask::all_of(from), standing.filter(|it| *it != Standing::default())) {
             // A pod is no service.
             (Some(tasks), _) => Self::V2(from.into(), tasks),
-            (None, Some(it)) => Self::V3(from.into(), it.number, it.network_of),
+            (None, Some(it)) => Self::V3(from.into(), it.number, it.guest_of),
             (None, None) => Self::V1(from.into()),
         }
     }
@@ -118,10 +118,10 @@ impl InstanceRecord {
         match self {
             Self::V1(stored) => stored.restore(id, Vec::new()),
             Self::V2(stored, tasks) => stored.restore(id, tasks),
-            Self::V3(stored, number, network_of) => {
+            Self::V3(stored, number, guest_of) => {
                 let mut instance = stored.restore(id, Vec::new())?;
                 if let Some(run) = &mut instance.run {
-                    run.standing = Standing { number, network_of, container_name: None };
+                    run.standing = Standing { number, guest_of, ..Standing::default() };
                 }
                 Ok(instance)
             }

@@ -2,7 +2,7 @@
 
 use model::TaskState;
 use model::protocol::OwnLabel;
-use model::standing::Standing;
+use model::standing::{Namespace, Standing};
 use proto::mesos::v1;
 
 use super::harness::*;
@@ -15,12 +15,18 @@ fn guest(id: &str, label: Option<String>) -> v1::TaskInfo {
 
 #[test]
 fn a_task_starts_in_the_network_of_a_running_task_or_not_at_all() {
-    let label = Standing { network_of: Some("vpn".into()), ..Standing::default() }.label();
+    let namespaces = vec![Namespace::Network, Namespace::Pid];
+    let label =
+        Standing { guest_of: Some("vpn".into()), namespaces, ..Standing::default() }.label();
     let mut agent = Harness::admitted();
     agent.run_info(guest("early", label.clone()));
     let vpn = agent.running("vpn");
     let begun = launch(&agent.run_info(guest("guest", label.clone())));
     assert_eq!(begun.spec.network.mode(), format!("container:{vpn}"));
+    assert_eq!(
+        (begun.spec.options.pid, begun.spec.options.ipc),
+        (Some(format!("container:{vpn}")), None)
+    );
     agent.run_info(guest("garbled", Some("{".to_owned())));
     agent.ended(&vpn, 1);
     agent.run_info(guest("late", label));

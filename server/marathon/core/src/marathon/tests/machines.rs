@@ -83,7 +83,7 @@ impl World {
 
     fn task_and_network(&self, app: &str) -> (TaskId, Option<TaskId>) {
         let run = self.instances(app)[0].run.clone().unwrap();
-        (run.lead().clone(), run.standing.network_of)
+        (run.lead().clone(), run.standing.guest_of)
     }
 }
 
