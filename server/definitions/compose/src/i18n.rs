@@ -116,8 +116,8 @@ impl Problem {
             ),
             Self::NoNetworkToShare(name) => say!(
                 lang,
-                "uses the network of `{name}`, which must therefore keep running, and be global if this service is",
-                "使用了 `{name}` 的网络，因此后者必须持续运行；如果本服务是 global，后者也必须是"
+                "uses the network, the processes or the memory of `{name}`, which must therefore keep running, and be global if this service is",
+                "使用了 `{name}` 的网络、进程或共享内存，因此后者必须持续运行；如果本服务是 global，后者也必须是"
             ),
             Self::Unsupported => say!(
                 lang,

@@ -96,11 +96,7 @@ impl Docker {
         let operation = format!("create container `{}`", spec.name);
         let version = self.api(&operation, self.config.call_timeout).await?;
         let facts = self.facts().await?;
-        let mut spec = std::borrow::Cow::Borrowed(spec);
-        if let Some(other) = spec.network.mode().strip_prefix("container:") {
-            let mode = format!("container:{}", self.config.names.reference(other));
-            spec.to_mut().network = agent_core::container::Network::Named(mode);
-        }
+        let spec = self.config.names.within(spec.clone());
         let body = create::body(&spec, version, &facts, self.config.cgroup.as_deref()).await?;
         let platform = spec.options.platform.as_deref();
         let platform = platform.map(|platform| format!("&platform={}", encoded(platform)));

@@ -91,9 +91,12 @@ impl Reader<'_, '_> {
         for (key, option, shape) in OPTIONS {
             let Some(node) = self.node.at(key)? else { continue };
             let values = match shape {
-                // The containers of other services may be on other machines.
                 Shape::One if matches!(key, "ipc" | "pid") && node.text()?.contains(':') => {
-                    return Err(node.place.has(Problem::Unsupported));
+                    if !self.cx.is_like_docker {
+                        return Err(node.place.has(Problem::Unsupported));
+                    }
+                    self.share(key, node)?;
+                    continue;
                 }
                 Shape::One => vec![node.text()?.to_owned()],
                 Shape::Switch => Vec::from_iter(node.switch()?.then(|| "true".to_owned())),
