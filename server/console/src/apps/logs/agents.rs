@@ -24,13 +24,16 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a reader waits to see whether a suspect is back.
 const GRACE: Duration = Duration::from_millis(100);
 
-/// Tasks of one agent, each with the id after which its lines are wanted. It is never empty.
+/// Tasks of one agent and one framework, each with the id after which its lines are wanted. It is never empty.
 pub(super) type Batch = Vec<(Arc<Source>, LineId)>;
 
 pub(super) fn batches<'a>(all: impl Iterator<Item = (&'a Arc<Source>, LineId)>) -> Vec<Batch> {
     let mut all: Batch = all.map(|(source, after)| (Arc::clone(source), after)).collect();
     all.sort();
-    let by_agent = all.chunk_by(|(one, _), (other, _)| one.place.agent == other.place.agent);
+    // The jobs of a group have another framework than its apps.
+    let by_agent = all.chunk_by(|(one, _), (other, _)| {
+        one.place.agent == other.place.agent && one.place.framework == other.place.framework
+    });
     by_agent.flat_map(|tasks| tasks.chunks(MAX_SANDBOXES)).map(<[_]>::to_vec).collect()
 }
 
@@ -109,5 +112,23 @@ impl Suspects {
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, bool>> {
         self.agents.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kit::backend::LogLocation;
+
+    use super::*;
+
+    #[test]
+    fn a_request_names_the_tasks_of_only_one_framework() {
+        let sources = [("apps", "a"), ("jobs", "b"), ("apps", "c")].map(|(framework, task)| {
+            let [agent, framework, executor] = ["S1", framework, task].map(str::to_owned);
+            let place = LogLocation { agent, framework, executor };
+            Arc::new(Source { place, task: task.to_owned(), host: String::new() })
+        });
+        let all = batches(sources.iter().map(|it| (it, LineId::MIN)));
+        assert_eq!(Vec::from_iter(all.iter().map(Vec::len)), [2, 1]);
     }
 }
