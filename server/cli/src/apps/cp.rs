@@ -7,10 +7,11 @@ use std::io::{self, IsTerminal as _, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::task::Poll;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use bytes::Bytes;
-use futures_util::{Stream, TryStreamExt as _};
+use futures_util::{FutureExt as _, Stream, TryStreamExt as _, stream};
 use host::bridge;
 use model::PathId;
 use serde_json::json;
@@ -83,12 +84,28 @@ async fn download(container: &Container, path: &str, flags: &CpFlags) -> Result<
         archive.err_into().try_for_each(print).await?;
     } else {
         let (path, destination) = (PathBuf::from(path), PathBuf::from(&flags.destination));
-        let unpack = bridge::read_by(archive, move |from| local::unpack(from, &path, &destination));
+        let unpack = bridge::read_by(until_interrupted(archive), move |from| {
+            local::unpack(from, &path, &destination)
+        });
         for name in meter.during(unpack).await? {
             warn(&format!("{} is a device or a pipe, and is left out", name.display()));
         }
     }
     finish(&session).await
+}
+
+/// Fails at SIGINT or SIGTERM. Dying of them would leave a file that is half written.
+fn until_interrupted<S: Stream<Item = io::Result<Bytes>>>(
+    pieces: S,
+) -> impl Stream<Item = io::Result<Bytes>> + use<S> {
+    let (mut pieces, mut signal) =
+        (Box::pin(pieces), Box::pin(host::shutdown::requested(false)).fuse());
+    stream::poll_fn(move |context| match signal.poll_unpin(context) {
+        Poll::Ready(Ok(name)) => {
+            Poll::Ready(Some(Err(io::Error::other(format!("{name} has ended the copy")))))
+        }
+        Poll::Ready(Err(_)) | Poll::Pending => pieces.as_mut().poll_next(context),
+    })
 }
 
 async fn upload(container: &Container, path: &str, flags: &CpFlags) -> Result<()> {

@@ -8,23 +8,24 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use console_data::{InstanceRow, escape};
 use futures_util::{Stream, StreamExt as _, stream};
-use http::header::CONTENT_TYPE;
-use http::{Method, Request};
+use http::header::{ACCEPT, CONTENT_TYPE};
+use http::{HeaderValue, Method, Request};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::Frame;
 use model::PathId;
 use net::client::Body;
-use proto::mesos::v1::agent::ProcessIo;
-use proto::mesos::v1::agent::process_io::data;
-use proto::recordio::{self, Decoder};
+use proto::mesos::v1::agent::call::{AttachContainerInput, Type, attach_container_input};
+use proto::mesos::v1::agent::process_io::{self, Data, data};
+use proto::mesos::v1::agent::{Call, ProcessIo};
+use proto::recordio::Decoder;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
+use web::operator::transport::Media;
 use wording::format::{container_of, task_tag};
 
 use super::Api;
@@ -35,7 +36,9 @@ use crate::flags::Choice;
 /// The output has a heartbeat every 30 s.
 const SILENCE: Duration = Duration::from_secs(75);
 const MAX_RECORD: usize = 16 << 20;
-/// In Base64, this is well below the limit of a record of input.
+/// In JSON, gigabytes would cost the agent several times as much.
+const PROTOBUF: &str = "application/x-protobuf";
+/// This is well below the limit of a record of input.
 const MAX_INPUT: usize = 256 << 10;
 const BROKEN: &str = "the session has broken off, which ends the command; its instance or its master may have stopped";
 
@@ -114,7 +117,8 @@ impl Container {
         let id = json!({"value": Uuid::new_v4(), "parent": self.id});
         launch["container_id"] = id.clone();
         let call = json!({"type": "LAUNCH_NESTED_CONTAINER_SESSION", "launch_nested_container_session": launch});
-        let call = request(Method::POST, &self.path, serde_json::to_vec(&call)?)?;
+        let mut call = request(Method::POST, &self.path, serde_json::to_vec(&call)?)?;
+        call.headers_mut().insert(ACCEPT, HeaderValue::from_static(PROTOBUF));
         let body = Box::pin(self.masters.stream(call, SILENCE)).await?;
         let output = stream::try_unfold((body, Decoder::new(MAX_RECORD)), next_output);
         Ok((Session { container: self, id }, output))
@@ -127,7 +131,9 @@ async fn next_output(
     let broken = || io::Error::other(BROKEN);
     loop {
         while let Some(record) = decoder.next_frame().map_err(io::Error::other)? {
-            let Some(piece) = serde_json::from_slice::<ProcessIo>(&record)?.data else { continue };
+            let io = Media::Protobuf.decode::<ProcessIo>(&record);
+            let io = io.map_err(|_| io::Error::other("the agent has sent a damaged record"))?;
+            let Some(piece) = io.data else { continue };
             let (kind, bytes) = (piece.r#type(), piece.data.unwrap_or_default());
             if kind != data::Type::Stderr {
                 return Ok(Some((bytes, (body, decoder))));
@@ -150,16 +156,17 @@ impl Session<'_> {
     ) -> Result<()> {
         let Container { masters, path, .. } = self.container;
         let (sender, mut receiver) = mpsc::channel(2);
-        let frame = |input: Value| {
-            let mut call = json!({"type": "ATTACH_CONTAINER_INPUT"});
-            call["attach_container_input"] = input;
-            Ok::<_, Infallible>(Frame::data(recordio::encode(call.to_string().as_bytes())))
+        let first = AttachContainerInput {
+            r#type: Some(attach_container_input::Type::ContainerId.into()),
+            container_id: Some(serde_json::from_value(self.id.clone())?),
+            process_io: None,
         };
-        let records = stream::iter([json!({"type": "CONTAINER_ID", "container_id": self.id})]);
-        let records = records.chain(stream::poll_fn(move |context| receiver.poll_recv(context)));
+        let rest = stream::poll_fn(move |context| receiver.poll_recv(context));
+        let records = stream::iter([record(first)]).chain(rest);
         let request = Request::post(path).header(CONTENT_TYPE, "application/recordio");
-        let request = request.header("message-content-type", "application/json");
-        let request = request.body(StreamBody::new(records.map(frame)))?;
+        let request = request.header("message-content-type", PROTOBUF);
+        let frames = records.map(Frame::data).map(Ok::<_, Infallible>);
+        let request = request.body(StreamBody::new(frames))?;
         let sent = async {
             let sent = Box::pin(masters.stream(request, Duration::MAX)).await;
             // A program that has ended refuses input too, and then the rest of its output is on the way.
@@ -195,26 +202,27 @@ impl Session<'_> {
 /// Fails only if `input` does. That the session takes no more is for its own request to report.
 async fn encode(
     input: impl Stream<Item = Result<Input>>,
-    records: mpsc::Sender<Value>,
+    records: mpsc::Sender<Bytes>,
 ) -> Result<()> {
-    let record = |io: Value| {
-        let mut record = json!({"type": "PROCESS_IO"});
-        record["process_io"] = io;
-        record
+    let of_io = |io: ProcessIo| {
+        let kind = Some(attach_container_input::Type::ProcessIo.into());
+        record(AttachContainerInput { r#type: kind, container_id: None, process_io: Some(io) })
     };
-    let data = |bytes: &[u8]| {
-        record(
-            json!({"type": "DATA", "data": {"type": "STDIN", "data": BASE64_STANDARD.encode(bytes)}}),
-        )
+    let of_data = |bytes: Bytes| {
+        let piece = Data { r#type: Some(data::Type::Stdin.into()), data: Some(bytes) };
+        let kind = Some(process_io::Type::Data.into());
+        of_io(ProcessIo { r#type: kind, data: Some(piece), control: None })
     };
     let mut input = pin!(input);
     while let Some(next) = input.next().await {
-        let all = match next? {
-            Input::Data(bytes) => bytes.chunks(MAX_INPUT).map(data).collect(),
+        let all: Vec<Bytes> = match next? {
+            Input::Data(bytes) => {
+                bytes.chunks(MAX_INPUT).map(|it| of_data(bytes.slice_ref(it))).collect()
+            }
             Input::Resize(size) => {
-                vec![record(
-                    json!({"type": "CONTROL", "control": {"type": "TTY_INFO", "tty_info": size}}),
-                )]
+                let io =
+                    json!({"type": "CONTROL", "control": {"type": "TTY_INFO", "tty_info": size}});
+                vec![of_io(serde_json::from_value(io)?)]
             }
         };
         for one in all {
@@ -224,6 +232,15 @@ async fn encode(
         }
     }
     // Empty data ends the input, so that a program which reads it does not wait for ever.
-    let _refused = records.send(data(&[])).await;
+    let _refused = records.send(of_data(Bytes::new())).await;
     Ok(())
+}
+
+fn record(input: AttachContainerInput) -> Bytes {
+    let kind = Some(Type::AttachContainerInput.into());
+    Media::Protobuf.record(&Call {
+        r#type: kind,
+        attach_container_input: Some(input),
+        ..Call::default()
+    })
 }
