@@ -16,6 +16,8 @@ use http::{HeaderValue, Method, Request};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::Frame;
 use model::PathId;
+use model::protocol::OwnLabel;
+use model::standing::Standing;
 use net::client::Body;
 use proto::mesos::v1::agent::call::{AttachContainerInput, Type, attach_container_input};
 use proto::mesos::v1::agent::process_io::{self, Data, data};
@@ -50,6 +52,8 @@ pub(super) struct Container {
     id: Value,
     /// Such as `TASK_RUNNING`.
     pub(super) state: String,
+    /// That of its instance, if it has one.
+    number: Option<u32>,
 }
 
 /// An open session. It lasts as long as its output is held.
@@ -76,6 +80,12 @@ pub(super) async fn running_tasks(api: &Api, id: &PathId, choice: &Choice) -> Re
             && choice.container.as_deref().is_none_or(|name| container_of(&it.task) == Some(name))
     };
     all.retain(fits);
+    if let Some(index) = choice.index {
+        for row in std::mem::take(&mut all) {
+            let number = Container::find(api, &row.task).await?.and_then(|it| it.number);
+            all.extend((number == Some(index)).then_some(row));
+        }
+    }
     all.sort_by_key(|it| it.draining || it.condition != "Running");
     let first = all.first().with_context(|| {
         format!("{id} runs no such instance or container; it has {}", names.join(", "))
@@ -99,7 +109,13 @@ impl Container {
         let mut statuses = task["statuses"].as_array().into_iter().flatten().rev();
         let id = statuses.find_map(|it| it.pointer("/container_status/container_id")).cloned();
         let path = format!("/ekiden/v1/agents/{}/api/v1", escape(&text(&task["slave_id"])));
-        Ok(id.map(|id| Self { masters, path, id, state: text(&task["state"]) }))
+        Ok(id.map(|id| Self {
+            masters,
+            path,
+            id,
+            state: text(&task["state"]),
+            number: number_of(task),
+        }))
     }
 
     pub(super) async fn of(api: &Api, task: &str) -> Result<Self> {
@@ -123,6 +139,13 @@ impl Container {
         let output = stream::try_unfold((body, Decoder::new(MAX_RECORD)), next_output);
         Ok((Session { container: self, id }, output))
     }
+}
+
+/// Reads a task of the master's `/tasks`.
+fn number_of(task: &Value) -> Option<u32> {
+    let label =
+        task["labels"].as_array()?.iter().find(|it| it["key"] == OwnLabel::Standing.key())?;
+    serde_json::from_str::<Standing>(label["value"].as_str()?).ok()?.number
 }
 
 async fn next_output(

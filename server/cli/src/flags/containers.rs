@@ -34,6 +34,9 @@ pub struct Choice {
     /// The beginning of an instance's name in `ekiden app status`.
     #[arg(long, value_name = "NAME")]
     pub instance: Option<String>,
+    /// The number of an instance of a compose service, from 1.
+    #[arg(long, value_name = "N", conflicts_with = "instance")]
+    pub index: Option<u32>,
     /// A container of a pod, instead of the first that runs.
     #[arg(long, short, value_name = "NAME")]
     pub container: Option<String>,
