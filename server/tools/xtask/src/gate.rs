@@ -227,6 +227,7 @@ pub(crate) fn heavy_materials(workspace: &Workspace) -> Result<()> {
         kernel::ensure(workspace)?;
     }
     install_client(workspace, "compose")?;
+    install_client(workspace, "stacks")?;
     install_client(workspace, "rclone")?;
     install_client(workspace, "newest")?;
     install_frameworks(workspace)
