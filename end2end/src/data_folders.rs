@@ -11,6 +11,7 @@ mod jobs;
 mod machines;
 mod names;
 mod pods;
+mod projects;
 mod reservations;
 mod residents;
 mod settings;
@@ -154,6 +155,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "content": content::describe(cluster).await?,
         "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
+        "projects": projects::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
     }))
@@ -206,6 +208,7 @@ pub async fn make(name: &str) -> Result<()> {
     additions::create(&cluster, "in-snapshot").await?;
     content::create(&cluster, "in-snapshot").await?;
     jobs::create(&cluster, "in-snapshot").await?;
+    projects::create(&cluster, "in-snapshot").await?;
     machines::create(&cluster, 50).await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
@@ -224,6 +227,7 @@ pub async fn make(name: &str) -> Result<()> {
     additions::create_offsite(&cluster).await?;
     content::create(&cluster, "in-log").await?;
     jobs::create(&cluster, "in-log").await?;
+    projects::create(&cluster, "in-log").await?;
     machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;

@@ -22,6 +22,17 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     .await
 }
 
+/// Builds before 0.28.0 had neither isolation nor zones, so those members count only if they say something.
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
-    get(&cluster.marathon(wire::network::PATH)).await?.expect(200)
+    let mut network = get(&cluster.marathon(wire::network::PATH)).await?.expect(200)?;
+    let forget = |object: &mut Value, name: &str, empty: Value| {
+        if let Some(members) = object.as_object_mut() {
+            members.retain(|key, value| key != name || *value != empty);
+        }
+    };
+    forget(&mut network, "isolated", json!(false));
+    for app in network["apps"].as_array_mut().into_iter().flatten() {
+        forget(app, "zones", json!([]));
+    }
+    Ok(network)
 }

@@ -41,6 +41,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
         "offsite",
         "content",
         "jobs",
+        "projects",
     ]
     .into_iter()
     .filter(|part| recorded.get(*part).is_some())
@@ -167,5 +168,15 @@ fn the_folder_of_the_format_for_content_has_files_and_permissions() -> Result<()
     let content = &recorded["content"];
     ensure!(content["trees"].as_array().map(Vec::len) == Some(2), "{content}");
     ensure!(content["apps"][0]["filePermissions"]["key"]["uid"] == 70, "{content}");
+    Ok(())
+}
+
+#[test]
+fn the_folder_of_the_format_for_projects_has_sources_and_ended_services() -> Result<()> {
+    let recorded = data_folders::recorded_state(model::formats::PROJECTS.data_folder)?;
+    let all = &recorded["projects"];
+    ensure!(all["ended"].as_array().map(Vec::len) == Some(2), "{all}");
+    ensure!(all["projects"][1]["source"]["files"]["compose.yaml"] == "# in-log\n", "{all}");
+    ensure!(recorded["names"]["isolated"] == true, "{}", recorded["names"]);
     Ok(())
 }
