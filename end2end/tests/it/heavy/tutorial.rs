@@ -101,7 +101,7 @@ async fn habits_work(desk: &Host, agent: &EngineHost) -> Result<()> {
     desk.run(&format!("{deploy} --dry-run")).await?;
     ensure!(!desk.run("ekiden secret list; ekiden job list").await?.contains("habits"));
     let printed = desk.run(&deploy).await?;
-    for words in ["got tiger.", "http://habits.test/", "80/tcp -> 127.0.0.1:8099 on 192.0.2.11"] {
+    for words in ["got tiger.", "http://habits.test/", "80 -> 127.0.0.1:8099 on 192.0.2.11"] {
         ensure!(printed.contains(words), "{printed}");
     }
     ensure!(!desk.run(&deploy).await?.contains("tiger"), "the job has run twice");
@@ -109,7 +109,8 @@ async fn habits_work(desk: &Host, agent: &EngineHost) -> Result<()> {
     sees(desk, "curl -fs -H 'Host: habits.test' 192.0.2.9", "nginx").await?;
     sees(&agent.host, "curl -fs 127.0.0.1:8099/word", "tiger").await?;
     desk.write("compose.yaml", "services: {other: {image: nginx, ports: ['8088:80']}}")?;
-    desk.refuses("ekiden deploy -p other compose.yaml", "published by `/clock/proxy`").await?;
+    let printed = desk.run("ekiden deploy -p other compose.yaml 2>&1; ekiden down other").await?;
+    ensure!(printed.contains("port 8088 belongs to another app"), "{printed}");
     ensure!(
         desk.run("! ekiden deploy -p clock compose.yaml 2>&1")
             .await?
