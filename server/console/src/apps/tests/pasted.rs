@@ -39,14 +39,16 @@ async fn a_deployer_gets_requests_only_within_its_rights_and_learns_of_no_other_
     core.create(&command("/bank/a"), 1);
     let router = core.router().layer(Extension(deployer()));
     for (group, members, is_allowed) in [
-        ("/shop", "ports: ['80:80'], volumes: ['data:/data'], scale: 2", true),
+        ("/shop", "ports: ['80'], volumes: ['data:/data'], scale: 2", true),
+        ("/shop", "ports: ['80:80']", false),
         ("/shop", "privileged: true, restart: 'no'", false),
         ("/bank", "", false),
     ] {
         let Plan { requests, refusal, fit, .. } = plan(&router, group, members).await;
         assert_eq!(
             (refusal, !requests.is_empty(), fit.unwrap().beyond.is_none()),
-            (None, is_allowed, is_allowed)
+            (None, is_allowed, is_allowed),
+            "{members}"
         );
     }
 }
