@@ -126,6 +126,8 @@ impl Origin<'_> {
                 && !matches!(name.as_str(), "portDefinitions" | "requirePorts")
                 && !value.is_null()
         });
+        // Without the empty list it would get a port, which a container in the network of another cannot have.
+        task.extend(spec.network_of().map(|_| ("portDefinitions".to_owned(), json!([]))));
         task
     }
 

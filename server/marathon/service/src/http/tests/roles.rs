@@ -49,6 +49,7 @@ async fn every_described_operation_respects_every_role() {
                 let reserved = ["logging", "eventSubscriptions", "certificate", "balancers"];
                 let is_reserved = reserved.iter().any(|word| template.contains(word))
                     || template == "/ekiden/v1/volumes/{volume}/key"
+                    || template == "/ekiden/v1/release/{app}"
                     || (template == wire::network::ISOLATION_PATH && method != "GET")
                     || (matches!(&**template, "/v2/leader" | "/ekiden/v1/default-protection")
                         && method != "GET");
