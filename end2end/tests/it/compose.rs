@@ -18,7 +18,7 @@ services:
     command: sleep 1000
     environment: {DB_PASSWORD: "${DB_PASSWORD:?}"}
     volumes: ["./app.conf:/app.conf:ro"]
-    develop: {}
+    cpu_percent: 5
     depends_on: {migrate: {condition: service_completed_successfully}}
   migrate: {image: busybox, network_mode: none}
 "#;
@@ -46,7 +46,7 @@ async fn a_pasted_file_is_completed_shown_and_created() -> Result<()> {
         for words in [
             "/blog/db-password",
             "deployment waits for",
-            "services.api.develop",
+            "services.api.cpu_percent",
             "Line 9",
             "Fits on",
         ] {
