@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::copies::{Transfers, operate};
+use crate::machine::engine::Container;
 use crate::residents::APP;
 use crate::world::World;
 use crate::{Failure, Options, Report};
@@ -43,8 +44,7 @@ impl World {
             .iter()
             .flat_map(|it| it.engine.containers.values())
             .filter(|it| it.is_running());
-        let folders =
-            BTreeSet::from_iter(running.flat_map(|it| &it.spec.volumes).map(|it| &it.source));
+        let folders = BTreeSet::from_iter(running.flat_map(Container::data).map(|it| &it.source));
         if self.check.copies.has_borrower && folders.len() > 1 {
             Err(format!("lender and borrower have {folders:?}"))
         } else {

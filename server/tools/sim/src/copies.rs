@@ -83,7 +83,7 @@ impl World {
         let container =
             self.machines[machine].engine.containers.get(name).filter(|it| it.is_running());
         let Some(VolumeMount { source: folder, target, .. }) =
-            container.and_then(|it| it.spec.volumes.first()).cloned()
+            container.and_then(|it| it.data().next()).cloned()
         else {
             return;
         };
@@ -96,7 +96,7 @@ impl World {
             .iter()
             .flat_map(|it| it.engine.containers.values())
             .filter(|it| it.is_running());
-        let mut in_use = running.filter_map(|it| it.spec.volumes.first());
+        let mut in_use = running.filter_map(|it| it.data().next());
         // Who may share one folder is for `check_residents` to say.
         let has_rival = in_use.any(|it| {
             it.source != folder && copies.ancestor(&it.source) == copies.ancestor(&folder)

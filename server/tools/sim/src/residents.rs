@@ -54,7 +54,7 @@ impl World {
             self.machines[machine].engine.containers.values().filter(|it| it.is_running())
         {
             let Some(volume) =
-                container.spec.volumes.first().filter(|it| it.target != crate::borrower::TARGET)
+                container.data().next().filter(|it| it.target != crate::borrower::TARGET)
             else {
                 continue;
             };

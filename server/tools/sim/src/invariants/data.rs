@@ -65,7 +65,7 @@ impl World {
             self.machines[machine].engine.containers.get(name).filter(|it| it.is_running());
         let Some((data, container)) = self.check.data.as_mut().zip(running) else { return };
         let app = instance_of(&container.task()).and_then(|(it, _)| app_of(&it));
-        let Some((app, volume)) = app.zip(container.spec.volumes.first()) else { return };
+        let Some((app, volume)) = app.zip(container.data().next()) else { return };
         let (folder, run) = (volume.source.clone(), data.runs.len());
         let is_chosen = data.chosen.remove(&folder);
         let content = data.folders.entry(folder.clone()).or_default();

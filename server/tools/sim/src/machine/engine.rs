@@ -6,7 +6,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use agent_core::container::{ContainerSpec, Exit, FoundContainer, FoundState, Inspection};
+use agent_core::container::{
+    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, VolumeMount,
+};
+use agent_core::network::RESOLV_CONF;
 use model::TaskId;
 
 use super::executors::Program;
@@ -31,6 +34,11 @@ pub(crate) struct Container {
 }
 
 impl Container {
+    /// Its mounts, but for the list of name servers that the agent gives each container anew.
+    pub(crate) fn data(&self) -> impl Iterator<Item = &VolumeMount> {
+        self.spec.volumes.iter().filter(|it| it.target != RESOLV_CONF)
+    }
+
     /// The task that it runs itself. A custom executor goes by its container's name, since its id is used again.
     pub(crate) fn task(&self) -> TaskId {
         TaskId::generate(format_args!(
