@@ -158,12 +158,13 @@ fn a_service_keeps_its_zones_and_its_machine_but_not_its_names() {
     });
     let networks = json!([{"mode": "container", "name": "ekiden"}]);
     let app = json!({"container": container, "networks": networks, "service": service});
-    let job = job(app.clone(), json!({}));
+    let job = job(app, json!({}));
     let network = json!({"zones": {"shop_back": {"internal": true}}});
-    assert_eq!(job["task"]["service"], json!({"mounts": mounts, "network": network}));
-    assert_eq!(job["task"]["constraints"], json!([["hostname", "CLUSTER", "node-2"]]));
+    assert_eq!(
+        job["task"]["service"],
+        json!({"machine": {"stays": true}, "mounts": mounts, "network": network})
+    );
+    // The tie places it. The service may have let go of the host of its last instance.
+    assert_eq!(job["task"]["constraints"], json!([]));
     assert!(parameters(&job).contains(&"hostname=rabbit".to_owned()));
-
-    let first = Origin { spec: &origin(app), host: None }.job(&OneOff::default(), 1).unwrap();
-    assert_eq!(first.task["service"]["machine"], json!({"stays": true}));
 }
