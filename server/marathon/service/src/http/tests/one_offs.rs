@@ -30,7 +30,7 @@ async fn a_deployer_runs_only_what_it_could_define_in_its_groups() {
         (&api, "host", Null, 201, "/shop/host-run-"),
         (&owner, "host", Null, 403, "can give access to the agent"),
         (&owner, "side", Null, 403, "'/shop/host' has"),
-        (&owner, "db", json!({"privileged": true}), 400, "privileged"),
+        (&owner, "db", json!({"privileged": true}), 422, "privileged"),
         (&owner, "gone", Null, 404, "no app or job"),
         (&other, "db", Null, 403, "outside your groups"),
         (&other, "gone", Null, 403, "outside your groups"),
