@@ -63,7 +63,7 @@ async fn a_refusal_names_what_is_wrong_and_changes_nothing() {
     let file = |path: &str, bytes| json!({"files": {path: "x".repeat(bytes)}, "given": [path]});
     for (body, words) in [
         (with("group", json!({"scaleBy": 2})), "must be the contents of /shop"),
-        (with("group", json!({"apps": [{"id": "a"}]})), "/apps(0)"),
+        (with("group", json!({"apps": [{"id": "a"}]})), "/apps//shop/a"),
         (with("jobs", json!([job("/blog/a")])), "must be in /shop"),
         (with("jobs", json!([job("a"), job("/shop/a")])), "twice"),
         (
