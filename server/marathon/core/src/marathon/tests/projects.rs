@@ -168,7 +168,7 @@ fn a_refused_project_changes_nothing() {
     let mut world = cluster();
     world.up(shop('a'));
     world.put_job(json!({"id": "/other/next", "after": ["/shop/report"]})).unwrap();
-    let records = world.records.clone();
+    let (parts, records) = (world.parts(), world.records.clone());
     let lacking = json!({"task": {"secrets": {"k": {"source": "/shop/none"}}}});
     let with = |more| Some(vec![nightly("report", 'b'), more]);
     for (jobs, words) in [
@@ -181,7 +181,7 @@ fn a_refused_project_changes_nothing() {
         let refusal = world.group("/shop", up(Project { jobs, ..shop('b') })).unwrap_err();
         assert!(refusal.to_string().contains(words), "{refusal}");
     }
-    assert_eq!((world.parts(), &world.records), (all('a'), &records));
+    assert_eq!((world.parts(), &world.records), (parts, &records));
 }
 
 #[test]
