@@ -38,6 +38,23 @@ impl Spread {
         }
     }
 
+    /// Whether UNIQUE or MAX_PER keeps another instance from such an agent. Unlike GROUP_BY, they do so until one leaves.
+    pub fn is_full(
+        &self,
+        definition: &VersionedRunSpec,
+        host: &str,
+        attributes: &Attributes,
+    ) -> bool {
+        definition.spec.constraints().iter().zip(&self.tallies).any(|(constraint, tally)| {
+            matches!(constraint.operator, Operator::Unique | Operator::MaxPer(_))
+                && !tally.allows(
+                    constraint,
+                    field_value(&constraint.field, host, attributes).as_deref(),
+                    0,
+                )
+        })
+    }
+
     /// Whether the constraints allow another instance on the offer's agent.
     pub(crate) fn allows(&self, definition: &VersionedRunSpec, offer: &Offer) -> bool {
         definition.spec.constraints().iter().zip(&self.tallies).all(|(constraint, tally)| {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use matching::numbers::{Choice, Numbers};
+use matching::numbers::Choice;
 use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
 use matching::{Placement, Spread};
 use model::standing::Standing;
@@ -16,6 +16,7 @@ use volumes_core::Prepared;
 
 use super::Marathon;
 use super::instances::Write;
+use super::numbers::Numbering;
 use super::own_copies::Vacancies;
 use crate::effect::{Call, Launch};
 use crate::health::Checks;
@@ -42,7 +43,7 @@ struct Launching<'a> {
     /// For each app with own copies that has been tried, where its instances are awaited.
     vacancies: BTreeMap<AppId, Vacancies>,
     /// For each service that has been tried, the version that was, and its numbers.
-    numbers: BTreeMap<AppId, (Timestamp, Numbers)>,
+    numbers: BTreeMap<AppId, (Timestamp, Numbering)>,
     operations: &'a mut Operations,
 }
 
@@ -136,7 +137,7 @@ impl Queue for Launching<'_> {
         };
         let core = &mut *self.core;
         let mut vacancies = core.goes_by_copies(&definition.spec).then(|| {
-            self.vacancies.entry(app.clone()).or_insert_with(|| core.vacancies(&definition.spec))
+            self.vacancies.entry(app.clone()).or_insert_with(|| core.vacancies(&definition))
         });
         let is_at_home = choice.is_some_and(|it| it.is_at_home);
         if !is_at_home && vacancies.as_ref().is_some_and(|it| !it.admits(&offer.agent)) {
@@ -150,11 +151,10 @@ impl Queue for Launching<'_> {
             Ok(placement) => {
                 spread.add(&definition, &offer.host, &offer.attributes);
                 vacancies.iter_mut().for_each(|it| it.fill(&offer.agent));
-                let number = choice.map(|it| it.number);
-                if let Some((number, (_, all))) = number.zip(self.numbers.get_mut(app)) {
-                    all.take(number);
+                if let Some((choice, (_, all))) = choice.zip(self.numbers.get_mut(app)) {
+                    all.take(choice, &definition, offer);
                 }
-                let standing = Standing { number, ..standing };
+                let standing = Standing { number: choice.map(|it| it.number), ..standing };
                 self.launch(&instance, &definition, offer, placement, standing)
             }
             Err(reasons) => Some(Err(reasons)),
@@ -176,7 +176,7 @@ impl Launching<'_> {
         if self.numbers.get(app).is_none_or(|(version, _)| *version != definition.version) {
             self.numbers.insert(app.clone(), (definition.version, self.core.numbers(definition)));
         }
-        self.numbers.get(app)?.1.choose(instance.number(), &offer.agent)
+        self.numbers.get(app)?.1.choose(instance.number(), definition, offer)
     }
 
     fn launch(

@@ -7,10 +7,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::iter::repeat_n;
 
+use matching::Spread;
 use model::AgentId;
 
 use super::Marathon;
-use crate::run_spec::{Operator, RunSpec};
+use crate::run_spec::{Operator, RunSpec, VersionedRunSpec};
+use crate::spread::spread_of;
 
 /// Where the waiting instances of one app may go, during one pass.
 #[derive(Debug, Default)]
@@ -68,7 +70,17 @@ impl Marathon {
         Vacancies::apply_to(spec) && self.state.volumes.berth_of(spec.id()).is_none()
     }
 
-    pub(super) fn vacancies(&self, spec: &RunSpec) -> Vacancies {
+    /// The spread of the instances whose tasks are meant to stay where they are.
+    pub(super) fn lasting_spread(&self, definition: &VersionedRunSpec) -> Spread {
+        let all = self.state.instances_of(definition.spec.id()).map(|it| &**it);
+        spread_of(
+            definition,
+            all.filter(|it| it.is_wanted() && !self.is_being_killed(it) && !self.displaces(it)),
+        )
+    }
+
+    pub(super) fn vacancies(&self, definition: &VersionedRunSpec) -> Vacancies {
+        let spec = &definition.spec;
         if self.state.content.is_calling {
             return Vacancies::default();
         }
@@ -89,7 +101,13 @@ impl Marathon {
             by_agent: BTreeMap::new(),
             unbound: self.launches.waiting(spec.id()).count(),
         };
-        for (agent, written) in self.current_copies(spec) {
+        // Nobody waits for a copy from which a constraint keeps it for good.
+        let lasting = self.lasting_spread(definition);
+        let is_full = |agent: &AgentId| {
+            let agent = self.state.roster.agents.get(agent);
+            agent.is_some_and(|it| lasting.is_full(definition, &it.host, &it.attributes))
+        };
+        for (agent, written) in self.current_copies(spec).into_iter().filter(|it| !is_full(it.0)) {
             let count = |all: &BTreeMap<&AgentId, usize>| all.get(agent).copied().unwrap_or(0);
             let vacant = written.saturating_sub(count(&staying));
             let free = vacant.saturating_sub(count(&ending));

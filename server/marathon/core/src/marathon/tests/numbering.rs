@@ -21,9 +21,13 @@ fn plain(instances: u32, mark: &str) -> RunSpec {
 }
 
 fn with_copies(instances: u32, mark: &str) -> RunSpec {
+    constrained(instances, mark, &[])
+}
+
+fn constrained(instances: u32, mark: &str, constraints: &[[&str; 2]]) -> RunSpec {
     let volume = json!({"containerPath": "/data", "hostPath": "copy:data", "mode": "RW"});
     let container = json!({"type": "DOCKER", "docker": {"image": "mq"}, "volumes": [volume]});
-    web(instances, mark, json!({"container": container}))
+    web(instances, mark, json!({"container": container, "constraints": constraints}))
 }
 
 impl World {
@@ -148,5 +152,68 @@ fn a_number_returns_to_its_written_copy_after_an_upgrade_and_after_down_and_up()
         world.settle();
         world.report_copies(&homes);
         assert_at_home(&world, 1);
+    }
+}
+
+/// `S0` and `S2` are in one rack.
+const ONE_EACH: [[[&str; 2]; 1]; 2] = [[["hostname", "UNIQUE"]], [["rack", "UNIQUE"]]];
+
+#[test]
+fn a_newcomer_leaves_a_number_the_place_at_its_copy() {
+    for constraints in ONE_EACH {
+        let mut world = World::with_names();
+        world.create(constrained(1, "a", &constraints)).unwrap();
+        world.settle();
+        world.report_copies(&[(1, "S0")]);
+        world.change(vec![AppChange::Delete(id(WEB))], false).unwrap();
+        world.wait(5);
+        // The first number can return only later, and the second must not go to its rack meanwhile.
+        let room = std::mem::take(world.total_of("S0"));
+        let other = std::mem::take(world.total_of("S1"));
+        world.create(constrained(2, "a", &constraints)).unwrap();
+        world.wait(5);
+        assert_eq!(world.numbers().is_empty(), constraints[0][0] == "rack");
+        (*world.total_of("S0"), *world.total_of("S1")) = (room, other);
+        world.wait(130);
+        assert_eq!(world.numbers(), [1, 2]);
+        assert_eq!(world.numbered()[0].1, "S0");
+    }
+}
+
+#[test]
+fn an_upgrade_after_a_loss_keeps_the_copy_of_the_survivor() {
+    for survivor in 0..2 {
+        let mut world = World::with_names();
+        world.create(constrained(2, "a", &ONE_EACH[0])).unwrap();
+        world.settle();
+        world.report_copies(&[]);
+        let before = world.numbered();
+        let (number, home, _) = &before[survivor];
+        world.report_copies(&[(*number, home)]);
+        // The survivor's agent is the first with room for the new version.
+        let spare = ["S0", "S1", "S2"].into_iter().find(|it| before.iter().all(|at| at.1 != *it));
+        let room = std::mem::take(world.total_of(spare.unwrap()));
+        world.switch_off(&before[1 - survivor].1);
+        world.put(constrained(2, "b", &ONE_EACH[0])).unwrap();
+        world.wait(5);
+        *world.total_of(spare.unwrap()) = room;
+        world.wait(130);
+        assert!(world.core.state.deployments.is_empty());
+        assert_eq!(world.numbers(), [1, 2]);
+        assert_eq!(world.numbered()[survivor].1, *home);
+    }
+}
+
+#[test]
+fn a_number_gives_up_a_copy_whose_place_another_has_taken() {
+    for (constraints, copy) in ONE_EACH.into_iter().zip(["S0", "S2"]) {
+        let mut world = World::with_names();
+        world.create(constrained(2, "a", &constraints)).unwrap();
+        world.settle();
+        world.report_copies(&[(1, "S0"), (2, "S1")]);
+        world.report_copies(&[(2, copy)]);
+        world.set_state(&world.numbered()[1].2, TaskState::Failed);
+        world.wait(130);
+        assert_eq!(world.numbers(), [1, 2]);
     }
 }
