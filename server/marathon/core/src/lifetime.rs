@@ -48,13 +48,20 @@ fn is_exit(message: &str) -> bool {
 }
 
 impl Snapshot {
-    /// The apps that a deploy of the project `group` restarts because they have ended, as a second `docker compose up` does.
+    /// The apps that a deploy of the project `group` starts again because instances have ended, as a second `docker compose up` does.
     /// One that is part of a deployment which is going well has only just run.
     pub(crate) fn due_again(&self, group: &PathId, now: Timestamp) -> Vec<AppId> {
         let ended = within(&self.apps, group).filter(|(_, app)| app.counts.ended > 0);
         let is_free =
             |id: &&AppId| self.locks.get(*id).is_none_or(|it| self.gives_way(it, group, now));
         ended.map(|(id, _)| id).filter(is_free).cloned().collect()
+    }
+
+    /// Whether some replicas of `app` have not ended, and none is left over from an earlier configuration.
+    pub(crate) fn runs_in_part(&self, app: &AppId) -> bool {
+        let wanted = self.instances_of(app).filter(|it| it.is_wanted());
+        self.current_instances(app).any(|it| !it.has_ended())
+            && self.current_instances(app).count() == wanted.count()
     }
 
     /// The app whose health the deployment of `app` waits for, once that has turned out bad. It may be `app` itself.

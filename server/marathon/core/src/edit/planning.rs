@@ -75,11 +75,14 @@ impl Edit {
         let mut draft = self.apply(state, &project, version)?;
         let mut users = project.users_in(&draft.tree);
         let own = self.group.as_ref().filter(|_| self.project.is_whole && !self.is_rollback);
-        users.extend(
-            own.into_iter().flat_map(|it| state.due_again(it, version.max(self.project.now))),
-        );
+        let due = own.into_iter().flat_map(|it| state.due_again(it, version.max(self.project.now)));
+        // A renewed app is scaled, which starts only the replicas that have ended. A restart keeps to `dependsOn`.
+        let (partly, wholly): (Vec<_>, Vec<_>) = due.partition(|it| state.runs_in_part(it));
+        partly.iter().for_each(|app| draft.renew(app));
+        users.extend(wholly);
         users.iter().for_each(|app| draft.restart(app));
-        let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).chain(&users).collect();
+        let ids: BTreeSet<&AppId> =
+            self.apps.iter().map(AppChange::app).chain(&users).chain(&partly).collect();
         let intents = ids.into_iter().filter_map(|app| {
             let (original, target) = (old.get(app).cloned(), draft.tree.get(app).cloned());
             let intent = Intent { app: app.clone(), original, target };
@@ -448,12 +451,12 @@ fn kind_of(intents: &[Intent], groups: &OrdMap<PathId, Transition<Group>>) -> Ki
     let of_apps = intents.iter().map(|intent| match (&intent.original, &intent.target) {
         (None, _) => Kind::Create,
         (_, None) => Kind::Delete,
+        (Some(old), Some(new)) if old.spec == new.spec => Kind::Restart,
         (Some(old), Some(new))
             if old.info.last_config_change_at == new.info.last_config_change_at =>
         {
             Kind::Scale
         }
-        (Some(old), Some(new)) if old.spec == new.spec => Kind::Restart,
         (Some(_), Some(_)) => Kind::Update,
     });
     let of_groups = groups.values().filter(|group| group.is_structural()).map(|group| {

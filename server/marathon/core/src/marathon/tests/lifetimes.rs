@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::operator::{apps, cluster, marked_with};
 use super::world::{World, id, update};
 use crate::Command;
-use crate::change::Outcome;
+use crate::change::{Kind, Outcome};
 use crate::command::{AfterKill, AppChange, GroupChange, StatusUpdate, TaskSelection};
 use crate::instance::Condition;
 use crate::project::Project;
@@ -183,6 +183,26 @@ fn a_second_deploy_starts_what_has_ended_and_nothing_else() {
     for _ in 0..2 {
         assert_eq!(up(&mut world), ("a".to_owned(), db.clone(), 3));
     }
+}
+
+#[test]
+fn a_second_deploy_leaves_the_replicas_that_still_run() {
+    let mut world = cluster();
+    let up = |world: &mut World| {
+        let both = service("/p/a", 'a', "no", json!({})).with_instances(2);
+        let project = Project { group: apps([both]), ..Project::default() };
+        let deploying = world.group("/p", GroupChange::Up(Box::new(project))).unwrap();
+        world.wait(8);
+        assert_eq!(world.outcome(&deploying), Some(Outcome::Succeeded));
+        assert_eq!(world.marks("/p/a"), "aa");
+    };
+    up(&mut world);
+    world.exit_with(0);
+    let running = world.live_tasks();
+    up(&mut world);
+    assert_eq!((running.len(), world.tasks.len()), (1, 3));
+    assert!(world.live_tasks().contains(&running[0]));
+    assert_eq!(world.kinds(), [Kind::Create, Kind::Restart]);
 }
 
 #[test]
