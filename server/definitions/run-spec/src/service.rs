@@ -54,7 +54,7 @@ pub struct Service {
     /// How it is reached from outside.
     #[serde(skip_serializing_if = "is_default")]
     pub ports: Ports,
-    /// A fingerprint of each dependency whose change restarts it.
+    /// A fingerprint of each dependency whose change or restart restarts it.
     #[serde(skip_serializing_if = "is_default")]
     pub restarts_with: BTreeMap<String, String>,
 }

@@ -1,5 +1,7 @@
 //! When an instance of a service has ended for good, and which app holds a deployment back.
 
+use std::collections::BTreeSet;
+
 use model::{AppId, PathId, TaskState, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +64,26 @@ impl Snapshot {
         let wanted = self.instances_of(app).filter(|it| it.is_wanted());
         self.current_instances(app).any(|it| !it.has_ended())
             && self.current_instances(app).count() == wanted.count()
+    }
+
+    /// The services that a restart of `apps` on request takes along, directly or not, as `docker compose restart` does.
+    pub fn restarting_with<'a>(&'a self, apps: impl Iterator<Item = &'a AppId>) -> BTreeSet<AppId> {
+        let is_service =
+            |id: &&AppId| self.tree.get(id).is_some_and(|it| it.spec.service().is_some());
+        let (mut open, mut found) = (Vec::from_iter(apps.filter(is_service)), BTreeSet::new());
+        while let Some(app) = open.pop() {
+            let (Some(group), Some(name)) = (app.parent(), app.name()) else { continue };
+            for (id, other) in within(&self.apps, &group) {
+                let service = other.definition.spec.service();
+                if service.is_some_and(|it| it.restarts_with.contains_key(name))
+                    && id.parent().as_ref() == Some(&group)
+                    && found.insert(id.clone())
+                {
+                    open.push(id);
+                }
+            }
+        }
+        found
     }
 
     /// The app whose health the deployment of `app` waits for, once that has turned out bad. It may be `app` itself.

@@ -80,6 +80,8 @@ impl Edit {
         let (partly, wholly): (Vec<_>, Vec<_>) = due.partition(|it| state.runs_in_part(it));
         partly.iter().for_each(|app| draft.renew(app));
         users.extend(wholly);
+        let restarts = self.apps.iter().filter(|it| matches!(it, AppChange::Restart(_)));
+        users.extend(state.restarting_with(restarts.map(AppChange::app)));
         users.iter().for_each(|app| draft.restart(app));
         let ids: BTreeSet<&AppId> =
             self.apps.iter().map(AppChange::app).chain(&users).chain(&partly).collect();

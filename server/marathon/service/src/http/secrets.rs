@@ -91,7 +91,9 @@ fn restarts(state: &Snapshot, path: &SecretPath, force: bool) -> Result<Vec<AppC
     let specs = state.apps.values().map(|app| &app.definition.spec);
     let users = specs.filter(|spec| spec.secret_paths().any(|used| used == path));
     let users: Vec<AppId> = users.map(|spec| spec.id().clone()).collect();
-    let locks: BTreeSet<_> = users.iter().filter_map(|app| state.locks.get(app).cloned()).collect();
+    let others = state.restarting_with(users.iter());
+    let locks: BTreeSet<_> =
+        users.iter().chain(&others).filter_map(|app| state.locks.get(app).cloned()).collect();
     if !force && !locks.is_empty() {
         return Err(Refusal::Locked(locks.into_iter().collect()));
     }

@@ -276,6 +276,36 @@ fn a_check_that_has_never_passed_holds_back_only_those_who_ask_for_health() {
 }
 
 #[test]
+fn a_restart_takes_along_those_that_ask_for_it_in_their_order() {
+    let mut world = cluster();
+    let following = |app, other: &str| {
+        let more = json!({"needs": {other: "started"}, "service": {"restartsWith": {other: "1"}}});
+        service(app, 'a', "always", more)
+    };
+    let all = [
+        service("/p/db", 'a', "always", json!({})),
+        following("/p/web", "db"),
+        following("/p/proxy", "web"),
+        service("/p/plain", 'a', "always", json!({"needs": {"db": "started"}})),
+    ];
+    world.deploy_group("/p", apps(all));
+    world.wait(8);
+    let names = ["/p/db", "/p/web", "/p/proxy", "/p/plain"];
+    let before = names.map(|it| world.tasks_of(it, 'a'));
+    let changed =
+        |world: &World| [0, 1, 2, 3].map(|at| world.tasks_of(names[at], 'a') != before[at]);
+    world.holds_tasks = true;
+    let deploying = world.change(vec![AppChange::Restart(id("/p/db"))], false).unwrap();
+    world.wait(2);
+    assert_eq!(changed(&world), [true, false, false, false]);
+    world.holds_tasks = false;
+    world.release();
+    world.wait(8);
+    assert_eq!(changed(&world), [true, true, true, false]);
+    assert_eq!(world.outcome(&deploying), Some(Outcome::Succeeded));
+}
+
+#[test]
 fn a_job_that_asks_for_health_runs_only_then() {
     let mut world = cluster();
     let task = json!({"service": {"lifetime": {"dependsOn": {"db": "healthy"}}}});
