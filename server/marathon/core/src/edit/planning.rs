@@ -94,7 +94,7 @@ impl Edit {
         let mut intents: Vec<Intent> = intents.collect();
         let replaced = state.rivals_of(&intents, &project);
         self.check(state, &intents, &project, (&draft.tree, &replaced))?;
-        project.runs = self.project.runs(state, &project, &replaced);
+        project.runs = self.project.runs(state, &project, (&draft.tree, &replaced));
         let inherited = self.unfinished_upgrades(state, &replaced, &draft);
         inherited.keys().for_each(|app| draft.renew(app));
         project.places().for_each(|place| draft.touch_around(place));
@@ -162,8 +162,13 @@ impl Edit {
     ) -> Kind {
         let is_structural =
             self.group.iter().any(|id| groups.get(id).is_some_and(Transition::is_structural));
+        let only_runs =
+            !project.runs.is_empty() && project.jobs.is_empty() && project.documents.is_empty();
+        let is_idle = intents.is_empty() && !groups.values().any(Transition::is_structural);
         match kind_of(intents, groups) {
             _ if self.is_rollback => Kind::Rollback,
+            // It has nothing to take back, so `ekiden app rollback` must look past it.
+            kind if only_runs && (is_idle || kind == Kind::Restart) => Kind::Restart,
             // Jobs alone make no group, so a project can be older than its group.
             Kind::Create if project.jobs.values().any(|it| it.before.is_some()) => Kind::Update,
             kind if project.is_empty() || is_structural => kind,

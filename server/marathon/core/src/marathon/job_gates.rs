@@ -25,11 +25,18 @@ impl Marathon {
         let apps = deployment.step().into_iter().flat_map(|it| &it.actions).map(|it| &it.app);
         let is_now =
             |app| plan.action_of(app).is_some_and(|(step, _)| step == deployment.current_step);
-        let mut awaited = self.state.tree.jobs_before(
-            apps.filter(|it| is_now(it))
-                .filter_map(|it| plan.intent_of(it))
-                .filter(|it| !goes_back(it)),
-        );
+        let intents =
+            Vec::from_iter(apps.filter(|it| is_now(it)).filter_map(|it| plan.intent_of(it)));
+        let mut awaited =
+            self.state.tree.jobs_before(intents.iter().copied().filter(|it| !goes_back(it)));
+        // A job that runs anyway also goes before the dependants that start again without a change.
+        if let Some(project) = self.state.project_of(&deployment).filter(|it| !it.runs.is_empty()) {
+            let anew = Vec::from_iter(
+                intents.iter().map(|it| Intent { original: None, ..Intent::clone(it) }),
+            );
+            let needed = self.state.tree.jobs_before(anew.iter());
+            awaited.extend(needed.into_iter().filter(|it| project.runs.contains(it)));
+        }
         let last = self.last_jobs(&deployment);
         awaited.extend(last.iter().cloned());
         let outcome = |job: &JobId| self.state.jobs.jobs.get(job)?.run_for(id.as_str())?.outcome();

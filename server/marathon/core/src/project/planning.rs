@@ -82,26 +82,33 @@ impl ProjectEdit {
     }
 
     /// Those of the jobs to run that have not succeeded with their definitions, and that nothing else is going to run.
+    /// A migration with Docker's behaviour runs each time, as at each `docker compose up`. `tree` is the new one.
     pub(crate) fn runs(
         &self,
         state: &Snapshot,
         change: &ProjectChange,
-        replaced: &[DeploymentId],
+        (tree, replaced): (&Tree, &[DeploymentId]),
     ) -> Vec<JobId> {
         if self.run.is_empty() {
             return Vec::new();
         }
         let others = state.deployments.values().filter(|it| !replaced.contains(&it.plan.id));
         let planned = BTreeSet::from_iter(others.flat_map(|it| state.jobs_ahead(it)));
+        let is_due = |job: &Job| {
+            let repeats = job.definition.spec().service().is_some_and(|it| it.docker_defaults)
+                && tree.first_waiting_for(job.id()).is_some();
+            !has_run(state, job, replaced, repeats)
+        };
         let is_open = |id: &&JobId| match state.jobs.jobs.get(*id) {
             _ if change.jobs.contains_key(*id) => true,
-            job => !planned.contains(*id) && job.is_some_and(|it| !has_run(state, it, replaced)),
+            job => !planned.contains(*id) && job.is_some_and(|it| is_due(it)),
         };
         self.run.iter().filter(is_open).cloned().collect()
     }
 }
 
-fn has_run(state: &Snapshot, job: &Job, replaced: &[DeploymentId]) -> bool {
+/// For a job that `repeats`, only a run counts that is under way.
+fn has_run(state: &Snapshot, job: &Job, replaced: &[DeploymentId], repeats: bool) -> bool {
     let is_for = |trigger: &Trigger, deployment: &DeploymentId| matches!(trigger, Trigger::Deployment(id) if id == deployment.as_str());
     // A version can be ahead of the clock.
     let origin = state.changes.get(&job.version()).map(|it| &it.deployment);
@@ -109,7 +116,7 @@ fn has_run(state: &Snapshot, job: &Job, replaced: &[DeploymentId]) -> bool {
         run.due_at >= job.version() || origin.is_some_and(|it| is_for(&run.trigger, it))
     });
     since.any(|run| match run.outcome() {
-        Some(outcome) => outcome == Outcome::Succeeded,
+        Some(outcome) => !repeats && outcome == Outcome::Succeeded,
         // It ends with its deployment, unless its task runs.
         None => run.live_attempt().is_some() || !replaced.iter().any(|it| is_for(&run.trigger, it)),
     })

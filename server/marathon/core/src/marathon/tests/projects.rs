@@ -13,7 +13,7 @@ use super::named::user;
 use super::operator::{apps, cluster, deploying, marked, marked_with};
 use super::world::{World, app, id};
 use crate::Command;
-use crate::change::{Moment, Outcome};
+use crate::change::{Kind, Moment, Outcome};
 use crate::command::{GroupChange, PutDocument};
 use crate::document::{DocumentKey, Expected};
 use crate::effect::{Deploying, Refusal};
@@ -290,7 +290,7 @@ fn only_the_projects_own_jobs_leave_with_its_file_and_one_can_become_an_app() {
     let former_jobs = [id("/shop/gone"), id("/shop/web")].into();
     let adoption = world.up(Project { former_jobs, ..shop('a') });
     assert_eq!(world.parts(), "web=a own=work report=a key=a file=a");
-    assert_eq!(world.kinds(), [crate::change::Kind::Update]);
+    assert_eq!(world.kinds(), [Kind::Update]);
     world.up(Project { jobs: None, former_jobs: [id("/shop/own")].into(), ..shop('b') });
     assert_eq!(world.parts(), "web=b own=work report=a key=b file=b");
 
@@ -355,6 +355,40 @@ fn the_same_project_starts_a_service_again_that_has_ended_and_no_other() {
         (world.marks("/shop/seed").as_str(), world.tasks_of("/shop/web", 'a')),
         ("a", served)
     );
+}
+
+#[test]
+fn each_deploy_runs_a_migration_with_dockers_behaviour_before_the_dependants_that_have_ended() {
+    let mut world = cluster();
+    let project = || {
+        let task =
+            json!({"container": {"docker": {"image": "i"}}, "service": {"dockerDefaults": true}});
+        let seed = json!({"dependencies": [MIGRATE], "service": {"lifetime": {"restart": "no"}}});
+        let all =
+            [marked_with("/shop/seed", 1, 'a', seed), web('a', json!({"dependencies": [MIGRATE]}))];
+        let jobs = Some(vec![job("migrate", 'a', json!({"task": task}))]);
+        Project { group: apps(all), jobs, run: vec![id(MIGRATE)], ..shop('a') }
+    };
+    world.up(project());
+    world.end_run(MIGRATE, TaskState::Finished);
+    world.wait(2);
+    let served = world.tasks_of("/shop/web", 'a');
+    let second = world.up(project());
+    assert!(world.core.state.preview(&id("/shop"), up(project())).unwrap().is_empty);
+    world.end_run(MIGRATE, TaskState::Finished);
+    assert_eq!((world.runs(MIGRATE), world.outcome(&second)), (2, Some(Outcome::Succeeded)));
+
+    world.set_state(&world.tasks_of("/shop/seed", 'a')[0], TaskState::Finished);
+    world.wait(2);
+    world.up(project());
+    world.restart();
+    world.wait(2);
+    assert_eq!(world.marks("/shop/seed"), "");
+    world.end_run(MIGRATE, TaskState::Finished);
+    world.wait(2);
+    assert_eq!((world.runs(MIGRATE), world.marks("/shop/seed").as_str()), (3, "a"));
+    assert_eq!((world.tasks_of("/shop/web", 'a'), world.deployments().len()), (served, 0));
+    assert_eq!(world.kinds()[1..], [Kind::Restart; 2]);
 }
 
 #[test]
