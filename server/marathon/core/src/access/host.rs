@@ -1,16 +1,19 @@
 //! Applies the rule of [`model::confinement`] to an app.
 
+use std::collections::BTreeSet;
+
 use model::confinement::{DockerSettings, host_access};
 
 use super::{Forbidden, Scope};
 use crate::effect::Refusal;
 use crate::run_spec::{Ipc, Linux, Networking, RunSpec, Storage, Workload};
 use crate::snapshot::Snapshot;
+use crate::tree::within;
 
 impl Scope {
-    /// Checks that a deployer may define the app whose network `spec` uses, since it reaches all that listens there.
+    /// Checks that a deployer may define all with which `spec` shares a namespace, since it reaches all that listens there.
     pub(super) fn check_network_of(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = BTreeSet::from([spec.id().clone()]);
         let mut next = spec.guest_of();
         while let Some(other) = next.take().filter(|it| seen.insert(it.clone())) {
             self.check_id(&other)?;
@@ -19,6 +22,22 @@ impl Scope {
                 return Err(Forbidden::HostAccess(other, access).into());
             }
             next = definition.spec.guest_of();
+        }
+        if self.may_access_agents {
+            return Ok(());
+        }
+        let Some(group) = spec.id().parent() else { return Ok(()) };
+        let apps = state.tree.apps_within(&group).map(|(_, it)| &it.spec);
+        let jobs = within(&state.jobs.jobs, &group).map(|(_, it)| it.definition.spec());
+        let mut guests =
+            Vec::from_iter(apps.chain(jobs).filter_map(|it| Some((it, it.guest_of()?))));
+        while let Some(at) = guests.iter().position(|(_, host)| seen.contains(host)) {
+            let (guest, _) = guests.swap_remove(at);
+            if seen.insert(guest.id().clone())
+                && let Some(access) = access_of(guest)
+            {
+                return Err(Forbidden::HostAccess(guest.id().clone(), access).into());
+            }
         }
         Ok(())
     }

@@ -304,3 +304,18 @@ fn a_deployer_shares_only_the_network_of_what_it_may_deploy() {
     assert!(matches!(privileged, Err(Refusal::Forbidden(Forbidden::HostAccess(..)))));
     assert_eq!(check(&world, "/shop", true), Ok(()));
 }
+
+#[test]
+fn a_deployer_does_not_choose_what_runs_beside_a_guest_with_access_to_the_agent() {
+    let mut world = World::with_names();
+    let check = |world: &World, is_trusted| {
+        let scope = Scope::from_iter([id("/shop")]).with_agent_access(is_trusted);
+        let changed = with("/shop/vpn", &[], json!({"env": {"MARK": "b"}}));
+        scope.check_definition(&world.core.state, &changed)
+    };
+    world.bring_up([service("/shop/vpn", &[]), guest(&[])]);
+    assert_eq!(check(&world, false), Ok(()));
+    world.bring_up([guest(&["/var/run/docker.sock"])]);
+    assert!(matches!(check(&world, false), Err(Refusal::Forbidden(Forbidden::HostAccess(..)))));
+    assert_eq!(check(&world, true), Ok(()));
+}
