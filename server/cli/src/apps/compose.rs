@@ -19,7 +19,7 @@ use wire::secrets;
 use super::content::{self, Release, Trees, Wish};
 use super::definition::{Definition, Source};
 use super::project::{self, Extras};
-use super::{Api, deploy, jobs};
+use super::{Api, deploy, finding, jobs};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, print, warn};
 
@@ -189,18 +189,12 @@ async fn carry_out(
 }
 
 fn input<'a>(sources: &[Source<'_>], trees: &'a Trees, flags: &ComposeFlags) -> Result<Input<'a>> {
-    let mut env_files = flags
-        .env_file
-        .iter()
-        .map(|it| Ok(absolute(it)?.display().to_string()))
-        .collect::<Result<Vec<_>>>()?;
-    if env_files.is_empty() && trees.folder.join(".env").is_file() {
-        env_files.push(".env".to_owned());
-    }
-    let variables = std::env::vars_os()
-        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let environment = finding::shell();
+    let env_files = finding::other_env_files(&flags.env_file, &environment)?.unwrap_or_else(|| {
+        Vec::from_iter(trees.folder.join(".env").is_file().then(|| ".env".to_owned()))
+    });
     Ok(Input {
-        environment: variables.collect(),
+        environment,
         env_files,
         profiles: flags.profile.clone(),
         adopt: flags.adopt,

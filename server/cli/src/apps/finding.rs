@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf, absolute};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use compose::Input;
 
 use super::content::Trees;
@@ -25,7 +25,7 @@ const OVERRIDES: [&str; 4] = [
 #[derive(Debug, Default)]
 struct Found {
     files: Vec<PathBuf>,
-    /// Empty if only the `.env` beside the first file counts.
+    /// Empty if only the `.env` beside the first file counts, or what the shell puts in its place.
     env_files: Vec<PathBuf>,
     warnings: Vec<String>,
 }
@@ -41,9 +41,7 @@ pub(super) fn complete(mut flags: DeployFlags) -> Result<DeployFlags> {
             return Ok(flags);
         }
     };
-    let shell = std::env::vars_os()
-        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let found = find(&start.canonicalize()?, &flags.compose.env_file, shell.collect())?;
+    let found = find(&start.canonicalize()?, &flags.compose.env_file, shell())?;
     found.warnings.iter().for_each(|it| warn(it));
     let here = here?;
     let short = |path: &PathBuf| path.strip_prefix(&here).unwrap_or(path).to_owned();
@@ -54,12 +52,45 @@ pub(super) fn complete(mut flags: DeployFlags) -> Result<DeployFlags> {
     Ok(flags)
 }
 
+pub(super) fn shell() -> BTreeMap<String, String> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
+        .collect()
+}
+
+/// The absolute paths of the files that take the place of `.env`, perhaps none. `None` if `.env` counts.
+/// `chosen` are the files of `--env-file`.
+pub(super) fn other_env_files(
+    chosen: &[PathBuf],
+    shell: &BTreeMap<String, String>,
+) -> Result<Option<Vec<String>>> {
+    let mut all = chosen.to_vec();
+    if let Some(list) = shell.get("COMPOSE_ENV_FILES").filter(|_| chosen.is_empty()) {
+        all.extend(list.split(',').filter(|it| !it.is_empty()).map(PathBuf::from));
+    }
+    if all.is_empty() {
+        return match shell.get("COMPOSE_DISABLE_ENV_FILE").map_or("", String::as_str) {
+            "1" | "t" | "T" | "true" | "True" | "TRUE" => Ok(Some(Vec::new())),
+            "" | "0" | "f" | "F" | "false" | "False" | "FALSE" => Ok(None),
+            other => bail!(
+                "COMPOSE_DISABLE_ENV_FILE must be `true` or `false`, but is `{other}`; correct or unset it"
+            ),
+        };
+    }
+    // Scripts name it to get no variables, but only ordinary files are read.
+    all.retain(|it| it.as_path() != Path::new("/dev/null"));
+    let paths = all.iter().map(|it| Ok(absolute(it)?.display().to_string()));
+    paths.collect::<Result<Vec<_>>>().map(Some)
+}
+
 /// `start` is absolute. `chosen` are the files of `--env-file`.
 fn find(start: &Path, chosen: &[PathBuf], shell: BTreeMap<String, String>) -> Result<Found> {
     let mut found = Found { env_files: chosen.to_vec(), ..Found::default() };
-    let own = Some(start.join(".env")).filter(|it| chosen.is_empty() && it.is_file());
-    let paths = chosen.iter().chain(&own).map(|it| Ok(absolute(it)?.display().to_string()));
-    let (disk, env_files) = (Trees::new(start.to_owned()), paths.collect::<Result<_>>()?);
+    let others = other_env_files(chosen, &shell)?;
+    let own = Some(start.join(".env")).filter(|it| others.is_none() && it.is_file());
+    let mut env_files = others.unwrap_or_default();
+    env_files.extend(own.iter().map(|it| it.display().to_string()));
+    let disk = Trees::new(start.to_owned());
     let input = Input { environment: shell, env_files, ..Input::new(Vec::new(), &disk) };
     if let Some(list) = compose::setting(&input, "COMPOSE_FILE")? {
         let separator = compose::setting(&input, "COMPOSE_PATH_SEPARATOR")?;
@@ -166,6 +197,30 @@ mod tests {
         assert_eq!(with(&[top.path().join("other.env")], None).unwrap(), "sub/b.yaml compose.yaml");
         assert_eq!(with(&[], Some("sub/b.yaml")).unwrap(), "sub/b.yaml");
         assert!(with(&[], Some("x.yaml")).unwrap_err().to_string().contains("names `x.yaml`"));
+    }
+
+    #[test]
+    fn the_shell_can_name_other_env_files_or_turn_the_usual_one_off() {
+        let top = folder(&[
+            (".env", "COMPOSE_FILE=a.yaml"),
+            ("b.env", "COMPOSE_FILE=b.yaml"),
+            ("compose.yaml", ""),
+            ("a.yaml", ""),
+            ("b.yaml", ""),
+        ]);
+        let with = |chosen: &[PathBuf], name: &str, value: &str| {
+            let shell = BTreeMap::from([(name.to_owned(), value.to_owned())]);
+            find(top.path(), chosen, shell).map(|it| names(&top, &it.files))
+        };
+        let (files, off) = ("COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE");
+        let list = format!("/dev/null,,{}", top.path().join("b.env").display());
+        assert_eq!(with(&[], files, &list).unwrap(), "b.yaml");
+        assert_eq!(with(&[], files, "").unwrap(), "a.yaml");
+        assert_eq!(with(&[PathBuf::from("/dev/null")], files, &list).unwrap(), "compose.yaml");
+        assert_eq!(with(&[], off, "1").unwrap(), "compose.yaml");
+        assert_eq!(with(&[], off, "false").unwrap(), "a.yaml");
+        assert_eq!(with(&[top.path().join("b.env")], off, "true").unwrap(), "b.yaml");
+        assert!(with(&[], off, "yes").unwrap_err().to_string().contains("but is `yes`"));
     }
 
     #[test]
