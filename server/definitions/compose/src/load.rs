@@ -127,7 +127,8 @@ fn name_project(documents: &[Node], cx: &mut Context<'_>) -> Result<()> {
         }
     }
     let chosen = cx.input.group.as_ref().and_then(|it| it.name()).map(str::to_owned);
-    let name = chosen.or(cx.variable(PROJECT_NAME).cloned()).or(name);
+    let given = cx.variable(PROJECT_NAME).filter(|it| !it.is_empty()).cloned();
+    let name = chosen.or(given).or(name);
     cx.variables.extend(name.map(|it| (PROJECT_NAME.to_owned(), it)));
     if cx.is_like_docker {
         let deployed = project_name::deployed(cx).map(str::to_owned);

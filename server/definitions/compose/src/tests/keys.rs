@@ -158,6 +158,15 @@ fn the_variable_has_the_name_of_the_project_as_compose_spells_it() {
 }
 
 #[test]
+fn an_empty_variable_leaves_the_project_its_usual_name() {
+    let all = with(&file("user: $COMPOSE_PROJECT_NAME"), &[], |input| {
+        (input.knows_services, input.environment) = (true, pairs(&[("COMPOSE_PROJECT_NAME", "")]));
+    });
+    assert_eq!(all.json("a")["id"], "/shop/a");
+    assert_eq!(all.parameters("a", "user"), ["shop"]);
+}
+
+#[test]
 fn five_hundred_services_may_each_have_a_container_name() {
     let line = |at| format!("  s{at}: {{image: i, container_name: c{at}}}\n");
     let all = new(&("services:\n".to_owned() + &String::from_iter((0..500).map(line))), &[]);
