@@ -231,6 +231,11 @@ impl Problem {
                 "load balancers normally keep port {port} for themselves; publish another, or add `x-ekiden.vhost`",
                 "负载均衡器通常自己占用端口 {port}；请发布其他端口，或添加 `x-ekiden.vhost`"
             ),
+            Self::NotPublished => say!(
+                lang,
+                "nothing is published, since all networks of the service are `internal`; add one that is not",
+                "该服务的所有网络都是 `internal`，因此不会发布任何端口；请再加入一个非 `internal` 的网络"
+            ),
             Self::NotSecret(name) => say!(
                 lang,
                 "`{name}` becomes plain text in the definition; use `secrets` for passwords",

@@ -99,6 +99,7 @@ pub enum Problem {
     NotIsolated,
     NoNames,
     BalancersPort(u16),
+    NotPublished,
     NotSecret(String),
     NotReserved,
     NoHealthCheck(String),

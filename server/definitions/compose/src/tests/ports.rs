@@ -58,6 +58,28 @@ fn a_virtual_host_gets_a_port_that_balancers_can_read() {
 }
 
 #[test]
+fn a_service_with_only_internal_networks_publishes_nothing_but_its_virtual_host() {
+    let on = |members: &str| {
+        let text = file(&format!("ports: ['8088:82', '83', '1-99:1-99'], {members}"))
+            + "networks: {back: {internal: true}}";
+        with(&text, &[], |input| input.knows_services = true)
+    };
+    for (members, inner) in [
+        ("networks: [back]", vec![]),
+        ("networks: [back], x-ekiden: {vhost: a.test}", vec![82_u64]),
+        ("networks: [back], x-ekiden: {vhost: a.test, port: 83}", vec![83]),
+    ] {
+        let all = on(members);
+        assert_eq!(inner_ports(all.json("a")), inner, "{members}");
+        assert_eq!(all.problems(), [Problem::NotPublished]);
+        assert!(all.json("a")["service"]["ports"].is_null());
+        assert!(all.parameters("a", "publish").is_empty());
+    }
+    let open = on("networks: [back, default]");
+    assert_eq!((inner_ports(open.json("a")), open.problems()), (vec![82, 83], vec![]));
+}
+
+#[test]
 fn a_former_project_keeps_its_ports_and_is_told_the_difference() {
     let text = file("ports: ['8080:80']");
     let before = of(&text);

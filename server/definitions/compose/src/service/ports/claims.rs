@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Port, Reader};
 use crate::node::Node;
-use crate::{Published, Result};
+use crate::{Problem, Published, Result};
 
 /// A longer range is left to the engine, since each claim also takes a service port and one of an agent's.
 const LONGEST_RANGE: u16 = 32;
@@ -55,6 +55,10 @@ impl Reader<'_, '_> {
             }
         }
         let mut mapped = Vec::from_iter(singles);
+        if self.is_only_internal() {
+            long.clear();
+            self.withhold(&mut mapped)?;
+        }
         self.virtual_host(&mut mapped, Port::can_be_http)?;
         let claims = Vec::from_iter(mapped.iter().enumerate().filter_map(|(at, it)| it.claim(at)));
         if !claims.is_empty() {
@@ -64,6 +68,24 @@ impl Reader<'_, '_> {
         let mappings = Vec::from_iter(mappings);
         self.service.task["container"]["portMappings"] = mappings.into();
         self.publish_directly(Vec::from_iter(long));
+        Ok(())
+    }
+
+    fn is_only_internal(&self) -> bool {
+        let zones = self.service.task["service"]["network"]["zones"].as_object();
+        zones.is_some_and(|all| all.values().all(|it| it["internal"] == true))
+    }
+
+    /// Docker publishes no port of such a service. A virtual host is asked for by itself, and keeps the port that it means.
+    fn withhold(&mut self, mapped: &mut Vec<Port>) -> Result<()> {
+        let node = self.node;
+        if let Some(ports) = node.at("ports")?.filter(|it| !it.items().is_empty()) {
+            self.cx.warn(ports, Problem::NotPublished);
+        }
+        let means_first =
+            node.at("x-ekiden.vhost")?.is_some() && node.at("x-ekiden.port")?.is_none();
+        let first = mapped.iter().find(|it| means_first && it.protocol == "tcp");
+        *mapped = Vec::from_iter(first.map(|it| Port { address: None, outer: None, ..*it }));
         Ok(())
     }
 
