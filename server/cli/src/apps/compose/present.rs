@@ -109,6 +109,9 @@ pub(super) async fn check(
         is_known || is_forced,
         "{group} has only other services than this file; choose another group with --project-name, or replace them with --force"
     );
+    if !is_forced {
+        check_orphans(project, input)?;
+    }
     let routes = api.get::<Routes>(ROUTES_PATH).await?;
     let is_own =
         |id: &str| id.strip_prefix(&format!("{group}/")).is_some_and(|it| apps.contains_key(it));
@@ -118,4 +121,44 @@ pub(super) async fn check(
             .flat_map(|app| app.ports.iter().flat_map(numbers).map(|it| (it, app.id.clone())))
             .collect(),
     )?)
+}
+
+/// People set this variable to bring up one project from several files in turn, whose services Compose then leaves alone.
+fn check_orphans(project: &Project, input: &Input<'_>) -> Result<()> {
+    let setting = compose::setting(input, "COMPOSE_IGNORE_ORPHANS")?.unwrap_or_default();
+    let is_set = matches!(setting.trim().to_ascii_lowercase().as_str(), "1" | "t" | "true" | "y");
+    let names = input.deployed.keys().chain(input.deployed_jobs.keys()).map(String::as_str);
+    let orphans = Vec::from_iter(
+        names.filter(|name| project.members.iter().all(|it| it.id.name() != Some(*name))),
+    );
+    ensure!(
+        !is_set || !input.is_like_docker() || orphans.is_empty(),
+        "COMPOSE_IGNORE_ORPHANS asks to keep the services that these files lack, but a deploy removes them from {}: {}; name their files too, or remove them with --force",
+        project.group,
+        orphans.join(", ")
+    );
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use compose::translate;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn services_that_the_user_has_asked_to_keep_are_not_removed() {
+        let disk = BTreeMap::<String, String>::new();
+        let text = "name: shop\nservices: {web: {image: i}}".to_owned();
+        let mut input = Input::new(vec![(String::new(), text)], &disk);
+        let project = translate(&input).project.unwrap();
+        input.deployed.extend(["web", "db"].map(|it| (it.to_owned(), json!({"service": {}}))));
+        check_orphans(&project, &input).unwrap();
+        input.environment.insert("COMPOSE_IGNORE_ORPHANS".to_owned(), "True".to_owned());
+        let refusal = check_orphans(&project, &input).unwrap_err().to_string();
+        assert!(refusal.contains("from /shop: db;"), "{refusal}");
+        input.deployed.remove("db");
+        check_orphans(&project, &input).unwrap();
+    }
 }
