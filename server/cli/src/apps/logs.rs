@@ -53,13 +53,17 @@ pub(crate) async fn run(api: &Api, flags: &LogsFlags) -> Result<()> {
     Ok(())
 }
 
-/// The apps and jobs of a group; `None` for an app.
+/// The apps and jobs of a group; `None` for an app or a job.
 async fn members(api: &Api, id: &PathId) -> Result<Option<Vec<PathId>>> {
     let found = api.find(id).await;
     if found.as_ref().is_ok_and(|(kind, _)| *kind != Kind::Group) {
         return Ok(None);
     }
     let mut jobs = api.jobs_within(id).await?;
+    // A service of a compose file may have become a job.
+    if found.is_err() && jobs.iter().any(|it| it.id == id.as_str()) {
+        return Ok(None);
+    }
     jobs.retain(|it| it.id != id.as_str());
     // Jobs alone make no group of Marathon's.
     let apps = match found {
