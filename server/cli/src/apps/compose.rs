@@ -51,11 +51,11 @@ pub(super) async fn run(
     Box::pin(super::network::mention_if_open(api, &group)).await;
     release.check(&Definition::new(project.definition())?)?;
     match &release.listing.unavailable {
-        _ if input.is_current() => {}
-        Some(reason) => warn(&format!(
+        _ if !generation::is_behind(&input) => {}
+        Some(reason) if !input.is_current() => warn(&format!(
             "{group} is deployed without the cluster's store, so writable folders are read-only and tags are not pinned: {reason}"
         )),
-        None => generation::notice(&project).iter().for_each(|it| note(it)),
+        _ => generation::notice(&project).iter().for_each(|it| note(it)),
     }
     // An adoption that has failed half-way may have marked only the jobs.
     let is_adopted = |it: &&Member| {

@@ -2,9 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use compose::{Difference, Project};
+use compose::{Difference, Input, Project};
 
 use crate::output::inert_lines;
+
+/// A project of 0.27 has its images and files as today, but not yet Docker's lifetimes, names, ports and networks.
+pub(super) fn is_behind(input: &Input<'_>) -> bool {
+    !input.is_current() || (input.knows_services && !input.is_like_docker())
+}
 
 /// A line for each service that would differ, and the flag.
 pub(super) fn notice(project: &Project) -> Option<String> {
@@ -47,9 +52,24 @@ fn words(all: &BTreeSet<Difference>, is_job: bool) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use compose::{Input, translate};
+    use compose::{Store, translate};
 
     use super::*;
+
+    #[test]
+    fn a_project_of_0_27_is_told_of_the_flag_once_the_cluster_knows_services() {
+        let disk = BTreeMap::<String, String>::new();
+        let text = "name: shop\nservices: {web: {image: i}}".to_owned();
+        let mut input = Input::new(vec![(String::new(), text)], &disk);
+        input.store = Store::Available;
+        let web = translate(&input).project.unwrap().members.remove(0).definition;
+        input.deployed.insert("web".to_owned(), web);
+        assert!(!is_behind(&input));
+        input.knows_services = true;
+        assert!(is_behind(&input) && notice(&translate(&input).project.unwrap()).is_some());
+        input.adopt = true;
+        assert!(!is_behind(&input));
+    }
 
     #[test]
     fn the_notice_names_the_flag_and_each_difference() {
