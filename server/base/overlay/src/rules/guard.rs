@@ -69,7 +69,10 @@ impl Guard {
         }
         let (Ranges { containers, apps }, gateway) = (plan.map.ranges(), plan.subnet.gateway());
         match reach.rest {
-            Rest::Everything => {}
+            // A new container may be in a closed circle, which its address has yet to join. The client will try again.
+            Rest::Everything => rules.push(format!(
+                "ip daddr != @known ip daddr {containers} ip daddr != {gateway} drop"
+            )),
             Rest::Outside => rules.extend([
                 format!("ip daddr {{ {containers}, {apps} }} ip daddr != {gateway} goto deny"),
                 // The bridge would pass multicasts and broadcasts to all neighbours.
@@ -186,6 +189,9 @@ mod tests {
     fn admits(guard: &Guard, from: Ipv4Addr, to: Ipv4Addr) -> bool {
         let applies = |rule: &&String| match rule.split(' ').nth(2) {
             Some("{") => Ranges::default().contains(to),
+            Some("!=") => {
+                Ranges::default().containers.contains(to) && !guard.sets["known"].contains(&to)
+            }
             Some(word) => word.strip_prefix('@').is_some_and(|it| guard.sets[it].contains(&to)),
             None => true,
         };
@@ -207,6 +213,12 @@ mod tests {
                 assert_eq!(has_way_out, *client != app("/s/cache"), "{client}");
             }
         }
+    }
+
+    #[test]
+    fn a_new_container_of_a_closed_zone_is_not_reached_before_the_map_has_its_address() {
+        let (proxy, new_db) = ([10, 64, 1, 10].into(), [10, 64, 2, 99].into());
+        assert!(!admits(&Guard::of(&projects()).unwrap(), proxy, new_db));
     }
 
     #[test]
