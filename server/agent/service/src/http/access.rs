@@ -10,6 +10,7 @@ use agent_core::{Executor, Snapshot};
 use axum::extract::Request;
 use model::confinement::{DockerSettings, host_access};
 use model::identity::task_of_executor;
+use model::standing::Standing;
 use model::users::{acl_name, user_of};
 use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;
@@ -193,6 +194,21 @@ pub(super) fn session_target(
 
 /// The setting that lets the executor reach beyond its container, if there is one.
 fn access_of(executor: &Executor, all: &Snapshot) -> Option<String> {
+    own_access(executor, all).or_else(|| {
+        let hosts = std::iter::successors(host_of(executor, all), |it| host_of(it, all));
+        // A task's id may be used again, so the chain could be a circle.
+        let access = hosts.take(all.executors.len()).find_map(|it| own_access(it, all))?;
+        Some(format!("a namespace in common with a task that has {access}"))
+    })
+}
+
+/// The executor whose namespaces this one runs in. Only a label says so, and none of its Docker settings.
+fn host_of<'a>(executor: &Executor, all: &'a Snapshot) -> Option<&'a Executor> {
+    let task = Standing::of(&all.tasks_of(executor).next()?.info)?.guest_of?;
+    all.executors.values().find(|it| it.id.as_str() == task.as_str()).map(Arc::as_ref)
+}
+
+fn own_access(executor: &Executor, all: &Snapshot) -> Option<String> {
     let (command, container) = program_of(executor, all);
     // A later task of a custom executor has had no say in its mounts.
     let task = all.tasks_of(executor).next().filter(|_| executor.custom.is_none());

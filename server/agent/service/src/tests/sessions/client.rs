@@ -57,7 +57,7 @@ pub(super) struct World {
     pub(super) container: Value,
     config: AgentConfig,
     master: Master,
-    _image: Option<Image>,
+    image: Option<Image>,
     folder: TempDir,
     _server: DropGuard,
 }
@@ -94,12 +94,25 @@ impl World {
             container,
             config,
             master,
-            _image: image,
+            image,
             folder,
             _server: server,
         };
         std::fs::write(world.sandbox().join("note"), "three").unwrap();
         world
+    }
+
+    /// Runs a further task with the same image. New clients open their sessions in it.
+    pub(super) async fn run_beside(&mut self, id: &str, parameters: Value, labels: Value) {
+        let mut task = docker_task(id, &self.image.as_ref().unwrap().0, "sleep 1000", 0);
+        task.resources.retain(|it| it.name != "ports");
+        let docker = task.container.as_mut().unwrap().docker.as_mut().unwrap();
+        docker.port_mappings.clear();
+        docker.parameters = from_value(parameters).unwrap();
+        task.labels = Some(v1::Labels { labels: from_value(labels).unwrap() });
+        self.connection.run(task).await;
+        let status = self.connection.update_to(TaskState::TaskRunning).await;
+        self.container = json!(status.container_status.unwrap().container_id);
     }
 
     pub(super) fn sandbox(&self) -> PathBuf {

@@ -3,6 +3,8 @@
 use axum::http::StatusCode;
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
+use model::protocol::OwnLabel;
+use model::standing::{Namespace, Standing};
 use serde_json::{from_value, json};
 use web::auth::policy::Action;
 use web::auth::policy::samples::{SHOP, denied, deployer, matrix, user};
@@ -44,6 +46,26 @@ async fn only_operators_and_the_tasks_deployers_get_a_session_and_the_master_hea
         );
         assert_eq!(attempt["target"]["task"], SHOP);
         assert_eq!(attempt["target"]["host_access"], "a command outside Docker");
+    }
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_task_has_the_access_of_those_whose_namespaces_it_runs_in() {
+    let mut world = World::with(Kind::Docker).await;
+    world.admissions.lock().unwrap().status = StatusCode::FORBIDDEN;
+    world.run_beside("vpn", json!([{"key": "cap-add", "value": "NET_ADMIN"}]), json!([])).await;
+    for (id, host) in [("first", "vpn"), ("second", "first")] {
+        let (guest_of, namespaces) = (model::TaskId::named(host), vec![Namespace::Pid]);
+        let label = Standing { guest_of, namespaces, ..Standing::default() }.label();
+        let labels = json!([{"key": OwnLabel::Standing.key(), "value": label}]);
+        world.run_beside(id, json!([]), labels).await;
+        world.client().refusal(json!({"command": {"value": "true"}})).await;
+        let attempt = world.admissions.lock().unwrap().attempts.pop().unwrap();
+        assert_eq!(
+            attempt["target"]["host_access"],
+            "a namespace in common with a task that has the Docker parameter `cap-add`"
+        );
     }
     world.stop().await;
 }
