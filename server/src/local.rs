@@ -116,6 +116,7 @@ impl LocalCluster {
             containers::end_commands(&data).await?;
             for work_dir in data.agent_work_dirs() {
                 containers::remove_network(&flags.docker_socket, &work_dir).await;
+                agent_service::release_subpaths(&work_dir);
             }
             containers::empty(&flags.docker_socket, &data).await?;
         }

@@ -137,6 +137,7 @@ async fn clear_agent(machine: &Machine) -> Result<()> {
     containers::kill_commands(&flags.work_dir).await?;
     containers::remove_of_agent(&flags.docker_socket, &flags.work_dir).await?;
     containers::remove_network(&flags.docker_socket, &flags.work_dir).await;
+    agent_service::release_subpaths(&flags.work_dir);
     remove_folder(&flags.work_dir.join("secrets"))?;
     put_aside(
         "The agent's sandboxes and volumes are",

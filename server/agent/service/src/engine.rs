@@ -25,6 +25,7 @@ use tracing::{debug, warn};
 
 pub(super) use self::secret_files::SecretFolder;
 pub(super) use self::subpaths::Subpaths;
+pub use self::subpaths::release_subpaths;
 use super::activity::Activity;
 use super::content::Content;
 use super::images::Images;

@@ -54,6 +54,7 @@ use tracing::{error, info, warn};
 
 pub use self::config::{AgentConfig, Commands, Engine, Executors, FetchConfig, ImageGc, Retention};
 pub use self::copying::{Offsite, SnapshotConfig};
+pub use self::engine::release_subpaths;
 pub use self::java_library::JavaLibrary;
 pub use self::network::remove_network;
 pub use self::output_bounds::OutputBounds;

@@ -72,6 +72,13 @@ impl Subpaths {
     }
 }
 
+/// Lets go of all parts that a stopped agent without containers has left mounted. Until then, nobody can delete `work_dir`.
+pub fn release_subpaths(work_dir: &Path) {
+    for entry in fs::read_dir(work_dir.join(FOLDER)).into_iter().flatten().flatten() {
+        release(&entry.path());
+    }
+}
+
 fn find(volume: &str, subpath: &str) -> Result<OwnedFd, String> {
     let flags = OFlags::PATH | OFlags::CLOEXEC;
     let within = ResolveFlags::BENEATH | ResolveFlags::NO_MAGICLINKS;
@@ -135,5 +142,18 @@ mod tests {
             assert!(find(path).unwrap_err().contains("leads out of its volume"), "{path}");
         }
         assert!(find("gone").unwrap_err().contains("create it first"));
+    }
+
+    #[test]
+    fn a_work_directory_can_be_deleted_once_its_parts_are_released() {
+        let top = tempfile::tempdir().unwrap();
+        let (work_dir, file) = (top.path().join("work"), top.path().join("part/file"));
+        fs::create_dir(top.path().join("part")).unwrap();
+        fs::write(&file, "").unwrap();
+        let part = find(top.path().to_str().unwrap(), "part").unwrap();
+        hold(&part, &work_dir.join(FOLDER).join("container"), 0).expect("this test needs root");
+        release_subpaths(&work_dir);
+        fs::remove_dir_all(&work_dir).unwrap();
+        assert!(file.exists());
     }
 }
