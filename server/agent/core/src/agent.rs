@@ -54,6 +54,7 @@ use crate::task::{Task, TaskKey};
 use crate::uuids::Uuids;
 
 pub(crate) use self::link::Link;
+pub(crate) use self::ports::widest;
 use self::recovery::Recovery;
 
 /// A Mesos agent: its executors and their tasks, its link to the master, and the updates that it still has to deliver.

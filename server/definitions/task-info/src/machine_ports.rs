@@ -18,7 +18,8 @@ pub(super) fn opened(mut info: v1::ContainerInfo, launch: &Launch) -> v1::Contai
         let (mapping, port) =
             (mappings.get(it.claim.mapping)?, *launch.ports.get(it.claim.mapping)?);
         let address = it.claim.address;
-        let outer = address.map_or(port.to_string(), |it| SocketAddr::new(it, port).to_string());
+        let outer =
+            address.map_or_else(|| format!("*:{port}"), |it| SocketAddr::new(it, port).to_string());
         let value = format!("{outer}:{}/{}", mapping.container_port, mapping.protocol.name());
         Some(v1::Parameter { key: "publish".to_owned(), value })
     });
@@ -52,7 +53,7 @@ mod tests {
         let options = docker.parameters.iter().filter(|it| it.key == "publish");
         assert_eq!(
             Vec::from_iter(options.map(|it| &it.value)),
-            ["53:53/udp", "[::1]:10002:53/tcp"]
+            ["*:53:53/udp", "[::1]:10002:53/tcp"]
         );
     }
 }

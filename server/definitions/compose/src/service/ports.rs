@@ -119,16 +119,16 @@ impl Reader<'_, '_> {
             *group = group.as_str().unwrap_or("external").into();
         }
         self.service.task["container"]["portMappings"] = mappings.into();
-        self.publish_directly(direct);
+        self.publish_directly(direct, "");
         Ok(())
     }
 
     /// Leaves these ports to the engine, without a claim.
-    fn publish_directly(&mut self, direct: Vec<Port>) {
+    fn publish_directly(&mut self, direct: Vec<Port>, default_prefix: &str) {
         for Port { address, outer, inner, protocol } in direct {
             let (outer, inner) =
                 (written(outer.unwrap_or(inner)), format!("{}/{protocol}", written(inner)));
-            let prefix = address.map(|it| format!("{it}:")).unwrap_or_default();
+            let prefix = address.map_or_else(|| default_prefix.to_owned(), |it| format!("{it}:"));
             self.parameter("publish", format!("{prefix}{outer}:{inner}"));
             self.service.published.push(Published::Direct { address, inner, outer });
             self.service.stops_first = true;

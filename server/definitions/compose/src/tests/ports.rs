@@ -27,7 +27,7 @@ fn every_published_port_becomes_a_claim_that_the_client_does_not_judge() {
             {"mapping": 5, "port": 9091},
         ])
     );
-    assert_eq!((all.parameters("a", "publish"), all.problems()), (vec!["1-99:1-99/tcp"], vec![]));
+    assert_eq!((all.parameters("a", "publish"), all.problems()), (vec!["*:1-99:1-99/tcp"], vec![]));
     let taken = [(80, "/b".to_owned()), (5432, "/b".to_owned())];
     assert_eq!(all.project.unwrap().check_ports(taken.into()), Ok(()));
 }

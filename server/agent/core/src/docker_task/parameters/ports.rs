@@ -2,12 +2,13 @@
 //!
 //! Source: docker/go-connections: nat/nat.go (`ParsePortSpec`).
 
+use crate::agent::widest;
 use crate::container::{Protocol, PublishedPort};
 
 const GRAMMAR: &str = "expected [[ADDRESS:]PORT:]PORT[/PROTOCOL], with ranges of the same length";
 
-/// Parses the ports to publish. If the value names no address, they are published on `address`. If it names no host
-/// port, the engine chooses one.
+/// Parses the ports to publish. If the value names no address, they are published on `address`; for `*`, see [`widest`].
+/// If it names no host port, the engine chooses one.
 pub(super) fn published(value: &str, address: &str) -> Result<Vec<PublishedPort>, &'static str> {
     let (ports, protocol) = value.rsplit_once('/').unwrap_or((value, "tcp"));
     let protocol = Protocol::from_name(protocol).ok_or("the protocol must be tcp or udp")?;
@@ -19,7 +20,11 @@ pub(super) fn published(value: &str, address: &str) -> Result<Vec<PublishedPort>
         Some((ip, host)) => (ip.trim_start_matches('[').trim_end_matches(']'), host),
         None => ("", before.unwrap_or_default()),
     };
-    let host_ip = if host_ip.is_empty() { address } else { host_ip };
+    let host_ip = match host_ip {
+        "" => address,
+        "*" => widest(address),
+        named => named,
+    };
     if host_ip.parse::<std::net::IpAddr>().is_err() {
         return Err("the address must be an IP address");
     }
@@ -83,6 +88,13 @@ mod tests {
         assert_eq!(parse_published("8000-8001:80-81"), both);
         for invalid in ["", "x", "0:80", "80:0", "1-2:3", "a:1:2", "2-1", "80/sctp", "70000"] {
             assert!(published(invalid, "127.0.0.11").is_err(), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn a_star_is_every_address_of_the_machine_unless_the_agent_keeps_to_loopback() {
+        for (agent, opened) in [("10.0.0.1", "0.0.0.0"), ("127.0.0.11", "127.0.0.11")] {
+            assert_eq!(published("*:8080:80", agent).unwrap()[0].host_ip, opened);
         }
     }
 

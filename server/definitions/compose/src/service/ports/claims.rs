@@ -67,7 +67,7 @@ impl Reader<'_, '_> {
         let mappings = mapped.iter().enumerate().map(|(at, it)| self.map(at, it, web.contains(it)));
         let mappings = Vec::from_iter(mappings);
         self.service.task["container"]["portMappings"] = mappings.into();
-        self.publish_directly(Vec::from_iter(long));
+        self.publish_directly(Vec::from_iter(long), "*:");
         Ok(())
     }
 
