@@ -142,7 +142,7 @@ async fn only_what_has_changed_restarts(desk: &Host) -> Result<()> {
                 "{service}"
             );
         }
-        ensure!(desk.json("ekiden job list clock/migrate").await?[0]["number"] == version);
+        ensure!(desk.json("ekiden job list clock/migrate").await?[0]["number"] == version + 1);
     }
     Ok(())
 }

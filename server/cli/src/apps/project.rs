@@ -129,7 +129,9 @@ fn describe(definition: &Definition, plan: &Plan) -> String {
         Some(part) if app.kind == Create => {
             diff::render(&app.id, Create, &between(&json!({}), definition.json_of(part)))
         }
-        _ if app.kind != Delete && app.diff.is_empty() => format!("restart {}\n", app.id),
+        _ if app.kind != Delete && app.diff.is_empty() => {
+            format!("{} {}\n", if app.kept > 0 { "start" } else { "restart" }, app.id)
+        }
         _ => diff::render(&app.id, app.kind, &app.diff),
     });
     let gone = plan.jobs.iter().filter(|it| it.kind == Delete);
