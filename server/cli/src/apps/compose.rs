@@ -111,6 +111,9 @@ async fn learn(
     input.deployed = present::apps(api, group).await?;
     input.deployed_jobs = present::jobs(api, group).await?;
     input.knows_services = project::find(api, group).await?.is_some();
+    if input.knows_services {
+        input.volumes = Some(present::volumes(api, group).await?);
+    }
     for (name, json) in input.deployed.iter().chain(&input.deployed_jobs) {
         release.deployed.insert(PathId::resolve(name, group)?, json.clone());
     }

@@ -80,6 +80,7 @@ impl Planner<'_> {
             (id(&parent)?, (!group.trim().is_empty()).then(|| id(&group)).transpose());
         let mut input = Input {
             knows_services: self.knows_services,
+            volumes: Some(Vec::new()),
             environment: [("PWD".to_owned(), ".".to_owned())].into(),
             env_files: files.keys().filter(|it| *it == ".env").cloned().collect(),
             answers: variables,
@@ -93,13 +94,13 @@ impl Planner<'_> {
             ..Input::new(vec![(String::new(), text)], &files)
         };
         let mut translation = translate(&input);
-        // A project has one behaviour and one name, so what joins it has to know them.
+        // A project has one behaviour and one name, so what joins it has to know them. It may have volumes too.
         if let Ok(Project { group, .. }) = &translation.project {
             let apps = self.state.apps.iter().map(|(id, it)| (id, &it.definition.spec));
             let jobs = self.state.jobs.jobs.iter().map(|(id, it)| (id, it.definition.spec()));
             (input.deployed, input.deployed_jobs) = (members(group, apps), members(group, jobs));
-        }
-        if !input.deployed.is_empty() || !input.deployed_jobs.is_empty() {
+            input.volumes = Some(self.state.volumes.names_for(group));
+            input.ties = self.state.volumes.engine_ties(group);
             translation = translate(&input);
         }
         self.plan.warnings =

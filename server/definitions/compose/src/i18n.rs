@@ -151,10 +151,15 @@ impl Problem {
                 "has no effect before version 0.28 of the cluster, and for an older project `ekiden deploy --adopt`",
                 "在集群升级到 0.28 版之前不起作用；较早部署的项目还需运行 `ekiden deploy --adopt`"
             ),
-            Self::NotSharedByName => say!(
+            Self::NotSharedByName(name) => say!(
                 lang,
-                "the volume belongs to this project, and no other finds it by this name; to share one, make it `external` in both",
-                "该卷属于本项目，其他项目无法按此名称找到它；如需共用，请在两个项目中都将其设为 `external`"
+                "the project has a volume with this key already, and keeps it; other projects find it as `{name}`, not by its `name`",
+                "本项目已有使用此键的卷，并将继续使用它；其他项目要用 `{name}` 而不是它的 `name` 才能找到它"
+            ),
+            Self::SharedVolume(path) => say!(
+                lang,
+                "is the existing volume {path}, and shares its data; for another volume, choose another `name`",
+                "即现有的卷 {path}，并共用其中的数据；如需另一个卷，请改用其他 `name`"
             ),
             Self::UnseenVolumes(name) => say!(
                 lang,

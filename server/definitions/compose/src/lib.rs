@@ -36,8 +36,8 @@ mod yaml;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use model::PathId;
 use model::content::Permissions;
+use model::{PathId, VolumePath};
 use wire::content::Tie;
 
 use self::context::Context;
@@ -85,6 +85,9 @@ pub struct Input<'a> {
     pub images: BTreeMap<String, Resolved>,
     /// The data that keeps the group's apps on their machines.
     pub ties: Vec<Tie>,
+    /// The named volumes that the user may see: all of the group, and those of other groups that can be mounted. Without
+    /// them, a volume's `name` has no effect.
+    pub volumes: Option<Vec<VolumePath>>,
 }
 
 impl<'a> Input<'a> {
@@ -108,6 +111,7 @@ impl<'a> Input<'a> {
             adopt: false,
             images: BTreeMap::new(),
             ties: Vec::new(),
+            volumes: None,
         }
     }
 }

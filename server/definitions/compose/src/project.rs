@@ -214,7 +214,7 @@ fn chosen<'a>(root: &'a Node, cx: &mut Context<'_>) -> Result<Vec<(&'a str, &'a 
     }
 }
 
-fn group(cx: &Context<'_>) -> Option<PathId> {
+pub(crate) fn group(cx: &Context<'_>) -> Option<PathId> {
     let name = cx.variables.get(PROJECT_NAME).map(|it| slug(it)).filter(|it| !it.is_empty());
     cx.input.group.clone().or_else(|| PathId::resolve(&name?, &cx.input.parent).ok())
 }

@@ -82,7 +82,10 @@ pub enum Problem {
     NotBuilt,
     NotIncluded,
     UnseenVolumes(String),
-    NotSharedByName,
+    /// The name by which other projects find the volume.
+    NotSharedByName(String),
+    /// The id of the volume that a name means.
+    SharedVolume(String),
     OtherProfile,
     LeftOut(String),
     EmptyFolder(String),

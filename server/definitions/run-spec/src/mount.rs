@@ -6,9 +6,10 @@ use model::{AppId, PathId, VolumePath};
 
 use crate::{Body, Disk, Persistent, RunSpec, Storage, Volume};
 
-/// A volume of the definition's own group.
+/// A volume of the definition's own group, or one that it names by its id.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Mount {
+    /// An id begins with `/`.
     pub name: String,
     /// The last part of the id of the app that has the volume, if it is written `volume:APP/NAME`.
     pub app: Option<String>,
@@ -24,8 +25,11 @@ impl Mount {
         format!("{VOLUME_PREFIX}{app}{}", Digest::join(&self.name, self.tree))
     }
 
-    /// The volume of the group that it names in a definition of `user`.
+    /// The volume that it names in a definition of `user`.
     pub fn path(&self, user: &AppId) -> Option<VolumePath> {
+        if self.name.starts_with('/') {
+            return VolumePath::parse(&self.name).ok();
+        }
         VolumePath::new(user.parent()?, &self.name).ok()
     }
 

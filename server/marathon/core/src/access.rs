@@ -360,11 +360,17 @@ impl Scope {
                     Forbidden::OperatorsOnly
                 })
             }
+            // Linked volumes are moved and restored together, and may be those of another group.
+            VolumeChange::Copy(_) => {
+                let linked = state.volumes.linked(&owner);
+                require(linked.iter().all(|it| self.contains(it.place())), || {
+                    Forbidden::ScopeTooWide(self.clone())
+                })
+            }
             VolumeChange::Create(_)
             | VolumeChange::Protect(_)
             | VolumeChange::Wipe
-            | VolumeChange::Accept
-            | VolumeChange::Copy(_) => Ok(()),
+            | VolumeChange::Accept => Ok(()),
         }
     }
 

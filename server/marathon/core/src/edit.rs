@@ -90,7 +90,7 @@ impl Edit {
             }
             GroupChange::Down { with_volumes } => {
                 edit.delete(tree, id);
-                edit.project = ProjectEdit::down(state, id, with_volumes)?;
+                edit.project = ProjectEdit::down(state, id, with_volumes);
             }
         }
         Ok(edit)

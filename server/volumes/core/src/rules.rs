@@ -176,6 +176,7 @@ impl Inventory {
     ) -> bool {
         self.users_after(path, after)
             .iter()
+            .filter(|it| it.id().parent().as_ref() == Some(path.group()))
             .flat_map(|it| it.mounts())
             .any(|it| it.name == path.name() && it.demand.is_some())
     }

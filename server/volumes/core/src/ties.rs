@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use model::{AppId, Attributes};
-use run_spec::service::{SOCKET, overlap};
+use imbl::OrdMap;
+use model::{AppId, Attributes, PathId};
+use run_spec::service::{ENGINE_VOLUMES, SOCKET, overlap};
 use run_spec::{RunSpec, VersionedRunSpec};
 use serde::{Deserialize, Serialize};
 
@@ -133,6 +134,23 @@ impl Inventory {
     /// All services that stay on a host.
     pub fn tied(&self) -> impl Iterator<Item = (&AppId, &str)> {
         self.berths.keys().filter_map(|it| Some((it, self.tied_host(it)?)))
+    }
+
+    /// The volumes of the Docker Engine to which the services within `group` have written, also before it was taken down.
+    pub fn engine_ties(&self, group: &PathId) -> Vec<wire::content::Tie> {
+        let mut all = Vec::new();
+        for (app, tie) in
+            self.ties.values().flat_map(OrdMap::iter).filter(|(it, _)| it.is_within(group))
+        {
+            let paths = tie.paths.iter().filter(|it| it.starts_with(ENGINE_VOLUMES));
+            all.extend(paths.map(|it| wire::content::Tie {
+                app: app.to_string(),
+                host: tie.site.host.to_string(),
+                volume: Some(it.display().to_string()),
+                folder: None,
+            }));
+        }
+        all
     }
 
     /// The tie of its group that `spec` goes by: its own, or else another on one of its paths. Constraints outrank a tie.

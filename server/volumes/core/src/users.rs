@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::{AgentId, AppId, VolumePath};
+use model::{AgentId, AppId, PathId, VolumePath};
 use run_spec::{Disk, Mount, Persistent, RunSpec, VersionedRunSpec};
 
-use crate::{Attachment, Inventory, Owner, Presence, VolumeSet};
+use crate::{Attachment, Inventory, Lifecycle, Owner, Presence, VolumeSet};
 
 /// An app, a pod or a job with mounts.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -97,7 +97,9 @@ impl Inventory {
                 .any(|it| matches!(it, run_spec::Storage::Named(it) if it.name == path.name()));
             (!spec.mounts_by_name(path.name()), !writes)
         };
-        let apps = self.users_of(owner).into_iter().filter(|(_, it)| !it.is_job);
+        let users = self.users_of(owner).into_iter();
+        let apps =
+            users.filter(|(id, it)| !it.is_job && id.parent().as_ref() == Some(path.group()));
         let ranked = apps.filter_map(|(id, it)| Some((rank(&it.definition.as_ref()?.spec), id)));
         ranked.min().map_or(path.group(), |(_, id)| id)
     }
@@ -135,8 +137,9 @@ impl Inventory {
     pub fn demand(&self, path: &VolumePath) -> Option<Persistent> {
         let definitions =
             self.users_of(&path.into()).into_iter().flat_map(|(_, it)| &it.definition);
-        let mounts =
-            definitions.flat_map(|it| it.spec.mounts()).filter(|it| it.name == path.name());
+        // A user in another group may have a volume of the same name there.
+        let own = definitions.filter(|it| it.spec.id().parent().as_ref() == Some(path.group()));
+        let mounts = own.flat_map(|it| it.spec.mounts()).filter(|it| it.name == path.name());
         let largest = mounts.filter_map(|it| it.demand.as_ref()).max_by_key(|it| it.size);
         let size = largest.map(|it| it.size).max(self.requested.get(path).map(|it| it.size))?;
         let (disk, constraints) =
@@ -147,6 +150,27 @@ impl Inventory {
     /// Whether a named volume has been made, or will be when it is needed.
     pub fn has_name(&self, path: &VolumePath) -> bool {
         self.held_by(path).is_some() || self.demand(path).is_some()
+    }
+
+    /// The named volumes that have been made or will be, and those of `group` that are only kept.
+    pub fn names_for(&self, group: &PathId) -> Vec<VolumePath> {
+        let sets = self.all().filter(|it| {
+            it.is_held()
+                || (it.owner.place() == group
+                    && !matches!(it.lifecycle, Lifecycle::Deleting { .. }))
+        });
+        let made = sets.filter_map(|it| it.owner.path());
+        made.chain(self.unplaced().map(|(it, _)| it)).cloned().collect()
+    }
+
+    /// Whether a volume has to outlast the projects within `group`: something else mounts it, or they call it external.
+    pub fn outlasts(&self, path: &VolumePath, group: &PathId) -> bool {
+        let id = path.to_string();
+        self.users_of(&path.into()).iter().any(|(user, it)| {
+            let is_external =
+                it.mounts().any(|it| it.name == id) && user.parent().as_ref() == Some(path.group());
+            is_external || !user.is_within(group)
+        })
     }
 
     /// The named volumes that have no agent yet, with their sizes.

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail, ensure};
 use compose::{Input, Project, task_of};
 use http::StatusCode;
-use model::PathId;
 use model::protocol::OwnLabel;
+use model::{PathId, VolumePath};
 use serde_json::Value;
 use wire::marathon::additions::{DEFINITIONS_PATH, SERVICE};
 use wire::routes::{Port, ROUTES_PATH, Routes};
+use wire::volumes::{self, State};
 
 use crate::apps::{Api, Kind, deploy};
 use crate::client::Failure;
@@ -71,6 +72,18 @@ pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
         }
     }
     Ok(all)
+}
+
+/// The named volumes that a name in the file may mean. One of `group` counts also while it is only kept, so that its data
+/// can be given back.
+pub(super) async fn volumes(api: &Api, group: &PathId) -> Result<Vec<VolumePath>> {
+    let all = api.get::<volumes::List>(volumes::PATH).await?.volumes;
+    let paths = all.iter().filter_map(|it| {
+        let path = VolumePath::parse(it.path.as_deref()?).ok()?;
+        let is_own = path.group() == group && it.state != State::Deleting;
+        (is_own || it.state.is_held()).then_some(path)
+    });
+    Ok(paths.collect())
 }
 
 /// The TCP ports that a port of an app keeps from others.

@@ -1,6 +1,7 @@
 //! `volumes`: named ones, folders of the agent, and files of the user.
 
 mod details;
+mod sharing;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -168,14 +169,11 @@ impl Reader<'_, '_> {
         );
         let options = Vec::from_iter(options.into_iter().filter(|(_, it)| it.text() != Ok("")));
         let is_external = volume.read("external", Node::switch)? == Some(true);
-        if driver == "local" && options.is_empty() && !is_external {
-            if self.cx.is_like_docker
-                && let Some(name) = volume.at("name")?
-            {
-                self.cx.warn(name, Problem::NotSharedByName);
-            }
-            let size = volume.read("x-ekiden.size", Node::mebibytes)?.unwrap_or(SIZE);
-            return self.persistent(item, &name, &name, size);
+        let is_plain = driver == "local" && options.is_empty();
+        if is_plain && self.shared(item, volume, is_external)? {
+            return Ok(());
+        } else if is_plain && !is_external {
+            return self.own(item, volume, &name, &name);
         }
         if driver == "local"
             && options.iter().all(|(key, it)| *key != "type" || it.text() == Ok("none"))
@@ -192,6 +190,12 @@ impl Reader<'_, '_> {
         self.cx.spend(volume.weight(), &volume.place)?;
         self.outside(item, "external", external);
         Ok(())
+    }
+
+    /// Mounts the project's volume `name`, which `volume` declares.
+    fn own(&mut self, item: &Item<'_>, volume: &Node, written: &str, name: &str) -> Result<()> {
+        let size = volume.read("x-ekiden.size", Node::mebibytes)?.unwrap_or(SIZE);
+        self.persistent(item, written, name, size)
     }
 
     fn outside(&mut self, item: &Item<'_>, member: &str, source: Value) {

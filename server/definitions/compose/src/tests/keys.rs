@@ -172,9 +172,3 @@ fn five_hundred_services_may_each_have_a_container_name() {
     let all = new(&("services:\n".to_owned() + &String::from_iter((0..500).map(line))), &[]);
     assert_eq!(all.project.unwrap().members.len(), 500);
 }
-
-#[test]
-fn a_volume_with_a_name_says_how_to_share_it() {
-    let all = new(&(file("volumes: ['v:/v']") + "volumes: {v: {name: n}}"), &[]);
-    assert_eq!(all.problems(), [Problem::NotSharedByName]);
-}

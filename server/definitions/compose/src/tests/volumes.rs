@@ -87,3 +87,62 @@ fn configs_are_part_of_the_definition_and_secrets_are_not() {
         [("/shop/s".to_owned(), b"hunter2\n".to_vec())].into()
     );
 }
+
+/// The project `shop` with the volume `v`, in a cluster that has the volumes `known`.
+fn among(known: &[&str], volume: &str, change: impl FnOnce(&mut Input<'_>)) -> Translation {
+    let text = format!("{}volumes: {{v: {{{volume}}}}}", file("volumes: ['v:/v']"));
+    with(&text, &[], |input| {
+        input.knows_services = true;
+        input.volumes = Some(known.iter().map(|it| VolumePath::parse(it).unwrap()).collect());
+        change(input);
+    })
+}
+
+fn source(all: &Translation) -> &str {
+    let item = &all.json("a")["container"]["volumes"][0];
+    item["hostPath"].as_str().or(item["external"]["name"].as_str()).unwrap()
+}
+
+#[test]
+fn the_projects_of_one_group_have_the_names_of_volumes_in_common() {
+    let known = ["/blog/name.shared", "/blog/data", "/my-db/pg_data", "/far/blog/name.apart"];
+    for (volume, wanted) in [
+        ("name: shared", "volume:/blog/name.shared"),
+        ("name: shared, external: true", "volume:/blog/name.shared"),
+        ("name: blog_data, external: true", "volume:/blog/data"),
+        ("name: my_db_pg_data, external: true", "volume:/my-db/pg_data"),
+        ("name: data", "volume:name.data"),
+        ("name: apart", "volume:name.apart"),
+        ("name: shop_old", "volume:old"),
+        ("name: data, external: true", "data"),
+        ("", "volume:v"),
+    ] {
+        assert_eq!(source(&among(&known, volume, |_| ())), wanted, "{volume}");
+    }
+    let shared = among(&known, "name: shared", |_| ());
+    assert_eq!(shared.problems(), [Problem::SharedVolume(known[0].to_owned())]);
+    let own = among(&["/shop/v"], "name: shop_v, external: true", |_| ());
+    assert_eq!(source(&own), "volume:/shop/v");
+}
+
+#[test]
+fn a_project_keeps_its_data_whatever_another_calls_a_volume() {
+    let (theirs, external) = ("/blog/name.n", "name: n, external: true");
+    let after_down = among(&[theirs, "/shop/v"], "name: n", |_| ());
+    assert_eq!(source(&after_down), "volume:v");
+    assert_eq!(after_down.problems(), [Problem::NotSharedByName("shop_v".to_owned())]);
+    assert_eq!(source(&among(&[theirs, "/shop/name.n"], "name: n", |_| ())), "volume:name.n");
+
+    for (volume, wanted) in [("name: n", "volume:v"), (external, "n")] {
+        let former = among(&[], volume, |it| it.knows_services = false);
+        for adopt in [false, true] {
+            let next = among(&[theirs], volume, |it| {
+                it.deployed.insert("a".to_owned(), former.json("a").clone());
+                it.adopt = adopt;
+            });
+            assert_eq!(source(&next), wanted);
+        }
+    }
+    let tie = Tie { volume: Some("/var/lib/docker/volumes/n".to_owned()), ..Tie::default() };
+    assert_eq!(source(&among(&[theirs], external, |it| it.ties.push(tie))), "n");
+}

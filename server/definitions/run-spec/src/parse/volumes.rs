@@ -73,6 +73,11 @@ fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
 
 fn mount(text: &str, demand: Option<&PersistentVolume>, errors: &mut Violations) -> Mount {
     let (text, tree) = Digest::split(text);
+    if VolumePath::parse(text).is_ok() {
+        let error = "names a volume by its id, whose size and files are up to its own group; remove `persistent` and the digest";
+        errors.forbid(demand.is_some() || tree.is_some(), "/hostPath", error);
+        return Mount { name: text.to_owned(), app: None, demand: None, tree: None };
+    }
     let (app, name) = text.split_once('/').map_or((None, text), |(app, name)| (Some(app), name));
     let is_app = app.is_none_or(|app| PathId::parse(app).is_ok_and(|it| it.name() == Some(app)));
     let error = format!(
@@ -97,6 +102,12 @@ pub(crate) fn check_mounts(spec: &RunSpec, field: &str, errors: &mut Violations)
     content::check_trees(spec, field, errors);
     let error = format!("a pod has no `{COPY_PREFIX}` folders; use a persistent or a named volume");
     errors.forbid(spec.is_pod() && spec.has_own_copies(), field, error);
+    let (ids, names): (Vec<_>, Vec<_>) = names.into_iter().partition(|it| it.starts_with('/'));
+    // That member keeps it from masters that could not read it.
+    let error = format!(
+        "can name a volume by its id only with the member `service`; write `{VOLUME_PREFIX}NAME`"
+    );
+    errors.forbid(!ids.is_empty() && spec.service().is_none(), field, error);
     let group = spec.id().parent().unwrap_or_else(PathId::root);
     if let Some(invalid) = names.iter().find_map(|it| VolumePath::new(group.clone(), it).err()) {
         errors.add(field, invalid.to_string());

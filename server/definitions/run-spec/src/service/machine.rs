@@ -17,7 +17,7 @@ pub const SOCKET: &str = "/run/docker.sock";
 const EVERYWHERE: [&str; 6] =
     ["/dev/random", "/dev/urandom", "/etc/localtime", "/etc/timezone", "/proc", "/sys"];
 /// Stands for the folder in which an engine has its own volumes.
-const ENGINE_VOLUMES: &str = "/var/lib/docker/volumes";
+pub const ENGINE_VOLUMES: &str = "/var/lib/docker/volumes";
 /// The options of `docker run` that contradict the use of another container's network.
 const OF_OWN_NETWORK: [&str; 9] =
     ["add-host", "dns", "expose", "hostname", "link", "mac-address", "net", "network", "publish"];

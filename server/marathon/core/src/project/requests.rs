@@ -4,11 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{PathId, VolumePath};
-use volumes_core::{Owner, VolumeRefusal};
 
 use super::{Project, ProjectEdit, Record, place_of};
 use crate::document::{Collection, DocumentKey};
-use crate::effect::Refusal;
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
 use crate::tree::within;
@@ -45,16 +43,12 @@ impl ProjectEdit {
 
     /// Removes every job within `group`, and perhaps its named volumes. The secrets that its projects have set go only if
     /// no data stays, since a database may need its password.
-    pub(crate) fn down(
-        state: &Snapshot,
-        group: &PathId,
-        with_volumes: bool,
-    ) -> Result<Self, Refusal> {
+    pub(crate) fn down(state: &Snapshot, group: &PathId, with_volumes: bool) -> Self {
         let mut edit = Self { keeps_data: !with_volumes, is_whole: true, ..Self::default() };
         edit.jobs.extend(within(&state.jobs.jobs, group).map(|(id, _)| (id.clone(), None)));
         if with_volumes {
             edit.volumes = Vec::from_iter(state.names_within(group));
-            edit.volumes.iter().try_for_each(|it| check_unshared(state, it, group))?;
+            edit.volumes.retain(|it| !state.volumes.outlasts(it, group));
         }
         let has_data = has_data(state, group);
         for (name, document) in state.documents_in(Collection::Projects) {
@@ -72,7 +66,7 @@ impl ProjectEdit {
                 edit.documents.insert(key, None);
             }
         }
-        Ok(edit)
+        edit
     }
 }
 
@@ -83,14 +77,6 @@ impl Snapshot {
         let all = held.chain(self.volumes.requested.keys());
         all.filter(|it| it.group().is_within(group)).cloned().collect()
     }
-}
-
-fn check_unshared(state: &Snapshot, path: &VolumePath, group: &PathId) -> Result<(), Refusal> {
-    let users = state.volumes.users_of(&Owner::from(path));
-    if users.iter().all(|(id, _)| id.is_within(group)) {
-        return Ok(());
-    }
-    Err(VolumeRefusal::Mounted(path.clone(), format!("something outside {group}")).into())
 }
 
 fn has_data(state: &Snapshot, group: &PathId) -> bool {

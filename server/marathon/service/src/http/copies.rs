@@ -108,6 +108,13 @@ async fn copy_user(
     };
     let source =
         &state.apps.get(state.volumes.shown_under(&set.owner)).ok_or_else(no_app)?.definition.spec;
+    if let Some(shared) = source.mounts().find(|it| it.name.starts_with('/')) {
+        return Err(ApiError::unprocessable(format!(
+            "{} mounts {}, which its copy would share; name a volume in `to`",
+            source.id(),
+            shared.name
+        )));
+    }
     let (mut restores, mut mounts) = (Vec::new(), BTreeMap::new());
     for other in state.volumes.sets_named_in(source) {
         let Some(volume) = other.volumes.first() else { continue };

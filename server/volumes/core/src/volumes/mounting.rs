@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use matching::Mounted;
 use model::identity::{app_of, instance_of};
-use model::{AgentId, AppId, Scalar, TaskId};
-use run_spec::RunSpec;
+use model::{AgentId, AppId, Scalar, TaskId, VolumePath};
+use run_spec::{Mount, RunSpec};
 
-use crate::{Effect, Presence, User, VolumeSet, Volumes};
+use crate::{Effect, LocalVolume, Presence, User, VolumeSet, Volumes};
 
 impl Volumes {
     /// An app or a job is like this now. It may have no mounts any more.
@@ -107,13 +107,18 @@ impl Volumes {
 
     /// The volumes that `spec` names, if a task may start on them on `agent` now.
     pub fn mounted_for(&self, spec: &RunSpec, agent: &AgentId) -> Option<Mounted> {
-        let volume = |mount| {
+        let volume = |mount: &Mount| {
             let set = self.inventory.held_by(self.inventory.owner_of(spec.id(), mount)?)?;
+            let path = set.owner.path();
             let is_usable = set.agent == *agent
                 && set.is_mountable()
                 && self.is_ready(set)
                 && !self.has_predecessor(spec, set);
-            set.volume(&mount.name).filter(|_| is_usable).cloned()
+            let found = set
+                .volume(path.map_or(mount.name.as_str(), VolumePath::name))
+                .filter(|_| is_usable)?;
+            // The volumes of two groups can have one name, so each goes by what the definition calls it.
+            Some(LocalVolume { name: mount.name.clone(), ..found.clone() })
         };
         let volumes: Vec<_> = spec.mounts().map(volume).collect::<Option<_>>()?;
         (!volumes.is_empty()).then(|| Mounted { agent: agent.clone(), volumes })

@@ -12,7 +12,8 @@ use wire::volumes::Protection;
 use super::copying::{MOVE, RESCUED};
 use super::residents::db;
 use super::world::{World, app, id, pod};
-use crate::command::{AppChange, CopyChange, Restore, VolumeChange};
+use crate::access::Scope;
+use crate::command::{AppChange, CopyChange, GroupChange, Restore, VolumeChange};
 use crate::effect::{Call, Refusal, Reply, VolumeRefusal};
 use crate::run_spec::RunSpec;
 
@@ -320,4 +321,33 @@ fn a_volume_that_is_mounted_later_is_protected_alike_and_never_left_out_of_a_res
         matches!(&reply, Some(Reply::Refused(it)) if it.to_string().contains("/shop/more has to go along")),
         "{reply:?}"
     );
+}
+
+#[test]
+fn a_service_mounts_a_volume_by_its_id_and_down_leaves_that() {
+    let reader = |name: &str, own: &[&str]| {
+        let mut container = container(own);
+        let theirs =
+            json!({"containerPath": "/theirs", "hostPath": "volume:/shop/data", "mode": "RW"});
+        container["type"] = "DOCKER".into();
+        container["volumes"].as_array_mut().unwrap().push(theirs);
+        app(name, 1, json!({"container": container, "service": {"dockerDefaults": true}}))
+    };
+    let down = |world: &mut World, group: &str| {
+        world.group(group, GroupChange::Down { with_volumes: true }).unwrap();
+        (0..2).for_each(|_| world.rest());
+    };
+    let mut world = World::with_names();
+    world.roll_out(user("db", 1, &["data"]));
+    let (data, blog) = (world.uuids(&["data"]), reader("/blog/web", &["data"]));
+    let may =
+        |group| Scope::from_iter([id(group)]).check_definition(&world.core.state, &blog).is_ok();
+    assert_eq!([may("/blog"), may("/")], [false, true]);
+    world.roll_out(blog);
+    down(&mut world, "/shop");
+    assert!(world.in_use().len() == 2 && world.in_use().is_superset(&data));
+    down(&mut world, "/blog");
+    world.roll_out(reader("/shop/db", &[]));
+    down(&mut world, "/shop");
+    assert_eq!(world.uuids(&["data"]), data);
 }

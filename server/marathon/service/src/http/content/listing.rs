@@ -74,7 +74,7 @@ fn name(name: &Name) -> json::Name {
 }
 
 fn ties(state: &Snapshot, group: &PathId) -> Vec<Tie> {
-    let (content, mut ties) = (&state.content, Vec::new());
+    let (content, mut ties) = (&state.content, state.volumes.engine_ties(group));
     for spec in state.present_specs().filter(|it| it.id().is_within(group)) {
         let seeded =
             spec.mounts().filter(|it| it.tree.is_some()).filter_map(|it| it.path(spec.id()));
