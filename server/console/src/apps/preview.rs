@@ -1,9 +1,14 @@
 //! Converts the result of a rollback dry run into the preview that the rollback dialog shows.
 
+use std::sync::Arc;
+
 use console_data::{AppChange, InstanceCounts, RollbackPreview};
+use jobs_core::Definition;
+use marathon_core::change::Transition;
 use marathon_core::edit::{AppPreview, Preview};
 use marathon_core::effect::Refusal;
 use marathon_core::project::ProjectChange;
+use model::PathId;
 use serde_json::Value;
 use wire::hidden::HIDDEN;
 
@@ -53,23 +58,25 @@ pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> Roll
 
 /// The jobs and secrets that go back with a project.
 fn beside_apps(project: &ProjectChange) -> Vec<AppChange> {
-    let jobs = project.jobs.iter().map(|(id, it)| {
-        // The members of its task are compared and hidden as an app's are.
-        let [before, after] = [&it.before, &it.after].map(|side| {
-            let job = &side.as_ref()?.json;
-            let mut all = job.task.clone();
-            all.extend(serde_json::json!(job).as_object()?.clone());
-            all.remove("task");
-            Some(Value::Object(all))
-        });
-        change(id.as_str(), before.as_ref(), after.as_ref())
-    });
+    let jobs = project.jobs.iter().map(|(id, it)| changed_job(id, it));
     let secrets = project.secrets().map(|(path, [was, is])| {
         let value = |mask: String| serde_json::json!({"secret": mask});
         let (before, after) = (value(HIDDEN.to_owned()), value(format!("{HIDDEN}•")));
         change(path, was.then_some(&before), is.then_some(&after))
     });
     jobs.chain(secrets).collect()
+}
+
+/// The members of its task are compared and hidden as an app's are.
+pub(super) fn changed_job(id: &PathId, job: &Transition<Arc<Definition>>) -> AppChange {
+    let [before, after] = [&job.before, &job.after].map(|side| {
+        let job = &side.as_ref()?.json;
+        let mut all = job.task.clone();
+        all.extend(serde_json::json!(job).as_object()?.clone());
+        all.remove("task");
+        Some(Value::Object(all))
+    });
+    change(id.as_str(), before.as_ref(), after.as_ref())
 }
 
 fn total(apps: &[AppPreview]) -> InstanceCounts {

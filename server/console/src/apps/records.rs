@@ -146,7 +146,10 @@ fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, limit: usize) -> Ch
         let after = definition(snapshot, app, versions.after);
         difference::change(app.as_str(), before.as_ref(), after.as_ref())
     });
-    let unlisted_apps = apps_within(change, scope).count().saturating_sub(limit);
+    let jobs = || change.project.jobs.iter().filter(|(id, _)| id.is_within(scope));
+    // They come last, since the page pairs the first rows with the definitions of apps.
+    let apps = apps.chain(jobs().map(|(id, it)| preview::changed_job(id, it))).take(limit);
+    let unlisted_apps = (apps_within(change, scope).count() + jobs().count()).saturating_sub(limit);
     ChangeRow {
         version: change.version.to_rfc3339_millis(),
         deployment: (!change.apps.is_empty()).then(|| change.deployment.to_string()),

@@ -144,6 +144,9 @@ async fn a_preview_names_the_jobs_and_secrets_of_a_project_without_their_values(
     let named = Vec::from_iter(preview.apps.iter().map(|it| (&*it.0.app, it.0.fields.len())));
     assert_eq!(named, [("/shop/report", 1), ("/shop/key", 1)]);
     assert!(!format!("{preview:?}").contains("hunter"));
+    let row = changes(&core, &format!("version={last}")).await.rows.remove(0);
+    assert_eq!(Vec::from_iter(row.apps.iter().map(|it| &*it.app)), ["/shop/report"]);
+    assert!(!format!("{row:?}").contains("hunter"));
 }
 
 #[tokio::test]
