@@ -73,6 +73,9 @@ pub(super) async fn run(
         Box::pin(project::deploy(api, &definition, extras, flags, &release)).await?;
     } else {
         Box::pin(carry_out(api, &project, flags, &release)).await?;
+        warn(&format!(
+            "{group} does not get Docker's restarts, names, ports and networks from masters before 0.28.0; upgrade them, and deploy with --adopt"
+        ));
     }
     if flags.dry_run || flags.waiting.detach {
         return Ok(());
