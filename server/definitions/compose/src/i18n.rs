@@ -134,6 +134,21 @@ impl Problem {
                 "must be one command without pipes or `$(…)`; write the values out, and end continued lines with a backslash",
                 "必须是一条不含管道或 `$(…)` 的命令；请直接写出各个值，续行时以反斜杠结尾"
             ),
+            Self::Misspelt(meant) => say!(
+                lang,
+                "is no key of a service; did you mean `{meant}`?",
+                "不是服务的键；是否应为 `{meant}`？"
+            ),
+            Self::UndeclaredInPlaceOf { name, present } => say!(
+                lang,
+                "`{name}` is not declared under `volumes`, and would start empty in the place of `{present}`; correct the name, or declare it",
+                "`{name}` 未在 `volumes` 中声明，将以空卷取代 `{present}`；请更正名称，或声明该卷"
+            ),
+            Self::ExternalInPlaceOf { name, own } => say!(
+                lang,
+                "`external` would take the service off the project's volume `{name}`; add `name: {own}` to keep that, or `name: {name}` for a volume of the engine",
+                "`external` 会使服务不再使用本项目的卷 `{name}`；如需保留该卷，请添加 `name: {own}`；如需使用引擎的卷，请添加 `name: {name}`"
+            ),
             Self::NoEffect => say!(lang, "has no effect here", "在这里不起作用"),
             Self::OptionIgnored(option) => {
                 say!(lang, "`{option}` has no effect here", "`{option}` 在这里不起作用")

@@ -30,6 +30,7 @@ mod remark;
 mod restarts;
 mod run_line;
 mod service;
+mod spelling;
 mod units;
 mod yaml;
 

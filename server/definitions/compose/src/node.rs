@@ -192,6 +192,12 @@ impl Node {
         of_child.collect()
     }
 
+    /// Its own members that nothing has read, without the extensions.
+    pub(crate) fn unread_members(&self) -> impl Iterator<Item = (&str, &Self)> {
+        let members = self.children().into_iter().filter_map(|(name, it)| Some((name?, it)));
+        members.filter(|(name, it)| !it.is_read.get() && !name.starts_with("x-"))
+    }
+
     /// The bytes that a copy takes.
     pub(crate) fn weight(&self) -> usize {
         let below =

@@ -151,6 +151,9 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
         spread_aliases(&mut all, cx)?;
     }
     let restarts = Restarts::read(&nodes, &mut all, cx)?;
+    if cx.is_like_docker {
+        nodes.iter().try_for_each(|(_, node)| crate::spelling::check(node))?;
+    }
     root.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
 
     let group = group(cx).ok_or_else(|| root.place.has(Problem::NoName))?;

@@ -57,6 +57,18 @@ pub enum Problem {
         name: String,
         list: &'static str,
     },
+    /// With the key that is probably meant.
+    Misspelt(&'static str),
+    /// An undeclared volume would take the place of the one that has the data.
+    UndeclaredInPlaceOf {
+        name: String,
+        present: String,
+    },
+    /// The same for an `external` one with the key of the project's own. `own` is what Docker calls that.
+    ExternalInPlaceOf {
+        name: String,
+        own: String,
+    },
     Cycle(String),
     Unreadable {
         path: String,

@@ -159,7 +159,11 @@ impl Reader<'_, '_> {
     fn named(&mut self, item: &Item<'_>) -> Result<()> {
         let (name, plain) = (item.source.to_owned(), Node::default());
         let volume = self.declared("volumes", &name)?;
+        let present = self.present_volume(item);
         if volume.is_none() && self.root.at("volumes")?.is_some() {
+            if let Some(present) = present.clone().filter(|it| *it != name) {
+                return Err(item.node.place.has(Problem::UndeclaredInPlaceOf { name, present }));
+            }
             self.cx.warn(item.node, Problem::Undeclared(name.clone()));
         }
         let volume = volume.unwrap_or(&plain);
@@ -174,6 +178,9 @@ impl Reader<'_, '_> {
             return Ok(());
         } else if is_plain && !is_external {
             return self.own(item, volume, &name, &name);
+        } else if is_plain && present.as_ref() == Some(&name) && !volume.has("name") {
+            let own = format!("{}_{name}", self.cx.project_name.as_deref().unwrap_or_default());
+            return Err(volume.place.has(Problem::ExternalInPlaceOf { name, own }));
         }
         if driver == "local"
             && options.iter().all(|(key, it)| *key != "type" || it.text() == Ok("none"))
@@ -190,6 +197,12 @@ impl Reader<'_, '_> {
         self.cx.spend(volume.weight(), &volume.place)?;
         self.outside(item, "external", external);
         Ok(())
+    }
+
+    /// With Docker's behaviour, the named volume that the deployed service has at the item's path.
+    fn present_volume(&self, item: &Item<'_>) -> Option<String> {
+        let mount = self.deployed_at(item.target).filter(|it| it.form == Form::Volume);
+        mount.filter(|_| self.cx.is_like_docker).map(|it| it.name.to_owned())
     }
 
     /// Mounts the project's volume `name`, which `volume` declares.

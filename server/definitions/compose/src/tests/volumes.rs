@@ -146,3 +146,36 @@ fn a_project_keeps_its_data_whatever_another_calls_a_volume() {
     let tie = Tie { volume: Some("/var/lib/docker/volumes/n".to_owned()), ..Tie::default() };
     assert_eq!(source(&among(&[theirs], external, |it| it.ties.push(tie))), "n");
 }
+
+#[test]
+fn a_slip_does_not_take_a_service_off_its_data() {
+    let first = among(&[], "", |_| ());
+    let next = |members: &str, declared: &str| {
+        let text = format!("{}volumes: {{{declared}}}", file(members));
+        let all = with(&text, &[], |input| {
+            (input.knows_services, input.volumes) = (true, Some(Vec::new()));
+            input.deployed.insert("a".to_owned(), first.json("a").clone());
+        });
+        all.project.err().map(|it| it.problem)
+    };
+    assert_eq!(next("volume: ['v:/v']", "v: "), Some(Problem::Misspelt("volumes")));
+    assert_eq!(next("Prots: ['80:80']", ""), Some(Problem::Misspelt("ports")));
+    let (name, present) = ("w".to_owned(), "v".to_owned());
+    assert_eq!(
+        next("volumes: ['w:/v']", "v: "),
+        Some(Problem::UndeclaredInPlaceOf { name, present })
+    );
+    let (name, own) = ("v".to_owned(), "shop_v".to_owned());
+    assert_eq!(
+        next("volumes: ['v:/v']", "v: {external: true}"),
+        Some(Problem::ExternalInPlaceOf { name, own })
+    );
+    for (members, declared) in [
+        ("volumes: ['w:/v']", "w: "),
+        ("volumes: ['v:/v', 'w:/w']", "v: "),
+        ("volumes: ['v:/v']", "v: {external: true, name: v}"),
+        ("develop: {}, models: [], x-ports: 1", ""),
+    ] {
+        assert_eq!(next(members, declared), None, "{members}");
+    }
+}
