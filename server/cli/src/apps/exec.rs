@@ -12,9 +12,12 @@ use super::session::{Container, running_tasks, with_parameter};
 use crate::flags::ExecFlags;
 
 pub(crate) async fn run(api: &Api, flags: &ExecFlags) -> Result<ExitCode> {
-    let console = Console::of(&flags.program, false)?;
+    // A mistake in the flags needs no cluster.
+    Console::of(&flags.program, false)?;
     let tasks = running_tasks(api, &flags.of.id, &flags.choice).await?;
     let container = Container::of(api, &tasks[0]).await?;
+    // Only compose services have numbers. Their instructions restore a dump with `exec db psql < dump.sql`.
+    let console = Console::of(&flags.program, container.number.is_some())?;
     let (session, output) = container.open(launch(console, flags)).await?;
     console.connect(&session, output).await.map(ExitCode::from)
 }

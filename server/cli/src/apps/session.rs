@@ -53,7 +53,7 @@ pub(super) struct Container {
     /// Such as `TASK_RUNNING`.
     pub(super) state: String,
     /// That of its instance, if it has one.
-    number: Option<u32>,
+    pub(super) number: Option<u32>,
 }
 
 /// An open session. It lasts as long as its output is held.
