@@ -43,6 +43,9 @@ pub(super) async fn run(
     release.check(&Definition::new(draft.definition())?)?;
     let wishes = wishes(&draft, &input, &flags.image)?;
     let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
+    if input.is_like_docker() && !flags.force {
+        wishes.iter().zip(&images).try_for_each(|(wish, image)| wish.check_found(image))?;
+    }
     input.images = wishes.iter().map(|it| name(&it.id).to_owned()).zip(images).collect();
     Box::pin(release.learn_checks(&draft, &mut input)).await?;
     let mut translation = translate(&input);

@@ -42,6 +42,17 @@ impl Wish {
         self.before.as_ref().filter(|it| it.written == self.written())
     }
 
+    /// Like Compose, which pulls first, a deploy does not give up an image that runs for one that nobody has found.
+    pub(in crate::apps) fn check_found(&self, image: &Resolved) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            image.volumes.is_some() || self.before.is_none() || self.kept().is_some(),
+            "{} would get the image {}, which is not found, so nothing has changed; correct its name, or deploy it with --force",
+            self.id,
+            crate::output::inert_lines(&image.written)
+        );
+        Ok(())
+    }
+
     /// `local` is what the user's engine has under its name.
     pub(super) fn step(&self, flags: ImageFlags, local: Option<&Image>) -> Step {
         let (Wanted { name, build, policy, .. }, written) = (&self.wanted, self.written());
@@ -123,6 +134,13 @@ mod tests {
         ] {
             assert_eq!(wish(words).step(flags, None), step, "{words}");
         }
+    }
+
+    #[test]
+    fn an_image_that_is_not_found_replaces_none_that_is_deployed() {
+        let is_accepted = |words| wish(words).check_found(&Resolved::unseen("web")).is_ok();
+        assert_eq!(["image", "image pinned", "image other"].map(is_accepted), [true, true, false]);
+        wish("image other").check_found(&wish("pinned").before.unwrap()).unwrap();
     }
 
     #[test]
