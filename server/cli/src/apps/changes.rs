@@ -84,7 +84,7 @@ pub(super) async fn roll_back(
                 last.kind != changes::Kind::Rollback,
                 "the last update of {id} has been taken back already; give --to a version of `ekiden app history {id}`"
             );
-            (last.version.clone(), "before", Some(&last.deployment_id))
+            (first_attempt(&all, last).version.clone(), "before", Some(&last.deployment_id))
         }
     };
     let path = format!("/ekiden/v1/changes/{version}/rollback?scope={id}&to={side}");
@@ -117,6 +117,15 @@ fn last_update(all: &[Change]) -> Option<&Change> {
         }
         _ => false,
     })
+}
+
+/// The first of the unfinished updates that `last` has corrected. What lies between them has never run as a whole.
+fn first_attempt<'a>(all: &'a [Change], last: &'a Change) -> &'a Change {
+    let earlier = all.iter().skip_while(|it| it.version != last.version).skip(1);
+    let is_corrected = |it: &&Change| {
+        it.outcome == Outcome::Superseded && [it.kind, last.kind] == [changes::Kind::Update; 2]
+    };
+    earlier.take_while(is_corrected).last().unwrap_or(last)
 }
 
 /// Pauses, resumes or promotes. There is nothing to wait for after a pause.
@@ -174,5 +183,21 @@ mod tests {
         .map(change);
         assert_eq!(last_update(&all).unwrap().version, "3");
         assert!(last_update(&all[6..]).is_none());
+    }
+
+    #[test]
+    fn a_rollback_does_not_return_to_an_update_that_had_to_be_corrected() {
+        let all = [
+            "7 update succeeded /a",
+            "6 update superseded /a",
+            "5 update superseded /a",
+            "4 update succeeded /a",
+            "3 scale succeeded /a",
+            "2 update superseded /a",
+            "1 create superseded /a",
+        ]
+        .map(change);
+        let first = |at: usize| first_attempt(&all, &all[at]).version.as_str();
+        assert_eq!([0, 3, 5].map(first), ["5", "4", "2"]);
     }
 }
