@@ -95,6 +95,16 @@ pub(super) async fn roll_back(
     {
         note(&diff::render(&format!("{what} {}", it.id), it.kind, &[]));
     }
+    let is_down = |it: &&Change| {
+        it.kind == changes::Kind::Delete
+            && it.version >= version
+            && it.uri.as_ref().is_some_and(|it| it.starts_with(wire::projects::PATH))
+    };
+    let creates = apps.iter().any(|it| it.kind == changes::Kind::Create);
+    if let Some(down) = all.iter().rfind(is_down).filter(|_| creates && !force) {
+        let since = Timestamp::parse(&down.version)?;
+        Box::pin(crate::volumes::warnings::check_return(&api.client, id, since)).await?;
+    }
     // The update that is taken back does not stand in the way of that.
     let force = *force || matches!(&locked_by[..], [only] if Some(only) == undone);
     let mut wait = Wait::new(api, id, *waiting);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use model::content::Digest;
 use model::docker::VOLUME_PREFIX;
-use model::{PathId, VolumePath};
+use model::{PathId, Timestamp, VolumePath};
 use serde_json::Value;
 use wire::volumes::{Reason, State, Volume};
 
@@ -34,6 +34,32 @@ pub(crate) async fn before_deploy(
             ));
         }
     }
+}
+
+/// Refuses to bring back a project without the volumes that were deleted with it at `since`: no migration would run, and
+/// its apps would serve from empty ones.
+pub(crate) async fn check_return(
+    client: &Client,
+    group: &PathId,
+    since: Timestamp,
+) -> anyhow::Result<()> {
+    let commands = ways_back(&super::list(client, None).await?, group, since.as_millis());
+    anyhow::ensure!(
+        commands.is_empty(),
+        "volumes of {group} have been deleted, and a rollback does not bring data back; first run {}, or start empty with --force",
+        commands.join(" and ")
+    );
+    Ok(())
+}
+
+fn ways_back(all: &[Volume], group: &PathId, since: i64) -> Vec<String> {
+    let command = |it: &Volume| {
+        let path = VolumePath::parse(it.path.as_ref()?).ok()?;
+        let is_deleted = matches!(it.state, State::Kept { reason: Reason::Destroyed, since_ms, .. } if since_ms >= since);
+        (is_deleted && path.group().is_within(group) && is_new(all, &path))
+            .then(|| format!("`ekiden volume give {:.ID_CHARS$} {path}`", it.id))
+    };
+    all.iter().filter_map(command).collect()
 }
 
 fn paths_in(definitions: &[(&PathId, &Value)]) -> BTreeSet<VolumePath> {
@@ -229,6 +255,26 @@ mod tests {
         assert!(
             warnings("in_use", "volume:date")
                 .starts_with("/shop/date starts empty, and /shop/data stays")
+        );
+    }
+
+    #[test]
+    fn a_project_does_not_return_without_the_volumes_that_went_with_it() {
+        let volume = |id: &str, path: &str, state: &str, since: i64| {
+            let volume = json!({"id": id, "name": "data", "path": path, "persistence_id": "", "app": "/shop", "instance": "i", "agent": "S",
+                "host": "h", "size": 1.0, "used": null, "state": state, "reason": "destroyed", "since_ms": since, "until_ms": 99});
+            serde_json::from_value(volume).unwrap()
+        };
+        let all = [
+            volume("a", "/shop/data", "kept", 5),
+            volume("b", "/shop/older", "kept", 4),
+            volume("c", "/blog/data", "kept", 5),
+            volume("d", "/shop/log", "kept", 5),
+            volume("e", "/shop/log", "in_use", 0),
+        ];
+        assert_eq!(
+            ways_back(&all, &PathId::parse("/shop").unwrap(), 5),
+            ["`ekiden volume give a /shop/data`"]
         );
     }
 

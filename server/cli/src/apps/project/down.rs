@@ -53,7 +53,7 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
         }
         if !plan.volumes.is_empty() {
             note(
-                "The volumes are kept for their days of grace; `ekiden volume list` shows until when.",
+                "The volumes are kept for their days of grace; `ekiden volume list` shows until when, and `ekiden volume give` brings one back.",
             );
         }
     }
