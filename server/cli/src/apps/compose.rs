@@ -9,7 +9,8 @@ use std::path::absolute;
 
 use anyhow::{Context as _, Result, bail};
 use compose::{
-    GENERATION_LABEL, Input, Kind, Member, Project, Resolved, Store, Translation, Wanted, translate,
+    GENERATION_LABEL, Input, Kind, Member, Problem, Project, Resolved, Store, Translation, Wanted,
+    translate,
 };
 use http::Method;
 use model::{PathId, Timestamp};
@@ -104,7 +105,10 @@ fn group(input: &mut Input<'_>) -> Result<PathId> {
         return Ok(project.group);
     }
     input.store = Store::Available;
-    told(translate(input)).map(|it| it.group)
+    let mut translation = translate(input);
+    // Most warnings depend on what the cluster has, but a missing variable may explain the mistake.
+    translation.warnings.retain(|it| matches!(it.problem, Problem::Unset(_)));
+    told(translation).map(|it| it.group)
 }
 
 /// Reads what the cluster has of the project.
