@@ -98,6 +98,14 @@ pub fn main(embedded: Embedded) -> ExitCode {
     }
 }
 
+/// Commands of Docker Compose, and what they are called here.
+const HABITS: [(&str, &str); 4] = [
+    ("up", "deploy"),
+    ("ps", "app list"),
+    ("restart", "app restart APP"),
+    ("scale", "app scale APP N"),
+];
+
 /// Adds the subcommand that the program's name implies: a link called `mesos-master` runs `ekiden master`.
 fn with_subcommand(mut args: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
     let name = args.first().and_then(|arg| Path::new(arg).file_name());
@@ -109,6 +117,12 @@ fn with_subcommand(mut args: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
             return Err(Stop::Problems(vec![problem.to_owned()]));
         }
         Some(_) | None => {
+            if let Some((word, ours)) =
+                HABITS.iter().find(|it| args.get(1).is_some_and(|word| word == it.0))
+            {
+                let problem = format!("there is no command `{word}`; use `ekiden {ours}`");
+                return Err(Stop::Problems(vec![problem]));
+            }
             // `ekiden help COMMAND` and `ekiden version` stand for the flags.
             if let Some(word) = args
                 .get(1)
@@ -220,5 +234,13 @@ mod tests {
         assert_eq!(expand("ekiden version"), "ekiden --version");
         let marathon = with_subcommand(vec!["/usr/bin/marathon".into()]);
         assert!(matches!(marathon, Err(Stop::Problems(_))));
+    }
+
+    #[test]
+    fn a_command_of_compose_leads_to_ours_and_hides_none() {
+        let up = with_subcommand(["ekiden", "up", "-d"].map(OsString::from).into());
+        assert!(matches!(up, Err(Stop::Problems(all)) if all[0].ends_with("use `ekiden deploy`")));
+        let program = Cli::command();
+        assert!(HABITS.iter().all(|it| program.find_subcommand(it.0).is_none()));
     }
 }
