@@ -19,9 +19,19 @@ impl Jobs {
 
     /// Runs a job for `deployment`, unless that has been done.
     pub fn run_for(&mut self, deployment: &str, job: &JobId) {
-        if self.job(job).is_some_and(|it| it.run_for(deployment).is_none()) {
-            self.start_run(job, Trigger::Deployment(deployment.to_owned()));
+        let Some(present) = self.job(job).filter(|it| it.run_for(deployment).is_none()) else {
+            return;
+        };
+        // Compose replaces a changed service although it runs. Otherwise one that hangs would hold up its own correction.
+        if present.definition.spec().service().is_some_and(|it| it.docker_defaults) {
+            let is_outdated = |it: &Run| it.end().is_none() && it.due_at < present.version();
+            for run in present.runs.values().filter(|it| is_outdated(it)) {
+                if self.is_abandoned(run) {
+                    self.stop_run(job, run, Outcome::Stopped);
+                }
+            }
         }
+        self.start_run(job, Trigger::Deployment(deployment.to_owned()));
     }
 
     /// The deployment has ended while it was waiting for `jobs`. A task that runs is left alone, since half a migration is

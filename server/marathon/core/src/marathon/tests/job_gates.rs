@@ -37,12 +37,16 @@ impl World {
         self.core.state.jobs.jobs[&id(job)].runs.len()
     }
 
-    /// Launches the run that waits, and ends its task.
-    pub(super) fn end_run(&mut self, job: &str, state: TaskState) {
+    pub(super) fn launch_runs(&mut self) {
         let subscribed = Command::Subscribed { framework: "J".into(), master: String::new() };
         for command in [subscribed, Command::Offers(self.possible_offers())] {
             self.send(Command::ForJobs(Box::new(command)));
         }
+    }
+
+    /// Launches the run that waits, and ends its task.
+    pub(super) fn end_run(&mut self, job: &str, state: TaskState) {
+        self.launch_runs();
         let run = self.core.state.jobs.jobs[&id(job)].active().next().unwrap();
         let attempt = run.attempts.last().unwrap();
         let mut ended = update(&attempt.task, &attempt.agent, state);

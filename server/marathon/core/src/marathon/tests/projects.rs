@@ -392,6 +392,28 @@ fn each_deploy_runs_a_migration_with_dockers_behaviour_before_the_dependants_tha
 }
 
 #[test]
+fn a_corrected_migration_with_dockers_behaviour_replaces_the_run_that_hangs() {
+    for (is_like_docker, mark, is_stopped) in
+        [(true, 'b', true), (true, 'a', false), (false, 'b', false)]
+    {
+        let project = |mark, of_web| {
+            let task = json!({"container": {"docker": {"image": "i"}}, "service": {"dockerDefaults": is_like_docker}});
+            let group = apps([web(of_web, json!({"dependencies": [MIGRATE]}))]);
+            let jobs = Some(vec![job("migrate", mark, json!({"task": task}))]);
+            Project { group, jobs, run: vec![id(MIGRATE)], ..shop('a') }
+        };
+        let mut world = cluster();
+        world.up(project('a', 'a'));
+        world.launch_runs();
+        world.try_group("/shop", up(project(mark, 'b')), true).unwrap();
+        world.wait(2);
+        let runs = Vec::from_iter(world.core.state.jobs.jobs[&id(MIGRATE)].active());
+        assert_eq!(runs.len(), 2);
+        assert_eq!(matches!(runs[0].phase, jobs_core::Phase::Stopping(_)), is_stopped, "{mark}");
+    }
+}
+
+#[test]
 fn down_and_up_finds_the_data_and_secrets_stay_while_a_volume_does() {
     let mut world = World::with_names();
     let own = json!({"containerPath": "data", "persistent": {"size": 10}});
