@@ -11,6 +11,7 @@ mod control;
 mod data;
 mod node;
 mod preflight;
+mod published;
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -181,6 +182,9 @@ impl LocalCluster {
     ) -> anyhow::Result<()> {
         let mut stop = std::pin::pin!(shutdown::requested(self.flags.follow_stdin));
         let login = Login::File(self.data.operator_token());
+        if self.flags.has_containerizer("docker") {
+            self.tasks.spawn(published::pass_on(self.flags.clone(), login.clone()));
+        }
         let ready = preflight::ready(self.flags.clone(), self.data.masters(), login);
         let mut ready = std::pin::pin!(tokio::time::timeout(READY_TIMEOUT, ready));
         let mut announced = false;

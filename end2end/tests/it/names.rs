@@ -216,9 +216,23 @@ async fn zones_keep_their_names_without_their_only_agent(machine: &EngineHost) -
     Marathon(&machine.host, "127.0.0.1").deploy(json!([member("/site/db")])).await?;
     machine.sees("site/web", "cat /etc/hosts", "db.site.ekiden").await?;
     machine.sees("site/web", "wget -qO- db", "/site/db").await?;
+    a_published_port_answers_at_localhost(machine).await?;
     machine.host.run("ekiden local kill agent-1 --process_only --data=local").await?;
     machine.exec("site/web", "wget -qO- db").await?;
     machine.host.run("ekiden local start agent-1 --data=local").await.map(drop)
+}
+
+async fn a_published_port_answers_at_localhost(machine: &EngineHost) -> Result<()> {
+    let mut app = web("/site/front", 12);
+    app["container"]["portMappings"] = json!([{"containerPort": 80, "hostPort": 0}]);
+    app["service"] = json!({"ports": {"published": [{"mapping": 0, "port": 8000}]}});
+    Marathon(&machine.host, "127.0.0.1").deploy(json!([app])).await?;
+    until("localhost answers", TIMEOUT, async || {
+        let page = machine.host.run("curl -fsS --noproxy '*' localhost:8000").await?;
+        ensure!(page.contains("/site/front"), "{page}");
+        Ok(())
+    })
+    .await
 }
 
 #[tokio::test]
