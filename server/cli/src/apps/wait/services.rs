@@ -66,7 +66,7 @@ impl Services {
             seen.series.take_if(|_| has_hope && has_run);
             let is_over = |since: Duration| !has_run || now >= since + UNEXPLAINED;
             // Its present attempt may be the one that works.
-            let is_down = row.tally.running + row.tally.staged + row.tally.ended < row.tally.wanted;
+            let is_down = running_anew(row) + row.tally.staged + row.tally.ended < row.tally.wanted;
             if is_down
                 && seen.series.is_some_and(|(since, count)| count > TOLERATED && is_over(since))
             {
@@ -117,7 +117,7 @@ impl Seen {
     }
 
     /// Whether each instance has ended, or has run for long enough and has a verdict if it has a check.
-    fn is_settled(&self, AppRow { tally, .. }: &AppRow, state: &ServiceState) -> bool {
+    fn is_settled(&self, row @ AppRow { tally, .. }: &AppRow, state: &ServiceState) -> bool {
         let steady = (2 * self.longest).clamp(STEADY, GOOD_RUN);
         let is_proven = match state {
             ServiceState { up_ms: None, .. } => tally.running == 0,
@@ -127,8 +127,14 @@ impl Seen {
                     && self.up >= if tally.unhealthy > 0 { steady } else { CHECKED }
             }
         };
-        tally.running + tally.ended >= tally.wanted && is_proven
+        running_anew(row) + tally.ended >= tally.wanted && is_proven
     }
+}
+
+/// The old instances that still serve during an upgrade say nothing about the new version.
+fn running_anew(row: &AppRow) -> u32 {
+    let old = if let Some(Activity::Replacing(old)) = row.activity { old } else { 0 };
+    row.tally.running.saturating_sub(old)
 }
 
 /// No other service can cure these.
@@ -231,6 +237,18 @@ mod tests {
         assert_eq!(after_deployment(|at| vec![exiting(at, 3, 999)]), (19, Verdict::KeepsFailing));
         let beside_other = after_deployment(|at| vec![up("/db", Some(at)), exiting(at, 1, 999)]);
         assert_eq!(beside_other, (77, Verdict::KeepsFailing));
+    }
+
+    #[test]
+    fn an_old_instance_that_serves_does_not_hide_that_its_successor_cannot_start() {
+        let upgrade = |at| {
+            let (mut row, old) = (exiting(at, 0, 999), up("/web", Some(99 + at)));
+            (row.tally, row.service, row.activity) =
+                (old.tally, old.service, Some(Activity::Replacing(1)));
+            row.concern.iter_mut().for_each(|it| it.cause = Cause::LaunchFailed);
+            vec![row]
+        };
+        assert_eq!(verdict(Outcome::Running, upgrade), Some((2, Verdict::KeepsFailing)));
     }
 
     #[test]
