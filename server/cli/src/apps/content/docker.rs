@@ -98,11 +98,10 @@ pub(super) async fn build(
         let _ = input.write_all(text.as_bytes()).await;
     }
     if !child.wait().await?.success() {
-        let is_new = |it: &String| it.starts_with("--ssh") || it.starts_with("--build-context");
-        let needs_buildkit = !build.secrets.is_empty() || build.options.iter().any(is_new);
+        // Compose has its own BuildKit, so a project may need it although its owner has never heard of it.
         ensure!(
-            !needs_buildkit || has_own_buildkit || ask(&["buildx", "version"]).await.is_ok(),
-            "`docker build` has failed, so nothing has changed. `secrets`, `ssh` and `additional_contexts` need BuildKit; install Docker's buildx plugin"
+            has_own_buildkit || ask(&["buildx", "version"]).await.is_ok(),
+            "`docker build` has failed, so nothing has changed. If the build has `$BUILDPLATFORM`, `RUN --mount`, `secrets`, `ssh` or `additional_contexts`, those need BuildKit; install Docker's buildx plugin"
         );
         bail!("`docker build` has failed, so nothing has changed");
     }
