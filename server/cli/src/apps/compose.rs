@@ -98,6 +98,14 @@ fn extras(project: &Project, input: &Input<'_>) -> Extras {
     }
 }
 
+/// The group that a plain `ekiden deploy` would change.
+pub(super) fn group_here() -> Result<PathId> {
+    let (files, env_file) = finding::here()?;
+    let sources: Vec<_> = files.iter().map(|it| Source::read(it)).collect::<Result<_>>()?;
+    let trees = Trees::new(files[0].parent().unwrap_or(&files[0]).canonicalize()?);
+    group(&mut input(&sources, &trees, &ComposeFlags { env_file, ..ComposeFlags::default() })?)
+}
+
 /// Mistakes in the file need no cluster. The former behaviour finds them without reading whole folders.
 fn group(input: &mut Input<'_>) -> Result<PathId> {
     input.store = Store::Unavailable;

@@ -52,6 +52,11 @@ pub(super) fn complete(mut flags: DeployFlags) -> Result<DeployFlags> {
     Ok(flags)
 }
 
+/// The compose files and the env files of the project in the current folder.
+pub(super) fn here() -> Result<(Vec<PathBuf>, Vec<PathBuf>)> {
+    find(&Path::new(".").canonicalize()?, &[], shell()).map(|it| (it.files, it.env_files))
+}
+
 pub(super) fn shell() -> BTreeMap<String, String> {
     std::env::vars_os()
         .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))

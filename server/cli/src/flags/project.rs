@@ -9,9 +9,9 @@ use super::Waiting;
 
 #[derive(Debug, Args)]
 pub struct DownFlags {
-    /// The group of the project, such as `shop`.
+    /// The group of the project, such as `shop`. By default that of the compose file which `ekiden deploy` would find.
     #[arg(value_name = "GROUP", value_parser = PathId::parse)]
-    pub id: PathId,
+    pub id: Option<PathId>,
     /// Also deletes its named volumes, after their days of grace. Asks first.
     #[arg(long, short = 'v')]
     pub volumes: bool,

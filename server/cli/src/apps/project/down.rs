@@ -19,6 +19,8 @@ const MAX_LISTED: usize = 500;
 
 pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
     let DownFlags { id, volumes, yes, dry_run, force, waiting } = flags;
+    let here = || crate::apps::compose::group_here().context("name the group to take down");
+    let id = &id.clone().map_or_else(here, Ok)?;
     anyhow::ensure!(!id.is_root(), "/ is every app of the cluster; name a group");
     anyhow::ensure!(
         api.rows(id).await?.iter().all(|it| it.id != id.as_str()),
@@ -57,7 +59,7 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
             );
         }
     }
-    find(api, id).await?.iter().flat_map(|it| leftovers(id, it)).for_each(|it| note(&it));
+    find(api, id).await?.iter().flat_map(|it| leftovers(id, it, *volumes)).for_each(|it| note(&it));
     Ok(())
 }
 
@@ -73,14 +75,19 @@ fn describe(plan: &Plan) -> String {
 /// Names the volumes and secrets that the destruction of `id` does not touch. An older cluster does not tell.
 pub(in crate::apps) async fn tell_leftovers(api: &Api, id: &PathId) {
     let project = find(api, id).await.unwrap_or_default();
-    project.iter().flat_map(|it| leftovers(id, it)).for_each(|it| note(&it));
+    project.iter().flat_map(|it| leftovers(id, it, false)).for_each(|it| note(&it));
 }
 
-fn leftovers(id: &PathId, project: &Project) -> Vec<String> {
+fn leftovers(id: &PathId, project: &Project, was_with_volumes: bool) -> Vec<String> {
     let are_own = project.source.is_some();
     let whole = if are_own { format!(" or `ekiden down {id} --volumes`") } else { String::new() };
+    let volumes = if was_with_volumes {
+        "These volumes stay, since they are external or another project mounts them".to_owned()
+    } else {
+        format!("These volumes stay until `ekiden volume remove`{whole}")
+    };
     let all = [
-        (&project.volumes, format!("These volumes stay until `ekiden volume remove`{whole}")),
+        (&project.volumes, volumes),
         (&project.secrets, "These secrets stay until `ekiden secret remove`".to_owned()),
     ];
     let some = all.into_iter().filter(|(names, _)| !names.is_empty());
