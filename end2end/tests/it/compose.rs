@@ -65,12 +65,13 @@ async fn a_pasted_file_is_completed_shown_and_created() -> Result<()> {
     .await?;
     cluster.settled("blog/api", 1).await?;
     cluster.settled("other/api", 1).await?;
-    let line = "ekiden exec blog/api -- sh -c 'cat /app.conf; echo $DB_PASSWORD'; ekiden app get blog; ekiden job list";
+    let line = "ekiden exec blog/api -- sh -c 'cat /app.conf; echo $DB_PASSWORD'; ekiden app get blog; ekiden job list; ekiden source blog";
     let printed = succeeds(&Shell::new(&cluster)?, line).await?;
     ensure!(
         printed.contains("hellotiger")
             && printed.matches("tiger").count() == 1
-            && printed.contains("succeeded"),
+            && printed.contains("succeeded")
+            && printed.contains("cpu_percent"),
         "{printed}"
     );
     Ok(())

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use compose::{Input, Kind, Member, Place, Problem, Project, Published, translate};
 use console_data::Fit;
 use console_data::compose::{Item, Pasted, Plan, Remark, Role};
@@ -17,6 +18,7 @@ use marathon_core::run_spec::{InvalidDefinition, RunSpec};
 use marathon_core::{Settings, Snapshot};
 use model::{PathId, Timestamp, formats};
 use serde_json::{Value, json};
+use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
 use wording::Lang;
 
 use super::{AppsConsole, review};
@@ -31,7 +33,11 @@ impl AppsConsole {
             let plan = Plan::default();
             let mut planner =
                 Planner { state: &state, settings: &settings, knows_services, lang, plan };
-            let specs = planner.translate(pasted).and_then(|it| planner.check(&it));
+            let specs = planner.translate(pasted).and_then(|(project, source)| {
+                let specs = planner.check(&project)?;
+                planner.send_as_one(&project, source);
+                Ok(specs)
+            });
             (planner.plan, specs)
         });
         let (plan, specs) = match planning.await? {
@@ -68,16 +74,18 @@ struct Planner<'a> {
 }
 
 impl Planner<'_> {
+    /// Returns the files too, unless the text is a line of `docker run`.
     fn translate(
         &mut self,
         Pasted { text, group, parent, variables, files, .. }: Pasted,
-    ) -> Result<Project, Remark> {
+    ) -> Result<(Project, Option<Source>), Remark> {
         let id = |text: &str| {
             PathId::parse(&format!("/{}", text.trim().trim_matches('/')))
                 .map_err(|_| self.remark(&Place::default(), &Problem::BadGroup))
         };
         let (parent, group) =
             (id(&parent)?, (!group.trim().is_empty()).then(|| id(&group)).transpose());
+        let main = wire::compose::run_arguments(&text).is_none().then(|| text.clone());
         let mut input = Input {
             knows_services: self.knows_services,
             volumes: Some(Vec::new()),
@@ -108,7 +116,36 @@ impl Planner<'_> {
         (self.plan.variables, self.plan.files) = (translation.variables, translation.files);
         // Only now, so that the dialog keeps its fields.
         group?;
-        translation.project.map_err(|it| self.remark(&it.place, &it.problem))
+        let project = translation.project.map_err(|it| self.remark(&it.place, &it.problem))?;
+        Ok((project, main.map(|it| source(it, &translation.compose_files, &files))))
+    }
+
+    /// A project that has its group to itself becomes one change, and the cluster keeps its files. That request would
+    /// remove whatever else is in the group.
+    fn send_as_one(&mut self, project: &Project, source: Option<Source>) {
+        let Project { group, members, secrets } = project;
+        let mut ids = self.state.apps.keys().chain(self.state.jobs.jobs.keys());
+        let is_alone = !group.is_root() && !ids.any(|it| it.is_within(group));
+        let Some(source) = source.filter(|_| self.knows_services && is_alone) else { return };
+        let (jobs, apps): (Vec<_>, Vec<_>) = members.iter().partition(|it| it.kind.is_job());
+        let [jobs, apps] =
+            [jobs, apps].map(|all| Vec::from_iter(all.iter().map(|it| it.definition.clone())));
+        let can_be_kept = |it: &Source| {
+            it.files.keys().all(|it| Source::is_plain(it))
+                && json!(it).to_string().len() <= MAX_SOURCE_BYTES
+        };
+        let posted = Posted {
+            group: json!({"apps": apps}),
+            jobs: Some(jobs),
+            secrets: secrets
+                .iter()
+                .map(|(path, it)| (path.clone(), BASE64_STANDARD.encode(it)))
+                .collect(),
+            source: Some(source).filter(can_be_kept),
+            ..Posted::default()
+        };
+        self.plan.requests =
+            vec![(format!("{}{group}", wire::projects::PATH), json!(posted).to_string())];
     }
 
     /// Finds what Marathon would refuse, so that no request is sent unless all can succeed.
@@ -190,6 +227,16 @@ impl Planner<'_> {
             if file.is_empty() { (*line, key.to_string()) } else { (0, format!("{file}:{line}")) };
         Remark { line, key, text: problem.text(self.lang) }
     }
+}
+
+/// The pasted text, with those of `files` that it includes or extends.
+fn source(text: String, used: &[String], files: &BTreeMap<String, String>) -> Source {
+    let mut files = BTreeMap::from_iter(
+        used.iter().filter_map(|it| Some((it.clone(), files.get(it)?.clone()))),
+    );
+    let name = if files.contains_key("compose.yaml") { "pasted.yaml" } else { "compose.yaml" };
+    files.insert(name.to_owned(), text);
+    Source { files, given: vec![name.to_owned()], profiles: Vec::new() }
 }
 
 /// Those among `all` that have come into `group` from a compose file. Single containers in the root are no project.

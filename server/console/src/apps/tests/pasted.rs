@@ -95,7 +95,21 @@ async fn a_pasted_project_is_like_docker_unless_its_cluster_or_its_group_is_olde
         let router = apps_router(Arc::new(console), ChangeFeed::new().1, config());
         let Plan { requests, refusal, .. } = plan(&router, group, "").await;
         assert_eq!(refusal, None);
-        let apps: Value = serde_json::from_str(&requests[0].1).unwrap();
+        let body: Value = serde_json::from_str(&requests[0].1).unwrap();
+        let apps = body.pointer("/group/apps").unwrap_or(&body);
         assert_eq!(apps[0]["service"].is_object(), is_like_docker, "{group}");
     }
+}
+
+#[tokio::test]
+async fn a_pasted_project_is_one_change_with_its_file_unless_its_group_has_other_apps() {
+    let core = Core::new();
+    core.create(&command("/bank/other"), 1);
+    let router = core.router();
+    let Plan { requests, .. } = plan(&router, "/shop", "user: $WHO").await;
+    let [(path, body)] = &requests[..] else { panic!("{requests:?}") };
+    let body: Value = serde_json::from_str(body).unwrap();
+    assert_eq!(path, "/ekiden/v1/projects/shop");
+    assert_eq!(body["source"]["files"]["compose.yaml"], "services: {a: {image: i, user: $WHO}}");
+    assert_eq!(plan(&router, "/bank", "").await.requests[0].0, "/v2/apps");
 }
