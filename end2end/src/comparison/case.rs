@@ -112,6 +112,12 @@ impl Case {
             };
             steps.push(Step { number: *number, kind, line: line.to_owned(), wanted: Vec::new() });
         }
+        // Docker takes out its rule between networks for a moment whenever another case creates one. Ekiden gets no second try.
+        for step in steps.iter_mut().filter(|it| side == SIDES[0] && it.kind == Kind::Once) {
+            if step.wanted.iter().any(|it| it == "closed") {
+                step.kind = Kind::Repeated;
+            }
+        }
         Ok(steps)
     }
 }
