@@ -92,6 +92,7 @@ fn extras(project: &Project, input: &Input<'_>) -> Extras {
     let once = project.members.iter().filter(|it| it.kind == Kind::Once);
     Extras {
         former_jobs: input.deployed_jobs.keys().cloned().collect(),
+        migrations: once.clone().filter(|it| it.is_awaited).map(|it| it.id.to_string()).collect(),
         run: once.map(|it| it.id.to_string()).collect(),
         secrets: project.secrets.clone(),
         source: None,

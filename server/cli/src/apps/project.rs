@@ -32,6 +32,8 @@ pub(super) struct Extras {
     pub(super) former_jobs: Vec<String>,
     /// The jobs that run after the apps.
     pub(super) run: Vec<String>,
+    /// Those of them that apps wait for.
+    pub(super) migrations: Vec<String>,
     pub(super) secrets: BTreeMap<String, Vec<u8>>,
     pub(super) source: Option<Source>,
 }
@@ -56,6 +58,7 @@ pub(super) async fn deploy(
 ) -> Result<()> {
     let id = &definition.parts[0].id;
     let jobs = Box::pin(jobs::Plan::unchecked(api, definition.jobs())).await?;
+    let migrations = extras.migrations.clone();
     let body = json!(posted(definition, extras));
     let dry_run = format!("{PATH}{id}?dryRun=true");
     let plan = api.client.read::<Plan>(Method::PUT, &dry_run, serde_json::to_vec(&body)?).await;
@@ -96,11 +99,11 @@ pub(super) async fn deploy(
     let order = Order::new(Method::PUT, format!("{PATH}{id}?force={}", flags.force)).with(&body);
     let deployment = order.send(api, id).await?;
     jobs.tell_outlooks(api).await;
-    Box::pin(follow(api, definition, flags, &plan, &deployment)).await
+    Box::pin(follow(api, definition, flags, (&plan, &migrations), &deployment)).await
 }
 
 fn posted(definition: &Definition, extras: Extras) -> Posted {
-    let Extras { former_jobs, run, secrets, source } = extras;
+    let Extras { former_jobs, run, secrets, source, .. } = extras;
     // As with `apps`, a file without the list leaves what there is.
     let has_jobs = definition.parts.iter().any(|it| definition.json_of(it)["jobs"].is_array());
     Posted {
@@ -146,7 +149,7 @@ async fn follow(
     api: &Api,
     definition: &Definition,
     flags: &DeployFlags,
-    plan: &Plan,
+    (plan, migrations): (&Plan, &[String]),
     deployment: &str,
 ) -> Result<()> {
     if plan.apps.is_empty() && plan.runs.is_empty() {
@@ -162,7 +165,8 @@ async fn follow(
     if flags.waiting.detach || outcome.as_ref().is_err_and(|it| it.is::<Interrupted>()) {
         return outcome;
     }
-    for job in &plan.runs {
+    // Scripts read the addresses from standard output, so a migration that has succeeded keeps its output to its log.
+    for job in plan.runs.iter().filter(|it| outcome.is_err() || !migrations.contains(it)) {
         let shown =
             Box::pin(super::jobs::print_run_for(api, &PathId::parse(job)?, deployment)).await;
         if let (Err(error), Ok(())) = (shown, &outcome) {
