@@ -26,7 +26,7 @@ const PURE: [&str; 17] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 42] = [
+const ALLOWED: [&str; 43] = [
     "agent-core",
     "allocator",
     "content-core",
@@ -67,6 +67,7 @@ const ALLOWED: [&str; 42] = [
     "sha1",
     "sha2",
     "shlex",
+    "strsim",
     "thiserror",
     "tracing",
 ];
