@@ -225,7 +225,11 @@ impl<'a> Wait<'a> {
     async fn obstacles(&self) -> Result<String> {
         let rows = self.api.rows(self.scope).await?;
         let all = rows.iter().filter_map(|AppRow { id, service, .. }| {
-            Some(match service.as_ref()?.obstacle.as_ref()? {
+            let service = service.as_ref()?;
+            Some(match service.obstacle.as_ref()? {
+                other if other == id && service.failed > 0 => {
+                    format!("the new version of {id} has ended with a failure")
+                }
                 other if other == id => {
                     format!("the deployment waits for {id}, which is not healthy")
                 }

@@ -88,14 +88,27 @@ impl Snapshot {
 
     /// The app whose health the deployment of `app` waits for, once that has turned out bad. It may be `app` itself.
     pub fn obstacle_of(&self, app: &AppId) -> Option<&AppId> {
-        let other = self.deployment_of(app)?.waits_for.get(app)?;
-        let need = self.tree.get(app)?.spec.lifetime()?.depends_on.get(other.name()?);
+        let (deployment, spec) = (self.deployment_of(app)?, &self.tree.get(app)?.spec);
+        let lifetime = spec.lifetime()?;
+        if self.keeps_predecessors(app) {
+            return Some(spec.id());
+        }
+        let other = deployment.waits_for.get(app)?;
+        let need = lifetime.depends_on.get(other.name()?);
         let is_bad = |it: &Instance| {
             let has_failed = it.has_ended() && (other != app || it.condition == Condition::Failed);
             has_failed || it.is_unhealthy()
         };
         let is_needed = other == app || need == Some(&Need::Healthy);
         (is_needed && self.current_instances(other).any(is_bad)).then_some(other)
+    }
+
+    /// Whether a new instance has failed for good while old ones run. An upgrade gives up none of them for it.
+    fn keeps_predecessors(&self, app: &AppId) -> bool {
+        let runs = |it: &Instance| it.is_wanted() && it.condition == Condition::Running;
+        self.current_instances(app).any(|it| it.has_ended() && it.condition == Condition::Failed)
+            && self.instances_of(app).filter(|it| runs(it)).count()
+                > self.current_instances(app).filter(|it| runs(it)).count()
     }
 
     /// The wanted instances of `app` that have its present configuration.

@@ -346,6 +346,18 @@ fn only_an_upgrade_from_a_healthy_version_waits_for_health() {
 }
 
 #[test]
+fn a_successor_that_has_failed_for_good_leaves_the_old_instance_and_is_named() {
+    let mut world = with("no");
+    world.holds_tasks = true;
+    let deploying = world.deploy(service("/p/a", 'b', "no", json!({})));
+    assert_eq!(world.obstacle("/p/a"), None);
+    world.end_as('b', TaskState::Failed, "Container exited with status 1");
+    world.wait(8);
+    assert_eq!((&*world.marks("/p/a"), world.outcome(&deploying)), ("a", None));
+    assert_eq!(world.obstacle("/p/a").as_deref(), Some("/p/a"));
+}
+
+#[test]
 fn the_last_instance_of_a_service_is_never_taken_out_of_traffic() {
     let mut world = cluster();
     world.deploy(checked("/p/a", 'a', json!({})).with_instances(2));
