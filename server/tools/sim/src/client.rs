@@ -136,16 +136,38 @@ impl World {
     }
 
     fn request(&mut self, node: usize, app: AppId, known: AppState) {
+        self.send_request(node, app, |world, request, app| match known {
+            None => {
+                let (spec, outcome) = world.new_definition(app);
+                (world.change(request, AppChange::Create(spec)), Some(outcome))
+            }
+            Some((instances, mark)) => world.random_change(request, app, instances, mark),
+        });
+    }
+
+    /// Gives an app a new definition, in place of a deployment that cannot finish.
+    pub(crate) fn client_corrects(&mut self, node: usize, app: AppId) {
+        if self.client.is_waiting(&app) {
+            return;
+        }
+        self.send_request(node, app, |world, request, app| {
+            let (spec, outcome) = world.new_definition(app);
+            let changes = vec![AppChange::Put { spec: Box::new(spec), based_on: None }];
+            let change = ChangeApps { request, changes, force: true, caller: None };
+            (Command::ChangeApps(change), Some(outcome))
+        });
+    }
+
+    fn send_request(
+        &mut self,
+        node: usize,
+        app: AppId,
+        make: impl FnOnce(&mut Self, RequestId, &AppId) -> (Command, Option<AppState>),
+    ) {
         self.client.requests += 1;
         let request = RequestId(self.client.requests);
         let Some(leadership) = self.leadership_of(node, Election::Marathon) else { return };
-        let (command, outcome) = match known {
-            None => {
-                let (spec, outcome) = self.new_definition(&app);
-                (self.change(request, AppChange::Create(spec)), Some(outcome))
-            }
-            Some((instances, mark)) => self.random_change(request, &app, instances, mark),
-        };
+        let (command, outcome) = make(self, request, &app);
         self.trace.note(self.now, || {
             let what = match &command {
                 Command::ChangeApps(change) => match change.changes.first() {
@@ -163,6 +185,9 @@ impl World {
         if let Some(outcome) = &outcome {
             let possible = self.client.apps.entry(app.clone()).or_default();
             possible.push(outcome.clone());
+        }
+        if let Some(endings) = &mut self.check.endings {
+            endings.requested(&app);
         }
         self.client.pending.insert(request, Pending { node, leadership, app, outcome });
         self.enqueue_for_marathon(node, command);
@@ -202,6 +227,7 @@ impl World {
         self.vary_dependencies(&mut posted);
         self.vary_spread(&mut posted, &mut instances);
         self.vary_ties(&mut posted);
+        self.vary_endings(&mut posted);
         if self.check.has_pods
             && app.as_str() != "/batch"
             && posted["container"]["volumes"].is_null()

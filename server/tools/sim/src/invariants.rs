@@ -40,6 +40,7 @@ pub(crate) struct Checks {
     pub(crate) content: Option<content::Content>,
     pub(crate) copies: Copies,
     pub(crate) data: Option<data::Data>,
+    pub(crate) endings: Option<crate::endings::Endings>,
     pub(crate) epochs: Epochs,
     pub(crate) residents: Option<Residents>,
     pub(crate) has_pods: bool,
@@ -75,6 +76,7 @@ impl World {
             self.check_ports(node);
             self.check_one_per_agent(node, before);
             self.check_ties(node);
+            self.check_endings(node);
             self.check_runs(node);
             self.check_project(node);
             self.check_content(node);

@@ -40,6 +40,9 @@ fn main() -> ExitCode {
         ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
         ["ports", rest @ ..] => (|seed, options| Ok(sim::run_with_ports(seed, options)?.0), rest),
         ["ties", rest @ ..] => (|seed, options| Ok(sim::run_with_ties(seed, options)?.0), rest),
+        ["endings", rest @ ..] => {
+            (|seed, options| Ok(sim::run_with_endings(seed, options)?.0), rest)
+        }
         ["every-agent", rest @ ..] => {
             (|seed, options| Ok(sim::run_on_every_agent(seed, options)?.0), rest)
         }
@@ -72,7 +75,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | ports | ties | every-agent | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | ports | ties | endings | every-agent | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

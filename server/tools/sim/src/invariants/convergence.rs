@@ -88,8 +88,8 @@ impl World {
         Ok(())
     }
 
-    /// Checks that every app has the desired number of instances, and that all of them are running, healthy and up to
-    /// date. Returns the tasks of those instances, each with its agent.
+    /// Checks that every app has the desired number of instances, and that all of them are up to date, and either
+    /// healthy or ended. Returns the tasks of those instances, each with its agent.
     fn check_instances_settled(
         &self,
         published: &Snapshot,
@@ -102,7 +102,8 @@ impl World {
             }
             let mut count = 0;
             for instance in published.instances_of(app) {
-                if instance.condition != Condition::Running || instance.goal != Goal::Running {
+                let runs = instance.condition == Condition::Running;
+                if !(runs || instance.has_ended()) || instance.goal != Goal::Running {
                     let (condition, goal) = (instance.condition, instance.goal);
                     return Err(format!(
                         "instance {} is {condition:?}, goal {goal:?}",
@@ -116,7 +117,11 @@ impl World {
                 }
                 count += 1;
                 let spec = published.apps.get(app).map(|app| &app.definition.spec);
-                let is_checked = spec.is_some_and(|spec| !spec.health_checks().is_empty());
+                // A patient check spares a container that has never passed it.
+                let is_checked = spec.is_some_and(|spec| {
+                    !spec.health_checks().is_empty()
+                        && spec.lifetime().is_none_or(|it| it.patient_check.is_none())
+                });
                 if let Some(run) = instance
                     .run
                     .as_ref()

@@ -316,6 +316,9 @@ impl World {
         }
         container.state = FoundState::Exited;
         container.status = status;
+        if let Some(endings) = &mut self.check.endings {
+            endings.container_ended(container.task(), status);
+        }
         self.trace.note(self.now, || format!("engine {machine}: {name} ends with {status}"));
         self.wake_waiters(machine, name);
     }

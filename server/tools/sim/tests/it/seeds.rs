@@ -176,6 +176,16 @@ fn seeds_pass_with_services_that_stay_on_their_machine() {
 }
 
 #[test]
+fn only_an_exit_ends_a_service_and_no_leader_starts_it_again() {
+    let ended = (0..12).map(|seed| {
+        let run = sim::run_with_endings(seed, Options::default());
+        run.unwrap_or_else(|failure| panic!("{failure} (cargo xtask sim endings --seed {seed})")).1
+    });
+    let ended: usize = ended.sum();
+    assert!(ended > 12, "only {ended} instances have ended");
+}
+
+#[test]
 fn seeds_pass_with_an_app_on_every_agent() {
     let launches = (0..12).map(|seed| {
         run_on_every_agent(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
