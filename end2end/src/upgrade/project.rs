@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use serde_json::json;
 use tokio::process::Command;
 use wire::volumes::{List, PATH, Volume};
 
@@ -88,10 +89,10 @@ async fn volumes(cluster: &Cluster) -> Result<Vec<Volume>> {
 
 /// The names of the services' containers, and the ids of the volumes.
 async fn outline(cluster: &Cluster) -> Result<BTreeSet<String>> {
-    let (containers, volumes) = (cluster.running("busybox").await?, volumes(cluster).await?);
-    Ok(containers
+    let (containers, volumes) = (cluster.containers().await?, volumes(cluster).await?);
+    // From 0.27.0 on, a project's containers name their image by its digest, so the command tells them from a holder.
+    let services = containers
         .iter()
-        .map(|it| it.name().to_owned())
-        .chain(volumes.into_iter().map(|it| it.id))
-        .collect())
+        .filter(|it| it.state() == "running" && *it.at("/Config/Cmd") == json!(["sleep", "10000"]));
+    Ok(services.map(|it| it.name().to_owned()).chain(volumes.into_iter().map(|it| it.id)).collect())
 }
