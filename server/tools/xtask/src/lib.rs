@@ -23,6 +23,7 @@ mod gate;
 pub mod images;
 mod kernel;
 mod libmesos;
+mod linker;
 mod machine;
 pub mod package;
 mod packages;

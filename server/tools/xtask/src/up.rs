@@ -15,7 +15,7 @@ use std::{
 use crate::{
     Failure, Result, Workspace,
     command::{capture, run as execute},
-    libmesos, machine, packages,
+    libmesos, linker, machine, packages,
     side_by_side::side_by_side,
     web,
 };
@@ -158,9 +158,14 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     let bundle = build_parts(workspace, profile)?;
     println!("step 3 of 3: the program");
-    let mut cargo = workspace.build(profile);
+    let mut cargo = workspace.cargo();
+    // Unlike `cargo build`, `cargo rustc` passes a flag to the program alone, so no library is compiled again.
+    let folds = profile == Profile::Package && linker::folds_identical_code(workspace.target());
     cargo
-        .args(["--package", "ekiden", "--profile", profile.name()])
+        .args([if folds { "rustc" } else { "build" }, "--package", "ekiden"])
+        .args(["--profile", profile.name()])
+        .args(folds.then_some(["--", linker::FOLD_IDENTICAL_CODE]).into_iter().flatten())
+        .envs(profile.environment())
         .env("EKIDEN_BUNDLE_DIR", bundle)
         .env(libmesos::VARIABLE, libmesos::path(workspace, profile));
     // Test builds omit the commit hash, to avoid recompiling after every commit.
