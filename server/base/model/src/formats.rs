@@ -148,8 +148,17 @@ pub const PROJECTS: Format = Format {
     data_folder: "0.28.0",
 };
 
+/// Alerts, and apps that scale themselves. Masters of earlier versions would tell nobody, and return such an app to the
+/// number in its definition.
+pub const WATCHING: Format = Format {
+    level: 20,
+    since: "0.29.0",
+    feature: "an alert, a receiver or `autoscale`",
+    data_folder: "0.29.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 19] = [
+pub const ALL: [Format; 20] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -169,6 +178,7 @@ pub const ALL: [Format; 19] = [
     SCHEDULES,
     CONTENT,
     PROJECTS,
+    WATCHING,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
