@@ -89,6 +89,58 @@ impl Escapes {
     }
 }
 
+/// A place in a line at which its look changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Turn<'a> {
+    /// A style sequence with these parameters stands at this offset of the visible text.
+    Styled { at: usize, parameters: &'a str },
+    /// Text after a carriage return replaces all before it. Progress bars rely on this.
+    Overwritten,
+}
+
+/// A line without its line break, its escape sequences and its other control characters.
+pub fn plain(raw: &str) -> String {
+    visible(raw, &mut |_| {})
+}
+
+/// Like [`plain`], and reports each turn in order.
+pub fn visible(raw: &str, turn: &mut dyn FnMut(Turn<'_>)) -> String {
+    let (mut text, mut escapes) = (String::with_capacity(raw.len()), Escapes::default());
+    // The current escape sequence without its first character. For a style, this is `[` and the parameters.
+    let mut sequence = String::new();
+    let mut chars = raw.chars();
+    while let Some(c) = chars.next() {
+        match role(&mut escapes, c) {
+            Role::Escape if c == char::from(ESCAPE) => sequence.clear(),
+            Role::Escape => sequence.push(c),
+            Role::Final => {
+                if let (Some(parameters), 'm') = (sequence.strip_prefix('['), c) {
+                    turn(Turn::Styled { at: text.len(), parameters });
+                }
+            }
+            Role::Text
+                if c == '\r' && chars.as_str().contains(|c: char| c != '\r' && c != '\n') =>
+            {
+                text.clear();
+                turn(Turn::Overwritten);
+            }
+            Role::Text if c == crate::SUBSTITUTE => text.push(char::REPLACEMENT_CHARACTER),
+            Role::Text if c == '\t' || !c.is_control() => text.push(c),
+            Role::Text => {}
+        }
+    }
+    text
+}
+
+/// Classifies a character by its first byte.
+fn role(escapes: &mut Escapes, c: char) -> Role {
+    let mut bytes = [0; 4];
+    let mut roles = c.encode_utf8(&mut bytes).bytes().map(|byte| escapes.step(byte));
+    let role = roles.next().unwrap_or(Role::Text);
+    roles.for_each(drop);
+    role
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -105,6 +105,14 @@ fn is_partial_character(bytes: &[u8]) -> bool {
     std::str::from_utf8(bytes).is_err_and(|error| error.error_len().is_none())
 }
 
+/// Location of a running or ended task.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LogLocation {
+    pub agent: String,
+    pub framework: String,
+    pub executor: String,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

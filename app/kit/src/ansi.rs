@@ -9,8 +9,7 @@ mod style;
 
 use std::ops::Range;
 
-use console_data::SUBSTITUTE;
-use console_data::escapes::{Escapes, Role};
+use console_data::escapes::{Escapes, Turn, visible};
 use leptos::prelude::*;
 
 pub use self::level::{Level, level_of};
@@ -29,49 +28,21 @@ pub struct Span {
 /// Returns a line's visible text, and a list of its styled parts in order. The line break, escape sequences and other
 /// control characters are removed.
 pub fn read(raw: &str) -> (String, Vec<Span>) {
-    let mut text = String::with_capacity(raw.len());
     let mut spans: Vec<Span> = Vec::new();
     let (mut style, mut begin) = (Style::default(), 0);
-    let mut escapes = Escapes::default();
-    // Collects the current escape sequence without its leading escape character. For a style sequence, this is `[`
-    // followed by the parameters.
-    let mut parameters = String::new();
-    let mut chars = raw.chars();
-    while let Some(c) = chars.next() {
-        match role(&mut escapes, c) {
-            Role::Escape if c == ESCAPE => parameters.clear(),
-            Role::Escape => parameters.push(c),
-            Role::Final => {
-                if let (Some(parameters), 'm') = (parameters.strip_prefix('['), c) {
-                    push_span(&mut spans, begin..text.len(), style);
-                    begin = text.len();
-                    style.apply(parameters);
-                }
-            }
-            Role::Text
-                if c == '\r' && chars.as_str().contains(|c: char| c != '\r' && c != '\n') =>
-            {
-                // Text after a carriage return overwrites the line. Progress bars rely on this.
-                (begin, style) = (0, Style::default());
-                text.clear();
-                spans.clear();
-            }
-            Role::Text if c == SUBSTITUTE => text.push(char::REPLACEMENT_CHARACTER),
-            Role::Text if c == '\t' || !c.is_control() => text.push(c),
-            Role::Text => {}
+    let text = visible(raw, &mut |turn| match turn {
+        Turn::Styled { at, parameters } => {
+            push_span(&mut spans, begin..at, style);
+            begin = at;
+            style.apply(parameters);
         }
-    }
+        Turn::Overwritten => {
+            (begin, style) = (0, Style::default());
+            spans.clear();
+        }
+    });
     push_span(&mut spans, begin..text.len(), style);
     (text, spans)
-}
-
-/// Classifies a character by its first byte.
-fn role(escapes: &mut Escapes, c: char) -> Role {
-    let mut bytes = [0; 4];
-    let mut roles = c.encode_utf8(&mut bytes).bytes().map(|byte| escapes.step(byte));
-    let role = roles.next().unwrap_or(Role::Text);
-    roles.for_each(drop);
-    role
 }
 
 /// Length in bytes of the incomplete escape sequence at the end of `text`, if any. A line must not be split inside such

@@ -11,59 +11,9 @@ use console_data::{
     Overview, Page, PartQuery, Review, RoleList, SandboxPath, SearchQuery, TaskRow, TaskScope,
     UseQuery, VolumeList, VolumesQuery, WhatIf, ZnodeLookup, ZnodeQuery, compose,
 };
+pub use console_data::{ConsoleError, LogLocation};
 use futures_util::future::BoxFuture;
-use serde::{Deserialize, Serialize};
 use wire::marathon::ErrorBody;
-
-/// The reason why a page's data could not be loaded.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[serde(remote = "Self", rename_all = "snake_case")]
-pub enum ConsoleError {
-    /// The requested object does not exist.
-    #[error("{what} does not exist")]
-    NotFound {
-        /// User-facing name of the object, such as "agent `S1`".
-        what: String,
-    },
-    /// There is no leader, or the agent cannot be reached. This may be temporary.
-    #[error("{reason}")]
-    Unavailable {
-        /// A message for the user.
-        reason: String,
-    },
-    /// The data did not arrive before the page's deadline.
-    #[error("the data did not arrive in time")]
-    Late,
-    /// The request is invalid or not allowed.
-    #[error("{message}")]
-    Refused {
-        /// A message for the user.
-        message: String,
-    },
-    /// The caller lacks permission.
-    #[error("{message}")]
-    Forbidden {
-        /// A message for the user.
-        message: String,
-    },
-    /// The browser could not reach the server.
-    #[error("no connection: {reason}")]
-    Offline {
-        /// The browser's error message.
-        reason: String,
-    },
-}
-wire::tagged!(ConsoleError, "kind");
-
-impl ConsoleError {
-    /// Whether a retry may succeed.
-    pub fn is_transient(&self) -> bool {
-        match self {
-            Self::Unavailable { .. } | Self::Late | Self::Offline { .. } => true,
-            Self::NotFound { .. } | Self::Refused { .. } | Self::Forbidden { .. } => false,
-        }
-    }
-}
 
 /// A future that resolves to a backend's response.
 pub type BackendFuture<'a, T> = BoxFuture<'a, Result<T, ConsoleError>>;
@@ -163,14 +113,6 @@ pub trait AppsBackend: FilesBackend + UseBackend {
     fn logs(&self, query: LogQuery) -> BackendFuture<'_, wire::logs::Page>;
     /// Returns the location of a task's sandbox.
     fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation>;
-}
-
-/// Location of a running or ended task.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LogLocation {
-    pub agent: String,
-    pub framework: String,
-    pub executor: String,
 }
 
 /// Limits how long server-side rendering waits for data. The function is called once per request and returns a new

@@ -63,7 +63,7 @@ impl AccountsBackend for Reader {
 }
 
 fn refused(refusal: Refusal) -> ConsoleError {
-    api::console_error(refusal.into())
+    observe::console_error(refusal.into())
 }
 
 /// Users are always in the order of their names, and their role serves as the state.

@@ -17,12 +17,13 @@ use console_data::{
     VolumesQuery, ZnodeQuery, query_pairs_with,
 };
 use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
+use observe::sandboxes::{DownloadRequest, MAX_READ};
 use serde::Serialize;
 use web::files::LinesRequest;
 use web::query::Query;
 
 use super::etag;
-use super::files::{Download, DownloadRequest, MAX_READ};
+use super::files::Download;
 use super::forecast::{LOSS_PATH, OFFERS_PATH};
 
 /// Converts a backend result into a JSON response or an error response.
@@ -35,30 +36,12 @@ pub(super) fn reply<T: Serialize>(result: Result<T, ConsoleError>) -> Response {
 
 /// Converts an error into a response with the matching status.
 pub(super) fn refusal(error: &ConsoleError) -> Response {
-    let status = match error {
-        ConsoleError::NotFound { .. } => StatusCode::NOT_FOUND,
-        ConsoleError::Refused { .. } => StatusCode::BAD_REQUEST,
-        ConsoleError::Forbidden { .. } => StatusCode::FORBIDDEN,
-        ConsoleError::Unavailable { .. } | ConsoleError::Offline { .. } => {
-            StatusCode::SERVICE_UNAVAILABLE
-        }
-        ConsoleError::Late => StatusCode::GATEWAY_TIMEOUT,
-    };
-    (status, Json(error)).into_response()
+    (observe::refusal(error).status, Json(error)).into_response()
 }
 
 /// Like [`refusal`], with the body that errors under `/ekiden/v1` have.
 pub(super) fn public_refusal(error: &ConsoleError) -> Response {
-    web::ApiError { status: refusal(error).status(), message: error.to_string() }.into_response()
-}
-
-/// The reverse of [`public_refusal`].
-pub(super) fn console_error(web::ApiError { status, message }: web::ApiError) -> ConsoleError {
-    match status {
-        StatusCode::FORBIDDEN => ConsoleError::Forbidden { message },
-        _ if status.is_server_error() => ConsoleError::Unavailable { reason: message },
-        _ => ConsoleError::Refused { message },
-    }
+    observe::refusal(error).into_response()
 }
 
 /// Fallback handler for unknown paths under `/ui/api`.

@@ -15,8 +15,6 @@ mod incidents;
 mod instances;
 mod jobs;
 mod list;
-mod logs;
-mod output;
 mod overview;
 mod pasted;
 mod preview;
@@ -25,7 +23,6 @@ mod review;
 mod roles;
 mod rollout;
 mod rows;
-mod sandbox;
 mod task_files;
 #[cfg(test)]
 mod tests;
@@ -44,100 +41,43 @@ use console_data::{
     DeploymentsQuery, FileEntry, FilePart, Fit, FitQuery, Folder, Found, ListQuery, LogQuery, Loss,
     LossQuery, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, VolumeList, VolumesQuery,
 };
-use coordination::NoSpace;
 use futures_util::{StreamExt as _, stream};
 use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
-use marathon_core::access::Scope;
-use marathon_core::{Settings, Snapshot};
-use marathon_service::Handle;
+use marathon_core::Snapshot;
 use model::formats::Format;
 use model::{AppId, Instant, PathId, TaskId};
-use store::{History, PageQuery, TaskFilter, TaskRecord};
+use observe::Observer;
+use observe::attention::Reader;
+use observe::output::LastLines;
+use observe::sandboxes::DownloadRequest;
+use observe::usage::Usage;
+use observe_core::attention::apps::{Diagnosis, cause_of};
+use observe_core::attention::roles::Roles;
+use observe_core::attention::{About, failure};
+use observe_core::places;
+use store::{PageQuery, TaskFilter, TaskRecord};
 use web::files::LinesRequest;
 use wire::attention::Attention;
 use wire::marathon::ErrorBody;
 
-use super::attention::apps::Diagnosis;
-use super::attention::edge::Edge;
-use super::attention::masters::Masters;
-use super::attention::{About, Peer, Reader, failure};
-use super::files::{Download, DownloadRequest};
+use super::files::Download;
 use super::forecast::PossibleOffers;
-use super::roles::{Roles, Standing};
-use super::usage::Usage;
-use super::volume_use::{self, Measure};
 
 pub(super) use self::jobs::upcoming as upcoming_runs;
-pub(super) use self::logs::routes as log_routes;
 pub use changes::mark_changes;
-pub use sandbox::MasterFiles;
 pub(super) use task_files::routes as task_file_routes;
 pub(super) use volumes::routes as volume_routes;
-
-/// Source of Marathon's current state.
-pub trait Marathon: Send + Sync + 'static {
-    /// Latest stored state; `None` while this process is not the leader.
-    fn snapshot(&self) -> Option<Arc<Snapshot>>;
-    /// Current monotonic time, read from the same clock that snapshots use.
-    fn now(&self) -> Instant;
-    /// Marathon's settings.
-    fn settings(&self) -> Settings {
-        Settings::default()
-    }
-    /// `--framework_name`, which is part of DNS names.
-    fn framework_name(&self) -> String {
-        "marathon".to_owned()
-    }
-    /// Why changes cannot be stored; `None` while they can.
-    fn no_space(&self) -> Option<NoSpace> {
-        None
-    }
-}
-
-impl Marathon for Handle {
-    fn snapshot(&self) -> Option<Arc<Snapshot>> {
-        Self::snapshot(self)
-    }
-
-    fn now(&self) -> Instant {
-        Self::now(self)
-    }
-
-    fn settings(&self) -> Settings {
-        self.config().core.clone()
-    }
-
-    fn framework_name(&self) -> String {
-        self.config().framework_name.clone()
-    }
-
-    fn no_space(&self) -> Option<NoSpace> {
-        Self::no_space(self)
-    }
-}
 
 /// Backend of the application console; it has data only while this process is the leader.
 #[derive(Clone)]
 pub struct AppsConsole {
-    marathon: Arc<dyn Marathon>,
-    files: MasterFiles,
-    history: Option<History>,
+    observer: Observer,
     usage: Option<Usage>,
-    masters: Option<Masters>,
-    mesos: Option<Peer>,
     offers: Option<PossibleOffers>,
-    measures: Option<Peer<Measure>>,
-    standings: Option<Peer<Standing>>,
     forecasts: forecast::Worker,
-    edge: Option<Edge>,
     /// Whether all masters know a format.
     knows: Arc<dyn Fn(Format) -> bool + Send + Sync>,
-    output: output::LastLines,
-    live_output: output::LastLines,
-    suspects: logs::Suspects,
-    /// Set only if the caller has the deployer role.
-    scope: Option<Scope>,
-    caller: web::auth::Caller,
+    live_output: LastLines,
 }
 
 impl std::fmt::Debug for AppsConsole {
@@ -147,32 +87,16 @@ impl std::fmt::Debug for AppsConsole {
 }
 
 impl AppsConsole {
-    /// Creates a console backed by `marathon`. It uses `files` to read sandboxes through the leading master.
-    pub fn new(marathon: Arc<dyn Marathon>, files: MasterFiles) -> Self {
+    /// Creates a console that shows what `observer` sees.
+    pub fn new(observer: Observer) -> Self {
         Self {
-            marathon,
-            files,
-            history: None,
+            offers: observer.mesos.as_ref().map(|it| PossibleOffers::new(it.other.clone())),
+            observer,
             usage: None,
-            masters: None,
-            mesos: None,
-            offers: None,
-            measures: None,
-            standings: None,
             forecasts: forecast::Worker::default(),
-            edge: None,
             knows: Arc::new(|_| true),
-            output: output::LastLines::default(),
-            live_output: output::LastLines::live(),
-            suspects: logs::Suspects::default(),
-            scope: None,
-            caller: Default::default(),
+            live_output: LastLines::live(),
         }
-    }
-
-    /// Adds the history, so that the console also shows deployments and tasks that have ended.
-    pub fn with_history(self, history: History) -> Self {
-        Self { history: Some(history), ..self }
     }
 
     /// Keeps it from planning what the masters would refuse during their upgrade.
@@ -185,33 +109,17 @@ impl AppsConsole {
         Self { usage, ..self }
     }
 
-    /// Adds what the console shows beside apps: the masters, what the leading Mesos master knows, and the balancers.
-    pub fn with_neighbours(self, masters: Masters, mesos: Peer, edge: Edge) -> Self {
-        Self { masters: Some(masters), edge: Some(edge), ..self.with_mesos(mesos) }
+    pub(super) fn observer(&self) -> &Observer {
+        &self.observer
     }
 
-    fn with_mesos(self, mesos: Peer) -> Self {
-        Self {
-            offers: Some(PossibleOffers::new(mesos.other.clone())),
-            measures: Some(Peer::at(mesos.other.clone(), volume_use::PATH)),
-            standings: Some(Peer::at(mesos.other.clone(), super::roles::PATH)),
-            mesos: Some(mesos),
-            ..self
-        }
-    }
-
-    /// Returns the latest snapshot, filtered by the caller's permissions, and the current time.
     fn state(&self) -> Result<(Arc<Snapshot>, Instant), ConsoleError> {
-        let snapshot = self.marathon.snapshot().ok_or_else(|| ConsoleError::Unavailable {
-            reason: "Could not determine the current leader".to_owned(),
-        })?;
-        let view = self.scope.as_ref().map(|scope| Arc::new(scope.view(&snapshot)));
-        Ok((view.unwrap_or(snapshot), self.marathon.now()))
+        self.observer.state()
     }
 
     /// Looks up the history record of a task that has ended.
     async fn ended_task_record(&self, snapshot: &Snapshot, task: &TaskId) -> Option<TaskRecord> {
-        if self.scope.as_ref().is_some_and(|scope| !scope.shows_task(task)) {
+        if self.observer.scope.as_ref().is_some_and(|scope| !scope.shows_task(task)) {
             return None;
         }
         let filter = TaskFilter {
@@ -221,7 +129,7 @@ impl AppsConsole {
         };
         let page = PageQuery { limit: Some(1), cursor: None };
         // Ignore history read errors here; the deployment list reports them.
-        self.history.as_ref()?.tasks(&filter, &page).await.ok()?.rows.pop()
+        self.observer.history.as_ref()?.tasks(&filter, &page).await.ok()?.rows.pop()
     }
 
     /// Adds one task, and narrows what needs attention to it.
@@ -257,7 +165,7 @@ impl AppsConsole {
             },
         };
         detail.cause = match failure {
-            Some(failure) => super::attention::apps::cause_of(snapshot, app, failure),
+            Some(failure) => cause_of(snapshot, app, failure),
             None => failure::cause(
                 &detail.row.state,
                 detail.message.as_deref().unwrap_or_default(),
@@ -265,8 +173,9 @@ impl AppsConsole {
             ),
         };
         let failure = failure.filter(|_| detail.cause.as_ref().is_some_and(failure::has_run));
-        if let Some(place) = failure.and_then(|it| task_files::location_of_failure(snapshot, it)) {
-            detail.output = self.output.of(&self.files, &[place]).await.pop().flatten();
+        if let Some(place) = failure.and_then(|it| places::location_of_failure(snapshot, it)) {
+            detail.output =
+                self.observer.output.of(&self.observer.files, &[place]).await.pop().flatten();
         }
         Some(detail)
     }
@@ -274,7 +183,7 @@ impl AppsConsole {
 
 impl AppsBackend for AppsConsole {
     fn apps(&self, query: AppsQuery) -> BackendFuture<'_, AppList> {
-        let (disk_full, log_problem) = super::storage_problem(self.marathon.no_space());
+        let (disk_full, log_problem) = super::storage_problem(self.observer.marathon.no_space());
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let mut list = list::apps(&snapshot, now, &query, self.row_use(&snapshot));
@@ -283,7 +192,7 @@ impl AppsBackend for AppsConsole {
             let about = group.clone().map_or(About::Cluster, About::Apps);
             let (role, attention, ()) = tokio::join!(
                 async { self.group_role(&snapshot, group.as_ref()?).await },
-                self.attention_in(&snapshot, now, about, Reader::Page),
+                self.observer.attention_in(&snapshot, now, about, Reader::Page),
                 self.diagnose_rows(&snapshot, now, &mut list.page.rows),
             );
             Ok(AppList {
@@ -291,7 +200,7 @@ impl AppsBackend for AppsConsole {
                 attention,
                 disk_full,
                 log_problem,
-                masters: super::masters(self.masters.as_ref().map(|it| &it.cluster)),
+                masters: super::masters(self.observer.masters.as_ref().map(|it| &it.cluster)),
                 ..list
             })
         })
@@ -306,7 +215,7 @@ impl AppsBackend for AppsConsole {
             else {
                 return Ok(None);
             };
-            if self.caller.role().is_some_and(|role| !role.may_deploy(id.as_str())) {
+            if self.observer.caller.role().is_some_and(|role| !role.may_deploy(id.as_str())) {
                 detail::hide_secrets(&mut detail.versions);
             }
             if query.part != AppPart::All {
@@ -317,7 +226,7 @@ impl AppsBackend for AppsConsole {
             }
             detail.rollout = self.rollout(&snapshot, now, &id);
             (detail.attention, ()) = tokio::join!(
-                self.attention_in(&snapshot, now, About::Apps(id.clone()), Reader::Page),
+                self.observer.attention_in(&snapshot, now, About::Apps(id.clone()), Reader::Page),
                 self.diagnose_rows(&snapshot, now, std::slice::from_mut(&mut detail.row)),
             );
             match &query.part {
@@ -329,13 +238,13 @@ impl AppsBackend for AppsConsole {
                     );
                 }
                 AppPart::All | AppPart::Debug if detail.queue.is_some() => {
-                    let diagnosis = self.diagnosis(&snapshot, now, Reader::Page).await;
+                    let diagnosis = self.observer.diagnosis(&snapshot, now, Reader::Page).await;
                     detail.no_place = snapshot.apps.get(&id).and_then(|it| diagnosis.shortage(it));
                 }
                 AppPart::Logs => {
                     let (events, tasks) = tokio::join!(
                         self.latest_events(&snapshot, &id, overview::EVENTS_AMONG_LINES),
-                        self.log_tasks(&id)
+                        self.observer.log_tasks(&id)
                     );
                     (detail.timeline, detail.log_tasks) = (events, tasks?);
                 }
@@ -343,7 +252,8 @@ impl AppsBackend for AppsConsole {
                     detail.timeline = self.history_of(&snapshot, &id, &query.history).await?;
                 }
                 AppPart::Timeline => {
-                    detail.timeline = timeline::of_app(&snapshot, self.history.as_ref(), &id).await;
+                    detail.timeline =
+                        timeline::of_app(&snapshot, self.observer.history.as_ref(), &id).await;
                 }
                 AppPart::Task(task) => self.add_task(&mut detail, &snapshot, now, &id, task).await,
                 _ => {}
@@ -359,9 +269,15 @@ impl AppsBackend for AppsConsole {
             self.diagnose_deployments(&snapshot, now, &mut list.rows).await;
             let wants_ended =
                 if query.id.is_empty() { query.with_ended } else { list.rows.is_empty() };
-            if let Some(history) = self.history.as_ref().filter(|_| wants_ended) {
-                deployments::add_ended(&mut list, &snapshot, history, &query, self.scope.as_ref())
-                    .await;
+            if let Some(history) = self.observer.history.as_ref().filter(|_| wants_ended) {
+                deployments::add_ended(
+                    &mut list,
+                    &snapshot,
+                    history,
+                    &query,
+                    self.observer.scope.as_ref(),
+                )
+                .await;
             }
             Ok(list)
         })
@@ -378,7 +294,9 @@ impl AppsBackend for AppsConsole {
     }
 
     fn jobs(&self, query: String) -> BackendFuture<'_, console_data::Page<wire::jobs::Job>> {
-        Box::pin(async move { Ok(jobs::page(&self.state()?.0.jobs, &query, &self.caller)) })
+        Box::pin(
+            async move { Ok(jobs::page(&self.state()?.0.jobs, &query, &self.observer.caller)) },
+        )
     }
 
     fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList> {
@@ -391,7 +309,7 @@ impl AppsBackend for AppsConsole {
         update: Vec<u8>,
         is_whole: bool,
     ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>> {
-        let settings = self.marathon.settings();
+        let settings = self.observer.marathon.settings();
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
             Ok(review::review(&snapshot, &settings, &id, &update, is_whole))
@@ -411,7 +329,9 @@ impl AppsBackend for AppsConsole {
     }
 
     fn logs(&self, query: LogQuery) -> BackendFuture<'_, wire::logs::Page> {
-        Box::pin(async move { self.log_page(&web::query::Query::parse(&query.to_query())).await })
+        Box::pin(async move {
+            self.observer.log_page(&web::query::Query::parse(&query.to_query())).await
+        })
     }
 
     fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation> {
@@ -419,7 +339,7 @@ impl AppsBackend for AppsConsole {
             let (snapshot, _) = self.state()?;
             let not_found = || ConsoleError::NotFound { what: format!("Task '{task}'") };
             let id = TaskId::named(&task).ok_or_else(not_found)?;
-            if let Some(place) = task_files::place(&snapshot, &id) {
+            if let Some(place) = places::place(&snapshot, &id) {
                 return Ok(place);
             }
             let record = self.ended_task_record(&snapshot, &id).await;

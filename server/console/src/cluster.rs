@@ -27,19 +27,21 @@ use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
 use tokio::sync::watch;
 
-pub(crate) use self::rows::{amount_of, task_row};
 use web::auth::policy::Action;
 use web::auth::{Caller, Exposure, Login};
 use web::files::LinesRequest;
 
 use super::ForCaller;
 use super::events::ChangeFeed;
-use super::files::{AgentHttp, Download, DownloadRequest};
+use super::files::{Download, read_folder};
 use super::lists::page_of;
-use crate::attention::masters::Masters;
-use crate::attention::{About, Diagnose as _, Peer, Reader};
-use crate::history::EarlierTasks;
-use crate::usage::{Key, Usage};
+use crate::attention::Diagnose as _;
+use observe::attention::masters::Masters;
+use observe::attention::{Peer, Reader};
+use observe::history::EarlierTasks;
+use observe::sandboxes::{AgentHttp, DownloadRequest};
+use observe::usage::{Key, Usage};
+use observe_core::attention::About;
 
 /// Snapshots that the master publishes; `None` while this process is not the leader.
 pub type Published = watch::Receiver<Option<Arc<Snapshot>>>;
@@ -97,7 +99,7 @@ pub struct HistoryView {
 impl ClusterConsole {
     /// Creates a console over the snapshots in `published`.
     pub fn new(published: Published, facts: ProcessFacts) -> Self {
-        let http = AgentHttp::new().with_login(facts.login.clone());
+        let http = AgentHttp::default().with_login(facts.login.clone());
         let (caller, history_view, masters, marathon, usage, history) = Default::default();
         Self {
             caller,
@@ -234,9 +236,9 @@ impl FilesBackend for ClusterConsole {
     }
 
     fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
-        Box::pin(
-            async move { self.http.folder(&self.files_of(&agent, &path)?, &path, &query).await },
-        )
+        Box::pin(async move {
+            read_folder(&self.http, &self.files_of(&agent, &path)?, &path, &query).await
+        })
     }
 
     fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {

@@ -43,6 +43,14 @@ pub struct ChangeFeed(watch::Sender<ChangeCounters>);
 pub type Changes = watch::Receiver<ChangeCounters>;
 
 impl ChangeFeed {
+    /// Tells the open pages about new points of use. Never returns.
+    pub async fn follow_use(self, usage: observe::usage::Usage) {
+        let mut added = usage.additions();
+        while added.changed().await.is_ok() {
+            self.mark(&[Topic::Metrics]);
+        }
+    }
+
     /// Creates a feed in which no topic is marked as changed yet. Returns the feed's write side and read side.
     pub fn new() -> (Self, Changes) {
         let revision = u64::try_from(Clock.wall().as_millis()).unwrap_or_default();

@@ -15,10 +15,10 @@ use console_data::{Closeness, FindQuery, FindResults, Pattern};
 use kit::backend::{BackendFuture, ConsoleError};
 use marathon_core::access::Scope;
 use model::PathId;
+use observe::attention::Peer;
 use tokio::time::timeout;
 
 use crate::api;
-use crate::attention::Peer;
 
 /// Where the leaders ask each other. It is no parameter of `/find`, because a leader that did not know it would ask back.
 const OWN_PATH: &str = "/ui/api/v1/find/own";

@@ -14,12 +14,11 @@ use console_data::{Loss, LossQuery, Unforeseen, escape};
 use marathon_core::offer::Offer;
 use marathon_core::scheduler_api::offer_from_v1;
 use model::{FrameworkId, Role, Scalar};
+use observe::other_leader::OtherLeader;
 use prost::Message as _;
 use proto::mesos::v1;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
-
-use crate::other_leader::OtherLeader;
 
 /// Below `/ui/api/v1` on the master's port: the offers that a framework could get, as protobuf.
 pub(crate) const OFFERS_PATH: &str = "/possible-offers";

@@ -9,6 +9,7 @@ mod api;
 pub mod apps;
 pub mod assets;
 pub mod attention;
+mod audit;
 mod caller;
 pub mod cluster;
 mod etag;
@@ -17,11 +18,9 @@ pub(crate) mod files;
 mod find;
 mod forecast;
 mod forms;
-pub mod history;
 pub(crate) mod lists;
 mod manual;
 mod masters;
-mod other_leader;
 mod pages;
 mod request;
 mod roles;
@@ -30,7 +29,6 @@ mod samples;
 mod security;
 #[cfg(test)]
 mod tests;
-pub mod usage;
 mod volume_use;
 pub mod zookeeper;
 
@@ -38,20 +36,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::Bundle;
+use attention::Diagnose;
 use axum::Router;
 use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
+use files::Download;
+use find::Find;
 use kit::backend::{AppsBackend, ClusterBackend, FilesBackend, UseBackend};
 use kit::boot::ConsoleKind;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 
-use attention::Diagnose;
 pub(crate) use caller::ForCaller;
 pub use events::{ChangeFeed, Changes};
-use files::Download;
-use find::Find;
 
 /// Configuration shared by both consoles.
 #[derive(Clone)]
@@ -159,7 +157,7 @@ pub fn apps_router(
     config: ConsoleConfig,
 ) -> Router {
     let api = api::apps_routes();
-    let logs = apps::log_routes(Arc::clone(&backend), config.stop.clone())
+    let logs = observe::logs::routes(backend.observer().clone(), config.stop.clone())
         .merge(apps::volume_routes(Arc::clone(&backend)));
     let logs =
         logs.layer(middleware::map_response(security::harden)).merge(apps::task_file_routes());

@@ -46,7 +46,7 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     let policy = security::page_policy(&nonce, &boot.masters);
     let (bundle, deadline) = (site.bundle.clone(), site.config.deadline);
     let administers = web::auth::is_administration(request.method(), request.uri().path());
-    let audit = crate::history::audit_backend(request.extensions()).filter(|_| administers);
+    let audit = crate::audit::backend(request.extensions()).filter(|_| administers);
     let accounts = accounts::backend(&site, &request).filter(|_| administers);
     let secrets = forms::secrets::backend(&site, &request);
     let context = move || {

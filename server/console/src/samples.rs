@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use crate::attention::{About, Diagnose, Reader};
 use axum::response::IntoResponse;
 use console_data::{
     AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
@@ -12,11 +11,15 @@ use console_data::{
     ZnodeLookup, ZnodeQuery,
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
+use observe::attention::Reader;
+use observe::sandboxes::DownloadRequest;
+use observe_core::attention::About;
 use wire::attention::{Attention, Concern};
 
-use super::files::{Download, DownloadRequest, folder};
+use super::files::{Download, folder};
 use super::lists::page_of;
 use super::zookeeper;
+use crate::attention::Diagnose;
 
 /// 2026-11-22T14:02:11Z
 pub(crate) const NOW: u64 = 1_795_356_131_000;

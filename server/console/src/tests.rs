@@ -2,6 +2,8 @@
 
 mod accounts;
 mod audit;
+mod history;
+pub(crate) mod usage;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,39 +1,20 @@
 //! How full the volumes of apps are. Agents tell the leading master, and Marathon's leader asks that.
 
-use std::sync::Arc;
-
 use axum::routing::get;
 use axum::{Extension, Router};
 use kit::backend::ConsoleError;
 use master_service::MasterHandle;
-use volumes_core::LocalVolume;
+use observe::attention::VOLUME_USE_PATH;
+use observe_core::attention::volume_use::Measure;
 use web::auth::Caller;
 use web::auth::policy::Action;
 
 use crate::api::reply;
 
-/// On the master's port.
-pub(crate) const PATH: &str = "/ui/api/v1/volume-use";
-
-/// The id of a volume, and the KiB that its files take.
-pub(crate) type Measure = (String, u64);
-
-/// The latest measures, sorted.
-#[derive(Debug, Default)]
-pub(crate) struct VolumeUse(pub(crate) Arc<[Measure]>);
-
-impl VolumeUse {
-    /// In MiB.
-    pub(crate) fn of(&self, volume: &LocalVolume) -> Option<f64> {
-        let at = self.0.binary_search_by_key(&volume.id.as_str(), |(id, _)| id).ok()?;
-        Some(self.0[at].1 as f64 / 1_024.0)
-    }
-}
-
 pub(crate) fn routes(master: MasterHandle) -> Router {
     let list =
         |Extension(caller): Extension<Caller>| async move { reply(measures(&master, &caller)) };
-    Router::new().route(PATH, get(list))
+    Router::new().route(VOLUME_USE_PATH, get(list))
 }
 
 fn measures(master: &MasterHandle, caller: &Caller) -> Result<Vec<Measure>, ConsoleError> {

@@ -9,12 +9,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use allocator::{MinimumAllocatable, Weight};
-use console::history::Bounds;
 use driver::members::Schedule;
 use host::address::ZkUrl;
 use host::duration::FlagDuration;
 use host::log::MesosLevel;
 use model::Role;
+use observe::history::Bounds;
 use proto::mesos::v1::DomainInfo;
 use web::AllowedHost;
 use web::auth::{Acls, Credentials};

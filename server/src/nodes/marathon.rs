@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use console::history::Bounds;
 use coordination::{Config, NodeId};
 use host::clock::Clock;
 use marathon_service::{MarathonConfig, detect};
 use net::discovery::{Latch, ZooKeeper};
 use net::tls::{self, Endpoint};
+use observe::history::Bounds;
 use tokio::sync::watch;
 use tracing::warn;
 use web::auth::Login;

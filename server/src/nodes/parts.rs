@@ -6,13 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Router};
-use console::apps::{AppsConsole, MasterFiles};
-use console::attention::edge::Edge;
-use console::attention::masters::Masters;
-use console::attention::{self, Peer};
+use console::apps::AppsConsole;
+use console::attention;
 use console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
-use console::history::{self, Bounds};
-use console::usage::Usage;
 use console::{ChangeFeed, Changes, ConsoleConfig};
 use console_data::Topic;
 use coordination::{Election, Node};
@@ -25,6 +21,13 @@ use marathon_service::MarathonConfig;
 use master_service::MasterConfig;
 use net::discovery::ZooKeeper;
 use net::joining::NodeFolder;
+use observe::Observer;
+use observe::attention::Peer;
+use observe::attention::edge::Edge;
+use observe::attention::masters::Masters;
+use observe::history::{self, Bounds};
+use observe::sandboxes::MasterFiles;
+use observe::usage::Usage;
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -252,7 +255,7 @@ impl<'a> Parts<'a> {
         let (tracker, stop) = (process.tracker.clone(), process.stop.clone());
         let extra_routes =
             history::cluster_routes(history.clone()).merge(members::routes(node.cluster()));
-        let extra_routes = extra_routes.merge(history::audit_routes(history.clone()));
+        let extra_routes = extra_routes.merge(history::audit::routes(history.clone()));
         let members = node.cluster().members();
         let extra_routes =
             extra_routes.merge(self.routes_for_agents(rules, address, trusts_deployers));
@@ -344,7 +347,7 @@ impl<'a> Parts<'a> {
         let login = if is_alone {
             // A standalone Marathon manages its own accounts, which the Mesos master does not recognise.
             accounts = accounts.merge(self.manage_accounts(Election::Marathon));
-            accounts = accounts.merge(history::audit_routes(history.clone()));
+            accounts = accounts.merge(history::audit::routes(history.clone()));
             config.login.clone()
         } else {
             Login::Master(self.accounts.clone())
@@ -373,11 +376,12 @@ impl<'a> Parts<'a> {
             Arc::new(move || subscribed.snapshot()?.master.as_ref().map(ToString::to_string));
         let files = MasterFiles::new(master.clone()).with_login(login.clone());
         let session = node.session();
-        let apps = AppsConsole::new(Arc::new(handle.clone()), files)
-            .with_formats(move |format| session.require(format).is_ok())
+        let observer = Observer::new(Arc::new(handle.clone()), files)
             .with_history(history.clone())
-            .with_usage(self.usage.clone())
             .with_neighbours(self.masters.clone(), Peer::new(Leader::Mesos, master, login), edge);
+        let apps = AppsConsole::new(observer)
+            .with_formats(move |format| session.require(format).is_ok())
+            .with_usage(self.usage.clone());
         let apps = Arc::new(apps);
         process.spawn(attention::mark_changes(Arc::clone(&apps), feed));
         let registrar = is_alone.then(|| self.registrar(Election::Marathon));
@@ -459,7 +463,7 @@ impl<'a> Parts<'a> {
     fn change_feed(&self) -> (ChangeFeed, Changes) {
         let (feed, changes) = ChangeFeed::new();
         if let Some(usage) = &self.usage {
-            self.process.spawn(usage.clone().mark_changes(feed.clone()));
+            self.process.spawn(feed.clone().follow_use(usage.clone()));
         }
         let (mut storage, cluster, marker) =
             (self.node.session().storage().clone(), self.node.cluster(), feed.clone());

@@ -8,25 +8,25 @@ use std::sync::Arc;
 use kit::backend::{BackendFuture, ConsoleError};
 use marathon_core::Snapshot;
 use marathon_core::identity::task_of_custom_executor;
-use marathon_service::http::scope_of;
 use model::TaskId;
 use model::identity::{app_of, instance_of};
+use observe::sandboxes::MasterFiles;
 use web::auth::Caller;
 use web::auth::policy::Action;
 
-use super::{AppsConsole, MasterFiles};
+use super::AppsConsole;
 use crate::ForCaller;
 
 impl ForCaller for AppsConsole {
     fn for_caller(self: Arc<Self>, caller: &Caller) -> Arc<Self> {
-        Arc::new(Self { scope: scope_of(caller), caller: caller.clone(), ..Self::clone(&self) })
+        Arc::new(Self { observer: self.observer.for_caller(caller), ..Self::clone(&self) })
     }
 }
 
 impl AppsConsole {
     pub(super) async fn may_open(&self, framework: String, executor: String) -> bool {
-        let Some(scope) = &self.scope else { return true };
-        let Some(state) = self.marathon.snapshot() else { return false };
+        let Some(scope) = &self.observer.scope else { return true };
+        let Some(state) = self.observer.marathon.snapshot() else { return false };
         if state
             .framework
             .iter()
@@ -52,12 +52,12 @@ impl AppsConsole {
     /// sandbox, because only the agent knows its work directory. The caller must therefore have access to every sandbox
     /// that `path` could refer to.
     pub(super) async fn may_read(&self, path: String) -> bool {
-        if self.scope.is_none() {
-            return self.caller.check_file(&path, |_| None).is_ok();
+        if self.observer.scope.is_none() {
+            return self.observer.caller.check_file(&path, |_| None).is_ok();
         }
         let segments: Vec<&str> =
             path.split('/').filter(|segment| !matches!(*segment, "" | ".")).collect();
-        if segments.contains(&"..") || !self.caller.may_on_all(Action::AccessSandbox) {
+        if segments.contains(&"..") || !self.observer.caller.may_on_all(Action::AccessSandbox) {
             return false;
         }
         let mut is_in_sandbox = false;
@@ -81,7 +81,7 @@ impl AppsConsole {
     ) -> BackendFuture<'a, T> {
         Box::pin(async move {
             if is_allowed.await {
-                return request(&self.files).await;
+                return request(&self.observer.files).await;
             }
             // Without a leader we cannot tell who owns a sandbox, so the caller may in fact be allowed. In that case,
             // return a retryable error rather than 403.

@@ -24,8 +24,12 @@ impl AppsConsole {
             })
             .collect();
         let groups: BTreeSet<_> = described.iter().flat_map(|(_, it)| &it.groups).collect();
-        let (name_servers, failing) =
-            self.edge.as_ref().map(|it| it.consumers().count(Kind::NameServer)).unwrap_or_default();
+        let (name_servers, failing) = self
+            .observer
+            .edge
+            .as_ref()
+            .map(|it| it.consumers().count(Kind::NameServer))
+            .unwrap_or_default();
         let (spec, mut balanced) =
             (&snapshot.apps.get(id)?.definition.spec, lb::addresses(&routes, &balancers));
         balanced.warnings.extend(snapshot.network.problems_of(spec));
@@ -34,7 +38,7 @@ impl AppsConsole {
             balanced.ports.clear();
         }
         Some(Addresses {
-            dns_name: dns::app_name(id, &self.marathon.framework_name()),
+            dns_name: dns::app_name(id, &self.observer.marathon.framework_name()),
             network: snapshot.network.addresses_of(spec),
             balancers: snapshot.documents_in(Collection::Balancers).count(),
             served_groups: groups.into_iter().cloned().collect(),
@@ -44,6 +48,6 @@ impl AppsConsole {
     }
 
     pub(super) fn balancers(&self) -> Vec<(String, Arc<Balancer>)> {
-        self.edge.as_ref().map(|edge| edge.consumers().balancers()).unwrap_or_default()
+        self.observer.edge.as_ref().map(|edge| edge.consumers().balancers()).unwrap_or_default()
     }
 }

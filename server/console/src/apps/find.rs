@@ -24,12 +24,12 @@ impl Find for AppsConsole {
     fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults> {
         Box::pin(async move {
             let mut found = self.find_own(&query)?;
-            let theirs = ask(self.mesos.as_ref(), &query).await;
+            let theirs = ask(self.observer.mesos.as_ref(), &query).await;
             if let Some(theirs) = &theirs {
                 (found.agents, found.more.agents) = (theirs.agents.clone(), theirs.more.agents);
             }
-            let sees_all = self.caller.may_on_all(Action::ViewFramework)
-                && self.caller.may_on_all_tasks(Action::ViewTask);
+            let sees_all = self.observer.caller.may_on_all(Action::ViewFramework)
+                && self.observer.caller.may_on_all_tasks(Action::ViewTask);
             (found.tasks, found.more.tasks) = match theirs.filter(|_| sees_all) {
                 Some(theirs) => (theirs.tasks, theirs.more.tasks),
                 None => instances(&self.state()?.0, &query),

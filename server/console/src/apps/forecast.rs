@@ -16,6 +16,9 @@ use marathon_core::forecast::{self, Leaving, MAX_ATTEMPTS, Room, TooLarge};
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, read};
 use marathon_core::{Settings, Snapshot};
 use model::{AgentId, AppId, PathId, Role};
+use observe::attention::Reader;
+use observe_core::attention::roles::Roles;
+use observe_core::attention::shortage;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use wire::attention::Shortage;
@@ -23,8 +26,6 @@ use wire::marathon::{ErrorBody, PostedApp};
 
 use super::rows::{count, each};
 use super::{AppsConsole, review};
-use crate::attention::{Reader, shortage};
-use crate::roles::Roles;
 
 pub(super) use self::worker::Worker;
 
@@ -42,7 +43,7 @@ impl AppsConsole {
         body: &[u8],
     ) -> Result<Fit, ConsoleError> {
         let (snapshot, _) = self.state()?;
-        let specs = match proposed(&snapshot, &self.marathon.settings(), query, body) {
+        let specs = match proposed(&snapshot, &self.observer.marathon.settings(), query, body) {
             Ok(specs) => specs,
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
@@ -102,8 +103,11 @@ impl AppsConsole {
         spec: &RunSpec,
         draft: Option<&PostedApp>,
     ) -> Option<BeyondRole> {
-        let scope =
-            self.scope.clone()?.with_agent_access(self.marathon.settings().trusts_deployers);
+        let scope = self
+            .observer
+            .scope
+            .clone()?
+            .with_agent_access(self.observer.marathon.settings().trusts_deployers);
         let Err(Refusal::Forbidden(why)) = scope.check_definition(snapshot, spec) else {
             return None;
         };
@@ -141,8 +145,8 @@ impl AppsConsole {
         role: Option<Role>,
         work: impl FnOnce(&Snapshot, Room<'_>, &Roles) -> Result<T, TooLarge> + Send + 'static,
     ) -> Result<Result<T, Unforeseen>, ConsoleError> {
-        let framework = self.marathon.snapshot().and_then(|it| it.framework.clone());
-        let role = role.unwrap_or_else(|| self.marathon.settings().role);
+        let framework = self.observer.marathon.snapshot().and_then(|it| it.framework.clone());
+        let role = role.unwrap_or_else(|| self.observer.marathon.settings().role);
         let offers = match self.offers.as_ref().zip(framework) {
             Some((offers, framework)) => offers.ask(&framework, &role).await,
             None => Err(Unforeseen::NoAnswer),
@@ -152,9 +156,9 @@ impl AppsConsole {
             Ok(supply) => supply,
             Err(why) => return Ok(Err(why)),
         };
-        let roles = self.roles(Reader::Script).await;
+        let roles = self.observer.roles(Reader::Script).await;
         let (maintenance_lead, wall) =
-            (self.marathon.settings().maintenance_lead, snapshot.wall(now));
+            (self.observer.marathon.settings().maintenance_lead, snapshot.wall(now));
         let forecast = self.forecasts.run(move || {
             let room = Room {
                 offers: &supply.offers,

@@ -9,12 +9,12 @@ use console_data::{HistoryKind, HistoryQuery, Timeline, TimelineEntry};
 use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use model::{PathId, Timestamp};
+use observe::history::audit;
 use store::{AuditFilter, DeploymentFilter, PageQuery, ReadError};
 use web::auth::policy::Action;
 
 use super::timeline::{MAX_FAILURES, add_versions};
 use super::{AppsConsole, deployments, incidents, records};
-use crate::history::audit_entry;
 
 /// Entries on a page.
 const PAGE: u32 = 50;
@@ -60,7 +60,7 @@ impl AppsConsole {
         if wants(HistoryKind::Instances) {
             outcomes.push(page.add_incidents().await);
         }
-        match self.caller.check(Action::Administer, None) {
+        match self.observer.caller.check(Action::Administer, None) {
             Ok(()) if wants(HistoryKind::Requests) => outcomes.push(page.add_requests().await),
             Err(error) if kind == HistoryKind::Requests => {
                 page.found.problem = Some(error.to_string())
@@ -86,7 +86,7 @@ impl Gathering<'_> {
     }
 
     async fn add_archived(&mut self, entries: &mut Vec<TimelineEntry>) -> Result<(), ReadError> {
-        let Some(history) = &self.console.history else { return Ok(()) };
+        let Some(history) = &self.console.observer.history else { return Ok(()) };
         let filter = DeploymentFilter {
             within: Some(self.prefix()),
             until_ms: Some(self.until_ms),
@@ -98,7 +98,9 @@ impl Gathering<'_> {
         for record in rows {
             let is_kept =
                 self.snapshot.changes.contains_key(&Timestamp::from_millis(record.version_ms));
-            if !is_kept && self.console.scope.as_ref().is_none_or(|it| it.shows_all(&record.apps)) {
+            if !is_kept
+                && self.console.observer.scope.as_ref().is_none_or(|it| it.shows_all(&record.apps))
+            {
                 let row = deployments::archived(self.snapshot, history, record, self.scope).await?;
                 entries.push(TimelineEntry::Change(row));
             }
@@ -109,7 +111,7 @@ impl Gathering<'_> {
     async fn add_incidents(&mut self) -> Result<(), ReadError> {
         let (snapshot, scope) = (self.snapshot, self.scope);
         let (until_ms, limit) = self.reach();
-        let history = self.console.history.as_ref();
+        let history = self.console.observer.history.as_ref();
         let (records, outcome) =
             match incidents::recorded(snapshot, history, scope, until_ms, limit).await {
                 Ok(records) => (records, Ok(())),
@@ -117,14 +119,15 @@ impl Gathering<'_> {
             };
         self.has_read(records.iter().map(|record| record.ended_ms).collect());
         let mut failures = incidents::failures(snapshot, scope, records);
-        failures.retain(|row| self.console.scope.as_ref().is_none_or(|it| it.shows(&row.app)));
+        failures
+            .retain(|row| self.console.observer.scope.as_ref().is_none_or(|it| it.shows(&row.app)));
         self.add_newest(failures.into_iter().map(TimelineEntry::Failure).collect());
         self.add(incidents::moves(snapshot, scope).into_iter().map(TimelineEntry::Move).collect());
         outcome
     }
 
     async fn add_requests(&mut self) -> Result<(), ReadError> {
-        let Some(history) = &self.console.history else { return Ok(()) };
+        let Some(history) = &self.console.observer.history else { return Ok(()) };
         let (until_ms, limit) = self.reach();
         let filter = AuditFilter {
             without_change: Some(self.prefix()),
@@ -134,7 +137,7 @@ impl Gathering<'_> {
         let rows =
             history.audit(&filter, &PageQuery { limit: Some(limit), cursor: None }).await?.rows;
         self.has_read(rows.iter().map(|row| row.recorded_ms).collect());
-        self.add_newest(rows.into_iter().map(audit_entry).map(TimelineEntry::Request).collect());
+        self.add_newest(rows.into_iter().map(audit::entry).map(TimelineEntry::Request).collect());
         Ok(())
     }
 

@@ -9,11 +9,11 @@ use marathon_core::instance::Instance;
 use marathon_core::snapshot::App;
 use model::identity::{app_of, instance_of};
 use model::{AppId, PathId, TaskId, TaskState, Timestamp};
+use observe_core::attention::apps::cause_of;
+use observe_core::attention::failure;
 use store::{History, ReadError, TaskRecord};
 
 use super::rows::millis;
-use crate::attention::apps::cause_of;
-use crate::attention::failure;
 
 /// The newest failed tasks before `until_ms` that may belong to `scope`.
 pub(super) async fn recorded(

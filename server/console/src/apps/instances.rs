@@ -10,12 +10,12 @@ use marathon_core::snapshot::{App, TaskFailure};
 use marathon_core::{Snapshot, render};
 use model::identity::{container_of, instance_of};
 use model::{TaskId, TaskState};
+use observe_core::attention::apps::cause_of;
 use store::TaskRecord;
 
 use super::rows::{count, millis};
 use super::trouble::{failing_check, from_failure};
 use super::usage::{RowUse, series_of};
-use crate::attention::apps::cause_of;
 use crate::lists::{Listed, page_of};
 
 /// An instance. Lists are filtered, sorted and paged by instances, so that the containers of a pod stay together.

@@ -7,9 +7,10 @@ use console_data::{LastOutput, Timeline};
 use marathon_core::Snapshot;
 use marathon_core::instance::Instance;
 use model::AppId;
+use observe_core::places;
 use web::auth::policy::Action;
 
-use super::{AppsConsole, incidents, task_files, timeline};
+use super::{AppsConsole, incidents, timeline};
 
 /// How many events the overview has, and how many the logs show between their lines.
 pub(super) const EVENTS: usize = 5;
@@ -27,7 +28,7 @@ impl AppsConsole {
         app: &AppId,
         count: usize,
     ) -> Timeline {
-        let whole = timeline::of_app(snapshot, self.history.as_ref(), app);
+        let whole = timeline::of_app(snapshot, self.observer.history.as_ref(), app);
         let mut latest = match tokio::time::timeout(HISTORY_TIMEOUT, whole).await {
             Ok(whole) => whole,
             Err(_) => timeline::of_app(snapshot, None, app).await,
@@ -59,16 +60,16 @@ impl AppsConsole {
                 .flat_map(|it| &it.tasks);
             tasks.take(CONTAINERS).filter_map(move |task| {
                 let output = LastOutput { task: task.id.to_string(), is_new, lines: None };
-                Some((output, task_files::place(snapshot, &task.id)?))
+                Some((output, places::place(snapshot, &task.id)?))
             })
         };
         let (mut outputs, places): (Vec<_>, Vec<_>) =
             [true, false].into_iter().flat_map(newest).unzip();
         for output in &outputs {
-            self.caller.check_task(Action::AccessSandbox, &output.task, None).ok()?;
+            self.observer.caller.check_task(Action::AccessSandbox, &output.task, None).ok()?;
         }
         for (output, lines) in
-            outputs.iter_mut().zip(self.live_output.tails(&self.files, &places).await)
+            outputs.iter_mut().zip(self.live_output.tails(&self.observer.files, &places).await)
         {
             output.lines = lines;
         }

@@ -25,7 +25,7 @@ use super::{AppsConsole, review};
 
 impl AppsConsole {
     pub(super) async fn plan_for(&self, pasted: Pasted) -> Result<Plan, ConsoleError> {
-        let ((snapshot, _), settings) = (self.state()?, self.marathon.settings());
+        let ((snapshot, _), settings) = (self.state()?, self.observer.marathon.settings());
         let state = Arc::clone(&snapshot);
         let knows_services = (self.knows)(formats::PROJECTS);
         let planning = self.forecasts.run(move || {

@@ -10,11 +10,11 @@ use marathon_core::change::{Change, Kind, Moment, Outcome, Transition};
 use marathon_core::command::GroupChange;
 use marathon_core::tree::Group;
 use model::{AppId, PathId, Timestamp};
+use observe_core::attention::apps::latest_failure;
 use serde_json::Value;
 
 use super::rows::{count, millis};
 use super::{difference, preview};
-use crate::attention::apps::latest_failure;
 
 /// Maximum number of app names shown in each row of the change list. The same limit applies to group names.
 const NAMED_IN_LIST: usize = 3;

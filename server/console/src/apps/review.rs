@@ -149,10 +149,10 @@ mod tests {
     use serde_json::{Value, json};
     use tower::ServiceExt as _;
 
-    use super::super::Marathon as _;
     use super::super::tests::{Core, waiting_and_running};
     use super::*;
     use crate::tests::{assert_has, get};
+    use observe::Marathon as _;
 
     async fn post_review(core: &Arc<Core>, query: &str, update: &Value) -> (StatusCode, Value) {
         let request = Request::post(format!("/ui/api/v1/app/review?{query}"))

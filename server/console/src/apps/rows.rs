@@ -14,7 +14,7 @@ use wire::hidden::{masked_label, masked_line, masked_text};
 
 use super::trouble::trouble;
 use super::waits::activity;
-pub(super) use crate::attention::millis;
+pub(super) use observe_core::attention::millis;
 
 /// Instance counts of an application. Unlike in Marathon's API, an instance in its grace period is not unhealthy.
 pub(super) fn tally(app: &App) -> Tally {

@@ -39,8 +39,10 @@ use model::{
     AgentId, AppId, FrameworkId, Instant, OfferId, RequestId, Resources, Role, TaskId, TaskState,
     Timestamp,
 };
+use observe::sandboxes::MasterFiles;
+use observe::{Marathon, Observer};
 
-use super::{AppsConsole, Marathon, MasterFiles};
+use super::AppsConsole;
 use crate::tests::{assert_has, config, get};
 use crate::{ChangeFeed, apps_router};
 
@@ -160,8 +162,12 @@ impl Core {
     }
 
     fn console(self: &Arc<Self>) -> AppsConsole {
+        AppsConsole::new(self.observer())
+    }
+
+    fn observer(self: &Arc<Self>) -> Observer {
         let marathon = Arc::clone(self) as Arc<dyn Marathon>;
-        AppsConsole::new(marathon, MasterFiles::new(Arc::new(|| None)))
+        Observer::new(marathon, MasterFiles::new(Arc::new(|| None)))
     }
 
     pub(super) fn router(self: &Arc<Self>) -> Router {

@@ -10,9 +10,9 @@ use marathon_core::instance::{Condition, Instance};
 use marathon_core::snapshot::{App, TaskFailure};
 use model::Instant;
 use model::identity::instance_of;
+use observe_core::attention::apps::checked_task;
 
 use super::rows::millis;
-use crate::attention::apps::checked_task;
 
 /// How long a failure remains on display after the failed instance is running again, in milliseconds.
 const LINGER_MS: u64 = 5 * 60 * 1_000;

@@ -8,10 +8,10 @@ use marathon_core::run_spec::{Limit, RunSpec};
 use marathon_core::snapshot::App;
 use model::identity::{app_of, container_of, instance_of};
 use model::{AppId, TaskId};
+use observe::usage::{Asked, Key, Request, Usage};
 
 use super::rows::millis;
 use super::{AppsConsole, timeline};
-use crate::usage::{Asked, Key, Request, Usage};
 
 /// Each instance's series is read on its own, so versions get curves of their own only up to so many instances.
 const MAX_COMPARED: usize = 24;
@@ -66,8 +66,9 @@ impl UseBackend for AppsConsole {
                 return Err(ConsoleError::NotFound { what: format!("task `{task}` of `{name}`") });
             }
             let Some((usage, framework)) = self.row_use(&snapshot).0 else { return Ok(None) };
-            let entries =
-                timeline::of_app(&snapshot, self.history.as_ref(), spec.id()).await.entries;
+            let entries = timeline::of_app(&snapshot, self.observer.history.as_ref(), spec.id())
+                .await
+                .entries;
             let events = entries.into_iter().filter_map(|entry| event(entry, task)).collect();
             let (key, asked) = match task {
                 Some(task) => (Key::instance(framework, task), None),

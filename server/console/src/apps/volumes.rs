@@ -14,16 +14,16 @@ use console_data::{
 use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use model::{AppId, PathId, Timestamp, VolumePath};
+use observe::attention::Reader;
+use observe_core::attention::volume_use::VolumeUse;
 use volumes_core::{Owner, VolumeSet};
 use web::auth::Caller;
 use wire::volumes::{Copies, List, PATH, State, Volume};
 
 use super::AppsConsole;
 use crate::api::public_refusal;
-use crate::attention::Reader;
 use crate::caller::ForCaller as _;
 use crate::lists::{Listed, page_of};
-use crate::volume_use::VolumeUse;
 
 /// How many volumes an app's overview shows.
 const IN_OVERVIEW: usize = 5;
@@ -45,16 +45,9 @@ pub(crate) fn routes(console: Arc<AppsConsole>) -> Router {
 }
 
 impl AppsConsole {
-    pub(super) async fn volume_use(&self, snapshot: &Snapshot, reader: Reader) -> VolumeUse {
-        match self.measures.as_ref().filter(|_| !snapshot.volumes.sets.is_empty()) {
-            Some(master) => VolumeUse(master.ask(reader).await.unwrap_or_default()),
-            None => VolumeUse::default(),
-        }
-    }
-
     async fn listing<'a>(&self, snapshot: &'a Snapshot, reader: Reader) -> Listing<'a> {
-        let measured = self.volume_use(snapshot, reader).await;
-        Listing { snapshot, measured, wall: snapshot.wall(self.marathon.now()) }
+        let measured = self.observer.volume_use(snapshot, reader).await;
+        Listing { snapshot, measured, wall: snapshot.wall(self.observer.marathon.now()) }
     }
 
     async fn all_volumes(&self, query: &str) -> Result<List, ConsoleError> {
@@ -95,7 +88,8 @@ impl AppsConsole {
             lost.filter(|it| instances.insert(&it.instance)).take(MAX_LOST).cloned().collect();
         let held = all.iter().filter(|it| it.state.is_held() && it.path.is_none()).count() as u64;
         let named = all.iter().filter(|it| it.state.is_held()).count() as u64 - held;
-        let keep_ms = self.marathon.settings().keep_volumes_for.as_secs().saturating_mul(1_000);
+        let keep_ms =
+            self.observer.marathon.settings().keep_volumes_for.as_secs().saturating_mul(1_000);
         let dir = if query.list.sort.is_empty() { Direction::Asc } else { query.list.dir };
         let asked = all.iter().find(|it| !it.id.is_empty() && it.id == query.volume).cloned();
         let page = page_of(all, &ListQuery { dir, ..query.list });

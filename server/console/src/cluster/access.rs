@@ -66,7 +66,7 @@ fn task_in<'a>(
     let mut tasks =
         named.chain(framework.tasks.values()).chain(framework.completed_tasks.iter().rev());
     let task = tasks.find(|task| {
-        executors::id_of(task) == sandbox.task
+        observe_core::task_rows::executor_of(task) == sandbox.task
             && task.agent.as_str() == agent
             && sandbox.container.is_none_or(|container| has_run_in(task, container))
     })?;

@@ -2,11 +2,13 @@
 
 use host::clock::Clock;
 use kit::backend::BackendFuture;
+use observe::attention::{Reader, Request};
+use observe_core::attention::{About, agents};
 use web::auth::policy::Action;
 use wire::attention::{Attention, Concern, Leader};
 
 use super::{ClusterConsole, no_leader};
-use crate::attention::{About, Diagnose, Reader, Request, agents};
+use crate::attention::Diagnose;
 
 impl Diagnose for ClusterConsole {
     fn attention(&self, about: About, reader: Reader) -> BackendFuture<'_, Attention> {

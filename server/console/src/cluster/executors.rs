@@ -15,15 +15,11 @@ use console_data::{
 use kit::backend::ConsoleError;
 use master_core::{Executor, Framework, Snapshot, Task};
 use model::{AgentId, Resources, TaskState};
+use observe_core::task_rows::{amount, executor_of, task_row};
 
 use super::ordered;
-use super::rows::{amount, row_with_offers, sum, task_row};
+use super::rows::{row_with_offers, sum};
 use crate::lists::page_of;
-
-/// The id under which a task has its sandbox. That is the id of its custom executor, or else its own, even in a group.
-pub(super) fn id_of(task: &Task) -> &str {
-    task.executor_id().filter(|id| !id.is_empty() && !task.is_member()).unwrap_or(task.id.as_str())
-}
 
 /// The framework with this id, even if it has ended.
 pub(super) fn framework_named<'a>(snapshot: &'a Snapshot, id: &str) -> Option<&'a Framework> {
@@ -90,7 +86,7 @@ pub(super) fn executor(
         it.executor_id == *id && it.agent_id == *agent && it.framework_id == *framework_id
     });
     let framework = framework_named(snapshot, framework_id);
-    let is_named = |task: &Task| id_of(task) == id || task.executor_id() == Some(id.as_str());
+    let is_named = |task: &Task| executor_of(task) == id || task.executor_id() == Some(id.as_str());
     let is_own = |task: &&Task| task.agent.as_str() == agent && is_named(task);
     let live: Vec<&Task> = framework.into_iter().flat_map(live_tasks).filter(is_own).collect();
     let unreachable = framework.into_iter().flat_map(|it| it.unreachable_tasks.values());

@@ -9,7 +9,7 @@ use kit::backend::{BackendFuture, ConsoleError};
 use master_core::{Snapshot, Task};
 use web::auth::policy::Action;
 
-use super::{ClusterConsole, executors, rows};
+use super::{ClusterConsole, rows};
 use crate::find::{Find, ask, best, best_ids};
 
 impl Find for ClusterConsole {
@@ -85,7 +85,11 @@ fn described(snapshot: &Snapshot, task: &Task) -> TaskMatch {
         Some(_) => Default::default(),
         None => (
             shortened(task.name()),
-            executor_path(task.agent.as_str(), task.framework.as_str(), executors::id_of(task)),
+            executor_path(
+                task.agent.as_str(),
+                task.framework.as_str(),
+                observe_core::task_rows::executor_of(task),
+            ),
         ),
     };
     let host = snapshot.agents.get(&task.agent).map(|it| it.hostname().to_owned());

@@ -14,13 +14,13 @@ use kit::backend::ConsoleError;
 use master_core::Snapshot;
 use master_core::record::AgentRecord;
 use model::v1::resources_from_v1;
+use observe::usage::{Key, Usage};
 use wire::attention::Resource;
 
 use self::layout::{Layout, Part};
 use super::what_if::what_if;
 use super::{ClusterConsole, rows};
 use crate::lists::page_start;
-use crate::usage::{Key, Usage};
 
 /// The lanes are cut off if what is allocated would fill less than this share of them.
 const ZOOM_BELOW: f64 = 1.0 / 3.0;
@@ -67,7 +67,10 @@ impl ClusterConsole {
 fn agents(snapshot: &Snapshot) -> Vec<AgentRow> {
     let absent = |record: &AgentRecord, state| {
         let total = resources_from_v1(&record.description.info.resources).unwrap_or_default();
-        AgentRow { total: rows::amount(&total), ..rows::absent_row(snapshot, record, state) }
+        AgentRow {
+            total: observe_core::task_rows::amount(&total),
+            ..rows::absent_row(snapshot, record, state)
+        }
     };
     let lost =
         snapshot.unreachable_agents.values().map(|it| absent(&it.record, AgentState::Unreachable));

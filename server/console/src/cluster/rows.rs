@@ -10,6 +10,7 @@ use console_data::{
 use master_core::record::AgentRecord;
 use master_core::{Agent, Framework, Snapshot, Task, UnreachableAgent};
 use model::{AgentId, Resources, Scalar, TaskState, Timestamp};
+use observe_core::task_rows::{amount, task_row};
 use proto::mesos::v1::{AgentInfo, Attribute};
 
 use super::{ProcessFacts, executors, switches};
@@ -19,20 +20,6 @@ const COMPLETED_SHOWN: usize = 50;
 
 pub(super) fn ms(time: Timestamp) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(0)
-}
-
-/// Parses a resource string into amounts; all amounts are zero if the string is invalid.
-pub(crate) fn amount_of(text: &str) -> Amount {
-    Resources::parse(text).map(|resources| amount(&resources)).unwrap_or_default()
-}
-
-pub(super) fn amount(resources: &Resources) -> Amount {
-    Amount {
-        cpus: resources.cpus().to_f64(),
-        gpus: resources.gpus().to_f64(),
-        mem: resources.mem().to_f64(),
-        disk: resources.disk().to_f64(),
-    }
 }
 
 /// Sums each of the four scalar resources. Ranges such as ports are per agent and cannot be summed.
@@ -175,43 +162,6 @@ pub(super) fn tasks(snapshot: &Snapshot, scope: TaskScope) -> Vec<TaskRow> {
     }
 }
 
-/// Row of a task in the tables.
-pub(crate) fn task_row(snapshot: &Snapshot, task: &Task) -> TaskRow {
-    let at = |seconds: Option<f64>| seconds.and_then(milliseconds);
-    let first = task.statuses.first();
-    let last = task.statuses.last();
-    let is_live =
-        |state: i32| TaskState::from_number(state).is_some_and(|state| !state.is_terminal());
-    let container = last.and_then(|status| status.container_status.as_ref()?.container_id.as_ref());
-    TaskRow {
-        framework_id: task.framework.to_string(),
-        id: task.id.to_string(),
-        name: task.name().to_owned(),
-        role: task.role.to_string(),
-        state: task.state.name().to_owned(),
-        healthy: last.and_then(|status| status.healthy),
-        started_ms: first
-            .filter(|status| is_live(status.state))
-            .and_then(|status| at(status.timestamp)),
-        stopped_ms: last
-            .filter(|_| task.state.is_terminal())
-            .and_then(|status| at(status.timestamp)),
-        agent_id: task.agent.to_string(),
-        host: snapshot.agents.get(&task.agent).map(|agent| agent.hostname().to_owned()),
-        executor_id: executors::id_of(task).to_owned(),
-        resources: amount(&task.resources),
-        container: container.map(|container| format!("mesos-{}", container.value)),
-        news: staging_progress(task),
-        is_earlier: false,
-    }
-}
-
-/// The progress that the executor reports while a task is being staged, for example during an image pull.
-fn staging_progress(task: &Task) -> Option<String> {
-    let last = task.statuses.last().filter(|_| task.state == TaskState::Staging)?;
-    last.message.clone().filter(|text| last.reason.is_none() && !text.is_empty())
-}
-
 /// Returns the rows in `earlier` that are not also in `present`. `earlier` lists the tasks that ended under previous
 /// leaders. The two lists can overlap, because unacknowledged terminal updates are resent after a failover.
 pub(super) fn earlier(
@@ -227,16 +177,6 @@ pub(super) fn earlier(
         Some(agent.hostname().to_owned())
     };
     unknown.map(|row| TaskRow { host: host(row), ..row.clone() }).collect()
-}
-
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "checked to be finite and not negative"
-)]
-fn milliseconds(seconds: f64) -> Option<u64> {
-    let ms = seconds * 1000.0;
-    (ms.is_finite() && ms >= 0.0).then_some(ms.round() as u64)
 }
 
 /// Registered agents, then unreachable ones.

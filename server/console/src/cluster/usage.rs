@@ -4,11 +4,11 @@ use console_data::{Charts, ExecutorQuery, MarkedEvent, TaskRow, UseOf, UseQuery}
 use kit::backend::{BackendFuture, ConsoleError, UseBackend};
 use master_core::Snapshot;
 use model::TaskState;
+use observe::usage::{Key, Request};
 use store::{DeploymentFilter, PageQuery};
 use web::auth::policy::Action;
 
 use super::{ClusterConsole, executors, no_agent, rows};
-use crate::usage::{Key, Request};
 
 /// The most deployments that are marked.
 const MAX_DEPLOYMENTS: u32 = 200;

@@ -23,7 +23,7 @@ async fn site(role: Role) -> (Router, Recorder) {
     recorder.lines(3).await;
     let caller = Caller { identity: Identity::User { name: "eve".to_owned(), role }, acls: None };
     let router = cluster_router(Arc::new(SampleCluster::default()), ChangeFeed::new().1, config())
-        .merge(crate::history::audit_routes(recorder.history.clone()))
+        .merge(observe::history::audit::routes(recorder.history.clone()))
         .layer(Extension(recorder.history.clone()))
         .layer(Extension(caller));
     (router, recorder)

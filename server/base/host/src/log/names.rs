@@ -7,11 +7,10 @@
 use tracing_subscriber::filter::LevelFilter;
 
 /// Each module with the name of its logger. A module's submodules are named after it.
-const LOGGERS: [(&str, &str); 27] = [
+const LOGGERS: [(&str, &str); 29] = [
     ("agent_service", "ekiden::agent"),
     ("cli", "ekiden::cli"),
     ("console", "ekiden::console"),
-    ("console::history", "ekiden::history"),
     ("content_core", "marathon_core::marathon"),
     ("content_store", "ekiden::agent::content"),
     ("dns", "ekiden::dns"),
@@ -26,6 +25,9 @@ const LOGGERS: [(&str, &str); 27] = [
     ("net", "ekiden"),
     ("net::detector", "ekiden::agent::link::detector"),
     ("network_core", "marathon_core::marathon"),
+    ("observe", "ekiden::console"),
+    ("observe::alerts", "ekiden::alerts"),
+    ("observe::history", "ekiden::history"),
     ("program", "ekiden"),
     ("volumes_core::volumes", "marathon_core::marathon::residences"),
     ("volumes_core::volumes::copying", "marathon_core::marathon::copying"),

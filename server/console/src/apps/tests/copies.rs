@@ -41,7 +41,7 @@ fn console_with_set(core: &Core, change: impl FnOnce(&mut VolumeSet, Timestamp))
     let home = Arc::make_mut(homes.get_mut(&instance).unwrap());
     change(home, wall);
     let frozen = Arc::new(Frozen(Arc::new(state), core.now()));
-    let console = AppsConsole::new(frozen, MasterFiles::new(Arc::new(|| None)));
+    let console = AppsConsole::new(Observer::new(frozen, MasterFiles::new(Arc::new(|| None))));
     apps_router(Arc::new(console), ChangeFeed::new().1, config())
 }
 

@@ -70,7 +70,7 @@ async fn an_ended_deployment_of_a_pod_reads_like_that_of_an_app() {
     record.steps = record.steps.replace("\"app\"", "\"pod\"");
     let folder = tempfile::tempdir().unwrap();
     let (history, _stop) = history(folder.path(), vec![Record::Deployment(record)]).await;
-    let router = router_for(Core::new().console().with_history(history));
+    let router = router_for(AppsConsole::new(Core::new().observer().with_history(history)));
     let list: DeploymentList = json(&get(router, "/ui/api/v1/deployments?id=d", &[]).await.body);
     assert_eq!(list.ended[0].steps, [[("StartApplication".to_owned(), "/web".to_owned())]]);
     assert_eq!(list.ended[0].changes[0].kind, console_data::ChangeKind::Created);
@@ -87,7 +87,7 @@ async fn ended_deployments_are_shown_from_the_history() {
     let folder = tempfile::tempdir().unwrap();
     let records = vec![deployment("first-1", 1, "StartApplication", Outcome::Failed)];
     let (history, stop) = history(folder.path(), records).await;
-    let console = core.console().with_history(history);
+    let console = AppsConsole::new(core.observer().with_history(history));
     let router = router_for(console);
     let list = get(router.clone(), "/ui/changes?kind=changes", &[]).await;
     assert_has(
@@ -132,7 +132,7 @@ async fn a_killed_task_and_its_sandbox_are_found_in_the_history() {
         ..TaskRecord::default()
     };
     let (history, stop) = history(folder.path(), vec![Record::Task(Box::new(record))]).await;
-    let console = core.console().with_history(history);
+    let console = AppsConsole::new(core.observer().with_history(history));
     let place = console.log_location(task.to_owned()).await.unwrap();
     assert_eq!(place.agent, "S7");
     let router = router_for(console);

@@ -68,7 +68,7 @@ async fn pages_have_every_entry_once_even_where_many_share_a_millisecond() {
         )
     });
     let (history, _stop) = history(folder.path(), failures.chain(scalings).collect()).await;
-    let router = router_for(core.console().with_history(history));
+    let router = router_for(AppsConsole::new(core.observer().with_history(history)));
     for (query, count) in [
         ("kind=changes", 111),
         ("kind=instances", 120),
@@ -115,7 +115,7 @@ async fn requests_without_a_change_are_listed_for_operators_and_deployers_see_on
     records.extend([failure("shop_web", 1, NOW_MS), failure("other", 2, NOW_MS)]);
     records.push(deployment("foreign", 1, "StartApplication", Outcome::Succeeded));
     let (history, _stop) = history(folder.path(), records).await;
-    let router = router_for(core.console().with_history(history));
+    let router = router_for(AppsConsole::new(core.observer().with_history(history)));
     for (query, count) in [("scope=/shop/web", 2), ("scope=/shop", 3), ("", 3), ("q=promote", 1)] {
         assert_eq!(
             entries(&router, &format!("kind=requests&{query}")).await.len(),

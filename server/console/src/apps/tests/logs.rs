@@ -50,7 +50,11 @@ async fn console(leader: Arc<impl Marathon>, waits: Arc<AtomicUsize>) -> Router 
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(axum::serve(listener, master).into_future());
     let files = MasterFiles::new(Arc::new(move || Some(address.clone())));
-    apps_router(Arc::new(AppsConsole::new(leader, files)), ChangeFeed::new().1, config())
+    apps_router(
+        Arc::new(AppsConsole::new(observe::Observer::new(leader, files))),
+        ChangeFeed::new().1,
+        config(),
+    )
 }
 
 #[tokio::test]

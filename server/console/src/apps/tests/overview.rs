@@ -1,12 +1,12 @@
 //! An app's first tab, and how its head describes a deployment.
 
+use observe::attention::edge::Edge;
 use web::consumers::Consumers;
 use wire::consumers::{Balancer, Traffic, UpgradeTraffic};
 
 use super::ended::router_for;
 use super::timeline::{assert_shows, canary_of, shop, upgrade, web};
 use super::*;
-use crate::attention::edge::Edge;
 
 const PAGE: &str = "/ui/apps/shop/web";
 
@@ -16,10 +16,9 @@ fn balanced(core: &Arc<Core>, balancers: Vec<Balancer>) -> Router {
     for (number, balancer) in balancers.into_iter().enumerate() {
         consumers.describe(&format!("lb-{number}:9090"), balancer);
     }
-    router_for(AppsConsole {
-        edge: Some(Edge::new(consumers, None, String::new())),
-        ..core.console()
-    })
+    let mut observer = core.observer();
+    observer.edge = Some(Edge::new(consumers, None, String::new()));
+    router_for(AppsConsole::new(observer))
 }
 
 fn balancer(group: &str, upgrades: Vec<UpgradeTraffic>) -> Balancer {

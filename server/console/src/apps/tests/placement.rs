@@ -9,6 +9,7 @@ use master_core::Master;
 use model::protocol::OwnLabel;
 use model::v1::{attributes_from_v1, attributes_to_v1, resources_to_v1};
 use model::{Attributes, Epoch};
+use observe::attention::Peer;
 use proto::link::{self, AgentDescription, agent_frame};
 use proto::mesos::v1 as pb;
 use serde_json::{Value, json};
@@ -19,7 +20,6 @@ use web::auth::{self, Login};
 use wire::attention::{Leader, Shortage};
 
 use super::*;
-use crate::attention::Peer;
 use crate::cluster::tests::{apply, console, description, frame};
 use crate::cluster_router;
 
@@ -159,7 +159,7 @@ impl Consoles {
             config(),
         );
         let apps = apps_router(
-            Arc::new(core.console().with_mesos(to_mesos)),
+            Arc::new(AppsConsole::new(core.observer().with_mesos(to_mesos))),
             ChangeFeed::new().1,
             config(),
         );

@@ -216,7 +216,7 @@ async fn a_timeline_has_the_changes_and_failures_of_its_app_only() {
     });
     let folder = tempfile::tempdir().unwrap();
     let (history, stop) = history(folder.path(), records.collect()).await;
-    let router = router_for(shop().console().with_history(history));
+    let router = router_for(AppsConsole::new(shop().observer().with_history(history)));
     let detail: AppDetail =
         json(&get(router.clone(), "/ui/api/v1/app?id=/shop/web&show=timeline", &[]).await.body);
     let entries = detail.timeline.entries.iter().map(|entry| match entry {

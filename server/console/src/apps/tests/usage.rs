@@ -6,7 +6,7 @@ use web::auth::policy::samples::deployer;
 
 use super::*;
 use crate::ForCaller as _;
-use crate::usage::tests::{Bench, container};
+use crate::tests::usage::{Bench, container};
 
 /// Ten minutes in which `/idle` rests and the two instances of `/shop/web` work.
 async fn measured() -> (Arc<AppsConsole>, Vec<TaskId>, Bench) {

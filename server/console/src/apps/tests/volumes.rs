@@ -2,6 +2,8 @@
 
 use axum::Extension;
 use marathon_core::command::VolumeChange;
+use observe_core::attention::apps::Diagnosis;
+use observe_core::attention::volume_use::VolumeUse;
 use serde_json::{Value, json};
 use volumes_core::{LocalVolume, ROLE};
 use web::auth::policy::samples;
@@ -9,8 +11,6 @@ use wire::attention::Fix;
 
 use super::attention::{create, edit, only};
 use super::*;
-use crate::attention::apps::Diagnosis;
-use crate::volume_use::VolumeUse;
 
 fn mounting(volume: &Value) -> Value {
     json!({"backoffSeconds": 0, "container": {"type": "MESOS", "volumes": [volume]}})

@@ -6,11 +6,10 @@ use console_data::{AgentRow, Block, Emphasis, Holder, app_of_task};
 use master_core::Framework;
 use model::Resources;
 use model::identity::task_of_executor;
+use observe::usage::Key;
+use observe_core::task_rows::amount;
 
 use super::{Drawing, of};
-use crate::cluster::executors;
-use crate::cluster::rows::amount;
-use crate::usage::Key;
 
 /// Blocks that would take less than this share of a lane are merged.
 const MIN_SHARE: f64 = 0.06;
@@ -55,7 +54,8 @@ impl Drawing<'_> {
             let tasks = agent.tasks.iter().filter_map(move |(framework, id)| {
                 let framework = snapshot.frameworks.get(framework)?;
                 let task = framework.tasks.get(id).filter(|task| !task.state.is_terminal())?;
-                let (executor, resources) = (executors::id_of(task), &task.resources);
+                let (executor, resources) =
+                    (observe_core::task_rows::executor_of(task), &task.resources);
                 Some(Item { framework, executor, task: id.as_str(), is_task: true, resources })
             });
             let executors = agent.executors.iter().filter_map(move |(framework, id)| {

@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 55] = [
+const MAY_USE: [(&str, &[&str]); 57] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -21,7 +21,8 @@ const MAY_USE: [(&str, &[&str]); 55] = [
     ("app", &["apps-pages", "cluster-pages"]),
     ("frontend", &["apps-pages", "cluster-pages"]),
     ("terminal", &["wire"]),
-    // The pure crates. No core knows another, but Marathon's runs those of jobs, volumes, content and the network.
+    // The pure crates. No core knows another, but Marathon's runs those of jobs, volumes, content and the network, and the
+    // watching ones read their snapshots.
     ("model", &["proto"]),
     ("runtime", &["model"]),
     ("allocator", &["model"]),
@@ -39,6 +40,7 @@ const MAY_USE: [(&str, &[&str]); 55] = [
     ("content-core", &["runtime", "wire"]),
     ("marathon-core", &["content-core", "jobs-core", "network-core", "volumes-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
+    ("observe-core", &["console-data", "marathon-core", "master-core"]),
     // What the services share.
     ("trimming", &[]),
     ("executor", &["trimming"]),
@@ -60,10 +62,9 @@ const MAY_USE: [(&str, &[&str]); 55] = [
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),
     ("cli", &["compose", "content-store", "marathon-core", "web", "wording"]),
-    (
-        "console",
-        &["app", "compose", "content-store", "dns", "lb", "marathon-service", "master-service"],
-    ),
+    // It watches the services, which do not know it.
+    ("observe", &["marathon-service", "master-service", "observe-core"]),
+    ("console", &["app", "compose", "content-store", "dns", "lb", "observe"]),
     ("program", &["agent-service", "cli", "console"]),
     ("ekiden", &["program"]),
     // It runs in other people's processes.

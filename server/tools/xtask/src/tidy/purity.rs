@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 17] = [
+const PURE: [&str; 18] = [
     "server/base/runtime",
     "server/base/model",
     "server/master/allocator",
@@ -21,14 +21,16 @@ const PURE: [&str; 17] = [
     "server/definitions/run-spec",
     "server/definitions/task-info",
     "server/network/core",
+    "server/observe/core",
     "server/volumes/core",
     "server/zookeeper/core",
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 43] = [
+const ALLOWED: [&str; 44] = [
     "agent-core",
     "allocator",
+    "console-data",
     "content-core",
     "jobs-core",
     "master-core",

@@ -1,0 +1,120 @@
+//! What needs attention, gathered from both leaders and shown to a caller.
+//!
+//! Each leader diagnoses what it knows: Marathon its apps, balancers and certificates, and the Mesos master its agents.
+//! Either asks the other for the rest, so both ports give the same list.
+
+mod apps;
+pub mod edge;
+pub mod masters;
+mod peer;
+
+use console_data::attention::open_and_folded;
+use model::{PathId, Timestamp};
+use observe_core::attention::{About, join, millis};
+use web::auth::Caller;
+use web::auth::policy::Action;
+use wire::attention::{Attention, Cause, Concern, Subject};
+
+pub use self::peer::Peer;
+
+/// Where a leader offers its own concerns to the other.
+pub const OWN_PATH: &str = "/ui/api/v1/attention/own";
+/// Where the Mesos master tells Marathon's leader about roles.
+pub const ROLES_PATH: &str = "/ui/api/v1/role-standings";
+/// Where it tells how full the volumes are.
+pub const VOLUME_USE_PATH: &str = "/ui/api/v1/volume-use";
+/// How many folded concerns a page gets.
+const FOLDED_ROWS: usize = 50;
+
+/// Who asks, which decides how long the other leader is waited for and how much is returned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reader {
+    Page,
+    Script,
+}
+
+/// One request for concerns.
+#[derive(Debug)]
+pub struct Request<'a> {
+    pub about: About,
+    pub reader: Reader,
+    pub caller: &'a Caller,
+    /// Whether the caller may see apps at all. Its role decides which ones.
+    pub sees_apps: bool,
+    pub now: Timestamp,
+}
+
+impl Request<'_> {
+    /// Completes `own` with what `peer` knows, and keeps what was asked for and may be seen.
+    pub async fn answer(
+        &self,
+        own: impl Future<Output = Vec<Concern>>,
+        peer: Option<&Peer>,
+    ) -> Attention {
+        let asking = async { Some(peer?.ask(self.reader).await) };
+        let (mut own, heard) = tokio::join!(own, asking);
+        let mut unanswered = None;
+        match heard {
+            Some(Some(theirs)) => own.extend(theirs.iter().cloned()),
+            Some(None) => unanswered = peer.map(Peer::leader),
+            None => {}
+        }
+        let all = join::joined(own, millis(self.now)).into_iter();
+        let mut concerns: Vec<_> =
+            all.filter_map(|it| self.visible(it)).filter(|it| self.about.has(it)).collect();
+        let total = concerns.len();
+        if self.reader == Reader::Page {
+            let (open, folded) = open_and_folded(concerns);
+            concerns = open.into_iter().chain(folded.into_iter().take(FOLDED_ROWS)).collect();
+        }
+        Attention { concerns, total, unanswered }
+    }
+
+    /// Deployers see only what touches their apps. Balancers and certificates are listed only for operators.
+    fn visible(&self, mut concern: Concern) -> Option<Concern> {
+        let sees = |app: &str| {
+            self.sees_apps && PathId::parse(app).is_ok_and(|app| self.caller.may_see(&app))
+        };
+        let mut touches_apps = false;
+        if let Cause::AgentLost { apps, .. }
+        | Cause::DrainStuck { apps, .. }
+        | Cause::KeptFree { apps, .. } = &mut concern.cause
+        {
+            let sees_first = apps.first().is_some_and(|app| sees(app));
+            apps.retain(|app| sees(app));
+            touches_apps = !apps.is_empty();
+            if let (Cause::DrainStuck { why, .. }, false) = (&mut concern.cause, sees_first) {
+                *why = None;
+            }
+        }
+        hide_output(&mut concern, self.caller);
+        let is_visible = match &concern.subject {
+            Subject::App { id, .. } | Subject::Job { id } => sees(id),
+            Subject::Balancer { .. } | Subject::Certificate { .. } => {
+                self.caller.check_operator().is_ok()
+            }
+            Subject::Role { name } => {
+                touches_apps
+                    && [Action::ViewRole, Action::GetQuota]
+                        .iter()
+                        .all(|it| self.caller.check(*it, Some(name)).is_ok())
+            }
+            Subject::Agent { .. } | Subject::Master { .. } => {
+                touches_apps || self.caller.may_see(&PathId::root())
+            }
+        };
+        is_visible.then_some(concern)
+    }
+}
+
+/// Removes a task's last lines for a caller who may not read its sandbox.
+pub fn hide_output(concern: &mut Concern, caller: &Caller) {
+    if let Some(task) = &mut concern.task
+        && caller.check_task(Action::AccessSandbox, &task.id, None).is_err()
+    {
+        task.output = None;
+    }
+}
+
+#[cfg(test)]
+mod tests;

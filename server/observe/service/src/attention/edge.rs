@@ -1,0 +1,126 @@
+//! The concerns about what stands between users and apps: balancers, and the certificates that they serve.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use imbl::OrdMap;
+use marathon_core::Snapshot;
+use marathon_core::document::{Collection, Document, DocumentKey};
+use model::Timestamp;
+use net::certificate::names;
+use net::certificate::seal::{Purpose, Seal};
+use observe_core::attention::millis;
+use web::consumers::Consumers;
+use wire::attention::{Cause, Concern, Fix, Severity, Subject};
+use wire::certificates::{PATH, Record, Source};
+use wire::consumers::{Consumer, Kind, SILENT};
+
+/// The longest time before its end at which a certificate needs attention.
+const EXPIRY_NOTICE_MS: i64 = 14 * 86_400_000;
+
+/// Reads balancers and certificates; clones share what has been decrypted.
+#[derive(Clone)]
+pub struct Edge {
+    consumers: Consumers,
+    seal: Option<Seal>,
+    /// Marathon's URL, for the command that replaces a certificate.
+    origin: String,
+    opened: Arc<Mutex<Opened>>,
+}
+
+#[derive(Default)]
+struct Opened {
+    from: OrdMap<DocumentKey, Document>,
+    certificates: Vec<Validity>,
+}
+
+pub(super) struct Validity {
+    pub(super) name: String,
+    pub(super) from_ms: i64,
+    pub(super) until_ms: i64,
+    /// Why its renewal has failed.
+    pub(super) error: Option<String>,
+}
+
+impl std::fmt::Debug for Edge {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Edge").finish_non_exhaustive()
+    }
+}
+
+impl Edge {
+    pub fn new(consumers: Consumers, seal: Option<Seal>, origin: String) -> Self {
+        Self { consumers, seal, origin, opened: Arc::default() }
+    }
+
+    pub fn consumers(&self) -> &Consumers {
+        &self.consumers
+    }
+
+    pub fn concerns(&self, snapshot: &Snapshot, now: Timestamp) -> Vec<Concern> {
+        let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(seal) = &self.seal
+            && !opened.from.ptr_eq(&snapshot.documents)
+        {
+            *opened =
+                Opened { from: snapshot.documents.clone(), certificates: open(seal, snapshot) };
+        }
+        let expiring = opened.certificates.iter().filter_map(|it| expiring(it, now, &self.origin));
+        self.consumers.failing(Kind::Balancer).into_iter().map(balancer).chain(expiring).collect()
+    }
+}
+
+fn open(seal: &Seal, snapshot: &Snapshot) -> Vec<Validity> {
+    let documents = snapshot
+        .documents_in(Collection::Certificates)
+        .chain(snapshot.documents_in(Collection::Acme));
+    let records: std::collections::BTreeMap<&str, Record> = documents
+        .filter_map(|(name, it)| Some((name, seal.open(Purpose::Record(name), &it.value)?)))
+        .collect();
+    let certificates = records.iter().filter_map(|(name, record)| {
+        let Record::Certificate(certificate) = record else { return None };
+        let order = names::acme_host(name).and_then(|host| records.get(&*names::of_order(host)));
+        Some(Validity {
+            name: (*name).to_owned(),
+            from_ms: certificate.not_before_ms,
+            until_ms: certificate.not_after_ms,
+            error: if let Some(Record::Order(order)) = order { order.error.clone() } else { None },
+        })
+    });
+    certificates.collect()
+}
+
+/// ACME renews while a third of the lifetime is left, so a certificate in its last quarter has not been renewed.
+pub(super) fn expiring(certificate: &Validity, now: Timestamp, origin: &str) -> Option<Concern> {
+    let Validity { name, from_ms, until_ms, error } = certificate;
+    let since = until_ms - EXPIRY_NOTICE_MS.min((until_ms - from_ms) / 4);
+    if now.as_millis() < since {
+        return None;
+    }
+    let severity = if now.as_millis() < *until_ms { Severity::Warning } else { Severity::Critical };
+    let command = match names::source(name) {
+        Some(Source::Upload) => format!("curl -T {name}.pem {origin}{PATH}/{name}"),
+        Some(Source::File | Source::Acme) | None => format!("curl {origin}{PATH}/{name}"),
+    };
+    let cause =
+        Cause::CertificateExpiring { expires_ms: millis(Timestamp::from_millis(*until_ms)) };
+    Some(Concern {
+        since_ms: Some(millis(Timestamp::from_millis(since))),
+        fixes: vec![Fix::Run { command }],
+        raw: error.clone(),
+        ..Concern::new(severity, Subject::Certificate { name: name.clone() }, cause)
+    })
+}
+
+fn balancer(Consumer { name, problem, since, .. }: Consumer) -> Concern {
+    let (cause, command, raw) = if problem.as_deref() == Some(SILENT) {
+        (Cause::BalancerSilent, format!("ekiden consumers forget {name}"), None)
+    } else {
+        (Cause::BalancerFailing, "journalctl -u ekiden-lb -n 50".to_owned(), problem)
+    };
+    Concern {
+        since_ms: Timestamp::parse(&since).ok().map(millis),
+        fixes: vec![Fix::Run { command }],
+        raw,
+        ..Concern::new(Severity::Warning, Subject::Balancer { name }, cause)
+    }
+}
