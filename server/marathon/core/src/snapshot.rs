@@ -86,6 +86,9 @@ pub struct App {
     /// The newest losses of a task that Mesos does not call a failure, newest first: it ended with status 0, was killed
     /// for its health, or became unreachable. Kept in memory only.
     pub setbacks: Vector<Arc<TaskFailure>>,
+    /// How many of its tasks have failed by their own doing under this leader: by an exit, at their launch, or by a
+    /// health check. Kept in memory only.
+    pub failures: u32,
     /// Only if it runs on every agent. Kept in memory only.
     pub coverage: Option<Coverage>,
 }

@@ -132,8 +132,8 @@ impl Marathon {
             core.state.tree.insert(Arc::clone(&definition));
             core.volumes.define(app, Some(&definition));
             let last_failure = records.failures.remove(app).map(Arc::new);
-            let (counts, setbacks) = Default::default();
-            let app_state = App { definition, counts, last_failure, setbacks, coverage: None };
+            let (counts, setbacks, failures, coverage) = Default::default();
+            let app_state = App { definition, counts, last_failure, setbacks, failures, coverage };
             core.state.apps.insert(app.clone(), Arc::new(app_state));
         }
         for ((_, id), stored) in records.deployments {

@@ -237,7 +237,12 @@ impl Marathon {
             && instance.run.as_ref().is_some_and(|run| run.condition() == Condition::Finished)
         {
             self.note_setback(&instance.app, failure);
+            self.count_failure(&instance.app);
         }
+    }
+
+    fn count_failure(&mut self, app: &AppId) {
+        self.change_app(app, |app| app.failures = app.failures.saturating_add(1));
     }
 
     fn failure_from(&self, instance: &Instance, update: &StatusUpdate) -> TaskFailure {
@@ -264,6 +269,9 @@ impl Marathon {
     pub(super) fn store_failure(&mut self, app: &AppId, failure: TaskFailure) {
         if failure.state == TaskState::Killed {
             self.note_setback(app, failure.clone());
+        }
+        if matches!(failure.state, TaskState::Failed | TaskState::Error | TaskState::Killed) {
+            self.count_failure(app);
         }
         self.persist(records::put_failure(app, &failure));
         self.change_app(app, |app| app.last_failure = Some(Arc::new(failure)));

@@ -97,6 +97,7 @@ fn scaling() -> Snapshot {
                 counts,
                 setbacks: Default::default(),
                 last_failure: None,
+                failures: 0,
                 coverage: None,
             }),
         ),
