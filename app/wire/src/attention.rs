@@ -118,6 +118,11 @@ pub enum Subject {
         /// Its name.
         name: String,
     },
+    /// A receiver of alerts.
+    Receiver {
+        /// Its name.
+        name: String,
+    },
 }
 crate::tagged!(Subject, "type");
 
@@ -253,6 +258,8 @@ pub enum Cause {
     BalancerSilent,
     /// A balancer reports that it cannot do its work.
     BalancerFailing,
+    /// Messages do not reach a receiver of alerts.
+    ReceiverFailing,
     /// A certificate is about to expire, or has expired.
     CertificateExpiring {
         /// When.

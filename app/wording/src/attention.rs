@@ -57,7 +57,7 @@ pub fn roughly(lang: Lang, ms: u64) -> String {
 }
 
 /// The first few of many apps.
-fn some(lang: Lang, apps: &[String]) -> String {
+pub(crate) fn some(lang: Lang, apps: &[String]) -> String {
     let (named, rest) = apps.split_at(apps.len().min(3));
     let (named, rest) = (named.join(if lang == Lang::En { ", " } else { "、" }), rest.len());
     if rest == 0 {
@@ -76,6 +76,7 @@ pub fn subject(lang: Lang, subject: &Subject) -> String {
         Subject::Master { host, .. } => say!(lang, "Master {host}", "主节点 {host}"),
         Subject::Balancer { name } => say!(lang, "Balancer {name}", "负载均衡器 {name}"),
         Subject::Role { name } => say!(lang, "Role {name}", "角色 {name}"),
+        Subject::Receiver { name } => say!(lang, "Receiver {name}", "接收方 {name}"),
         Subject::Certificate { name } => say!(lang, "Certificate {name}", "证书 {name}"),
     }
 }
@@ -151,6 +152,7 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
             say!(lang, "deletes old output for lack of disk", "因磁盘不足正在删除旧输出")
         }
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
+        Cause::ReceiverFailing => say!(lang, "does not get its messages", "收不到消息"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
         Cause::CertificateExpiring { expires_ms } if *expires_ms <= now_ms => {
             say!(lang, "has expired", "已过期")
@@ -369,6 +371,7 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
         Cause::OutputDeleted { task } => {
             say!(lang, "The task {task} has written the most.", "任务 {task} 的输出最多。")
         }
+        Cause::ReceiverFailing => concern.raw.clone().unwrap_or_default(),
         Cause::NetworkFailing { reason } => reason.clone(),
         Cause::DiskNearlyFull { .. } if matches!(concern.subject, Subject::Master { .. }) => {
             say!(

@@ -14,6 +14,7 @@ macro_rules! say {
     };
 }
 
+pub mod alerts;
 pub mod attention;
 pub mod diff;
 pub mod format;

@@ -22,6 +22,7 @@ use master_service::MasterConfig;
 use net::discovery::ZooKeeper;
 use net::joining::NodeFolder;
 use observe::Observer;
+use observe::alerts::{self, Alerts, Board};
 use observe::attention::Peer;
 use observe::attention::edge::Edge;
 use observe::attention::masters::Masters;
@@ -235,7 +236,7 @@ impl<'a> Parts<'a> {
         config.machines = self.machines.clone();
         config.accounts = Some(self.accounts.clone());
         config.schedulers = Arc::new(SchedulerCheck::new(rules.clone(), config.accounts.clone()));
-        config.consumers = self.consumers.clone();
+        (config.consumers, config.disk) = (self.consumers.clone(), self.masters.disk.clone());
         process.spawn(flags.backups().run(node.cluster(), Arc::clone(&config.backups_fail)));
         config.flags = flags::shown(&flags::MASTER, flags, address.listen);
         flags.set_core(&mut config.core);
@@ -358,6 +359,8 @@ impl<'a> Parts<'a> {
         config.webhooks.consumers = self.consumers.clone();
         let origin = format!("{}://{address}", net::tls::marathon_scheme());
         let edge = Edge::new(self.consumers.clone(), config.seal.clone(), origin);
+        let board = Board::default();
+        config.more_metrics = Some(board.metrics());
         let backups = Backups::new(node.cluster(), self.work_dir);
         let marathon_service::Service { router, handle } = marathon_service::start(
             node.session(),
@@ -378,7 +381,10 @@ impl<'a> Parts<'a> {
         let session = node.session();
         let observer = Observer::new(Arc::new(handle.clone()), files)
             .with_history(history.clone())
+            .with_board(board)
             .with_neighbours(self.masters.clone(), Peer::new(Leader::Mesos, master, login), edge);
+        let alerts = self.watch_alerts(observer.clone(), handle.config());
+        let router = router.merge(alerts.routes());
         let apps = AppsConsole::new(observer)
             .with_formats(move |format| session.require(format).is_ok())
             .with_usage(self.usage.clone());
@@ -396,6 +402,19 @@ impl<'a> Parts<'a> {
         self.forwarder(Election::Marathon, address, is_ready)
             .before(router)
             .merge(self.terminals(is_alone))
+    }
+
+    /// Makes Marathon's leader keep and send alerts.
+    fn watch_alerts(&self, observer: Observer, marathon: &MarathonConfig) -> Alerts {
+        let config = alerts::Config {
+            session: self.node.session(),
+            seal: marathon.seal.clone(),
+            console: marathon.webui_url(),
+            offsite: marathon.offsite.clone(),
+        };
+        let (alerts, watching) = Alerts::start(observer, config);
+        self.process.spawn(watching);
+        alerts
     }
 
     /// The route of terminals. It is not forwarded to the leader, so that a terminal outlasts a failover.

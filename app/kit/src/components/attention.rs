@@ -95,6 +95,7 @@ fn key(concern: &Concern) -> String {
         Subject::Master { id, .. } => format!("master-{id}"),
         Subject::Balancer { name } => format!("balancer-{name}"),
         Subject::Role { name } => format!("role-{name}"),
+        Subject::Receiver { name } => format!("receiver-{name}"),
         Subject::Certificate { name } => format!("certificate-{name}"),
     };
     let aspect = match &concern.cause {

@@ -203,7 +203,9 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
         },
         Endpoint::Prometheus => {
             let sample = usage::sample(&api).await;
-            metrics::exposition(&metrics::snapshot(&api), &snapshot, &sample).into_response()
+            let mut text = metrics::exposition(&metrics::snapshot(&api), &snapshot, &sample);
+            text.add_disk("agent", host::disk::used_percent(&api.shared.work_dir));
+            text.into_response()
         }
         Endpoint::Statistics => {
             let sample = usage::sample(&api).await;

@@ -31,6 +31,9 @@ pub struct Bookmark {
     /// and cannot read audit records.
     #[serde(default)]
     wants_audit: bool,
+    /// The same for alerts.
+    #[serde(default)]
+    wants_alerts: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,6 +51,7 @@ enum Table {
     Deployments,
     Tasks,
     Audit,
+    Alerts,
 }
 
 /// One batch of the history.
@@ -60,16 +64,19 @@ pub struct Export {
 }
 
 impl Bookmark {
-    /// Makes this bookmark request the audit trail as well. An older master ignores that request, and returns a
-    /// bookmark without the `wants_audit` flag.
+    /// Makes this bookmark request the audit trail and the alerts as well. An older master ignores what it does
+    /// not know, and returns a bookmark without that flag.
     pub fn with_audit(self) -> Self {
-        Self { wants_audit: true, ..self }
+        Self { wants_audit: true, wants_alerts: true, ..self }
     }
 
     /// Makes the bookmark readable by masters that run an older version, which has no audit table. If the current
     /// export round has reached the audit table, the round is restarted.
     pub fn for_any_version(self) -> Self {
-        Self { round: self.round.filter(|round| round.table != Table::Audit), ..self }
+        Self {
+            round: self.round.filter(|round| !matches!(round.table, Table::Audit | Table::Alerts)),
+            ..self
+        }
     }
 
     /// Whether there is more to read right now.
@@ -99,6 +106,10 @@ impl Table {
                 "SELECT rowid, * FROM audit WHERE recorded_ms >= max($1, $2) \
                  AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
             }
+            Self::Alerts => {
+                "SELECT rowid, * FROM alerts WHERE recorded_ms >= max($1, $2) \
+                 AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
+            }
             Self::Tasks => {
                 "SELECT rowid, * FROM completed_tasks WHERE recorded_ms >= max($1, $2) \
                  AND (recorded_ms, rowid) > ($2, $3) ORDER BY recorded_ms, rowid"
@@ -111,16 +122,18 @@ impl Table {
             Self::Versions => Record::Version(Box::new(FromRow::from_row(row)?)),
             Self::Deployments => Record::Deployment(Box::new(FromRow::from_row(row)?)),
             Self::Audit => Record::Audit(Box::new(FromRow::from_row(row)?)),
+            Self::Alerts => Record::Alert(Box::new(FromRow::from_row(row)?)),
             Self::Tasks => Record::Task(Box::new(FromRow::from_row(row)?)),
         })
     }
 
-    fn next(self, wants_audit: bool) -> Option<Self> {
+    fn next(self, from: Bookmark) -> Option<Self> {
         match self {
             Self::Versions => Some(Self::Deployments),
             Self::Deployments => Some(Self::Tasks),
-            Self::Tasks => wants_audit.then_some(Self::Audit),
-            Self::Audit => None,
+            Self::Tasks => from.wants_audit.then_some(Self::Audit),
+            Self::Audit => from.wants_alerts.then_some(Self::Alerts),
+            Self::Alerts => None,
         }
     }
 }
@@ -170,7 +183,7 @@ async fn read(readers: &sqlx::SqlitePool, from: Bookmark, round: Round) -> sqlx:
             });
         }
     }
-    let next = match round.table.next(from.wants_audit) {
+    let next = match round.table.next(from) {
         Some(table) => Bookmark { round: Some(Round { table, after: (0, 0), ..round }), ..from },
         None => Bookmark { read_ms: round.stored_ms, round: None, ..from },
     };

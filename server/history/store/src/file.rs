@@ -25,6 +25,7 @@ pub(crate) const HISTORY: Schema = Schema {
     migrations: &[("history", include_str!("../../../../migrations/sqlite/0001_history.sql"))],
     additions: &[
         crate::audit::SCHEMA,
+        crate::alerts::SCHEMA,
         include_str!("../../../../migrations/sqlite/additions/deployments_by_end.sql"),
     ],
 };

@@ -6,6 +6,7 @@
 use sqlx::query_builder::Separated;
 use sqlx::{QueryBuilder, Sqlite, SqliteConnection};
 
+use crate::alerts::AlertRecord;
 use crate::audit::AuditRecord;
 use crate::record::{DeploymentRecord, Outcome, Record, TaskRecord, VersionRecord};
 
@@ -26,12 +27,14 @@ pub(crate) async fn insert(
 ) -> sqlx::Result<()> {
     let (mut tasks, mut versions, mut deployments, mut entries) =
         (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut alerts = Vec::new();
     for record in records {
         match record {
             Record::Task(task) => tasks.push(&**task),
             Record::Version(version) => versions.push(&**version),
             Record::Deployment(deployment) => deployments.push(&**deployment),
             Record::Audit(entry) => entries.push(&**entry),
+            Record::Alert(alert) => alerts.push(&**alert),
             Record::Resumed { running, at_ms } => {
                 insert_rows(connection, std::mem::take(&mut deployments)).await?;
                 end_unseen(connection, running, *at_ms).await?;
@@ -41,6 +44,7 @@ pub(crate) async fn insert(
     insert_rows(connection, tasks).await?;
     insert_rows(connection, versions).await?;
     insert_rows(connection, deployments).await?;
+    insert_rows(connection, alerts).await?;
     insert_rows(connection, entries).await
 }
 
@@ -153,6 +157,20 @@ impl Row for AuditRecord {
             .push_bind(&self.outcome)
             .push_bind(self.status)
             .push_bind(self.is_relayed);
+    }
+}
+
+impl Row for AlertRecord {
+    const INTO: &str = "alerts (id, ended_ms, alert, recorded_ms)";
+    const ON_CONFLICT: &str = "(id) DO UPDATE SET ended_ms = excluded.ended_ms, alert = excluded.alert, \
+         recorded_ms = excluded.recorded_ms WHERE recorded_ms < excluded.recorded_ms";
+
+    fn bind(&self, mut values: Values<'_>) {
+        values
+            .push_bind(self.id)
+            .push_bind(self.ended_ms)
+            .push_bind(&self.alert)
+            .push_bind(self.recorded_ms);
     }
 }
 

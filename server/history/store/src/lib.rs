@@ -1,4 +1,4 @@
-//! The history database (SQLite): finished tasks, app versions, deployments, and the audit trail.
+//! The history database (SQLite): finished tasks, app versions, deployments, alerts, and the audit trail.
 //!
 //! One [`Writer`] owns the file and takes records from a bounded queue. All other code uses a [`History`], which
 //! submits records without ever blocking, and uses separate read-only connections for reading.
@@ -12,6 +12,7 @@
 //! * Running tasks do not depend on the file. It is therefore safe to rename a damaged file and start a new one.
 #![forbid(unsafe_code)]
 
+mod alerts;
 mod audit;
 mod blocks;
 mod export;
@@ -23,6 +24,7 @@ mod record;
 mod rows;
 mod writer;
 
+pub use alerts::AlertRecord;
 pub use audit::{AuditFilter, AuditRecord};
 pub use blocks::{Block, Blocks, BlocksError};
 pub use export::{Bookmark, Export};

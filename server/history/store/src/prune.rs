@@ -9,8 +9,10 @@ use sqlx::{AssertSqlSafe, SqliteConnection};
 const STEP: i64 = 256;
 /// Returns up to 64 free pages to the file system.
 const VACUUM_STEP: &str = "PRAGMA incremental_vacuum(64)";
-/// All tables of the history; each has an indexed column `recorded_ms`.
+/// The tables that lose their oldest rows to the limit on size; each has an indexed column `recorded_ms`.
 const TABLES: [&str; 4] = ["completed_tasks", "app_versions", "deployments", "audit"];
+/// It gives way last, or the tasks of one crash loop would push out the alerts about it.
+const ALERTS: &str = "alerts";
 
 /// The result of one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,13 +31,11 @@ pub(crate) async fn step(
     max_bytes: i64,
 ) -> Result<Step, sqlx::Error> {
     let mut deleted = crate::audit::trim(connection, max_bytes, STEP).await?;
-    for table in TABLES {
+    for table in TABLES.into_iter().chain([ALERTS]) {
         deleted += delete(connection, table, oldest_ms).await?;
     }
-    if deleted == 0
-        && used_bytes(connection).await? > max_bytes
-        && let Some(table) = oldest_table(connection).await?
-    {
+    if deleted == 0 && used_bytes(connection).await? > max_bytes {
+        let table = oldest_table(connection).await?.unwrap_or(ALERTS);
         deleted = delete(connection, table, i64::MAX).await?;
     }
     if deleted > 0 {
@@ -51,7 +51,7 @@ async fn delete(
     table: &'static str,
     before_ms: i64,
 ) -> Result<u64, sqlx::Error> {
-    // No SQL injection is possible, because `table` is one of `TABLES`.
+    // No SQL injection is possible, because `table` is one of the constants.
     let sql = AssertSqlSafe(format!(
         "DELETE FROM {table} WHERE rowid IN \
          (SELECT rowid FROM {table} WHERE recorded_ms < $1 ORDER BY recorded_ms LIMIT $2)"

@@ -23,6 +23,8 @@ pub enum Record {
     },
     /// A request has changed something, or has tried to.
     Audit(Box<crate::AuditRecord>),
+    /// An alert has ended.
+    Alert(Box<crate::AlertRecord>),
 }
 
 /// An ended task, as recorded by the leading master. Records are ordered by (`epoch`, `sequence`).

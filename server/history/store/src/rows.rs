@@ -6,7 +6,7 @@ use sqlx::sqlite::SqliteRow;
 use sqlx::types::Json;
 use sqlx::{Error, FromRow, Row as _};
 
-use crate::{AuditRecord, Caller, DeploymentRecord, TaskRecord, VersionRecord};
+use crate::{AlertRecord, AuditRecord, Caller, DeploymentRecord, TaskRecord, VersionRecord};
 
 /// Implements [`FromRow`]. The fields in braces have a column of the same name; the others follow with their values.
 macro_rules! from_row {
@@ -34,6 +34,7 @@ from_row! {
     DeploymentRecord { version_ms, deployment_id, apps, steps, reason, ended_ms, recorded_ms },
     outcome: parsed, caller: flattened
 }
+from_row! { AlertRecord { id, ended_ms, alert, recorded_ms } }
 from_row! {
     AuditRecord { id, recorded_ms, user, client_ip, request, action, omitted, outcome, status, is_relayed },
     subjects: json_list, changes: json_list

@@ -1,3 +1,4 @@
+mod alerts;
 mod audit_trail;
 
 use std::future::pending;

@@ -113,6 +113,11 @@ impl Job {
         found.ok_or_else(|| Refusal::RunUnknown(self.id().clone(), name.to_owned()))
     }
 
+    /// When a run has last succeeded.
+    pub fn last_success(&self) -> Option<Timestamp> {
+        self.ledger.successes.last_at
+    }
+
     /// The newest run that has failed, unless a newer one has succeeded.
     pub fn failure(&self) -> Option<&Arc<Run>> {
         let mut since =

@@ -1,13 +1,17 @@
 //! Configuration of Marathon.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use marathon_core::Snapshot;
+use model::Timestamp;
 use net::certificate::seal::Seal;
 use net::discovery::Latch;
 use tokio::sync::watch;
 use web::AllowedOrigin;
 use web::auth::Login;
+use web::operator::prometheus::Exposition;
 
 use super::WebhookConfig;
 
@@ -50,8 +54,22 @@ pub struct MarathonConfig {
     pub seal: Option<Seal>,
     /// `None` for a Marathon that runs alone.
     pub offsite: Option<web::offsite::Offsite>,
+    /// What others add to the metrics for Prometheus.
+    pub more_metrics: Option<MoreMetrics>,
     /// Settings of the core.
     pub core: marathon_core::Settings,
+}
+
+/// Adds samples about a snapshot, which is the part of the state that the scraper may see.
+#[derive(Clone)]
+pub struct MoreMetrics(pub Arc<AddSamples>);
+
+type AddSamples = dyn Fn(&Snapshot, Timestamp, &mut Exposition) + Send + Sync;
+
+impl std::fmt::Debug for MoreMetrics {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MoreMetrics").finish_non_exhaustive()
+    }
 }
 
 impl MarathonConfig {
@@ -76,6 +94,7 @@ impl MarathonConfig {
             latch: None,
             seal: None,
             offsite: None,
+            more_metrics: None,
             core: marathon_core::Settings::default(),
         }
     }

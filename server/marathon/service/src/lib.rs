@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
 
-pub use config::MarathonConfig;
+pub use config::{MarathonConfig, MoreMetrics};
 pub use detector::detect;
 pub(crate) use event_stream::{EventStream, Events};
 pub(crate) use handle::AskError;

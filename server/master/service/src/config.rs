@@ -40,6 +40,8 @@ pub struct MasterConfig {
     pub consumers: web::consumers::Consumers,
     /// For the metric of the automatic backups.
     pub backups_fail: Arc<AtomicBool>,
+    /// How much of the disk with the work directory is in use, in percent.
+    pub disk: tokio::sync::watch::Receiver<Option<u32>>,
     /// The memory that event streams may take.
     pub stream_budget: Budget,
     /// The settings of the master's core that come from flags. Within these settings, the epoch and all of `MasterInfo`
@@ -63,6 +65,7 @@ impl MasterConfig {
             schedulers: Arc::default(),
             consumers: web::consumers::Consumers::default(),
             backups_fail: Arc::default(),
+            disk: tokio::sync::watch::channel(None).1,
             stream_budget: Budget::of_process(),
             core: master_core::Config::new(MasterInfo::default(), Epoch::default()),
         }

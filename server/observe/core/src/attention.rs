@@ -75,6 +75,11 @@ impl About {
     }
 }
 
+/// The member `kind` in the JSON of a cause.
+pub fn kind_of(cause: &Cause) -> String {
+    serde_json::json!(cause)["kind"].as_str().unwrap_or_default().to_owned()
+}
+
 pub fn millis(time: Timestamp) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(0)
 }

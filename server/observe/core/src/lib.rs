@@ -3,6 +3,7 @@
 //! They read what the leaders publish. No other core knows this crate, so its failure stops no deployment.
 #![forbid(unsafe_code)]
 
+pub mod alerts;
 pub mod attention;
 pub mod places;
 pub mod task_rows;

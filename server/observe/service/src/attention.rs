@@ -15,6 +15,7 @@ use web::auth::Caller;
 use web::auth::policy::Action;
 use wire::attention::{Attention, Cause, Concern, Subject};
 
+pub(crate) use self::apps::location;
 pub use self::peer::Peer;
 
 /// Where a leader offers its own concerns to the other.
@@ -70,7 +71,7 @@ impl Request<'_> {
         Attention { concerns, total, unanswered }
     }
 
-    /// Deployers see only what touches their apps. Balancers and certificates are listed only for operators.
+    /// Deployers see only what touches their apps. Balancers, certificates and receivers are listed only for operators.
     fn visible(&self, mut concern: Concern) -> Option<Concern> {
         let sees = |app: &str| {
             self.sees_apps && PathId::parse(app).is_ok_and(|app| self.caller.may_see(&app))
@@ -88,22 +89,30 @@ impl Request<'_> {
             }
         }
         hide_output(&mut concern, self.caller);
-        let is_visible = match &concern.subject {
-            Subject::App { id, .. } | Subject::Job { id } => sees(id),
-            Subject::Balancer { .. } | Subject::Certificate { .. } => {
-                self.caller.check_operator().is_ok()
-            }
-            Subject::Role { name } => {
-                touches_apps
-                    && [Action::ViewRole, Action::GetQuota]
-                        .iter()
-                        .all(|it| self.caller.check(*it, Some(name)).is_ok())
-            }
-            Subject::Agent { .. } | Subject::Master { .. } => {
-                touches_apps || self.caller.may_see(&PathId::root())
-            }
-        };
-        is_visible.then_some(concern)
+        let is_app = matches!(concern.subject, Subject::App { .. } | Subject::Job { .. });
+        let is_visible = may_see(self.caller, &concern.subject, touches_apps);
+        (is_visible && (self.sees_apps || !is_app)).then_some(concern)
+    }
+}
+
+/// Whether `caller` may know of a concern about `subject`, which may touch apps that the caller sees.
+pub(crate) fn may_see(caller: &Caller, subject: &Subject, touches_apps: bool) -> bool {
+    match subject {
+        Subject::App { id, .. } | Subject::Job { id } => {
+            PathId::parse(id).is_ok_and(|id| caller.may_see(&id))
+        }
+        Subject::Balancer { .. } | Subject::Certificate { .. } | Subject::Receiver { .. } => {
+            caller.check_operator().is_ok()
+        }
+        Subject::Role { name } => {
+            touches_apps
+                && [Action::ViewRole, Action::GetQuota]
+                    .iter()
+                    .all(|it| caller.check(*it, Some(name)).is_ok())
+        }
+        Subject::Agent { .. } | Subject::Master { .. } => {
+            touches_apps || caller.may_see(&PathId::root())
+        }
     }
 }
 

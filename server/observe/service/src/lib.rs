@@ -1,4 +1,4 @@
-//! Watches the cluster: what needs attention, use, the history and logs.
+//! Watches the cluster: what needs attention, alerts, use, the history and logs.
 //!
 //! Consoles, the command line, metrics and receivers all read the same results. `observe_core` decides; this crate
 //! gathers what that needs, and stores and sends what comes of it.
@@ -6,6 +6,7 @@
 //! **Invariant.** This crate knows no page, and Marathon does not know this crate.
 #![forbid(unsafe_code)]
 
+pub mod alerts;
 pub mod attention;
 mod error;
 pub mod history;

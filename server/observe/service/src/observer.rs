@@ -14,6 +14,7 @@ use observe_core::attention::volume_use::Measure;
 use store::History;
 use web::auth::Caller;
 
+use crate::alerts::Board;
 use crate::attention::edge::Edge;
 use crate::attention::masters::Masters;
 use crate::attention::{Peer, ROLES_PATH, VOLUME_USE_PATH};
@@ -77,6 +78,8 @@ pub struct Observer {
     pub caller: Caller,
     /// The last lines of tasks that have ended.
     pub output: LastLines,
+    /// The alerts and receivers of this leader.
+    pub board: Board,
     pub(crate) measures: Option<Peer<Measure>>,
     pub(crate) standings: Option<Peer<Standing>>,
     pub(crate) suspects: Suspects,
@@ -101,6 +104,7 @@ impl Observer {
             scope: None,
             caller: Caller::default(),
             output: LastLines::default(),
+            board: Board::default(),
             measures: None,
             standings: None,
             suspects: Suspects::default(),
@@ -125,6 +129,11 @@ impl Observer {
             mesos: Some(mesos),
             ..self
         }
+    }
+
+    /// Adds the board on which the alerts are published.
+    pub fn with_board(self, board: Board) -> Self {
+        Self { board, ..self }
     }
 
     /// Sees only what `caller` may.

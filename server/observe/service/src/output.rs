@@ -20,6 +20,7 @@ use crate::sandboxes::MasterFiles;
 
 /// Total time that a page waits to read the output of the tasks that it shows.
 const READ_TIMEOUT: Duration = Duration::from_millis(150);
+const KEEPING_TIMEOUT: Duration = Duration::from_secs(1);
 /// Number of tasks whose output is cached.
 const CACHE_SIZE: usize = 512;
 /// Number of bytes read from the end of a file.
@@ -48,6 +49,8 @@ struct Entry {
 pub struct LastLines {
     entries: Arc<Mutex<VecDeque<Entry>>>,
     max_age: Option<Duration>,
+    /// How many lines are kept and given, if not as many as pages show.
+    lines: Option<usize>,
     reads: Tasks,
 }
 
@@ -57,11 +60,18 @@ impl LastLines {
         Self { max_age: Some(Duration::from_secs(2)), ..Self::default() }
     }
 
+    /// A cache that gives so many lines of a task that has ended, and waits longer for them than a page could.
+    pub(crate) fn keeping(lines: usize) -> Self {
+        Self { lines: Some(lines), ..Self::default() }
+    }
+
     /// For each of `tasks`, the last lines of `stderr`, or of `stdout` if `stderr` has none.
     pub async fn of(&self, files: &MasterFiles, tasks: &[LogLocation]) -> Vec<Option<String>> {
         let text = |tail: Option<Tail>| {
             let lines = tail?.into_iter().rfind(|lines| !lines.is_empty())?;
-            Some(lines[lines.len().saturating_sub(FAILURE_LINES)..].join("\n"))
+            Some(
+                lines[lines.len().saturating_sub(self.lines.unwrap_or(FAILURE_LINES))..].join("\n"),
+            )
         };
         self.tails(files, tasks).await.into_iter().map(text).collect()
     }
@@ -70,7 +80,8 @@ impl LastLines {
     pub async fn tails(&self, files: &MasterFiles, tasks: &[LogLocation]) -> Vec<Option<Tail>> {
         let reading: Vec<_> = tasks.iter().filter_map(|task| self.refresh(files, task)).collect();
         let ended = join_all(reading.into_iter().map(CancellationToken::cancelled_owned));
-        let _ = tokio::time::timeout(READ_TIMEOUT, ended).await;
+        let _ =
+            tokio::time::timeout(self.lines.map_or(READ_TIMEOUT, |_| KEEPING_TIMEOUT), ended).await;
         let entries = self.lock();
         let tail = |task: &LogLocation| {
             let entry = entries.iter().find(|entry| entry.executor == task.executor)?;
@@ -98,7 +109,10 @@ impl LastLines {
             let guard = entry.reading.insert(CancellationToken::new()).clone().drop_guard();
             let (cache, files, task) = (self.clone(), files.clone(), task.clone());
             self.reads.spawn(async move {
-                let read = read_tail(&files, &task).await.ok().map(|tail| (Instant::now(), tail));
+                let read = read_tail(&files, &task, cache.lines.unwrap_or(MAX_LINES))
+                    .await
+                    .ok()
+                    .map(|tail| (Instant::now(), tail));
                 if let Some(entry) = cache.lock().iter_mut().find(|it| it.executor == task.executor)
                 {
                     entry.read = read;
@@ -114,7 +128,11 @@ impl LastLines {
     }
 }
 
-async fn read_tail(files: &MasterFiles, task: &LogLocation) -> Result<Tail, ConsoleError> {
+async fn read_tail(
+    files: &MasterFiles,
+    task: &LogLocation,
+    most: usize,
+) -> Result<Tail, ConsoleError> {
     let (agent, framework) = (task.agent.clone(), task.framework.clone());
     let folder = files.sandbox(agent.clone(), framework, task.executor.clone()).await?.path;
     let read = async |file: &str| {
@@ -124,7 +142,7 @@ async fn read_tail(files: &MasterFiles, task: &LogLocation) -> Result<Tail, Cons
         match files.read(query).await {
             // The task never started, so it wrote nothing.
             Err(ConsoleError::NotFound { .. }) => Ok(Vec::new()),
-            part => part.map(|part| last_lines(&part.data, part.offset > 0)),
+            part => part.map(|part| last_lines(&part.data, part.offset > 0, most)),
         }
     };
     tokio::try_join!(read("stdout"), read("stderr")).map(Into::into)
@@ -132,13 +150,13 @@ async fn read_tail(files: &MasterFiles, task: &LogLocation) -> Result<Tail, Cons
 
 /// The last non-empty lines of `text`. If `is_cut` is set, the first line is incomplete and is dropped, unless it is
 /// the only line.
-fn last_lines(text: &str, is_cut: bool) -> Vec<String> {
+fn last_lines(text: &str, is_cut: bool, most: usize) -> Vec<String> {
     let mut lines: Vec<_> = text.lines().map(|line| plain(line).trim_end().to_owned()).collect();
     if is_cut && lines.len() > 1 {
         lines.remove(0);
     }
     lines.retain(|line| !line.is_empty());
-    let last = &lines[lines.len().saturating_sub(MAX_LINES)..];
+    let last = &lines[lines.len().saturating_sub(most)..];
     last.iter().map(|line| format::clipped(line, MAX_LINE_LENGTH)).collect()
 }
 
@@ -148,26 +166,29 @@ mod tests {
 
     #[test]
     fn blank_lines_are_skipped() {
-        assert_eq!(last_lines("a\nb\n\nc\nd\ne\nf\n\n", false), ["b", "c", "d", "e", "f"]);
-        assert_eq!(last_lines("\n \n", false), [""; 0]);
-        assert_eq!(last_lines("", false), [""; 0]);
+        assert_eq!(
+            last_lines("a\nb\n\nc\nd\ne\nf\n\n", false, MAX_LINES),
+            ["b", "c", "d", "e", "f"]
+        );
+        assert_eq!(last_lines("\n \n", false, MAX_LINES), [""; 0]);
+        assert_eq!(last_lines("", false, MAX_LINES), [""; 0]);
     }
 
     #[test]
     fn a_truncated_first_line_is_dropped_unless_it_is_the_only_one() {
-        assert_eq!(last_lines("ror: no\nreally", true), ["really"]);
-        assert_eq!(last_lines("one endless line", true), ["one endless line"]);
+        assert_eq!(last_lines("ror: no\nreally", true, MAX_LINES), ["really"]);
+        assert_eq!(last_lines("one endless line", true, MAX_LINES), ["one endless line"]);
     }
 
     #[test]
     fn a_progress_bar_shows_its_last_state_and_a_cut_is_marked() {
-        assert_eq!(last_lines("10%\r20%\r\n", false), ["20%"]);
-        assert!(last_lines(&"x".repeat(300), false)[0].contains('…'));
+        assert_eq!(last_lines("10%\r20%\r\n", false, MAX_LINES), ["20%"]);
+        assert!(last_lines(&"x".repeat(300), false, MAX_LINES)[0].contains('…'));
     }
 
     #[test]
     fn terminal_colour_codes_are_stripped() {
-        let lines = last_lines("\u{1b}[31m错误: no such file\u{1b}[0m\n", false);
+        let lines = last_lines("\u{1b}[31m错误: no such file\u{1b}[0m\n", false, MAX_LINES);
         assert_eq!(lines, ["错误: no such file"]);
     }
 }

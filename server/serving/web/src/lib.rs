@@ -45,3 +45,4 @@ pub use jsonp::json;
 pub use names::AllowedHost;
 pub use origin::AllowedOrigin;
 pub use site::{Site, accepts};
+pub use writer::own_fence;

@@ -59,7 +59,7 @@ impl Writer {
 }
 
 /// The fence for writes of this process, if it leads `election`.
-pub(crate) fn own_fence(session: &Session, election: Election) -> Option<Fence> {
+pub fn own_fence(session: &Session, election: Election) -> Option<Fence> {
     let leader = session.election(election).borrow().clone()?;
     let session = leader.session.filter(|id| *id == session.id())?;
     Some(Fence { session, node: leader.node, epoch: leader.epoch })

@@ -21,6 +21,7 @@ impl Link {
             Subject::Role { name } => {
                 Some(Self::to(boot, ConsoleKind::Cluster, &format!("/roles?q={}", escape(name))))
             }
+            Subject::Receiver { .. } => Some(Self::to(boot, ConsoleKind::Apps, "/alerts")),
             Subject::Master { .. } | Subject::Balancer { .. } | Subject::Certificate { .. } => None,
         }
     }

@@ -52,9 +52,11 @@ async fn an_older_master_is_sent_no_entries() {
     let older: Bookmark = serde_json::from_str(r#"{"read_ms":0,"round":null}"#).unwrap();
     for (from, count) in [(older, 0), (older.with_audit(), 1)] {
         let mut export = running.history.export(from).await.unwrap();
+        let mut sent = export.records.len();
         while export.next.has_more() {
             export = running.history.export(export.next).await.unwrap();
+            sent += export.records.len();
         }
-        assert_eq!(export.records.len(), count);
+        assert_eq!(sent, count);
     }
 }

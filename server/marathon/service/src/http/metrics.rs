@@ -31,7 +31,12 @@ pub(super) async fn prometheus(
     State(api): State<Api>,
     method: Method,
 ) -> Result<Response, ApiError> {
-    Ok(report(&api, &method).await?.prometheus().into_response())
+    let mut text = report(&api, &method).await?.prometheus();
+    if let Some(more) = &api.backend.config().more_metrics {
+        let snapshot = api.snapshot().await?;
+        (more.0)(&snapshot, snapshot.wall(api.backend.now()), &mut text);
+    }
+    Ok(text.into_response())
 }
 
 async fn report(api: &Api, method: &Method) -> Result<Report, ApiError> {

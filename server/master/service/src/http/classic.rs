@@ -46,7 +46,9 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
         }
         Classic::Prometheus => {
             blocking(shared, move |shared| {
-                prometheus::exposition(&metrics::all(shared, &caller)).into_response()
+                let mut text = prometheus::exposition(&metrics::all(shared, &caller));
+                text.add_disk("master", *shared.config.disk.borrow());
+                text.into_response()
             })
             .await
         }

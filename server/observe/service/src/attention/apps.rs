@@ -44,6 +44,19 @@ impl Observer {
         about: &About,
         reader: Reader,
     ) -> Vec<Concern> {
+        let mut all = self.diagnose(snapshot, now, about, reader).await;
+        self.add_output(snapshot, all.iter_mut().collect()).await;
+        all
+    }
+
+    /// The same without the last lines of tasks.
+    pub(crate) async fn diagnose(
+        &self,
+        snapshot: &Snapshot,
+        now: Instant,
+        about: &About,
+        reader: Reader,
+    ) -> Vec<Concern> {
         let diagnosis = self.diagnosis(snapshot, now, reader).await;
         let measured = self.volume_use(snapshot, reader).await;
         let of_app = |app| {
@@ -74,11 +87,11 @@ impl Observer {
         let of_jobs = snapshot.jobs.jobs.values().filter(|it| about.has_app(it.id().as_str()));
         all.extend(of_jobs.filter_map(|it| jobs::concern(it, snapshot.wall(now))));
         all.sort_by_key(|concern| concern.severity);
-        self.add_output(snapshot, all.iter_mut().collect()).await;
         all.extend(network::concerns(&snapshot.network));
         if *about == About::Cluster {
             all.extend(self.edge.iter().flat_map(|it| it.concerns(snapshot, snapshot.wall(now))));
             all.extend(self.masters.as_ref().and_then(|it| it.own_disk(Leader::Marathon)));
+            all.extend(self.board.concerns());
         }
         all
     }
@@ -125,7 +138,7 @@ impl Observer {
 }
 
 /// Where the task of a concern ran, if it has ended and may have written something.
-fn location(snapshot: &Snapshot, concern: &Concern) -> Option<LogLocation> {
+pub(crate) fn location(snapshot: &Snapshot, concern: &Concern) -> Option<LogLocation> {
     let task = concern.task.as_ref().filter(|_| failure::has_run(&concern.cause))?;
     let Subject::App { id, .. } = &concern.subject else {
         return places::place_of_run(snapshot, &TaskId::named(&task.id)?);

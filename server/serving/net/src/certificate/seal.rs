@@ -26,6 +26,8 @@ pub enum Purpose<'a> {
     Write,
     /// The stored secret at this path.
     Secret(&'a str),
+    /// The address of this receiver of alerts.
+    Receiver(&'a str),
     /// A newcomer's request to this path.
     Joining(&'a str),
     /// The answer to the newcomer's request with this ciphertext.
@@ -39,6 +41,7 @@ impl Purpose<'_> {
             Self::State => "state".to_owned(),
             Self::Write => "write".to_owned(),
             Self::Secret(path) => format!("secret {path}"),
+            Self::Receiver(name) => format!("receiver {name}"),
             Self::Joining(path) => format!("joining {path}"),
             Self::Answer(request) => format!("answer {request}"),
         })

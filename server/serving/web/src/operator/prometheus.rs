@@ -41,6 +41,18 @@ impl Exposition {
         *self.lines(kind, &name) += &format!("{name}{labels} {value}\n");
     }
 
+    /// Adds how full the disk with the work directory of a master or an agent is.
+    pub fn add_disk(&mut self, role: &str, used_percent: Option<u32>) {
+        if let Some(used) = used_percent {
+            self.add(
+                Kind::Gauge,
+                "ekiden_disk_used_ratio",
+                &[("role", role)],
+                f64::from(used) / 100.0,
+            );
+        }
+    }
+
     /// Adds the number of observations of a summary.
     pub fn add_count(&mut self, name: &str, count: impl Display) {
         let name = identifier(name);

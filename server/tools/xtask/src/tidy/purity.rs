@@ -27,7 +27,7 @@ const PURE: [&str; 18] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 44] = [
+const ALLOWED: [&str; 46] = [
     "agent-core",
     "allocator",
     "console-data",
@@ -53,6 +53,7 @@ const ALLOWED: [&str; 44] = [
     "encoding_rs",
     "foldhash",
     "granit-parser",
+    "hmac",
     "imbl",
     "indexmap",
     "ipnet",
@@ -70,6 +71,7 @@ const ALLOWED: [&str; 44] = [
     "sha2",
     "shlex",
     "strsim",
+    "url",
     "thiserror",
     "tracing",
 ];

@@ -45,6 +45,9 @@ pub(super) async fn document() -> Value {
         .contains(&&**path)
             && !path.starts_with(wire::consumers::PATH)
             && !path.starts_with(wire::offsite::PATH)
+            && ![wire::alerts::PATH, wire::alerts::MUTES_PATH, wire::alerts::RECEIVERS_PATH]
+                .iter()
+                .any(|it| path.starts_with(it))
     });
     document
 }
