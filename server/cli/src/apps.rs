@@ -1,5 +1,6 @@
 //! The commands for apps, pods, groups and jobs. They read what the console reads, and change things through Marathon's API.
 
+pub(crate) mod alerts;
 mod api;
 mod bytes;
 mod causes;

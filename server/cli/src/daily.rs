@@ -16,6 +16,7 @@ const CUT_OFF: u8 = 141;
 
 /// Runs the command and returns its exit status.
 pub fn main(command: DailyCommand) -> ExitCode {
+    let failure = if matches!(command, DailyCommand::Status { check: true, .. }) { 2 } else { 1 };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let outcome = runtime.map_err(anyhow::Error::from).and_then(|runtime| {
         let outcome = runtime.block_on(Box::pin(run(command)));
@@ -34,7 +35,7 @@ pub fn main(command: DailyCommand) -> ExitCode {
             ExitCode::from(INTERRUPTED)
         } else {
             note(&format!("{} {text}", paint(RED.bold(), "error:")));
-            ExitCode::FAILURE
+            ExitCode::from(failure)
         }
     })
 }
@@ -79,8 +80,12 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
         DailyCommand::Top { id, format, target } => {
             apps::reads::top(&Api::connect(target).await?, &id, format).await
         }
-        DailyCommand::Status { format, target } => {
-            apps::reads::cluster(&Api::connect(target).await?, format).await
+        DailyCommand::Status { check, format, target } => {
+            let status = apps::reads::cluster(&Api::connect(target).await?, format).await?;
+            return Ok(ExitCode::from(if check { status } else { 0 }));
+        }
+        DailyCommand::Alert { command, target } => {
+            Box::pin(apps::alerts::run(&Api::connect(target).await?, command)).await
         }
         DailyCommand::Ids { words } => apps::completion::run(words).await,
     }?;

@@ -1,5 +1,6 @@
 //! The arguments of the commands.
 
+mod alert;
 mod ca;
 mod cluster;
 mod containers;
@@ -22,6 +23,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
+pub(crate) use self::alert::{AlertCommand, Muted, ReceiverCommand, ReceiverFlags};
 pub use self::ca::CaFlags;
 pub(crate) use self::ca::ClientTls;
 pub use self::cluster::{ClusterCommand, MarathonTarget, MemberCommand, Target};

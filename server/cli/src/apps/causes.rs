@@ -20,6 +20,16 @@ pub(super) fn all(attention: &Attention, now_ms: u64) -> String {
     if text.is_empty() { "Nothing needs attention.\n".to_owned() } else { text }
 }
 
+/// The exit status of `status --check`, as monitoring programs read it: 2 is critical, and 1 a warning. A list that lacks
+/// a leader's part counts as a warning.
+pub(super) fn check(attention: &Attention) -> u8 {
+    match attention.concerns.iter().map(|it| it.severity).min() {
+        Some(Severity::Critical) => 2,
+        Some(Severity::Warning) => 1,
+        Some(Severity::Notice) | None => attention.unanswered.is_some().into(),
+    }
+}
+
 /// The sentence, its evidence, and the task's last lines.
 pub(super) fn one(concern: &Concern, now_ms: u64) -> String {
     let severity = match concern.severity {
@@ -59,7 +69,7 @@ fn decision(cause: &Cause, app: &str) -> Option<String> {
     })
 }
 
-fn cure(concern: &Concern) -> String {
+pub(super) fn cure(concern: &Concern) -> String {
     let id = match &concern.subject {
         Subject::App { id, .. } | Subject::Agent { id, .. } => id.as_str(),
         Subject::Job { id } if concern.cause == Cause::Rescheduled => {

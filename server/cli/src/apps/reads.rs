@@ -89,7 +89,8 @@ pub(crate) async fn top(api: &Api, id: &PathId, format: Format) -> Result<()> {
     print(&format.show(all.as_slice(), tables::uses)?)
 }
 
-pub(crate) async fn cluster(api: &Api, format: Format) -> Result<()> {
+/// Returns the exit status for `--check`.
+pub(crate) async fn cluster(api: &Api, format: Format) -> Result<u8> {
     let (url, overview) = (api.cluster.place.url(), &api.overview);
     let attention: Attention = api.get(attention::PATH).await?;
     if let Some(problem) = &overview.log_problem {
@@ -100,5 +101,7 @@ pub(crate) async fn cluster(api: &Api, format: Format) -> Result<()> {
         &format.show(&json, |_| {
             tables::cluster(&url, overview) + &causes::all(&attention, now_ms())
         })?,
-    )
+    )?;
+    let cannot_store = overview.log_problem.is_some() || overview.disk_full;
+    Ok(if cannot_store { 2 } else { causes::check(&attention) })
 }

@@ -117,8 +117,19 @@ pub enum DailyCommand {
     },
     /// Shows what needs attention in the cluster.
     Status {
+        /// Exits with 1 if there is a warning, and with 2 if something is critical or the cluster does not answer.
+        #[arg(long)]
+        check: bool,
         #[command(flatten)]
         format: Format,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Lists and mutes alerts, and sets who is told of them.
+    #[command(alias = "alerts")]
+    Alert {
+        #[command(subcommand)]
+        command: super::AlertCommand,
         #[command(flatten)]
         target: MarathonTarget,
     },
