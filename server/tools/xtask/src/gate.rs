@@ -20,7 +20,7 @@ use crate::{
     crate_costs,
     crates::Crate,
     engine::{self, Engine},
-    images, kernel, libmesos, machine, packages, processor_time, python,
+    images, kernel, libmesos, machine, packages, processor_time, promtool, python,
     side_by_side::side_by_side,
     tidy, web,
     workspace::Profile,
@@ -44,7 +44,7 @@ const HEAVY_PACKAGES: [&str; 7] = [
 ];
 
 /// Debian packages for the other tests.
-pub(crate) const PACKAGES: [&str; 13] = [
+pub(crate) const PACKAGES: [&str; 14] = [
     "python3-venv",
     "default-jdk-headless",
     "curl",
@@ -58,6 +58,7 @@ pub(crate) const PACKAGES: [&str; 13] = [
     "pebble",
     "bind9-dnsutils",
     "openssl",
+    "python3-aiosmtpd",
 ];
 
 /// Debian packages for the frameworks that CI leaves out. Apache's driver is linked with Subversion's library.
@@ -133,6 +134,7 @@ fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
         },
         || {
             run.step("clients", || test_materials(workspace))?;
+            run.step("rules for Prometheus", || promtool::test_rules(workspace))?;
             run.step("browser code", || {
                 web::compile(workspace, Profile::Dev, &|cargo| run.execute(cargo.arg("--quiet")))
             })

@@ -60,7 +60,7 @@ fn newest() -> Result<String> {
 }
 
 /// The file in the folder whose name starts with `prefix`.
-fn find_file(folder: &Path, prefix: &str) -> Result<PathBuf> {
+pub(crate) fn find_file(folder: &Path, prefix: &str) -> Result<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries
         .map(|entry| entry.path())

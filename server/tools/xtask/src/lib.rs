@@ -28,6 +28,7 @@ mod machine;
 pub mod package;
 mod packages;
 mod processor_time;
+mod promtool;
 mod python;
 mod side_by_side;
 mod simulation;

@@ -70,7 +70,7 @@ const MAY_USE: [(&str, &[&str]); 57] = [
     // It runs in other people's processes.
     ("libmesos", &["notation", "proto"]),
     // Tests and tools. Those that are not listed may use none of ours.
-    ("sim", &["agent-core", "coordination", "marathon-core", "master-core"]),
+    ("sim", &["agent-core", "coordination", "observe-core"]),
     ("xtask", &[]),
     ("end2end", &["wire", "xtask"]),
 ];

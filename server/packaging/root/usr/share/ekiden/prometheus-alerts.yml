@@ -141,6 +141,86 @@ groups:
           severity: warning
         annotations:
           summary: A webhook misses events. `ekiden consumers list` says why.
+  # Every Marathon reports the values of the leader, hence `max`.
+  - name: ekiden-watching
+    rules:
+      - alert: EkidenCriticalConcern
+        expr: max by (kind) (ekiden_concerns{severity="critical"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Something is down ({{ $labels.kind }}). `ekiden status` has the cause and the fix.
+      - alert: EkidenLastingConcern
+        expr: max by (kind) (ekiden_concerns{severity="warning"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Something needs attention ({{ $labels.kind }}). `ekiden status` has the cause and the fix.
+      - alert: EkidenNotWatching
+        expr: min(ekiden_concerns_age_seconds) > 60 or (absent(ekiden_concerns_age_seconds) and on () marathon_uptime_gauge_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Marathon's leader has stopped looking at concerns, so no alert is sent. Its log says why.
+      - alert: EkidenReceiverFailing
+        expr: max(ekiden_receivers_failing) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A receiver does not get its alerts. `ekiden alert receiver list` says why.
+      - alert: EkidenSnapshotFailing
+        expr: max by (owner, volume, host) (ekiden_volume_snapshot_failing) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The snapshots of {{ $labels.owner }} fail. `ekiden status` says why.
+      - alert: EkidenSnapshotOverdue
+        expr: max by (owner, volume, host) (ekiden_volume_snapshot_overdue) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The snapshot of {{ $labels.owner }} is overdue.
+      - alert: EkidenVolumeWithoutSnapshot
+        expr: max by (owner, volume, host) (ekiden_volume_snapshots) == 0
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: The data of {{ $labels.owner }} is on one machine only. Run `ekiden volume protect`.
+      - alert: EkidenVolumeNearlyFull
+        expr: max by (owner, volume, host) (ekiden_volume_used_ratio) >= 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A volume of {{ $labels.owner }} is nearly full.
+      - alert: EkidenJobFailing
+        expr: max by (id) (ekiden_job_failing) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The latest run of {{ $labels.id }} has failed. `ekiden job logs` has its output.
+      - alert: EkidenDiskNearlyFull
+        expr: ekiden_disk_used_ratio >= 0.9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} is nearly full.
+      - alert: EkidenDiskFilling
+        expr: ekiden_disk_used_ratio > 0.6 and predict_linear(ekiden_disk_used_ratio[1h], 6 * 3600) > 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full within six hours.
   - name: ekiden-targets
     rules:
       # With accounts, an agent that is cut off from the masters cannot check the scraper's token, so it has no metrics.
