@@ -5,6 +5,7 @@
 //! `README.md` next to the archives.
 
 mod additions;
+mod alerts;
 mod content;
 mod groups;
 mod jobs;
@@ -152,6 +153,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "names": names::describe(cluster).await?,
         "offsite": additions::describe_offsite(cluster).await?,
         "additions": additions::describe(cluster).await?,
+        "alerts": alerts::describe(cluster).await?,
         "content": content::describe(cluster).await?,
         "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
@@ -209,6 +211,7 @@ pub async fn make(name: &str) -> Result<()> {
     content::create(&cluster, "in-snapshot").await?;
     jobs::create(&cluster, "in-snapshot").await?;
     projects::create(&cluster, "in-snapshot").await?;
+    alerts::create(&cluster, "in-snapshot").await?;
     machines::create(&cluster, 50).await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
@@ -228,6 +231,7 @@ pub async fn make(name: &str) -> Result<()> {
     content::create(&cluster, "in-log").await?;
     jobs::create(&cluster, "in-log").await?;
     projects::create(&cluster, "in-log").await?;
+    alerts::create(&cluster, "in-log").await?;
     machines::create(&cluster, 51).await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;

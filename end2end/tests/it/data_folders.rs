@@ -42,6 +42,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
         "content",
         "jobs",
         "projects",
+        "alerts",
     ]
     .into_iter()
     .filter(|part| recorded.get(*part).is_some())

@@ -3,6 +3,7 @@
 mod accounts;
 mod additions;
 mod agents;
+mod alerts;
 mod attention;
 mod browser;
 mod certificates;

@@ -1,8 +1,10 @@
 //! Simulates only the masters (three or five), with production timing, membership changes and frequent faults.
 //!
 //! The leader of each election increments a counter with pipelined writes. That simple workload is enough to detect a
-//! lost write, a stale read or a failure to fence off an old leader. [`run_with_clients`] adds ZooKeeper clients.
+//! lost write, a stale read or a failure to fence off an old leader. [`run_with_clients`] adds ZooKeeper clients,
+//! and [`run_with_alerts`] has one leader send alerts instead.
 
+mod alerts;
 mod clients;
 mod counter;
 mod operator;
@@ -14,6 +16,7 @@ use std::time::Duration;
 use coordination::{Election, Timing};
 use model::Instant;
 
+use self::alerts::Watch;
 use self::clients::Clients;
 use self::counter::Counter;
 use self::operator::Operator;
@@ -48,6 +51,22 @@ pub fn run_with_clients(seed: u64, options: Options) -> Result<Report, Box<Failu
     scenario.report(seed, outcome)
 }
 
+/// Like [`run`], with alerts in place of Marathon's counter. None may be lost, and a leader repeats one message at most.
+///
+/// # Errors
+/// When an invariant is violated.
+pub fn run_with_alerts(seed: u64, options: Options) -> Result<Report, Box<Failure>> {
+    let mut scenario = Scenario::new(seed, master_count(seed), Options { bug: None, ..options });
+    scenario.counters[1] = Counter::new(Election::Marathon, 0, None);
+    scenario.watch = Watch::new(master_count(seed), options.bug);
+    let outcome = scenario.play().and_then(|healing| {
+        scenario.run_for(Duration::from_secs(1))?;
+        scenario.watch.is_stormy = false;
+        scenario.run_until("all alerts are told", |it| it.watch.is_all_told()).map(|()| healing)
+    });
+    scenario.report(seed, outcome)
+}
+
 fn master_count(seed: u64) -> usize {
     if seed % 4 == 3 { 5 } else { 3 }
 }
@@ -55,6 +74,7 @@ fn master_count(seed: u64) -> usize {
 struct Scenario {
     counters: [Counter; 2],
     clients: Clients,
+    watch: Watch,
     operator: Operator,
     masters: Masters,
     /// For each host, when to start its process if it is not running.
@@ -74,6 +94,7 @@ impl Scenario {
         Self {
             counters: Election::ALL.map(|election| Counter::new(election, count, options.bug)),
             clients: Clients::default(),
+            watch: Watch::default(),
             operator: Operator::Idle,
             masters,
             starts_at: (0..count).map(|_| now + random.millis(0, 300)).collect(),
@@ -180,6 +201,7 @@ impl Scenario {
 
     fn stop(&mut self, host: usize, downtime: Duration) {
         self.counters.iter_mut().for_each(|counter| counter.resign(host));
+        self.watch.resign(host);
         self.masters.stop(host);
         self.starts_at[host] = self.masters.now + downtime;
     }
@@ -193,6 +215,7 @@ impl Scenario {
         self.masters.step()?;
         self.operator.step(&mut self.masters, &mut self.random);
         self.clients.step(&mut self.masters, &mut self.random, &mut self.trace)?;
+        self.watch.step(&mut self.masters, &mut self.random)?;
         self.counters.iter_mut().try_for_each(|counter| {
             counter.step(&mut self.masters, &mut self.random, &mut self.trace)
         })
@@ -241,7 +264,11 @@ impl Scenario {
     fn await_writes(&mut self, writes: u64) -> Result<(), Violation> {
         let goals = self.counters.each_ref().map(|counter| counter.acknowledged + writes);
         self.run_until("both leaders write", |scenario| {
-            scenario.counters.iter().zip(goals).all(|(it, goal)| it.acknowledged >= goal)
+            scenario
+                .counters
+                .iter()
+                .zip(goals)
+                .all(|(it, goal)| it.is_absent() || it.acknowledged >= goal)
         })
     }
 

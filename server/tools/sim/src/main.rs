@@ -22,6 +22,7 @@ fn main() -> ExitCode {
     let (run, args): (Simulation, _) = match args.as_slice() {
         ["consensus", rest @ ..] => (sim::consensus::run, rest),
         ["zookeeper", rest @ ..] => (sim::consensus::run_with_clients, rest),
+        ["alerts", rest @ ..] => (sim::consensus::run_with_alerts, rest),
         ["borrower", rest @ ..] => {
             (|seed, options| Ok(sim::run_with_borrower(seed, options)?.0), rest)
         }
@@ -75,7 +76,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | apps | copies | operator | borrower | pods | names | ports | ties | endings | every-agent | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | endings | every-agent | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -48,8 +48,13 @@ impl Counter {
         }
     }
 
+    /// Whether it runs on no host, and so leaves its election to others.
+    pub(super) fn is_absent(&self) -> bool {
+        self.hosts.is_empty()
+    }
+
     pub(super) fn resign(&mut self, host: usize) {
-        if self.hosts[host].1.take().is_some() {
+        if !self.is_absent() && self.hosts[host].1.take().is_some() {
             self.hosts[host].0 = Candidacy::Out;
         }
     }

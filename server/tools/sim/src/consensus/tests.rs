@@ -332,3 +332,13 @@ fn a_leader_that_cannot_write_its_log_still_learns_of_its_successor() -> Outcome
         seen.borrow().as_ref().is_some_and(|new| new.epoch > leader.epoch)
     })
 }
+
+#[test]
+fn no_failover_loses_an_alert_or_repeats_more_than_one_message() {
+    for seed in 0..8 {
+        run_with_alerts(seed, Options::default()).unwrap();
+    }
+    let options = Options { bug: Some(Bug::ReleaseBeforeDurable), traces: false };
+    let failure = (0..8).find_map(|seed| run_with_alerts(seed, options).err()).unwrap();
+    assert!(format!("{failure:?}").contains("all alerts are told"), "{failure:?}");
+}
