@@ -281,10 +281,11 @@ impl LocalCluster {
                 if !plan.is_agent() || matches!(action, Action::KillProcess) {
                     return Ok(format!("killed {name}"));
                 }
+                let work_dir = self.data.work_dir(name);
+                containers::switch_off(&work_dir)?;
                 if self.flags.has_containerizer("noop") {
                     return Ok(format!("killed {name} and all its simulated tasks"));
                 }
-                let work_dir = self.data.work_dir(name);
                 let commands = containers::kill_commands(&work_dir).await?;
                 let killed = if self.flags.has_containerizer("docker") {
                     containers::kill_agent(&self.flags.docker_socket, &work_dir).await?

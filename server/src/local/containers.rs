@@ -100,6 +100,12 @@ async fn remove_labelled(socket: &Path, label: &str, value: &str) -> anyhow::Res
     Ok(found.len())
 }
 
+/// Notes that the tasks of the stopped agent in `work_dir` end with their simulated machine, and not by themselves.
+pub(super) fn switch_off(work_dir: &Path) -> anyhow::Result<()> {
+    agent_service::simulate_reboot(work_dir)
+        .with_context(|| format!("cannot note the end of the machine in {}", work_dir.display()))
+}
+
 /// Kills all of the cluster's command tasks. Call this before removing the tasks' folders.
 pub(super) async fn end_commands(data: &DataFolder) -> anyhow::Result<()> {
     for work_dir in data.agent_work_dirs() {

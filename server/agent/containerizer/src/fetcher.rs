@@ -108,6 +108,20 @@ pub enum FetchError {
     },
 }
 
+impl FetchError {
+    /// The URI, as the message shows it.
+    #[must_use]
+    pub fn uri(&self) -> &str {
+        match self {
+            Self::Unsupported { uri, .. }
+            | Self::Server { uri, .. }
+            | Self::TooLarge { uri, .. }
+            | Self::File { uri, .. }
+            | Self::Archive { uri, .. } => uri,
+        }
+    }
+}
+
 /// Fetches files. Each agent has one fetcher.
 #[derive(Debug)]
 pub struct Fetcher {

@@ -2,6 +2,7 @@
 //! container engine, from executors, and from timers.
 
 use bytes::Bytes;
+use model::cause::EndCause;
 use model::{FrameworkId, RequestId, Timestamp};
 use overlay::messages::{Condition, Report};
 use proto::link::{MasterFrame, UseReport};
@@ -150,6 +151,8 @@ pub enum LaunchFailure {
     /// The engine, the file system, a file server or the agent itself returned an error. Unless the engine is
     /// unresponsive, the agent removes a partly created container before it reports the failure.
     Failed(String),
+    /// The same, with a cause that says more than [`EndCause::LaunchFailed`].
+    Because(EndCause, String),
     /// The container could not be created, because its image has been removed since the pull.
     ImageGone(String),
     /// The engine did not answer, and may still carry out the request.

@@ -11,6 +11,7 @@ pub(crate) mod group;
 use std::time::Duration;
 
 use imbl::{OrdMap, Vector};
+use model::cause::EndCause;
 use model::{AgentId, ContainerId, ExecutorId, FrameworkId, TaskId, Timestamp};
 use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
@@ -23,7 +24,7 @@ pub use self::group::Parent;
 use self::group::Sentence;
 use crate::container::{ContainerName, Kind};
 use crate::task::TaskKey;
-use crate::{docker_task, process_task, wait_status};
+use crate::{docker_task, process_task};
 
 /// The lifecycle phase of an executor's container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,11 +51,11 @@ pub struct End {
 }
 
 impl End {
-    /// The end that a terminal update with this reason and message reports.
-    pub(crate) fn of(at: Timestamp, reason: Option<Reason>, message: &str) -> Self {
+    /// The end that a terminal update with this reason and wait status reports.
+    pub(crate) fn of(at: Timestamp, reason: Option<Reason>, wait_status: Option<i32>) -> Self {
         let failed_to_launch =
             matches!(reason, Some(Reason::ContainerLaunchFailed | Reason::TaskKilledDuringLaunch));
-        Self { at, failed_to_launch, wait_status: wait_status::of_message(message) }
+        Self { at, failed_to_launch, wait_status }
     }
 }
 
@@ -95,11 +96,12 @@ pub struct Executor {
     pub(crate) is_timed_out: bool,
     /// Whether the machine has rebooted since the executor was accepted. If so, it must not be started again, because
     /// it may already have ended. The reboot may have lost the last journal records, including the record of that end.
+    /// Its end is put down to the reboot, unless its container is found running.
     pub(crate) is_from_earlier_boot: bool,
     /// Whether the engine may hold a container for it.
     pub(crate) container_may_exist: bool,
     /// Why the launch failed; kept while the partly created container is being removed.
-    pub(crate) launch_failure: Option<String>,
+    pub(crate) launch_failure: Option<(EndCause, String)>,
     /// Whether the container is given secrets, which the agent does not store.
     pub(crate) has_secrets: bool,
     /// Whether to remove the container as soon as it ends: with `--rm`, and with secrets, because the engine stores

@@ -10,6 +10,7 @@ mod volumes;
 
 use std::time::Duration;
 
+use model::cause::EndCause;
 use model::{Scalar, TaskState};
 use proto::mesos::v1::container_info::Type as ContainerType;
 use proto::mesos::v1::r_limit_info::{RLimit, r_limit};
@@ -296,13 +297,20 @@ pub(crate) fn ending(exit: &ProcessExit, is_killed: bool) -> StatusChange {
     let state = |otherwise| if is_killed { TaskState::Killed } else { otherwise };
     match exit {
         ProcessExit::Exited(0) => StatusChange::from_executor(state(TaskState::Finished))
-            .with_message("Command exited with status 0"),
+            .with_message("Command exited with status 0")
+            .exited(0),
         ProcessExit::Exited(status) => StatusChange::from_executor(state(TaskState::Failed))
-            .with_message(format!("Command exited with status {status}")),
-        ProcessExit::Signaled(signal) => StatusChange::from_executor(state(TaskState::Failed))
-            .with_message(format!("Command terminated with signal {}", signal_name(*signal))),
+            .with_message(format!("Command exited with status {status}"))
+            .exited((*status).into()),
+        ProcessExit::Signaled(signal) => StatusChange {
+            wait_status: Some(*signal),
+            ..StatusChange::from_executor(state(TaskState::Failed))
+                .with_message(format!("Command terminated with signal {}", signal_name(*signal)))
+                .because(EndCause::Signaled(signal_name(*signal)))
+        },
         ProcessExit::OutOfMemory { limit, used, statistics } => StatusChange {
             limitation: Some(TaskResourceLimitation { resources: vec![memory(*limit)] }),
+            cause: Some(EndCause::OutOfMemory),
             ..StatusChange::from_agent(
                 state(TaskState::Failed),
                 Reason::ContainerLimitationMemory,

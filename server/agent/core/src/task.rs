@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use model::cause::EndCause;
+use model::protocol::OwnLabel;
 use model::{AgentId, FrameworkId, TaskId, TaskState};
 use proto::mesos::v1;
 
@@ -157,6 +159,10 @@ pub(crate) struct StatusChange {
     pub(crate) healthy: Option<bool>,
     /// Result of the task's report-only check (`TaskInfo.check`).
     pub(crate) check_status: Option<v1::CheckStatusInfo>,
+    /// Why the task has ended, if that says more than `reason`.
+    pub(crate) cause: Option<EndCause>,
+    /// How its process has ended, in the encoding of wait(2).
+    pub(crate) wait_status: Option<i32>,
 }
 
 impl StatusChange {
@@ -173,6 +179,8 @@ impl StatusChange {
             limitation: None,
             healthy: None,
             check_status: None,
+            cause: None,
+            wait_status: None,
         }
     }
 
@@ -192,6 +200,8 @@ impl StatusChange {
             limitation: None,
             healthy: None,
             check_status: None,
+            cause: None,
+            wait_status: None,
         }
     }
 
@@ -202,8 +212,36 @@ impl StatusChange {
             source: v1::task_status::Source::Executor,
             reason: Some(v1::task_status::Reason::MaxCompletionTimeReached),
             limitation: None,
+            cause: Some(EndCause::TimedOut),
             ..self
         }
+    }
+
+    /// Adds that the task's program has exited with `status`.
+    pub(crate) fn exited(self, status: i64) -> Self {
+        let cause = i32::try_from(status).ok().map(EndCause::Exited);
+        Self { cause, wait_status: u8::try_from(status).ok().map(|it| i32::from(it) << 8), ..self }
+    }
+
+    pub(crate) fn because(self, cause: EndCause) -> Self {
+        Self { cause: Some(cause), ..self }
+    }
+
+    /// The labels that say how the task has ended. Every failure names a cause, so that nobody reads its message.
+    pub(crate) fn labels(&self) -> Option<v1::Labels> {
+        use v1::task_status::Reason;
+        let cause = match (self.state, &self.cause, self.reason) {
+            (_, Some(EndCause::MachineLost), _) => Some(EndCause::MachineLost),
+            (TaskState::Failed, Some(cause), _) => Some(cause.clone()),
+            (TaskState::Failed, None, Some(Reason::ContainerLaunchFailed))
+            | (TaskState::Error, ..) => Some(EndCause::LaunchFailed),
+            (TaskState::Failed, None, _) => Some(EndCause::Other),
+            (..) => None,
+        };
+        let cause = cause.map(|it| OwnLabel::Cause.with(it.to_string()));
+        let wait_status = self.wait_status.map(|it| OwnLabel::WaitStatus.with(it.to_string()));
+        let labels = Vec::from_iter(cause.into_iter().chain(wait_status));
+        (!labels.is_empty()).then_some(v1::Labels { labels })
     }
 
     pub(crate) fn with_message(self, message: impl Into<String>) -> Self {

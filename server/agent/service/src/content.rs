@@ -19,7 +19,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use agent_core::{Command, Snapshot};
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result};
 use containerizer::Docker;
 use content_store::Store;
 use model::FrameworkId;
@@ -37,6 +37,11 @@ use self::registry::Registry;
 use crate::copying::Copier;
 use crate::images::Images;
 use crate::until_stopped;
+
+/// Marathon's answer that no agent has what is wanted.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct NoHolder(String);
 
 /// What the store needs of the rest of the agent.
 pub(crate) struct Surroundings {
@@ -114,7 +119,7 @@ impl Content {
         }
         let (reply, sources) = oneshot::channel();
         self.tell(Event::Wanted(root, reply));
-        let fetched = async { self.fetch(root, sources.await?.map_err(|why| anyhow!(why))?).await };
+        let fetched = async { self.fetch(root, sources.await?.map_err(NoHolder)?).await };
         fetched
             .await
             .with_context(|| format!("cannot get {} from the cluster's store", root.short()))

@@ -56,6 +56,7 @@ pub use self::config::{AgentConfig, Commands, Engine, Executors, FetchConfig, Im
 pub use self::copying::{Offsite, SnapshotConfig};
 pub use self::engine::release_subpaths;
 pub use self::java_library::JavaLibrary;
+pub use self::machine::simulate_reboot;
 pub use self::network::remove_network;
 pub use self::output_bounds::OutputBounds;
 pub use self::reconfiguration::{Policy, UnknownPolicy};

@@ -107,10 +107,25 @@ fn mebibytes(amount: u64) -> Scalar {
     Scalar::from_units(u32::try_from(amount).unwrap_or(u32::MAX))
 }
 
+/// In a work directory, what tells the boots of a simulated machine apart. They all have the host's boot id.
+const SIMULATED_BOOT: &str = "meta/simulated-boot";
+
 /// Identifies this boot of the machine. Containers do not survive a reboot.
-fn boot_id() -> Option<String> {
+fn boot_id(work_dir: &Path) -> Option<String> {
     let text = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
-    Some(text.trim().to_owned())
+    let simulated = std::fs::read_to_string(work_dir.join(SIMULATED_BOOT)).unwrap_or_default();
+    Some(text.trim().to_owned() + &simulated)
+}
+
+/// Has the next agent in `work_dir` find that its machine has rebooted.
+///
+/// # Errors
+/// If an agent has used the folder, and it cannot be written to.
+pub fn simulate_reboot(work_dir: &Path) -> std::io::Result<()> {
+    match std::fs::write(work_dir.join(SIMULATED_BOOT), format!("+{}", uuid::Uuid::new_v4())) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        written => written,
+    }
 }
 
 /// The description that the agent sends to the master.
@@ -150,7 +165,7 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
             capability(agent_info::capability::Type::AgentDraining),
             capability(agent_info::capability::Type::TaskResourceLimits),
         ],
-        boot_id: boot_id(),
+        boot_id: boot_id(&config.work_dir),
         incarnation: Some(uuid::Uuid::new_v4().to_string()),
     }
 }
@@ -158,6 +173,19 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_simulated_reboot_changes_the_boot_id_of_a_work_directory() {
+        let folder = tempfile::tempdir().unwrap();
+        let (work_dir, mut seen) = (folder.path(), Vec::new());
+        std::fs::create_dir(work_dir.join("meta")).unwrap();
+        for _ in 0..3 {
+            assert!(!seen.contains(&boot_id(work_dir)));
+            seen.push(boot_id(work_dir));
+            assert_eq!(seen.last(), Some(&boot_id(work_dir)));
+            simulate_reboot(work_dir).unwrap();
+        }
+    }
 
     #[test]
     fn gpus_are_listed_counted_or_found() {

@@ -10,6 +10,7 @@
 //! meta/nonce               nonce of the registration, new for each new agent
 //! meta/journal             state that must survive a restart
 //! meta/pulled-images.json  images that this agent has pulled, and may remove again
+//! meta/simulated-boot      changes when `ekiden local` switches this simulated machine off
 //! meta/slaves/<agent>/     address.json: name and address at admission; offered.json: resources and attributes
 //! meta/slaves/latest       -> <agent>
 //! slaves/<agent>/…         sandboxes

@@ -7,6 +7,7 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod attributes;
+pub mod cause;
 pub mod confinement;
 pub mod content;
 pub mod copying;

@@ -43,6 +43,10 @@ pub enum OwnLabel {
     Mounts,
     /// A task's [`Standing`](crate::standing::Standing) as JSON.
     Standing,
+    /// On the last status update of a task, its [`EndCause`](crate::cause::EndCause).
+    Cause,
+    /// On that update too, how the task's process has ended, in the encoding of wait(2).
+    WaitStatus,
 }
 
 impl OwnLabel {
@@ -74,6 +78,8 @@ impl OwnLabel {
             Self::Lifetime => "EKIDEN_LIFETIME",
             Self::Mounts => "EKIDEN_MOUNTS",
             Self::Standing => "EKIDEN_STANDING",
+            Self::Cause => "ekiden.cause",
+            Self::WaitStatus => "ekiden.wait-status",
         }
     }
 

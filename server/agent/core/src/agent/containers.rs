@@ -1,6 +1,7 @@
 //! Handles the start and the end of an executor's container.
 
 use bytes::Bytes;
+use model::cause::EndCause;
 use model::v1::{resources_from_v1, resources_to_v1};
 use model::{Instant, TaskState};
 use proto::mesos::v1;
@@ -47,7 +48,7 @@ impl Agent {
     /// Takes charge of a container that has started, or was found running after a restart.
     pub(super) fn supervise(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
         let Some(executor) = self.live_mut(name) else { return Vec::new() };
-        executor.is_recovering = false;
+        (executor.is_recovering, executor.is_from_earlier_boot) = (false, false);
         let watch = Effect::Watch { name: name.clone(), sandbox: executor.sandbox.clone() };
         let mut effects = Vec::from_iter((!executor.has_no_container()).then_some(watch));
         if executor.stop.is_some() {
@@ -89,7 +90,7 @@ impl Agent {
         };
         let change = if executor.is_timed_out { change.timed_out() } else { change };
         let change = if change.state == TaskState::Failed && self.has_outlived_lease(now, name) {
-            change.with_message(
+            change.because(EndCause::MachineLost).with_message(
                 "Killed because its lease had ended: the agent had not heard from Marathon in time",
             )
         } else {
@@ -155,6 +156,8 @@ fn terminal_change(
                 limitation: Some(limitation),
                 ..StatusChange::from_agent(TaskState::Failed, reason, message)
             }
+            .exited(*status)
+            .because(EndCause::OutOfMemory)
         }
         Exit::Exited { status, out_of_memory: _ } => {
             let state = match status {
@@ -164,6 +167,7 @@ fn terminal_change(
             };
             StatusChange::from_executor(state)
                 .with_message(format!("Container exited with status {status}"))
+                .exited(*status)
         }
         Exit::Process(exit) => process_task::ending(exit, is_killed),
         Exit::Vanished => {

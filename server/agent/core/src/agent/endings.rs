@@ -106,7 +106,7 @@ impl Agent {
         };
         let message = cause.message.clone().unwrap_or_default();
         tracing::info!(container.name = %name, "executor {executor} has ended: {}", message.lines().next().unwrap_or_default());
-        let end = End::of(self.wall, cause.reason, &message);
+        let end = End::of(self.wall, cause.reason, cause.wait_status);
         let (ids, launch_id, is_hidden) =
             (executor.ids(), custom.launch_id.clone(), executor.is_hidden());
         let mut effects = Vec::from_iter(custom.stream().map(Effect::CloseStream));

@@ -188,22 +188,24 @@ impl Agent {
 
 /// The end of a default executor that has outlived its members. Its framework gets the status 0.
 pub(super) fn ended_well() -> StatusChange {
-    StatusChange::from_executor(TaskState::Finished).with_message("Executor exited with status 0")
+    StatusChange::from_executor(TaskState::Finished)
+        .with_message("Executor exited with status 0")
+        .exited(0)
 }
 
 /// The last update of a member that has ended with its group. `own` is what its container's end alone would say.
 pub(super) fn sentenced(own: StatusChange, sentence: &Sentence) -> StatusChange {
     let has_run = !matches!(own.reason, Some(Reason::TaskKilledDuringLaunch));
-    // The wait status is read from the beginning of the message.
     let message = match own.message.as_deref().filter(|_| has_run) {
         Some(exit) => format!("{exit}; {}", sentence.reason),
         None => sentence.reason.clone(),
     };
     match (sentence.is_failure, has_run) {
         (false, _) => own.with_message(message),
-        (true, true) => {
-            StatusChange::from_agent(TaskState::Failed, Reason::ExecutorTerminated, message)
-        }
+        (true, true) => StatusChange {
+            wait_status: own.wait_status,
+            ..StatusChange::from_agent(TaskState::Failed, Reason::ExecutorTerminated, message)
+        },
         (true, false) => {
             StatusChange::from_agent(TaskState::Failed, Reason::ContainerLaunchFailed, message)
         }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use model::cause::EndCause;
 use model::{Instant, TaskState};
 use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::task_status::Reason;
@@ -310,22 +311,23 @@ impl Agent {
             return Vec::from_iter(self.launches.take_step(name, Step::Pull));
         }
         self.launches.finish(name);
-        let (message, is_answered) = match failure {
+        let (failure, is_answered) = match failure {
             LaunchFailure::Cancelled => (None, true),
             LaunchFailure::Failed(message) | LaunchFailure::ImageGone(message) => {
-                (Some(message), true)
+                (Some((EndCause::LaunchFailed, message)), true)
             }
-            LaunchFailure::NoResponse(message) => (Some(message), false),
+            LaunchFailure::Because(cause, message) => (Some((cause, message)), true),
+            LaunchFailure::NoResponse(message) => (Some((EndCause::LaunchFailed, message)), false),
         };
         let Some(executor) = self.live_mut(name) else { return Vec::new() };
         let container_may_exist = executor.container_may_exist;
         if container_may_exist && is_answered {
             // A slow engine could still act on a start request, even one sent before the agent restarted. Remove the
             // container before reporting that the task has ended, so that the container cannot start after that report.
-            (executor.is_recovering, executor.launch_failure) = (false, message);
+            (executor.is_recovering, executor.launch_failure) = (false, failure);
             return vec![Effect::Discard(name.clone())];
         }
-        let mut effects = self.end_executor(now, name, not_launched(message, is_stopped));
+        let mut effects = self.end_executor(now, name, not_launched(failure, is_stopped));
         if container_may_exist {
             // The engine has not answered, so it may still start the container. We reported the failure above without
             // waiting, because the engine may stay unresponsive for a long time. Remove the container as soon as the
@@ -344,7 +346,7 @@ impl Agent {
     /// A cancelled launch is still reported only after the removal.
     pub(super) fn discard_delayed(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
         match self.live_mut(name).and_then(|executor| executor.launch_failure.take()) {
-            Some(message) => self.launch_failed(now, name, LaunchFailure::NoResponse(message)),
+            Some((_, message)) => self.launch_failed(now, name, LaunchFailure::NoResponse(message)),
             None => Vec::new(),
         }
     }
@@ -361,13 +363,16 @@ impl Agent {
         self.launch_failed(
             now,
             name,
-            failure.map_or(LaunchFailure::Cancelled, LaunchFailure::Failed),
+            failure.map_or(LaunchFailure::Cancelled, |(cause, text)| {
+                LaunchFailure::Because(cause, text)
+            }),
         )
     }
 }
 
-/// The status update for a launch that has failed with `message`, or else was cancelled.
-fn not_launched(message: Option<String>, is_stopped: bool) -> StatusChange {
+/// The status update for a launch that has failed, or else was cancelled.
+fn not_launched(failure: Option<(EndCause, String)>, is_stopped: bool) -> StatusChange {
+    let (cause, message) = failure.unzip();
     let (state, reason) = if is_stopped || message.is_none() {
         (TaskState::Killed, Reason::TaskKilledDuringLaunch)
     } else {
@@ -377,7 +382,7 @@ fn not_launched(message: Option<String>, is_stopped: bool) -> StatusChange {
         Some(message) => format!("Failed to launch container: {message}"),
         None => "Killed before delivery to the executor".to_owned(),
     };
-    StatusChange::from_agent(state, reason, message)
+    StatusChange { cause, ..StatusChange::from_agent(state, reason, message) }
 }
 
 /// The status update for a task that this agent cannot run.

@@ -1,6 +1,7 @@
 //! Tests that send commands to the agent, as the driver does.
 #![allow(clippy::wildcard_enum_match_arm, reason = "tests match only the effects they are about")]
 
+mod causes;
 mod checking;
 mod commands;
 mod cost;

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::cause::EndCause;
 use model::{FrameworkId, Instant, TaskState, Timestamp};
 use proto::link::{AcknowledgeUpdate, UpdateStatus, agent_frame};
 use proto::mesos::v1;
@@ -45,6 +46,11 @@ impl Agent {
         let addresses =
             if change.addresses.is_empty() { task.addresses() } else { change.addresses };
         let change = self.repeat_checks(key, StatusChange { addresses, ..change });
+        // A shutdown ends programs with any status, also with 0. Only the kernel's finding about memory still holds.
+        let is_cut_off = executor.as_ref().is_some_and(|it| it.is_from_earlier_boot)
+            && change.state.is_terminal()
+            && !matches!(change.cause, Some(EndCause::OutOfMemory | EndCause::TimedOut));
+        let change = if is_cut_off { change.because(EndCause::MachineLost) } else { change };
         let status = self.status(key.task.as_str(), executor.as_deref(), change);
         self.publish(now, key, status)
     }
@@ -125,6 +131,7 @@ impl Agent {
         change: StatusChange,
     ) -> v1::TaskStatus {
         self.counts.status_updates += 1;
+        let labels = change.labels();
         let addresses = if change.addresses.is_empty() {
             vec![self.settings.ip.clone()]
         } else {
@@ -147,6 +154,7 @@ impl Agent {
             limitation: change.limitation,
             healthy: change.healthy,
             check_status: change.check_status,
+            labels,
             ..v1::TaskStatus::default()
         }
     }
@@ -252,7 +260,7 @@ fn phase_after(state: TaskState, status: &v1::TaskStatus) -> Option<Phase> {
         return Some(Phase::Ended(End::of(
             at,
             status.reason.and_then(|it| it.try_into().ok()),
-            status.message(),
+            crate::wait_status::of(status),
         )));
     }
     [(TaskState::Starting, Phase::Starting), (TaskState::Running, Phase::Running)]

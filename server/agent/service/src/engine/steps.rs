@@ -12,6 +12,7 @@ use agent_core::engine_options::Credentials;
 use agent_core::{Command, Launch, LaunchFailure, Spec, Step};
 use containerizer::{Error, Owner, Pull, PullOutcome};
 use futures_util::future::OptionFuture;
+use model::cause::{EndCause, is_missing_image};
 use model::hooks::Hook;
 use model::mounting::Mounting;
 use tokio::sync::watch;
@@ -19,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::{Containers, secret_files};
-use crate::content::Fetches;
+use crate::content::{Fetches, NoHolder};
 use crate::images::Held;
 use crate::network::resolv_conf;
 use crate::{tokens, volumes, work_dir};
@@ -36,6 +37,12 @@ pub(super) struct Preparation {
     pub(super) hooks: Vec<Hook>,
     /// Keeps the image from being collected between the pull and the creation.
     image: Option<Held>,
+}
+
+/// Who could not provide an image.
+enum PullError {
+    Engine(Error),
+    Store(anyhow::Error),
 }
 
 impl Containers {
@@ -77,11 +84,15 @@ impl Containers {
         let engine = self.engine(&launch.name);
         let answer = match (step, &launch.spec) {
             (Step::Prepare, _) => {
-                let prepared = self.prepare(launch).await;
-                return prepared
-                    .map_err(|text| LaunchFailure::Failed(self.note_failure(launch, text)));
+                let fetches = self.prepare(launch).await;
+                let fetches = fetches
+                    .map_err(|text| LaunchFailure::Failed(self.note_failure(launch, text)))?;
+                return self.fetch(launch, fetches).await;
             }
-            (Step::Pull, Spec::Docker(spec)) => self.provide_image(&launch.name, spec).await,
+            (Step::Pull, Spec::Docker(spec)) => {
+                let provided = self.provide_image(&launch.name, spec).await;
+                return provided.map_err(|error| self.pull_failure(launch, spec, error));
+            }
             (Step::Pull, Spec::Process(_) | Spec::Sandbox(_)) => Ok(()),
             (Step::Create, _) => {
                 let spec = self.spec_with_token(launch).await.map_err(LaunchFailure::Failed)?;
@@ -114,16 +125,44 @@ impl Containers {
             if step == Step::Create && error.is_missing_image() {
                 return LaunchFailure::ImageGone(error.to_string());
             }
-            let message = self.note_failure(
-                launch,
-                secret_files::explain(&launch.secret_files, error.to_string()),
-            );
-            if error.is_engine_response() || launch.name.kind() == Kind::Process {
-                LaunchFailure::Failed(message)
-            } else {
-                LaunchFailure::NoResponse(message)
-            }
+            self.engine_failure(launch, &error)
         })
+    }
+
+    fn engine_failure(&self, launch: &Launch, error: &Error) -> LaunchFailure {
+        let message = secret_files::explain(&launch.secret_files, error.to_string());
+        let message = self.note_failure(launch, message);
+        match error {
+            Error::Pull { image, message: answer } if is_missing_image(answer) => {
+                LaunchFailure::Because(EndCause::ImageNotFound(image.clone()), message)
+            }
+            Error::Pull { image, .. } => {
+                LaunchFailure::Because(EndCause::PullFailed(image.clone()), message)
+            }
+            _ if error.is_engine_response() || launch.name.kind() == Kind::Process => {
+                LaunchFailure::Failed(message)
+            }
+            _ => LaunchFailure::NoResponse(message),
+        }
+    }
+
+    fn pull_failure(
+        &self,
+        launch: &Launch,
+        spec: &ContainerSpec,
+        error: PullError,
+    ) -> LaunchFailure {
+        let error = match error {
+            PullError::Engine(error) => return self.engine_failure(launch, &error),
+            PullError::Store(error) => error,
+        };
+        let cause =
+            if error.is::<NoHolder>() { EndCause::ImageNotFound } else { EndCause::PullFailed };
+        let error = Error::Pull { image: spec.image.clone(), message: format!("{error:#}") };
+        LaunchFailure::Because(
+            cause(spec.image.clone()),
+            self.note_failure(launch, error.to_string()),
+        )
     }
 
     /// Closes the volumes that are new, and puts subpaths in the place of their volumes.
@@ -167,8 +206,8 @@ impl Containers {
         Ok(spec)
     }
 
-    /// Creates the sandbox and fetches the files into it. A fetch delays only its own launch.
-    async fn prepare(&self, launch: &Launch) -> Result<(), String> {
+    /// Creates the sandbox. Returns what is to be fetched into it, and for whom.
+    async fn prepare(&self, launch: &Launch) -> Result<(Fetches, Option<Owner>), String> {
         let (user, is_handed_over) = match &launch.spec {
             Spec::Docker(spec) => (spec.sandbox_owner.as_deref(), true),
             // The command's supervisor will make the user the owner of the sandbox.
@@ -206,15 +245,28 @@ impl Containers {
             provided = Box::pin(self.content.provide(launch)) => provided,
             never = self.report_store(&launch.name) => match never {},
         };
-        let Fetches { files, folders } = provided.map_err(|error| format!("{error:#}"))?;
+        let fetches = provided.map_err(|error| format!("{error:#}"))?;
+        Ok((fetches, owner.map(|(uid, gid)| Owner { uid, gid })))
+    }
+
+    /// A fetch delays only its own launch.
+    async fn fetch(
+        &self,
+        launch: &Launch,
+        (Fetches { files, folders }, owner): (Fetches, Option<Owner>),
+    ) -> Result<(), LaunchFailure> {
         if launch.fetch.is_empty() {
             return Ok(());
         }
-        let (sandbox, owner) =
-            (Path::new(launch.sandbox()), owner.map(|(uid, gid)| Owner { uid, gid }));
+        let sandbox = Path::new(launch.sandbox());
+        let failed = |text| LaunchFailure::Failed(self.note_failure(launch, text));
         let fetch = async {
-            self.fetcher.fetch(&files, sandbox, owner).await.map_err(text)?;
-            self.content.copy_folders(folders, sandbox, owner).await.map_err(|it| format!("{it:#}"))
+            self.fetcher.fetch(&files, sandbox, owner).await.map_err(|error| {
+                let cause = EndCause::FetchFailed(error.uri().to_owned());
+                LaunchFailure::Because(cause, self.note_failure(launch, error.to_string()))
+            })?;
+            let copied = self.content.copy_folders(folders, sandbox, owner).await;
+            copied.map_err(|it| failed(format!("{it:#}")))
         };
         let fetched = tokio::select! {
             fetched = fetch => fetched,
@@ -223,7 +275,7 @@ impl Containers {
         self.activity.counts().fetches_succeeded += u64::from(fetched.is_ok());
         self.activity.counts().fetches_failed += u64::from(fetched.is_err());
         fetched?;
-        self.on_sandbox(launch, |_| Ok(())).await
+        self.on_sandbox(launch, |_| Ok(())).await.map_err(failed)
     }
 
     /// Changes a sandbox, and then sets its permissions.
@@ -265,12 +317,12 @@ impl Containers {
     }
 
     /// Pulls an image of the store from this agent's own registry, and any other from where it says.
-    async fn provide_image(&self, name: &ContainerName, spec: &ContainerSpec) -> Result<(), Error> {
-        let failed = |error: anyhow::Error| Error::Pull {
-            image: spec.image.clone(),
-            message: format!("{error:#}"),
-        };
-        let served = self.content.served(&spec.image).await.map_err(failed)?;
+    async fn provide_image(
+        &self,
+        name: &ContainerName,
+        spec: &ContainerSpec,
+    ) -> Result<(), PullError> {
+        let served = self.content.served(&spec.image).await.map_err(PullError::Store)?;
         let held = self
             .images
             .as_ref()
@@ -278,9 +330,11 @@ impl Containers {
         if let Some(preparation) = self.preparations().get_mut(name) {
             preparation.image = held;
         }
-        let Some(served) = served else { return self.pull(name, spec).await };
+        let Some(served) = served else {
+            return self.pull(name, spec).await.map_err(PullError::Engine);
+        };
         let must_pull = tokio::select! {
-            fetched = Box::pin(self.content.fetch_image(&served)) => fetched.map_err(failed)?,
+            fetched = Box::pin(self.content.fetch_image(&served)) => fetched.map_err(PullError::Store)?,
             never = self.report_store(name) => match never {},
         };
         let mut local = ContainerSpec { image: served.name, force_pull: false, ..spec.clone() };
@@ -289,7 +343,7 @@ impl Containers {
         if matches!(pulled, Err(Error::Pull { .. })) {
             self.content.doubt(served.root).await;
         }
-        pulled
+        pulled.map_err(PullError::Engine)
     }
 
     /// Makes sure that the image is present, and reports the progress of a pull.

@@ -1,5 +1,6 @@
 //! RECONCILE: reports the known states of tasks again.
 
+use model::protocol::OwnLabel;
 use model::{AgentId, FrameworkId, TaskId, TaskState, Timestamp};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::call::{self, reconcile};
@@ -89,6 +90,9 @@ impl Master {
 fn latest_status(task: &Task, wall: Timestamp) -> TaskStatus {
     let state = task.forwarded.as_ref().map_or(task.state, |(state, _)| *state);
     let last = task.statuses.last();
+    // This answer can overtake the update that says why the task has ended.
+    let end = task.statuses.iter().rfind(|it| it.state == state.number());
+    let cause = end.and_then(|it| OwnLabel::Cause.value_in(it.labels.as_ref()));
     TaskStatus {
         task_id: pb::TaskId { value: task.id.to_string() },
         state: state.number(),
@@ -98,6 +102,7 @@ fn latest_status(task: &Task, wall: Timestamp) -> TaskStatus {
         agent_id: Some(pb::AgentId { value: task.agent.to_string() }),
         executor_id: task.description.executor_id.clone(),
         timestamp: Some(wall.as_secs_f64()),
+        labels: cause.map(|it| pb::Labels { labels: vec![OwnLabel::Cause.with(it)] }),
         healthy: last.and_then(|status| status.healthy),
         check_status: last.and_then(|status| status.check_status),
         container_status: last.and_then(|status| status.container_status.clone()),

@@ -265,3 +265,20 @@ fn a_lone_command_gets_a_holder_that_the_master_never_hears_of() {
     assert_eq!(harness.end(run.name("t"), 0).ends, []);
     assert_eq!(harness.agent.snapshot().live_executors().count(), 0);
 }
+
+#[test]
+fn a_reboot_is_the_cause_for_every_member_whichever_container_is_found_first() {
+    for first in ["e", "a"] {
+        let mut harness = Harness::new();
+        harness.boot("first", usize::MAX);
+        harness.admit();
+        let run = harness.run_group(pod(true));
+        harness.boot("second", usize::MAX);
+        for id in [first, "a", "b", "e"] {
+            harness.ended(run.name(id), 137);
+        }
+        for task in ["a", "b"] {
+            assert_eq!(harness.cause(task), Some(model::cause::EndCause::MachineLost), "{first}");
+        }
+    }
+}

@@ -120,3 +120,20 @@ fn frameworks_that_are_not_partition_aware_get_task_lost() {
     let effects = reconcile(&mut cluster, &[("x", None)]);
     assert_eq!(sent_updates(&effects), ["TASK_LOST: Reconciliation: Task is unknown"]);
 }
+
+#[test]
+fn the_answer_about_an_ended_task_names_its_cause() {
+    use model::cause::EndCause;
+    let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
+    let cause = model::protocol::OwnLabel::Cause.with(EndCause::MachineLost.to_string());
+    let status = pb::TaskStatus {
+        state: TaskState::Failed.number(),
+        labels: Some(pb::Labels { labels: vec![cause] }),
+        ..cluster.get_task("t").pending.as_deref().unwrap().clone()
+    };
+    let (framework_id, latest_state) = (pb::FrameworkId { value: "m-0000".into() }, status.state);
+    let update = UpdateStatus { framework_id, status, latest_state };
+    cluster.frame(crate::LinkId(0), agent_frame::Body::UpdateStatus(update));
+    let effects = reconcile(&mut cluster, &[("t", None)]);
+    assert_eq!(EndCause::named_in(updates(&effects)[0]), Some(EndCause::MachineLost));
+}
