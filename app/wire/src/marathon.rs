@@ -22,6 +22,7 @@ mod pod;
 mod pod_status;
 mod posted;
 mod queue;
+mod refusal_code;
 mod stats;
 mod task;
 mod volume;
@@ -72,6 +73,7 @@ pub use posted::{
 pub use queue::{
     LaunchQueue, OffersSummary, QueueDelay, QueueItem, RejectStep, UnusedOffer, UnusedOfferDetails,
 };
+pub use refusal_code::RefusalCode;
 pub use stats::{LifeTime, Stats, TaskCounts, TaskStats, TaskStatsByVersion};
 pub use task::{IpAddress, Task, TaskResponse, Tasks};
 pub use volume::{ExternalVolume, LocalVolume, PersistentVolume};

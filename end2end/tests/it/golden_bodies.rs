@@ -24,7 +24,10 @@ async fn the_bodies_of_created_and_running_apps_match_marathon() -> Result<()> {
     shape::compare(&golden("running-nginx-fixed-port")?, &running).context("GET /v2/apps/nginx")?;
 
     let again = cluster.post(&fixture("guide/nginx-fixed-port.json")).await?.expect(409)?;
-    shape::compare(r#"{"message":"An app with id [/nginx] already exists."}"#, &again)?;
+    shape::compare(
+        r#"{"message":"An app with id [/nginx] already exists.","code":"app_exists:/nginx"}"#,
+        &again,
+    )?;
     Ok(())
 }
 
@@ -41,7 +44,7 @@ async fn error_statuses_and_bodies_match_marathon() -> Result<()> {
         (
             json!({"id": "/x"}),
             422,
-            r#"{"message":"Object is not valid","details":[{"path":"/","errors":["AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'."],"explanations":["<text>"]}]}"#,
+            r#"{"message":"Object is not valid","details":[{"path":"/","errors":["AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'."],"explanations":["<text>"],"codes":["no_command"]}]}"#,
         ),
         (
             json!({"id": 1}),

@@ -55,7 +55,8 @@ impl Refused {
         if self.refusal.violations.is_empty() {
             let text = match self.refusal.status {
                 0 => ShellWords::of(lang).offline.to_owned(),
-                _ => phrases::refusal(lang, &self.refusal.message),
+                _ => phrases::coded(lang, &self.refusal.code)
+                    .unwrap_or_else(|| self.refusal.message.clone()),
             };
             let issue = Issue { place: None, path: "/".to_owned(), text };
             return if self.definition == current { vec![issue] } else { Vec::new() };
@@ -68,11 +69,13 @@ impl Refused {
         let issues = self.refusal.violations.iter().filter(still_applies).flat_map(|violation| {
             let place = form.as_ref().and_then(|form| form.place_of(&violation.path));
             violation.errors.iter().enumerate().map(move |(index, error)| {
-                let explanation = violation.explanations.get(index);
+                let explanation = violation.explanations.get(index).unwrap_or(error);
+                let coded = violation.codes.get(index).and_then(|it| phrases::coded(lang, it));
                 Issue {
                     place,
                     path: violation.path.clone(),
-                    text: phrases::refused(lang, place, error, explanation.unwrap_or(error)),
+                    text: coded
+                        .unwrap_or_else(|| phrases::refused(lang, place, error, explanation)),
                 }
             })
         });
@@ -104,10 +107,10 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_secret_leads_to_the_page_that_sets_it() {
-        let error =
-            "app '/a' needs the secret '/b', which does not exist; run `ekiden secret set /b`";
-        let refused = Refused::new("{}".to_owned(), Refused::at("/secrets", error));
+    fn a_missing_secret_leads_to_the_page_that_sets_it_whatever_the_message_says() {
+        let body = r#"{"message": "", "details": [
+            {"path": "/secrets", "errors": ["needs the secret '/c'"], "codes": ["secret_unknown:/b"]}]}"#;
+        let refused = Refused::new("{}".to_owned(), FailedChange::from_body(422, body));
         assert_eq!(
             issues(&refused, "{}")[0].1,
             "The secret /b does not exist. Set it under Secrets."

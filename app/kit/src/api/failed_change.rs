@@ -11,6 +11,8 @@ pub struct FailedChange {
     pub status: u16,
     /// A message for the user.
     pub message: String,
+    /// The server's code for it, if there is one.
+    pub code: String,
     /// Validation errors by path.
     pub violations: Vec<Violation>,
     /// Ids of the deployments that block the change. If there are any, the change can be retried with `force`.
@@ -47,6 +49,7 @@ impl FailedChange {
         Self {
             status,
             message,
+            code: error.code,
             violations,
             locked_by: locks.into_iter().map(|lock| lock.id).collect(),
         }

@@ -9,6 +9,9 @@ use super::app::DeploymentRef;
 pub struct ErrorBody {
     /// What is wrong.
     pub message: String,
+    /// The same as a [`RefusalCode`](super::RefusalCode); omitted if there is none for it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub code: String,
     /// The JSON parser's message, or validation errors grouped by field path. For "not found" errors, this is an empty
     /// list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -38,4 +41,7 @@ pub struct Violation {
     /// A readable explanation of each entry in `errors`; omitted if those entries are already full sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub explanations: Vec<String>,
+    /// The [`RefusalCode`](super::RefusalCode) of each entry in `errors`, or an empty text. It ends with the last code.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub codes: Vec<String>,
 }

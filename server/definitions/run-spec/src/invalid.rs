@@ -47,7 +47,7 @@ impl InvalidDefinition {
                 ("Object is not valid", ErrorDetails::Violations(violations.0.clone()))
             }
         };
-        ErrorBody { message: message.to_owned(), details: Some(details), deployments: None }
+        ErrorBody { message: message.to_owned(), details: Some(details), ..ErrorBody::default() }
     }
 
     /// All that is wrong in one line, in our words rather than Marathon's.
@@ -92,7 +92,7 @@ pub struct Violations(Vec<Violation>);
 impl Violations {
     /// Adds an error at `path`, such as `/cpus`, `/constraints(0)`, or `/` for the whole definition.
     pub fn add(&mut self, path: impl Into<String>, message: impl Into<Message>) {
-        let (path, Message { error, explanation }) = (path.into(), message.into());
+        let (path, Message { error, explanation, code }) = (path.into(), message.into());
         let existing = self.0.iter().position(|violation| violation.path == path);
         let index = existing.unwrap_or(self.0.len());
         if existing.is_none() {
@@ -101,7 +101,11 @@ impl Violations {
             }
             self.0.push(Violation { path, ..Violation::default() });
         }
-        let Violation { errors, explanations, .. } = &mut self.0[index];
+        let Violation { errors, explanations, codes, .. } = &mut self.0[index];
+        if let Some(code) = code {
+            codes.resize(errors.len(), String::new());
+            codes.push(code);
+        }
         // `explanations` is either empty or has one entry per error. If an error has no explanation, its entry is the
         // error text itself.
         if explanation.is_some() && explanations.is_empty() {

@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use wire::marathon::RefusalCode;
+
 /// Longest piece of client input, in characters, that an explanation quotes.
 const MAX_QUOTED_CHARS: usize = 80;
 
@@ -12,12 +14,20 @@ pub struct Message {
     pub(super) error: String,
     /// A human-readable explanation; `None` if the error is self-explanatory.
     pub(super) explanation: Option<String>,
+    /// For clients that word it in their own way, if `error` is no key.
+    pub(super) code: Option<String>,
 }
 
 impl Message {
     /// Pairs one of Marathon's error messages with a human-readable explanation.
     pub fn explained(error: impl Into<String>, explanation: impl Into<String>) -> Self {
-        Self { error: error.into(), explanation: Some(explanation.into()) }
+        Self { error: error.into(), explanation: Some(explanation.into()), code: None }
+    }
+
+    /// The same with a code.
+    #[must_use]
+    pub fn coded(self, code: RefusalCode<'_>) -> Self {
+        Self { code: Some(code.to_string()), ..self }
     }
 
     /// The error for a number below `min`.
@@ -47,6 +57,7 @@ impl Message {
     /// The error for a required field that is absent.
     pub fn missing(name: &str) -> Self {
         Self::explained(format!("'{name}' is undefined on object"), format!("`{name}` is missing"))
+            .coded(RefusalCode::Missing(name))
     }
 }
 
@@ -58,7 +69,7 @@ impl From<&str> for Message {
 
 impl From<String> for Message {
     fn from(error: String) -> Self {
-        Self { error, explanation: None }
+        Self { error, explanation: None, code: None }
     }
 }
 

@@ -21,6 +21,7 @@ use std::time::Duration;
 use model::content::COPY_PREFIX;
 use model::{AppId, PathId, Role, Scalar};
 use serde_json::Value;
+use wire::marathon::RefusalCode;
 use wire::marathon::{PostedApp, PostedUnreachableStrategy, PostedVolume};
 
 use super::service::{self, Service};
@@ -164,6 +165,7 @@ pub fn invalid_id_message() -> Message {
         format!("must fully match regular expression '{ID_GRAMMAR}'"),
         "must be lower-case letters, digits, inner `-` and `.`, with `/` between groups",
     )
+    .coded(RefusalCode::InvalidId)
 }
 
 /// The error returned for an invalid id in a request path.
@@ -206,7 +208,7 @@ fn command_of(posted: &PostedApp, errors: &mut Violations) -> Command {
         "AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'.",
         "must have `cmd`, `args` or a container image with its own command, but not both `cmd` and `args`",
     );
-    errors.forbid(is_invalid, "/", error);
+    errors.forbid(is_invalid, "/", error.coded(RefusalCode::NoCommand));
     match &posted.cmd {
         Some(shell) => Command::Shell(shell.clone()),
         None if args.is_empty() => Command::ImageDefault,

@@ -58,7 +58,10 @@ pub(super) fn refused(body: &Value) -> (u16, Value) {
     let refusal = parse(body).expect_err(&body.to_string());
     let mut body = serde_json::to_value(refusal.body()).unwrap();
     for violation in body["details"].as_array_mut().into_iter().flatten() {
-        violation.as_object_mut().unwrap().remove("explanations");
+        violation
+            .as_object_mut()
+            .unwrap()
+            .retain(|name, _| name != "explanations" && name != "codes");
     }
     (refusal.status(), body)
 }

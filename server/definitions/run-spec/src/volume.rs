@@ -98,6 +98,7 @@ impl Message {
             "persistent volumes of `{app}` cannot be added, removed, renamed or made smaller, and one of the type `mount` cannot grow; create a new app instead"
         );
         Self::explained("Persistent volumes can not be changed!", explanation)
+            .coded(wire::marathon::RefusalCode::VolumesChanged)
     }
 }
 

@@ -348,6 +348,9 @@ impl Refusal {
             }
             Self::GroupIsApp(id) => format!("`{id}` is already an app"),
             Self::Volume(VolumeRefusal::Changed(id)) => return Message::changed_volumes(id),
+            Self::SecretUnknown(path, _) => {
+                return Message::from(self.to_string()).coded(wire::marathon::RefusalCode::SecretUnknown(path));
+            }
             Self::AppExists(_)
             | Self::Role(..)
             | Self::OtherKind(_)
@@ -365,7 +368,6 @@ impl Refusal {
             | Self::NothingToPromote(_)
             | Self::DocumentChanged(_)
             | Self::TooManyDocuments(_)
-            | Self::SecretUnknown(..)
             | Self::SecretInUse(..) | Self::SecretOfJob(..)
             | Self::AppUnknown(_)
             | Self::TaskUnknown(_)

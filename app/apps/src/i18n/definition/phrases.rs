@@ -4,6 +4,7 @@ use console_data::Effect;
 use kit::boot::Lang;
 use kit::format;
 use wire::json_text::MistakeKind;
+use wire::marathon::RefusalCode;
 
 use crate::definition::{Kind, Place, Problem, Unknown};
 
@@ -96,38 +97,36 @@ fn range(lang: Lang, min: f64, max: f64, is_whole: bool) -> String {
     }
 }
 
-/// Translates a validation error from Marathon. Unrecognised messages are returned unchanged.
-pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str) -> String {
-    if error.starts_with("must fully match regular expression") {
-        return problem(lang, Problem::Id);
-    }
-    if error.ends_with("is undefined on object") {
-        return problem(lang, Problem::Missing);
-    }
-    if error.starts_with("AppDefinition must either contain") {
-        return translate(
+/// Words a refusal that has a code.
+pub fn coded(lang: Lang, code: &str) -> Option<String> {
+    Some(match RefusalCode::parse(code)? {
+        RefusalCode::InvalidId => problem(lang, Problem::Id),
+        RefusalCode::Missing(_) => problem(lang, Problem::Missing),
+        RefusalCode::NoCommand => translate(
             lang,
             "Enter a command or a container image. In JSON, cmd and args exclude each other.",
             "请填写命令或容器镜像。JSON 中的 cmd 与 args 不能并存。",
-        );
-    }
-    if error == "Persistent volumes can not be changed!" {
-        return translate(
+        ),
+        RefusalCode::VolumesChanged => translate(
             lang,
             "Persistent volumes cannot be added, removed, renamed or made smaller, and a whole disk cannot grow. Undo that, or create a new application.",
             "持久卷不能增加、删除、改名或缩小，独占的磁盘也不能扩大。请撤销该修改，或创建新应用。",
-        );
-    }
-    if let Some((path, _)) = error
-        .split_once("needs the secret '")
-        .and_then(|(_, rest)| rest.split_once("', which does not exist"))
-    {
-        return kit::say!(
+        ),
+        RefusalCode::SecretUnknown(path) => kit::say!(
             lang,
             "The secret {path} does not exist. Set it under Secrets.",
             "密钥 {path} 不存在，请先在“密钥”页面设置。"
-        );
-    }
+        ),
+        RefusalCode::AppExists(id) => kit::say!(
+            lang,
+            "{id} exists. Edit it, or choose another id.",
+            "{id} 已存在。请编辑它，或换一个 ID。"
+        ),
+    })
+}
+
+/// Translates a validation error that is one of Marathon's keys. For any other, returns the explanation.
+pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str) -> String {
     let Some(key) = error.strip_prefix("error.") else { return explanation.to_owned() };
     match (place.map(Place::kind), key) {
         (_, "minLength") => problem(lang, Problem::Missing),
@@ -234,16 +233,6 @@ fn syntax(lang: Lang, message: &str) -> String {
     translate(lang, en, zh)
 }
 
-/// Rewords a refusal of the whole definition, for which the API has to keep Marathon's text.
-pub fn refusal(lang: Lang, message: &str) -> String {
-    let taken = message.strip_prefix("An app with id [");
-    match (lang, taken.and_then(|rest| rest.strip_suffix("] already exists."))) {
-        (_, None) => message.to_owned(),
-        (Lang::En, Some(id)) => format!("{id} exists. Edit it, or choose another id."),
-        (Lang::ZhCn, Some(id)) => format!("{id} 已存在。请编辑它，或换一个 ID。"),
-    }
-}
-
 /// Describes how many instances a change restarts, starts and stops.
 pub fn effect(lang: Lang, effect: Effect) -> String {
     let instances = |count: u32| {
@@ -307,7 +296,7 @@ mod tests {
 
     #[test]
     fn a_taken_id_is_refused_with_a_way_out() {
-        let text = refusal(Lang::En, "An app with id [/nginx] already exists.");
+        let text = coded(Lang::En, "app_exists:/nginx").unwrap();
         assert_eq!(text, "/nginx exists. Edit it, or choose another id.");
     }
 

@@ -7,7 +7,7 @@ use marathon_core::effect;
 use marathon_core::run_spec;
 use web::BodyError;
 use web::query::NotBoolean;
-use wire::marathon::{DeploymentRef, ErrorBody, ErrorDetails};
+use wire::marathon::{DeploymentRef, ErrorBody, ErrorDetails, RefusalCode};
 
 use crate::AskError;
 
@@ -26,6 +26,11 @@ impl ApiError {
     /// Puts `context` in front of the message.
     pub(super) fn context(mut self, context: &str) -> Self {
         self.body.message = format!("{context}: {}", self.body.message);
+        self
+    }
+
+    fn coded(mut self, code: RefusalCode<'_>) -> Self {
+        self.body.code = code.to_string();
         self
     }
 
@@ -149,8 +154,10 @@ impl From<effect::Refusal> for ApiError {
             R::Copy(C::NoVolumes(_) | C::SameHost(_) | C::SnapshotUnknown(_) | C::NeedsApp) => {
                 Self::unprocessable(message)
             }
-            R::AppExists(_)
-            | R::OtherKind(_)
+            R::AppExists(id) => {
+                Self::new(StatusCode::CONFLICT, message).coded(RefusalCode::AppExists(id.as_str()))
+            }
+            R::OtherKind(_)
             | R::Content(S::InUse(..))
             | R::Copy(_)
             | R::Job(_)

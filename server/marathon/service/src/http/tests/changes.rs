@@ -365,3 +365,20 @@ async fn on_a_full_disk_changes_return_503_with_the_reason_and_reads_still_work(
     let deleted = send(&api, "DELETE", "/v2/apps/nginx?force=true", None).await;
     assert_eq!(deleted.status, 200, "{}", deleted.text);
 }
+
+#[tokio::test]
+async fn a_refusal_that_is_only_a_sentence_has_a_code() {
+    let (_cluster, api) = TestMarathon::leading();
+    let post = async |app| send(&api, "POST", "/v2/apps", Some(app)).await.json();
+    post(json!({"id": "/a", "cmd": "x"})).await;
+    assert_eq!(post(json!({"id": "/a", "cmd": "x"})).await["code"], "app_exists:/a");
+    let secret = json!({"id": "/b", "cmd": "x", "secrets": {"s": {"source": "/s"}}, "env": {"S": {"secret": "s"}}});
+    for (app, code) in [
+        (json!({"id": "/b"}), "no_command"),
+        (json!({"cmd": "x"}), "missing:id"),
+        (secret, "secret_unknown:/s"),
+    ] {
+        let refusal = post(app).await;
+        assert_eq!(refusal["details"][0]["codes"], json!([code]), "{refusal}");
+    }
+}
