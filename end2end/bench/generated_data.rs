@@ -255,6 +255,7 @@ fn update(task: &TaskId, agent: &AgentId, state: TaskState) -> StatusUpdate {
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        cause: None,
         has_custom_executor: false,
     }
 }

@@ -94,7 +94,7 @@ pub(super) fn summary(row: &ChangeRow) -> AnyView {
     let facts = took.into_iter().chain(by).collect::<Vec<_>>().join(" · ");
     let deployment = row.deployment.as_deref().map(deployment_link);
     let reason = row.reason.as_deref().map(|reason| {
-        let text = timeline::rollback_reason(lang, reason);
+        let text = timeline::rollback_reason(lang, reason, row.reason_zh.as_deref());
         view! { <span class="reason" data-testid="reason">{text}</span> }
     });
     view! { <Status tone=tone word=word.to_owned()/><span class="dim">{facts}</span>{deployment}{reason} }.into_any()

@@ -95,6 +95,8 @@ pub struct DeploymentRow {
     /// The reason for the rollback, if this deployment is an automatic rollback.
     #[serde(default)]
     pub reason: Option<String>,
+    /// The same in Chinese, if its cause is known.
+    pub reason_zh: Option<String>,
 }
 
 /// The reason why one app in a deployment is waiting.
@@ -228,6 +230,8 @@ pub struct EndedDeployment {
     pub steps: Vec<Vec<(String, String)>>,
     /// Why the deployment failed or, if it is an automatic rollback, what triggered it.
     pub reason: Option<String>,
+    /// The same in Chinese, if its cause is known.
+    pub reason_zh: Option<String>,
     /// When it was requested, in milliseconds since the Unix epoch.
     pub started_ms: u64,
     /// When it ended.

@@ -136,6 +136,8 @@ pub struct ChangeRow {
     pub state: ChangeState,
     /// Why the deployment failed or, for an automatic rollback, what triggered the rollback.
     pub reason: Option<String>,
+    /// The same in Chinese, if its cause is known.
+    pub reason_zh: Option<String>,
     /// Address of the client that requested the change.
     pub client: Option<String>,
     pub started_ms: u64,

@@ -1,8 +1,11 @@
 //! `/ekiden/v1/changes`: who changed what, and what a rollback would do. Versions and times are in RFC 3339.
 
+mod failure;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use self::failure::{Failure, FailureKind};
 use crate::marathon::DeploymentStep;
 use crate::projects::Item;
 
@@ -33,6 +36,9 @@ pub struct Change {
     pub outcome: Outcome,
     /// Why the change failed; null if it did not fail.
     pub reason: Option<String>,
+    /// The same for programs; omitted if it did not fail.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Failure>,
     /// When the change's deployment ended; null while it is running.
     pub ended_at: Option<String>,
     /// How long the change's deployment took; null while it is running.
@@ -42,6 +48,13 @@ pub struct Change {
     /// How many apps and groups `max_apps` has left out; omitted if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub omitted: Option<usize>,
+}
+
+impl Change {
+    /// Why it failed, also if an earlier version has answered.
+    pub fn failure(&self) -> Option<Failure> {
+        self.cause.clone().or_else(|| Failure::from_reason(self.reason.as_ref()?))
+    }
 }
 
 /// The kind of change. A change that combines several kinds counts as an update.

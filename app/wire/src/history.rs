@@ -53,6 +53,9 @@ pub struct EndedTask {
     pub reason: Option<String>,
     /// Message of the last status update.
     pub message: Option<String>,
+    /// Why it ended, as its agent names it: `exited:3`. Omitted if that names none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
     /// Time of the first non-terminal status update.
     pub started_ms: Option<u64>,
     /// Time of the terminal status.

@@ -204,6 +204,9 @@ pub struct Run {
     /// Why it waits, or has not succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The status of its last attempt, if it has failed with one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exit_status: Option<i32>,
     /// The latest, oldest first. Not in a list.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub attempts: Vec<Attempt>,

@@ -16,6 +16,7 @@ macro_rules! say {
 
 pub mod alerts;
 pub mod attention;
+pub mod changes;
 pub mod diff;
 pub mod format;
 pub mod jobs;

@@ -156,22 +156,25 @@ impl AppsConsole {
         let app = snapshot.apps.get(app)?;
         let mut failures = app.last_failure.iter().chain(&app.setbacks);
         let failure = failures.find(|failure| failure.task == *task);
+        let mut named = None;
         let mut detail = match instances::present(snapshot, app, task) {
             Some(present) => present,
             None => match (self.ended_task_record(snapshot, task).await, failure) {
-                (Some(record), _) => instances::from_record(record),
+                (Some(record), _) => {
+                    named.clone_from(&record.cause);
+                    instances::from_record(record)
+                }
                 (None, Some(failure)) => instances::failed(failure),
                 (None, None) => return None,
             },
         };
-        detail.cause = match failure {
-            Some(failure) => cause_of(snapshot, app, failure),
-            None => failure::cause(
-                &detail.row.state,
-                detail.message.as_deref().unwrap_or_default(),
-                None,
-            ),
-        };
+        if let Some(failure) = failure {
+            named = failure.cause.as_ref().map(ToString::to_string);
+        }
+        let (state, cause) =
+            failure::recorded(named.as_deref(), &detail.row.state, detail.message.as_deref());
+        (detail.row.state, detail.cause) =
+            (state, failure.map_or(cause, |it| cause_of(snapshot, app, it)));
         let failure = failure.filter(|_| detail.cause.as_ref().is_some_and(failure::has_run));
         if let Some(place) = failure.and_then(|it| places::location_of_failure(snapshot, it)) {
             detail.output =

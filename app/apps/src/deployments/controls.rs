@@ -103,7 +103,9 @@ pub(crate) fn Waits(
     count_from_last_change(waits, elapsed_ms);
     move || {
         let reason = row.with(|row| {
-            row.reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
+            row.reason
+                .as_deref()
+                .map(|reason| timeline::rollback_reason(lang, reason, row.reason_zh.as_deref()))
         });
         let paused = row.with(|row| row.is_paused).then(|| words.paused_text.to_owned());
         let causes = waits.get().into_iter().filter_map(|wait| {

@@ -40,9 +40,9 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
     let lang = Boot::here().lang;
     let (tone, word) = outcome(lang, &deployment);
     let explanation = match (&deployment.reason, deployment.outcome.as_str()) {
-        (reason, _) if deployment.change.is_some() => {
-            reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
-        }
+        (reason, _) if deployment.change.is_some() => reason
+            .as_deref()
+            .map(|reason| timeline::rollback_reason(lang, reason, deployment.reason_zh.as_deref())),
         (Some(reason), _) => Some(reason.clone()),
         (None, "unseen") => Some(words.unseen_text.to_owned()),
         (None, _) => None,

@@ -115,17 +115,9 @@ pub fn trigger(lang: Lang, run: &Run) -> String {
 
 /// Why a run waits, or has not succeeded.
 pub fn reason(lang: Lang, run: &Run) -> Option<String> {
-    wording::jobs::reason(lang, run.state, run.obstacle.as_deref()).or_else(|| {
-        let text = run.reason.as_ref()?;
-        let status =
-            text.split_once(" exited with status ").and_then(|(_, it)| it.parse::<i32>().ok());
-        Some(
-            status.map_or_else(
-                || text.clone(),
-                |it| say!(lang, "Exit status {it}", "退出状态码 {it}"),
-            ),
-        )
-    })
+    wording::jobs::reason(lang, run.state, run.obstacle.as_deref())
+        .or_else(|| run.exit_status.map(|it| say!(lang, "Exit status {it}", "退出状态码 {it}")))
+        .or_else(|| run.reason.clone())
 }
 
 pub fn attempt(lang: Lang, number: u64, has_ended: bool) -> String {

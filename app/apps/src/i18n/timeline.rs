@@ -87,10 +87,10 @@ pub fn more(lang: Lang, count: u32) -> Option<String> {
 }
 
 /// Explains an automatic rollback.
-pub fn rollback_reason(lang: Lang, reason: &str) -> String {
+pub fn rollback_reason(lang: Lang, reason: &str, chinese: Option<&str>) -> String {
     match lang {
         Lang::En => format!("Rolled back automatically because {reason}"),
-        Lang::ZhCn => format!("自动回滚的原因：{reason}"),
+        Lang::ZhCn => format!("自动回滚的原因：{}", chinese.unwrap_or(reason)),
     }
 }
 

@@ -114,9 +114,8 @@ pub(super) async fn roll_back(
 
 /// The newest change of a definition that is still in effect. A cancelled deployment and its rollback undo each other.
 fn last_update(all: &[Change]) -> Option<&Change> {
-    let has_stayed = |it: &Change| {
-        it.reason.as_ref().is_some_and(|it| it.contains(marathon_core::change::Outcome::AFTER_APPS))
-    };
+    let has_stayed =
+        |it: &Change| it.failure().is_some_and(|it| it.kind == changes::FailureKind::JobAfterApps);
     let in_effect = all.iter().filter(|it| {
         has_stayed(it) || !matches!(it.outcome, Outcome::Failed | Outcome::RolledBack)
     });

@@ -14,7 +14,7 @@ use http::Method;
 use model::{PathId, Timestamp};
 use tokio::time::{Instant, sleep, timeout};
 use wire::attention::Subject;
-use wire::changes::{Change, Outcome};
+use wire::changes::{self, Change, Outcome};
 use wire::logs::{self, Page};
 use wording::Lang::En;
 use wording::attention::brief;
@@ -105,12 +105,11 @@ impl<'a> Wait<'a> {
             ),
         };
         let change = self.change(deployment).await.with_context(|| problem.clone())?;
-        self.explain(change.as_ref().and_then(|it| it.reason.as_deref()).unwrap_or_default())
-            .await
-            .with_context(|| problem.clone())?;
+        let failure = change.as_ref().and_then(Change::failure).unwrap_or_default();
+        self.explain(&failure).await.with_context(|| problem.clone())?;
         match change {
             Some(ref change @ Change { reason: Some(ref reason), .. })
-                if reason.contains(marathon_core::change::Outcome::AFTER_APPS) =>
+                if failure.kind == changes::FailureKind::JobAfterApps =>
             {
                 anyhow::ensure!(self.rolls_back, "{reason}");
                 self.roll_back(change)
@@ -118,9 +117,7 @@ impl<'a> Wait<'a> {
                     .with_context(|| format!("{reason}, and the rollback has failed"))?;
                 bail!("{reason}, so the change was rolled back")
             }
-            Some(Change { reason: Some(reason), .. })
-                if reason.starts_with(marathon_core::change::Outcome::BY_JOB) =>
-            {
+            Some(Change { reason: Some(reason), .. }) if failure.is_by_job() => {
                 bail!(
                     "the deployment has stopped, and the apps that waited are as before: {reason}"
                 )
@@ -212,7 +209,7 @@ impl<'a> Wait<'a> {
 
     /// Like `docker compose up`, this is no error: the check may be what is wrong, and the service gets its traffic.
     async fn report_unhealthy(&self) -> Result<()> {
-        self.explain("").await?;
+        self.explain(&changes::Failure::default()).await?;
         let state = summary(&self.api.rows(self.scope).await?);
         warn(&format!(
             "{} is deployed and gets its traffic, but fails a health check: {state}",
@@ -262,14 +259,11 @@ impl<'a> Wait<'a> {
     }
 
     /// `reason` is why the cluster has ended the deployment. Other failures of jobs are not its own.
-    async fn explain(&self, reason: &str) -> Result<()> {
+    async fn explain(&self, failure: &changes::Failure) -> Result<()> {
         let mut concerns = self.api.attention(self.scope).await?.concerns;
         concerns.retain(|it| match &it.subject {
             Subject::App { id, .. } => self.apps.contains(id),
-            Subject::Job { id } => {
-                reason.contains(&format!(" {id} "))
-                    && it.raw.iter().any(|why| reason.ends_with(why))
-            }
+            Subject::Job { id } => failure.is_by_job() && failure.id == *id,
             _ => true,
         });
         for mut concern in concerns.into_iter().take(MAX_CAUSES) {

@@ -105,6 +105,10 @@ pub(super) fn deployment_row(
         is_paused: deployment.is_paused,
         waits: waits::waits(snapshot, now, deployment),
         reason: snapshot.changes.get(&plan.version).and_then(|it| records::reason(snapshot, it)),
+        reason_zh: snapshot
+            .changes
+            .get(&plan.version)
+            .and_then(|it| records::reason_zh(snapshot, it)),
     }
 }
 
@@ -207,6 +211,7 @@ fn with_change_record(
     EndedDeployment {
         change: Some((version.to_rfc3339_millis(), records::state(snapshot, change))),
         reason: records::reason(snapshot, change),
+        reason_zh: records::reason_zh(snapshot, change),
         ended_ms: change.end.as_ref().map(|end| millis(end.at)),
         client: records::client(change),
         ..row
@@ -252,6 +257,7 @@ pub(super) async fn archived(
         operation,
         state,
         reason: None,
+        reason_zh: None,
         client: row.client,
         started_ms: row.started_ms,
         ended_ms: row.ended_ms,
@@ -302,6 +308,7 @@ async fn ended_row(
         actions,
         outcome: outcome.name().to_owned(),
         reason: record.reason,
+        reason_zh: None,
         started_ms: time(record.version_ms),
         ended_ms: record.ended_ms.map(time),
         client: record.caller.client_ip,

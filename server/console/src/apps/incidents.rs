@@ -38,15 +38,13 @@ pub(super) fn failures(
 ) -> Vec<FailureRow> {
     let recorded = records.into_iter().filter_map(|record| {
         let app = app_of(&instance_of(&TaskId::named(&record.task_id)?)?.0)?;
+        let (state, cause) =
+            failure::recorded(record.cause.as_deref(), &record.state, record.message.as_deref());
         app.is_within(scope).then(|| FailureRow {
             app: app.to_string(),
-            cause: failure::cause(
-                &record.state,
-                record.message.as_deref().unwrap_or_default(),
-                None,
-            ),
+            cause,
             task: record.task_id,
-            state: record.state,
+            state,
             host: record.host.unwrap_or(record.agent_id),
             message: record.message.unwrap_or_default(),
             at_ms: u64::try_from(record.ended_ms).unwrap_or(0),
@@ -54,8 +52,14 @@ pub(super) fn failures(
         })
     });
     let known = apps_within(snapshot, scope).flat_map(|app| current(snapshot, app));
-    let by_task: BTreeMap<_, _> =
-        recorded.chain(known).map(|row| (row.task.clone(), row)).collect();
+    // A task that was lost can come back and fail. Its loss has the time of the first news of it.
+    let mut by_task: BTreeMap<_, FailureRow> = BTreeMap::new();
+    for row in recorded.chain(known) {
+        let key = (row.task.clone(), row.cause.is_none());
+        if row.cause.is_some() || by_task.get(&key).is_none_or(|it| row.at_ms < it.at_ms) {
+            by_task.insert(key, row);
+        }
+    }
     let mut rows: Vec<FailureRow> = by_task.into_values().collect();
     rows.sort_by_key(|row| Reverse(row.at_ms));
     rows
@@ -82,10 +86,8 @@ fn apps_within<'a>(snapshot: &'a Snapshot, scope: &'a PathId) -> impl Iterator<I
 }
 
 /// Lists the app's failures that appear in the live snapshot but that the history query may miss:
-/// - Unreachable tasks. They have not ended, so they are not in the history.
-/// - The app's last failure. The history may not have recorded it yet.
-/// - Its setbacks. The query skips killed and finished tasks, and a task on an agent that comes back is recorded as
-///   killed there, not as lost.
+/// - Unreachable tasks, and the app's last failure. The history may not have recorded them yet.
+/// - Its setbacks. The query skips killed and finished tasks.
 fn current(snapshot: &Snapshot, app: &App) -> Vec<FailureRow> {
     let id = app.definition.spec.id();
     let unreachable = snapshot.instances_of(id).filter_map(|instance| {

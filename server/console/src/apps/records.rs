@@ -11,7 +11,9 @@ use marathon_core::command::GroupChange;
 use marathon_core::tree::Group;
 use model::{AppId, PathId, Timestamp};
 use observe_core::attention::apps::latest_failure;
+use observe_core::attention::failure;
 use serde_json::Value;
+use wire::changes::Failure;
 
 use super::rows::{count, millis};
 use super::{difference, preview};
@@ -88,7 +90,7 @@ pub(super) fn state(snapshot: &Snapshot, change: &Change) -> ChangeState {
         Some(Outcome::Stopped) => ChangeState::Stopped,
         Some(Outcome::Superseded) => ChangeState::Superseded,
         Some(Outcome::RolledBack) => ChangeState::RolledBack,
-        Some(Outcome::Failed(_)) => ChangeState::Failed,
+        Some(Outcome::Failed(..)) => ChangeState::Failed,
         Some(Outcome::Unknown) => ChangeState::Unknown,
     }
 }
@@ -106,6 +108,19 @@ fn is_crashing(snapshot: &Snapshot, change: &Change) -> bool {
 
 /// Why `change` failed. For an automatic rollback, returns the failure that triggered it.
 pub(super) fn reason(snapshot: &Snapshot, change: &Change) -> Option<String> {
+    Some(failure_behind(snapshot, change)?.0.to_owned())
+}
+
+/// The same in Chinese.
+pub(super) fn reason_zh(snapshot: &Snapshot, change: &Change) -> Option<String> {
+    let cause = failure_behind(snapshot, change)?.1?;
+    wording::changes::reason_zh(cause, failure::of_task_in(cause).as_ref())
+}
+
+fn failure_behind<'a>(
+    snapshot: &'a Snapshot,
+    change: &'a Change,
+) -> Option<(&'a str, Option<&'a Failure>)> {
     let failed: &Change = if operation(change) == Operation::AutomaticRollback {
         // The rollback was triggered by the failure of the app's previous change. No other change to the app can come
         // between that change and the rollback, because the failed change's deployment kept the app locked.
@@ -115,8 +130,7 @@ pub(super) fn reason(snapshot: &Snapshot, change: &Change) -> Option<String> {
     } else {
         change
     };
-    let Outcome::Failed(reason) = &failed.end.as_ref()?.outcome else { return None };
-    Some(reason.clone())
+    failed.failure()
 }
 
 pub(super) fn changed_group(id: &PathId, group: &Transition<Group>) -> ChangedGroup {
@@ -156,6 +170,7 @@ fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, limit: usize) -> Ch
         operation: operation(change),
         state: state(snapshot, change),
         reason: reason(snapshot, change),
+        reason_zh: reason_zh(snapshot, change),
         client: client(change),
         started_ms: millis(change.version),
         ended_ms: change.end.as_ref().map(|end| millis(end.at)),

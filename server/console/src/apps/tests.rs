@@ -188,6 +188,7 @@ fn update(agent: &str, task: &TaskId, state: TaskState) -> StatusUpdate {
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        cause: None,
         has_custom_executor: false,
     }
 }

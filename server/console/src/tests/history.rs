@@ -347,3 +347,29 @@ async fn lists_are_paginated_and_filtered_and_reject_invalid_parameters() {
     }
     process.stop().await;
 }
+
+#[tokio::test]
+async fn the_loss_of_an_agent_is_recorded_once_for_its_task_but_is_not_its_end() {
+    let folder = tempfile::tempdir().unwrap();
+    let process = Process::start(folder.path());
+    let mut master = master_of(Epoch(7));
+    let (_console, publish) = process.console(&master);
+    apply(&mut master, Command::LinkClosed { link: LinkId(7) });
+    let agent = model::AgentId::named("m-S0").unwrap();
+    let deadline = master_core::Timer::AgentDeadline { agent, link: LinkId(7) };
+    apply(&mut master, Command::Timer(deadline));
+    publish.send_replace(Some(Arc::new(master.snapshot())));
+    let router = cluster_routes(process.history.clone());
+    let lost = async || {
+        let path = "/ekiden/v1/history/tasks?state=TASK_UNREACHABLE";
+        get(&router, path).await.1["rows"].as_array().cloned().filter(|it| !it.is_empty())
+    };
+    let rows = until(lost).await;
+    assert_eq!((&rows[0]["task_id"], &rows[0]["host"]), (&"nginx.1".into(), &"node0".into()));
+    apply(&mut master, Command::StreamClosed { stream: StreamId::new("s") });
+    end_mark(&mut master);
+    publish.send_replace(Some(Arc::new(master.snapshot())));
+    assert_eq!(recorded(&process, 1).await[0]["task_id"], "mark");
+    assert_eq!(lost().await, Some(rows));
+    process.stop().await;
+}

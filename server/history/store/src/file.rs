@@ -19,6 +19,8 @@ pub(crate) struct Schema {
     pub(crate) migrations: &'static [(&'static str, &'static str)],
     /// Statements that run at every start, for tables that earlier versions need not know.
     pub(crate) additions: &'static [&'static str],
+    /// Columns that earlier versions need not know: a query that fails without one, and the statement that adds it.
+    pub(crate) columns: &'static [(&'static str, &'static str)],
 }
 
 pub(crate) const HISTORY: Schema = Schema {
@@ -28,6 +30,10 @@ pub(crate) const HISTORY: Schema = Schema {
         crate::alerts::SCHEMA,
         include_str!("../../../../migrations/sqlite/additions/deployments_by_end.sql"),
     ],
+    columns: &[(
+        "SELECT cause FROM completed_tasks LIMIT 0",
+        "ALTER TABLE completed_tasks ADD COLUMN cause TEXT",
+    )],
 };
 
 /// SQLite's sidecar files. They must never be carried over from an old database to a new one.
@@ -182,6 +188,11 @@ async fn try_open(path: &Path, schema: &Schema, busy_timeout: Duration) -> Resul
     migrator(schema).run_direct(None, &mut writer, false).await?;
     for addition in schema.additions {
         sqlx::query(*addition).execute(&mut writer).await?;
+    }
+    for (query, addition) in schema.columns {
+        if sqlx::query(*query).execute(&mut writer).await.is_err() {
+            sqlx::query(*addition).execute(&mut writer).await?;
+        }
     }
     let readers = PoolOptions::new()
         .max_connections(READERS)

@@ -63,7 +63,7 @@ async fn insert_rows<R: Row>(connection: &mut SqliteConnection, rows: Vec<&R>) -
 
 impl Row for TaskRecord {
     const INTO: &str = "completed_tasks (epoch, sequence, framework_id, framework, task_id, name, role, agent_id, \
-         host, executor_id, container, state, reason, message, started_ms, ended_ms, resources, recorded_ms)";
+         host, executor_id, container, state, reason, message, cause, started_ms, ended_ms, resources, recorded_ms)";
     const ON_CONFLICT: &str = "DO NOTHING";
 
     fn bind(&self, mut values: Values<'_>) {
@@ -82,6 +82,7 @@ impl Row for TaskRecord {
             .push_bind(&self.state)
             .push_bind(&self.reason)
             .push_bind(&self.message)
+            .push_bind(&self.cause)
             .push_bind(self.started_ms)
             .push_bind(self.ended_ms)
             .push_bind(&self.resources)

@@ -134,7 +134,7 @@ impl History {
         let rows = sqlx::query_as::<_, TaskRecord>(
             "SELECT * FROM completed_tasks WHERE (epoch, sequence) < ($1, $2) \
              AND ($3 IS NULL OR framework_id = $3) AND ($4 IS NULL OR task_id = $4) \
-             AND ($5 IS NULL OR agent_id = $5) AND ($6 IS NULL OR state = $6) \
+             AND ($5 IS NULL OR agent_id = $5) AND (state = $6 OR $6 IS NULL AND state != 'TASK_UNREACHABLE') \
              AND ($7 IS NULL OR ended_ms >= $7) AND ($8 IS NULL OR ended_ms < $8) \
              AND ($9 IS NULL OR epoch < $9) \
              ORDER BY epoch DESC, sequence DESC LIMIT $10",
@@ -154,8 +154,8 @@ impl History {
         self.page(rows, page, |last| format!("{}-{}", last.epoch, last.sequence))
     }
 
-    /// The newest failed tasks of `framework`. A task counts as failed if it neither finished nor was killed. Matches
-    /// only task ids that start with `prefix`, and tasks that ended before `until_ms`.
+    /// The newest failed tasks of `framework`. A task counts as failed if it was lost, or neither finished nor was
+    /// killed. Matches only task ids that start with `prefix`, and tasks that ended before `until_ms`.
     ///
     /// # Errors
     /// If the file cannot be read.
@@ -170,7 +170,7 @@ impl History {
         sqlx::query_as::<_, TaskRecord>(
             "SELECT * FROM completed_tasks WHERE framework_id = $1 \
              AND task_id >= $2 AND task_id < $2 || '~' \
-             AND state NOT IN ('TASK_FINISHED', 'TASK_KILLED') AND ended_ms < $4 \
+             AND (state NOT IN ('TASK_FINISHED', 'TASK_KILLED') OR cause = 'machine_lost') AND ended_ms < $4 \
              ORDER BY ended_ms DESC LIMIT $3",
         )
         .bind(framework)
@@ -197,7 +197,7 @@ impl History {
         sqlx::query_as::<_, TaskRecord>(
             "SELECT * FROM completed_tasks WHERE framework_id = $1 \
              AND task_id >= $2 AND task_id < $2 || '~' \
-             AND ended_ms >= $3 AND COALESCE(started_ms, ended_ms) < $4 \
+             AND state != 'TASK_UNREACHABLE' AND ended_ms >= $3 AND COALESCE(started_ms, ended_ms) < $4 \
              ORDER BY ended_ms DESC LIMIT $5",
         )
         .bind(framework)

@@ -28,6 +28,8 @@ pub enum Record {
 }
 
 /// An ended task, as recorded by the leading master. Records are ordered by (`epoch`, `sequence`).
+///
+/// A record in `TASK_UNREACHABLE` says when a task's agent was lost. The task may have another one for its end.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskRecord {
     /// Leadership epoch of the master that recorded the task.
@@ -58,6 +60,9 @@ pub struct TaskRecord {
     pub reason: Option<String>,
     /// Message of the last update.
     pub message: Option<String>,
+    /// Why it ended, as its agent names it: `exited:3`. Earlier versions neither record nor send this.
+    #[serde(default)]
+    pub cause: Option<String>,
     /// Time of its first non-terminal status update.
     pub started_ms: Option<i64>,
     /// When it ended.

@@ -25,7 +25,7 @@ macro_rules! from_row {
 from_row! {
     TaskRecord {
         epoch, sequence, framework_id, framework, task_id, name, role, agent_id, host, executor_id, container, state,
-        reason, message, started_ms, ended_ms, resources, recorded_ms
+        reason, message, cause, started_ms, ended_ms, resources, recorded_ms
     }
 }
 from_row! { Caller { client_ip, uri } }

@@ -139,6 +139,7 @@ async fn a_task_round_trips_and_is_found_by_each_filter() {
         state: "TASK_FAILED".to_owned(),
         reason: Some("REASON_COMMAND_EXECUTOR_FAILED".to_owned()),
         message: Some("exited with 1".to_owned()),
+        cause: Some("exited:1".to_owned()),
         started_ms: Some(100),
         ended_ms: 500,
         resources: "cpus:0.2; mem:32".to_owned(),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use model::cause::EndCause;
 use model::{FrameworkId, RecordWrite, Timestamp};
 use run_spec::{InvalidDefinition, spell_out_relative_paths};
 use serde::{Deserialize, Serialize};
@@ -47,11 +48,16 @@ impl Record {
         }
     }
 
+    /// A run is followed by the cause of each attempt that has ended. Earlier versions stop before those, and read the messages.
     pub(crate) fn put(&self) -> RecordWrite {
-        RecordWrite::put(
-            self.path(),
-            postcard::to_stdvec(self).expect("every list in a record has a length"),
-        )
+        let attempts = if let Self::Run(_, run) = self { &run.attempts[..] } else { &[] };
+        let ends = attempts.iter().filter_map(|it| it.end.as_ref());
+        let causes = Vec::from_iter(ends.map(|it| it.cause.as_ref().map(EndCause::to_string)));
+        let value = match causes.is_empty() {
+            true => postcard::to_stdvec(self),
+            false => postcard::to_stdvec(&(self, causes)),
+        };
+        RecordWrite::put(self.path(), value.expect("every list in a record has a length"))
     }
 
     pub(crate) fn delete(&self) -> RecordWrite {
@@ -80,14 +86,22 @@ impl Snapshot {
             return Ok(()); // A folder.
         }
         let orphan = "its job has no definition";
-        match postcard::from_bytes(value)? {
+        let (record, rest) = postcard::take_from_bytes(value)?;
+        match record {
             Record::Framework(id) => self.framework = Some(id),
             Record::FormerDefinition(it) => self.load_definition(it, Definition::parse_former)?,
             Record::Definition(it) => self.load_definition(it, Definition::parse)?,
             Record::Ledger(job, ledger) => {
                 Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).ledger = ledger
             }
-            Record::Run(job, run) => {
+            Record::Run(job, mut run) => {
+                let causes: Vec<Option<&str>> = postcard::from_bytes(rest).unwrap_or_default();
+                let ends =
+                    Arc::make_mut(&mut run).attempts.iter_mut().filter_map(|it| it.end.as_mut());
+                for (at, end) in ends.enumerate() {
+                    let named = causes.get(at).copied().flatten();
+                    end.cause = EndCause::recorded(named, &end.state, &end.message);
+                }
                 Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).runs.insert(run.number, run);
             }
         }

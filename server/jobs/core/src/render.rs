@@ -1,6 +1,7 @@
 //! Jobs and runs in the JSON of our own API.
 
-use model::Timestamp;
+use model::cause::EndCause;
+use model::{TaskState, Timestamp};
 use run_spec::Command;
 use wire::hidden::{masked_line, masked_text};
 use wire::jobs::{self as json, State};
@@ -85,6 +86,11 @@ fn brief(job: &Job, run: &Run) -> json::Run {
         ended_ms: run.end().map(|(_, at)| millis(at)),
         obstacle: obstacle(job, run).map(str::to_owned),
         reason: reason(job, run),
+        exit_status: if let Some(EndCause::Exited(status)) = run.cause() {
+            Some(status)
+        } else {
+            None
+        },
         attempts: Vec::new(),
     }
 }
@@ -109,7 +115,15 @@ pub(crate) fn state(run: &Run) -> State {
 /// Why a run waits, or has not succeeded.
 pub fn reason(job: &Job, run: &Run) -> Option<String> {
     if matches!(state(run), State::Retrying | State::Failed) {
-        return Some(run.attempts.last()?.end.as_ref()?.message.clone());
+        let end = run.attempts.last()?.end.as_ref()?;
+        // The agent's message gives the status with which the reboot has left the task.
+        let is_cut_off =
+            end.cause == Some(EndCause::MachineLost) && end.state == TaskState::Failed.name();
+        return Some(if is_cut_off {
+            "Its machine was lost or rebooted".to_owned()
+        } else {
+            end.message.clone()
+        });
     }
     wording::jobs::reason(Lang::En, state(run), obstacle(job, run))
 }

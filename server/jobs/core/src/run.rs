@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::cause::EndCause;
 use model::{AgentId, FrameworkId, InstanceId, TaskId, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -109,6 +110,9 @@ pub struct End {
     /// Such as `TASK_FAILED`.
     pub state: String,
     pub message: String,
+    /// Why. It is stored after the run; see [`crate::records`].
+    #[serde(skip)]
+    pub cause: Option<EndCause>,
 }
 
 impl Run {
@@ -119,6 +123,15 @@ impl Run {
 
     pub fn outcome(&self) -> Option<Outcome> {
         self.end().map(|(outcome, _)| outcome)
+    }
+
+    /// Why the last attempt has ended, if that is why the run has failed or rests.
+    pub fn cause(&self) -> Option<EndCause> {
+        if self.outcome() == Some(Outcome::TimedOut) {
+            return Some(EndCause::TimedOut);
+        }
+        let has_failed = matches!(self.phase, Phase::Resting(_) | Phase::Ended(Outcome::Failed, _));
+        self.attempts.last().filter(|_| has_failed)?.end.as_ref()?.cause.clone()
     }
 
     /// The attempt that has not ended.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use model::{AppId, PathId, Timestamp};
 use serde::{Deserialize, Serialize};
+use wire::changes::Failure;
 
 use crate::command::Caller;
 use crate::effect::Refusal;
@@ -88,16 +89,10 @@ pub enum Outcome {
     /// A client rolled it back.
     RolledBack,
     /// A canary or blue/green upgrade, or a job that the deployment waited for, failed. The string gives the reason.
-    Failed(String),
+    /// The cause is stored apart from it, and is missing only if an earlier version's reason is not understood.
+    Failed(String, #[serde(skip)] Option<Box<Failure>>),
     /// The deployment ended while the leader ran an older Ekiden version that does not record outcomes.
     Unknown,
-}
-
-impl Outcome {
-    /// How the reason of a failure begins if a job has caused it.
-    pub const BY_JOB: &str = "the job ";
-    /// What that reason has if the job has run after the apps. Nothing has been taken back then.
-    pub const AFTER_APPS: &str = " did not succeed after the apps,";
 }
 
 /// A point in the past: just before or just after the change with the given version.
@@ -125,6 +120,12 @@ impl Moment {
 }
 
 impl Change {
+    /// The reason and the cause, if it has failed.
+    pub fn failure(&self) -> Option<(&str, Option<&Failure>)> {
+        let Outcome::Failed(reason, cause) = &self.end.as_ref()?.outcome else { return None };
+        Some((reason, cause.as_deref()))
+    }
+
     /// Whether this change affected the app `id`, or anything in the group `id`.
     pub fn touches(&self, id: &PathId) -> bool {
         self.apps.contains_key(id)

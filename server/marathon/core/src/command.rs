@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::cause::EndCause;
 use model::copying::Report;
 use model::{
     AgentId, AppId, FrameworkId, InstanceId, OfferId, PathId, RequestId, TaskId, TaskState,
@@ -375,6 +376,8 @@ pub struct StatusUpdate {
     pub reason: Option<String>,
     /// Human-readable message.
     pub message: Option<String>,
+    /// The cause of the task's end, if its agent names one. See [`Self::end_cause`].
+    pub cause: Option<EndCause>,
     /// Id of the status update. An update that has an id must be acknowledged.
     pub uuid: Option<Arc<[u8]>>,
     /// Result of the health check that Mesos runs.
@@ -393,5 +396,32 @@ impl StatusUpdate {
     /// The instance and the incarnation that the task belongs to; `None` if the task id is not in Marathon's format.
     pub fn instance(&self) -> Option<(InstanceId, u64)> {
         model::identity::instance_of(&self.task)
+    }
+
+    /// Why the task has ended or cannot be reached; `None` if it lives, or was killed on request.
+    pub fn end_cause(&self) -> Option<EndCause> {
+        let is_about_agent = match self.reason.as_deref().unwrap_or_default() {
+            "REASON_RECONCILIATION" => true,
+            "REASON_AGENT_DRAINING" | "REASON_SLAVE_DRAINING" => false,
+            reason => reason.starts_with("REASON_AGENT_") || reason.starts_with("REASON_SLAVE_"),
+        };
+        let is_missing = matches!(
+            self.state,
+            TaskState::Lost
+                | TaskState::Dropped
+                | TaskState::Gone
+                | TaskState::GoneByOperator
+                | TaskState::Unknown
+        );
+        if self.state == TaskState::Unreachable || (is_missing && is_about_agent) {
+            return Some(EndCause::MachineLost);
+        }
+        let message = self.message.as_deref().unwrap_or_default();
+        self.cause.clone().or_else(|| EndCause::from_message(self.state, message))
+    }
+
+    /// Whether the task has gone with its machine.
+    pub(crate) fn is_loss(&self) -> bool {
+        self.end_cause() == Some(EndCause::MachineLost)
     }
 }

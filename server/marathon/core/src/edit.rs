@@ -107,9 +107,9 @@ impl Edit {
     pub(crate) fn stopping(
         state: &Snapshot,
         deployment: &Deployment,
-        (job, reason): (&PathId, String),
+        (job, outcome): (&PathId, Outcome),
     ) -> Self {
-        let mut edit = Self::reverting_all(state, deployment, Outcome::Failed(reason));
+        let mut edit = Self::reverting_all(state, deployment, outcome);
         edit.apps.retain(|it| deployment.holds(it.app()));
         edit.groups.clear();
         edit.keep_evidence(state, job);
@@ -120,7 +120,7 @@ impl Edit {
     fn reverting_all(state: &Snapshot, deployment: &Deployment, outcome: Outcome) -> Self {
         let mut outside = state.tree.clone();
         deployment.plan.intents.iter().for_each(|intent| outside.remove(&intent.app));
-        let has_failed = matches!(outcome, Outcome::Failed(_));
+        let has_failed = matches!(outcome, Outcome::Failed(..));
         let apps = state.reversal_of(deployment).map(|(app, original)| {
             let Some(original) = original else { return AppChange::Delete(app.clone()) };
             let spec = if has_failed && deployment.staged.contains_key(app) {

@@ -64,6 +64,8 @@ pub struct Health {
     pub consecutive_failures: u32,
     /// The cause of the latest failure that did not count.
     pub excused_cause: Option<String>,
+    /// Since when Marathon's probes have had no answer at all, which a lost machine would explain too.
+    pub unanswered_since: Option<Timestamp>,
 }
 
 /// The failure message of a task that was killed because a health check failed.
@@ -183,6 +185,8 @@ pub struct Checks {
     pub(crate) was_ever_ready: bool,
     /// Whether its service has a `patientCheck`.
     pub(crate) is_patient: bool,
+    /// The finding for which it is being killed, if that counts only when its agent confirms the kill.
+    pub(crate) condemned_for: Option<String>,
 }
 
 impl Checks {
@@ -194,6 +198,7 @@ impl Checks {
             needs_readiness: spec.readiness_check().is_some(),
             is_gated: false,
             was_ever_ready: false,
+            condemned_for: None,
             is_patient: spec.lifetime().is_some_and(|it| it.patient_check.is_some()),
         }
     }
@@ -203,6 +208,27 @@ impl Checks {
         self.results.fill(None);
         self.readiness = None;
         self.was_ever_ready = false;
+        self.condemned_for = None;
+    }
+
+    /// Forgets what the loss of the machine has turned out to explain.
+    pub(crate) fn excuse_silence(&mut self) {
+        for result in &mut self.results {
+            result.take_if(|it| it.unanswered_since.is_some());
+        }
+        self.condemned_for = None;
+    }
+
+    /// What a check has found that fails for want of an answer.
+    pub(crate) fn unanswered(&self) -> Option<&str> {
+        let silent = self.results.iter().flatten().find(|it| it.unanswered_since.is_some())?;
+        silent.last_failure_cause.as_deref().or(silent.excused_cause.as_deref())
+    }
+
+    /// Whether the instance's bad health is known from the instance itself or from its agent.
+    pub(crate) fn is_failure_confirmed(&self) -> bool {
+        let mut known = self.results.iter().flatten();
+        self.results.is_empty() || known.any(|it| !it.is_alive && it.unanswered_since.is_none())
     }
 
     /// Whether there are health checks.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use model::{AppId, PathId, TaskState, Timestamp};
+use model::cause::EndCause;
+use model::{AppId, PathId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::instance::{Condition, Instance};
@@ -21,9 +22,9 @@ pub struct Exits {
 
 impl Exits {
     /// With one more end of a task. Only an exit of the program counts, and neither a kill, a loss nor a failed launch.
-    pub(crate) fn after(self, restart: Restart, state: TaskState, message: &str) -> Self {
-        let has_succeeded = state == TaskState::Finished;
-        let has_exited = has_succeeded || (state == TaskState::Failed && is_exit(message));
+    pub(crate) fn after(self, restart: Restart, cause: Option<&EndCause>) -> Self {
+        let has_succeeded = cause == Some(&EndCause::Exited(0));
+        let has_exited = cause.is_some_and(EndCause::is_exit);
         match restart {
             _ if !has_exited => self,
             Restart::No => Self { is_final: true, ..self },
@@ -35,18 +36,6 @@ impl Exits {
             Restart::OnFailure(None) | Restart::Always => self,
         }
     }
-}
-
-/// Status updates have no field for the exit status.
-fn is_exit(message: &str) -> bool {
-    let starts = [
-        "Container exited with status ",
-        "Command exited with status ",
-        "Command terminated with signal ",
-        "Memory limit exceeded",
-    ];
-    starts.iter().any(|it| message.starts_with(it))
-        && !message.contains("The container that held the task's network has ended")
 }
 
 impl Snapshot {

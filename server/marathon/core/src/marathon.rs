@@ -4,6 +4,7 @@
 //! apps against the app's deployment or definition, until there is nothing left to do. `effects` collects the I/O for
 //! the caller to perform; durable writes come before the effects that depend on them.
 
+mod blame;
 mod changes;
 mod content;
 mod conversion;

@@ -83,8 +83,13 @@ pub(crate) fn put_version(definition: &VersionedRunSpec) -> RecordWrite {
     put(&path, &Stored::V1(stored::Definition::from(definition)))
 }
 
+/// The cause follows the record. Earlier versions stop before it, and read the message as they always did.
 pub(crate) fn put_failure(app: &AppId, failure: &TaskFailure) -> RecordWrite {
-    put(&Path::Failure(app.clone()), &Stored::V1(stored::Failure::from(failure)))
+    let (path, stored) = (Path::Failure(app.clone()), stored::Failure::from(failure));
+    match &failure.cause {
+        Some(cause) => put(&path, &Stored::V1((stored, cause.to_string()))),
+        None => put(&path, &Stored::V1(stored)),
+    }
 }
 
 pub(crate) fn put_instance(instance: &Instance) -> RecordWrite {
@@ -105,8 +110,11 @@ pub(crate) fn read_version(
 }
 
 pub(crate) fn read_failure(path: &str, value: &Bytes) -> Result<TaskFailure, DamagedRecord> {
-    let failure: stored::Failure = read(path, value)?;
-    failure.restore().map_err(|reason| DamagedRecord::new(path, reason))
+    let (Stored::V1(failure), rest): (Stored<stored::Failure>, _) =
+        postcard::take_from_bytes(value).map_err(|error| DamagedRecord::new(path, error))?;
+    failure
+        .restore(postcard::from_bytes(rest).ok())
+        .map_err(|reason| DamagedRecord::new(path, reason))
 }
 
 pub(crate) fn read_instance(

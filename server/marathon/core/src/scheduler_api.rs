@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use model::cause::EndCause;
 use model::protocol::Addressee;
 use model::v1::{attributes_from_v1, resources_from_v1};
 use model::{
@@ -282,6 +283,7 @@ pub fn status_from_v1(status: &v1::TaskStatus) -> Option<StatusUpdate> {
         state: TaskState::from_number(status.state)?,
         reason: reason.map(|reason| reason.as_str_name().to_owned()),
         message: status.message.clone(),
+        cause: EndCause::named_in(status),
         uuid: status.uuid.as_ref().map(|uuid| Arc::from(&uuid[..])),
         healthy: status.healthy,
         check: status.check_status.as_ref().and_then(check_result),

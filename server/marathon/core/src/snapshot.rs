@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet, Vector};
+use model::cause::EndCause;
 use model::identity::instance_of;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
 
@@ -84,7 +85,7 @@ pub struct App {
     /// Its last failure, if there was one.
     pub last_failure: Option<Arc<TaskFailure>>,
     /// The newest losses of a task that Mesos does not call a failure, newest first: it ended with status 0, was killed
-    /// for its health, or became unreachable. Kept in memory only.
+    /// for its health, or went with its machine. Kept in memory only.
     pub setbacks: Vector<Arc<TaskFailure>>,
     /// How many of its tasks have failed by their own doing under this leader: by an exit, at their launch, or by a
     /// health check. Kept in memory only.
@@ -109,6 +110,8 @@ pub struct TaskFailure {
     pub state: model::TaskState,
     /// The message of the status update.
     pub message: String,
+    /// Why it ended; `None` if the master has ended it for a reason other than a lost machine.
+    pub cause: Option<EndCause>,
     /// The agent's hostname.
     pub host: String,
     /// The agent.
@@ -117,6 +120,13 @@ pub struct TaskFailure {
     pub version: Timestamp,
     /// When it failed.
     pub timestamp: Timestamp,
+}
+
+impl TaskFailure {
+    /// Whether the task has gone with its machine, which is no fault of its app.
+    pub fn is_loss(&self) -> bool {
+        self.cause == Some(EndCause::MachineLost)
+    }
 }
 
 /// A task that was stopped because its agent is being drained or is due for maintenance.

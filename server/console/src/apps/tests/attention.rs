@@ -114,13 +114,16 @@ async fn ending_with_status_0_is_explained_but_is_no_failure_for_marathons_api()
 
 /// Lets the next probe of a health check fail.
 fn refuse_a_probe(core: &Core) {
+    answer_a_probe(core, Outcome::Failed("Connection refused".to_owned()));
+}
+
+fn answer_a_probe(core: &Core, outcome: Outcome) {
     let probe = (0..20).find_map(|_| {
         core.apply(Command::Tick).into_iter().find_map(|effect| match effect {
             Effect::Probe(request) => Some(request.id),
             _ => None,
         })
     });
-    let outcome = Outcome::Failed("Connection refused".to_owned());
     core.apply(Command::Probed { probe: probe.unwrap(), outcome });
 }
 
@@ -353,4 +356,24 @@ async fn many_concerns_of_one_kind_are_folded_on_a_page_and_a_script_gets_all() 
     assert_eq!(page.body.matches("data-testid=\"concern\"").count(), 54);
     assert!(page.body.find("exits with status 3").unwrap() < page.body.find("58 more").unwrap());
     assert_has(&page, &["8 more are not listed here."]);
+}
+
+#[tokio::test]
+async fn a_lost_machine_is_no_concern_of_its_apps() {
+    let core = Core::new();
+    let check = json!({"intervalSeconds": 5, "timeoutSeconds": 1, "maxConsecutiveFailures": 0});
+    create(&core, "/a", 1, json!({"healthChecks": [check]}));
+    let task = core.run_on("S0").remove(0);
+    answer_a_probe(&core, Outcome::Connected);
+    refuse_a_probe(&core);
+    assert_eq!(concerns(&core).await, [] as [Value; 0], "its machine may be about to be lost");
+    core.advance(20);
+    assert_eq!(only(&core).await["cause"]["kind"], "check_failing");
+    core.apply(Command::StatusUpdate(StatusUpdate {
+        message: Some("Container exited with status 137".to_owned()),
+        cause: Some(model::cause::EndCause::MachineLost),
+        ..update("S0", &task, TaskState::Failed)
+    }));
+    assert_eq!(concerns(&core).await, [] as [Value; 0]);
+    assert_has(&get(core.router(), "/ui/apps/a/-/timeline", &[]).await, &["host-S0 was lost"]);
 }

@@ -31,7 +31,10 @@ pub(super) async fn history(
         let requests = history.audit(&store::AuditFilter::default(), &page).await;
         let deployments = history.deployments(&store::DeploymentFilter::default(), &page).await;
         let tasks = history.tasks(&store::TaskFilter::default(), &page).await;
-        deployments.map_or(0, |page| page.rows.len())
+        let state = Some("TASK_UNREACHABLE".to_owned());
+        let lost = history.tasks(&store::TaskFilter { state, ..Default::default() }, &page).await;
+        lost.map_or(0, |page| page.rows.len())
+            + deployments.map_or(0, |page| page.rows.len())
             + tasks.map_or(0, |page| page.rows.len())
             + requests.map_or(0, |page| page.rows.len())
     };

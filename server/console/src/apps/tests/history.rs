@@ -3,6 +3,7 @@
 use axum::Extension;
 use console_data::{ChangeList, HistoryQuery, Timeline, TimelineEntry};
 use marathon_core::snapshot::Departure;
+use serde_json::json;
 use store::{AuditRecord, Outcome, Record, TaskRecord};
 use web::auth::{self, Caller, Identity};
 
@@ -189,4 +190,37 @@ async fn a_move_names_its_destination_unless_a_deployment_may_have_launched_that
     core.run_on("S2");
     core.advance(1);
     assert_eq!(destination().await, None);
+}
+
+#[tokio::test]
+async fn a_new_leader_s_history_says_that_the_agent_was_lost_and_when() {
+    let (core, folder) = (Core::new(), tempfile::tempdir().unwrap());
+    core.create(&command("/web"), 0);
+    let records = [
+        (1, "TASK_UNREACHABLE", None),
+        (1, "TASK_FAILED", Some("machine_lost")),
+        (2, "TASK_FINISHED", Some("machine_lost")),
+        (3, "TASK_UNREACHABLE", None),
+        (3, "TASK_FAILED", Some("out_of_memory")),
+    ];
+    let records = (1..).zip(records).map(|(sequence, (number, state, cause))| {
+        let Record::Task(task) = failure("web", number, NOW_MS - 9 + sequence) else { panic!() };
+        let (state, cause) = (state.to_owned(), cause.map(str::to_owned));
+        let message = Some("Container exited with status 137".to_owned());
+        Record::Task(Box::new(TaskRecord { sequence, state, cause, message, ..*task }))
+    });
+    let (history, stop) = history(folder.path(), records.collect()).await;
+    let router = router_for(AppsConsole::new(core.observer().with_history(history)));
+    let rows = entries(&router, "scope=/web&kind=instances").await.into_iter().map(|entry| {
+        let TimelineEntry::Failure(row) = entry else { panic!("{entry:?}") };
+        json!([row.task.rsplit('.').next(), row.state, json!(row.cause)["kind"]])
+    });
+    let expected = json!([
+        ["3", "TASK_FAILED", "out_of_memory"],
+        ["3", "TASK_UNREACHABLE", null],
+        ["2", "TASK_LOST", null],
+        ["1", "TASK_UNREACHABLE", null],
+    ]);
+    assert_eq!(json!(Vec::from_iter(rows)), expected);
+    stop.cancel();
 }

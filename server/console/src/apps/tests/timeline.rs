@@ -192,6 +192,11 @@ async fn an_automatic_rollback_shows_its_reason() {
     assert_eq!(rows[0].reason, rows[1].reason);
     let reason = "failed on host-S1: out of luck";
     assert_shows(&core, "/ui/changes", &["Automatic rollback", "Failed", reason]).await;
+    let chinese = get(core.router(), "/ui/changes", &[("accept-language", "zh-CN")]).await;
+    assert_has(
+        &chinese,
+        &["自动回滚的原因：/shop/web 的一个新实例在 host-S1 上未能持续运行（运行失败）"],
+    );
 }
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use model::cause::EndCause;
 use model::{AgentId, TaskId, TaskState};
 
 use super::Jobs;
@@ -17,6 +18,8 @@ pub struct Update {
     pub agent: Option<AgentId>,
     pub state: TaskState,
     pub message: String,
+    /// Why it has ended, if that is known.
+    pub cause: Option<EndCause>,
     pub addresses: Vec<IpAddr>,
     /// Otherwise it comes from the master.
     pub is_from_agent: bool,
@@ -47,7 +50,7 @@ impl Jobs {
             return self.void_attempt(&id, run);
         }
         if is_over {
-            return self.end_attempt(&id, run, *state, &update.message);
+            return self.end_attempt(&id, run, *state, (&update.message, update.cause.clone()));
         }
         if is_unreachable {
             // If the task has never arrived, the agent's return is not reported.
@@ -87,6 +90,7 @@ impl Jobs {
             .and_then(|it| it.end.as_mut());
         if let Some(end) = end.filter(|it| it.state == update.state.name()) {
             end.message = update.message.chars().take(MAX_MESSAGE_CHARS).collect();
+            end.cause.clone_from(&update.cause);
             self.put_run(&id, run);
         }
     }
@@ -109,7 +113,7 @@ impl Jobs {
         id: &JobId,
         mut run: Run,
         state: TaskState,
-        message: &str,
+        (message, cause): (&str, Option<EndCause>),
     ) {
         let (Some(job), Some(attempt), now) =
             (self.job(id), run.attempts.last_mut(), self.now.wall)
@@ -117,7 +121,7 @@ impl Jobs {
             return;
         };
         let message = message.chars().take(MAX_MESSAGE_CHARS).collect();
-        attempt.end = Some(End { at: now, state: state.name().to_owned(), message });
+        attempt.end = Some(End { at: now, state: state.name().to_owned(), message, cause });
         let delay = job.definition.retry_delay(attempt.number);
         match (run.phase, delay.filter(|_| !self.is_abandoned(&run))) {
             _ if state == TaskState::Finished => self.end_run(id, run, Outcome::Succeeded),

@@ -73,7 +73,7 @@ impl Jobs {
                     &id,
                     Run::clone(run),
                     TaskState::Killed,
-                    "Framework has been removed",
+                    ("Framework has been removed", None),
                 );
             }
         }

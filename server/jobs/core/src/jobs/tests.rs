@@ -169,6 +169,7 @@ impl World {
             agent: None,
             state,
             message: "why".to_owned(),
+            cause: model::cause::EndCause::from_message(state, "why"),
             addresses: Vec::new(),
             is_from_agent,
         };

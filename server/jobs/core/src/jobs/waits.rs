@@ -1,6 +1,7 @@
 //! The time-outs of a run. A leader measures them by its monotonic clock, and only the next one needs the wall clock.
 
 use model::TaskState;
+use model::cause::EndCause;
 
 use super::{Jobs, Timer};
 use crate::run::Period;
@@ -94,7 +95,8 @@ impl Jobs {
             Wait::Removal => self.remove(id),
             Wait::Retry => self.put_run(id, Run { phase: Phase::Waiting, ..run }),
             Wait::Agent | Wait::Kill => {
-                self.end_attempt(id, run, TaskState::Unreachable, "The agent cannot be reached")
+                let why = ("The agent cannot be reached", Some(EndCause::MachineLost));
+                self.end_attempt(id, run, TaskState::Unreachable, why)
             }
         }
     }

@@ -157,7 +157,7 @@ impl Marathon {
             let info = self.step_info(&deployment.plan, step);
             self.publish(Event::DeploymentStepFailure(info));
         }
-        let reason = if let Outcome::Failed(reason) = &outcome { reason } else { CANCELLED };
+        let reason = if let Outcome::Failed(reason, _) = &outcome { reason } else { CANCELLED };
         self.publish(events::deployment_failed(&deployment.plan, reason, self.wall()));
         self.forget_deployment(&deployment, outcome);
     }

@@ -29,8 +29,7 @@ impl Marathon {
             self.backoffs.reset(&instance.app);
             self.refresh_launchable(&instance.app);
         }
-        let message = update.message.as_deref().unwrap_or_default();
-        let after = instance.exits.after(restart, update.state, message);
+        let after = instance.exits.after(restart, update.end_cause().as_ref());
         if std::mem::replace(&mut instance.exits, after) != after {
             self.persist(exits::write(instance));
         }

@@ -2,6 +2,7 @@
 //! last step of a project waits likewise for the jobs that run after its apps.
 
 use jobs_core::{JobId, render};
+use wire::changes::{Failure, FailureKind};
 
 use super::Marathon;
 use crate::change::{Kind, Outcome};
@@ -70,11 +71,9 @@ impl Marathon {
             let id = &deployment.plan.id;
             match self.failure_of_job(job, &deployment) {
                 // The apps run in their new versions, so the jobs keep theirs too.
-                Some(reason) if deployment.is_after_apps() => {
-                    self.drop_deployment(id, Outcome::Failed(reason))
-                }
-                Some(reason) => {
-                    let edit = Edit::stopping(&self.state, &deployment, (job, reason));
+                Some(outcome) if deployment.is_after_apps() => self.drop_deployment(id, outcome),
+                Some(outcome) => {
+                    let edit = Edit::stopping(&self.state, &deployment, (job, outcome));
                     self.revert(&deployment, &edit);
                 }
                 None => self.review_gate(id),
@@ -82,16 +81,17 @@ impl Marathon {
         }
     }
 
-    fn failure_of_job(&self, id: &JobId, deployment: &Deployment) -> Option<String> {
+    fn failure_of_job(&self, id: &JobId, deployment: &Deployment) -> Option<Outcome> {
         let job = self.state.jobs.jobs.get(id)?;
         let run = job.run_for(deployment.plan.id.as_str()).filter(|it| it.end().is_some())?;
-        let failed =
-            if deployment.is_after_apps() { Outcome::AFTER_APPS } else { " did not succeed" };
-        Some(format!(
-            "{}{id}{failed} in run #{}: {}",
-            Outcome::BY_JOB,
-            run.number,
-            render::reason(job, run)?
-        ))
+        let (kind, when) = match deployment.is_after_apps() {
+            true => (FailureKind::JobAfterApps, " after the apps,"),
+            false => (FailureKind::Job, ""),
+        };
+        let (number, why) = (run.number, render::reason(job, run)?);
+        let task_cause = run.cause().map(|it| it.to_string());
+        let cause = Failure { run: Some(number), task_cause, ..Failure::new(kind, id.as_str()) };
+        let reason = format!("the job {id} did not succeed{when} in run #{number}: {why}");
+        Some(Outcome::Failed(reason, Some(Box::new(cause))))
     }
 }

@@ -66,17 +66,12 @@ impl Marathon {
                 };
                 self.jobs.offered(offers, &around);
             }
-            Command::StatusUpdate(StatusUpdate {
-                task,
-                agent,
-                state,
-                message,
-                uuid,
-                addresses,
-                ..
-            }) => {
+            Command::StatusUpdate(update) => {
+                let cause = update.end_cause();
+                let StatusUpdate { task, agent, state, message, uuid, addresses, .. } = update;
                 let (message, is_from_agent) = (message.unwrap_or_default(), uuid.is_some());
-                let update = Update { task, agent, state, message, addresses, is_from_agent };
+                let update =
+                    Update { task, agent, state, message, cause, addresses, is_from_agent };
                 self.jobs.updated(&update);
                 if let Some((agent, uuid)) = update.agent.zip(uuid) {
                     self.effects.push(Effect::JobsCall(Call::Acknowledge {

@@ -24,7 +24,6 @@ use crate::health::{
 };
 use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::{HealthCheck, Probe, Prober, ReadinessCheck, RunSpec};
-use crate::snapshot::TaskFailure;
 use crate::timers::Timer;
 
 /// How much longer than its time-out a probe may take if an agent sends it.
@@ -190,16 +189,10 @@ impl Marathon {
                 let next = (sent.at + spec.interval).max(self.now);
                 self.timers.arm(next, Timer::Probe(id, check));
                 let CheckId::Health(number) = check else { return };
-                if self.volumes.was_paused_since(&instance.id, sent.at) {
-                    return;
+                let is_paused = self.volumes.was_paused_since(&instance.id, sent.at);
+                if !is_paused && !instance.condition.is_unreachable() {
+                    self.apply_health_result(instance, number as usize, spec, outcome);
                 }
-                let ignores = matches!(spec.probe, Probe::Http { ignore_1xx: true, .. });
-                self.apply_health_result(
-                    instance,
-                    number as usize,
-                    spec,
-                    Finding::of(outcome, ignores),
-                );
             }
             Some(LocalCheck::Readiness(spec)) => {
                 self.timers.arm(self.now + spec.interval, Timer::Probe(id, check));
@@ -215,16 +208,30 @@ impl Marathon {
         mut instance: Instance,
         number: usize,
         check: &HealthCheck,
-        finding: Finding,
+        outcome: Outcome,
     ) {
+        let is_answer = !matches!(outcome, Outcome::Failed(_));
+        let ignores = matches!(check.probe, Probe::Http { ignore_1xx: true, .. });
+        let finding = Finding::of(outcome, ignores);
         let Some(judgement) = self.judge(&mut instance, number, check, finding) else { return };
         let wall = self.wall();
+        if let Some(Some(Health { unanswered_since: since, .. })) =
+            instance.checks.results.get_mut(number)
+        {
+            *since = (!is_answer).then(|| since.unwrap_or(wall));
+        }
         if judgement.has_failed {
             self.publish(events::failed_health_check(&instance, check, wall));
         }
         let health = judgement.health;
         if judgement.should_kill && !self.is_being_killed(&instance) {
-            self.kill_unhealthy(&instance, &health);
+            let finding = health.last_failure_cause.as_deref().unwrap_or("unknown");
+            self.kill_unhealthy(&mut instance, finding, is_answer);
+        }
+        // A stage goes by the kind of the failure, which can change while the health stays the same.
+        let deployment = self.state.deployment_of(&instance.app);
+        if !health.is_alive && deployment.is_some_and(|it| it.staged.contains_key(&instance.app)) {
+            self.pending.touch(&instance.app);
         }
         if judgement.was_alive != health.is_alive {
             self.publish(events::health_status_changed(&instance, health.is_alive, wall));
@@ -332,28 +339,6 @@ impl Marathon {
             self.publish(events::instance_health_changed(instance, self.wall()));
         }
         is_change
-    }
-
-    /// Kills a task whose health check has failed too often; its instance is relaunched.
-    fn kill_unhealthy(&mut self, instance: &Instance, health: &Health) {
-        let Some(run) = instance.run.clone() else { return };
-        let reason = health.last_failure_cause.clone().unwrap_or_else(|| "unknown".to_owned());
-        let wall = self.wall();
-        tracing::info!(task.id = %run.lead(), "killing task `{}` because its health check failed: {reason}", run.lead());
-        self.publish(events::unhealthy_instance_kill(instance, &run, &reason, wall));
-        let failure = TaskFailure {
-            task: run.lead().clone(),
-            state: TaskState::Killed,
-            message: crate::health::kill_message(&reason),
-            host: run.host.to_string(),
-            agent: Some(run.agent.clone()),
-            version: instance.version,
-            timestamp: wall,
-        };
-        self.store_failure(&instance.app, failure);
-        self.kill(&run);
-        // Store the pending kill, so that the next leader completes it.
-        self.put(instance.clone(), Write::Now);
     }
 
     fn apply_readiness_result(

@@ -1,7 +1,13 @@
 //! Advances canary and blue/green upgrades through their stages, and rolls back upgrades that fail.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use imbl::OrdMap;
+use model::cause::EndCause;
+use model::identity::instance_of;
 use model::{AppId, TaskState};
+use wire::changes::{Failure, FailureKind};
 
 use super::Marathon;
 use crate::change::{Kind, Outcome};
@@ -9,7 +15,7 @@ use crate::deployment::{Deployment, DeploymentPlan, Intent};
 use crate::edit::{Edit, InheritedUpgrade};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
-use crate::instance::{Condition, Goal};
+use crate::instance::{Condition, Goal, Instance};
 use crate::records::extensions::{self, Path};
 use crate::run_spec::VersionedRunSpec;
 use crate::strategy::{Phase, StagedUpgrade, Strategy};
@@ -86,11 +92,17 @@ impl Marathon {
         is_ready: bool,
     ) -> bool {
         let (id, app, stage) = (&deployment.plan.id, target.spec.id(), upgrade.stage);
-        if let Some(reason) = self.failure_of(target) {
-            self.fail(deployment, format!("a new instance of {app} {reason}"));
+        if let Some((what, cause)) = self.failure_of(target) {
+            self.fail(deployment, format!("a new instance of {app} {what}"), cause);
             return false;
         }
+        self.kill_silent(target);
         let phase = match (upgrade.phase, is_ready) {
+            (Phase::Starting { deadline }, false)
+                if deadline <= self.now && self.is_held_up_by_loss(target, stage.timeout) =>
+            {
+                Phase::Starting { deadline: self.now + stage.timeout }
+            }
             (Phase::Starting { .. }, false) | (Phase::Holding { .. }, true) => upgrade.phase,
             (_, false) => Phase::Starting { deadline: self.now + stage.timeout },
             (_, true) => Phase::Holding { until: stage.wait.map(|wait| self.now + wait) },
@@ -98,10 +110,10 @@ impl Marathon {
         match phase {
             Phase::Starting { deadline } if deadline <= self.now => {
                 let seconds = stage.timeout.as_secs();
-                self.fail(
-                    deployment,
-                    format!("the new instances of {app} were not ready within {seconds} s"),
-                );
+                let reason =
+                    format!("the new instances of {app} were not ready within {seconds} s");
+                let cause = Failure::new(FailureKind::NotReady, app.as_str());
+                self.fail(deployment, reason, Failure { seconds: Some(seconds), ..cause });
                 return false;
             }
             Phase::Holding { until: Some(until) } if until <= self.now => {
@@ -119,36 +131,87 @@ impl Marathon {
         true
     }
 
-    /// If an instance of `target` has failed, returns a description of the failure. Losing an agent does not count as a
-    /// failure.
-    fn failure_of(&self, target: &VersionedRunSpec) -> Option<String> {
+    fn new_instances(&self, target: &VersionedRunSpec) -> impl Iterator<Item = &Arc<Instance>> {
+        let (all, version) = (self.state.instances_of(target.spec.id()), target.version);
+        all.filter(move |it| it.version == version && it.goal == Goal::Running)
+    }
+
+    /// What has happened to an instance of `target`, if one has failed. Losing an agent does not count as a failure.
+    fn failure_of(&self, target: &VersionedRunSpec) -> Option<(String, Failure)> {
         let app = target.spec.id();
+        let on = |host: &str, kind, cause: Option<&EndCause>| Failure {
+            host: Some(host.to_owned()),
+            task_cause: cause.map(|it| it.to_string().chars().take(MAX_MESSAGE).collect()),
+            ..Failure::new(kind, app.as_str())
+        };
         if let Some(failure) = &self.state.apps.get(app)?.last_failure
             && failure.version == target.version
+            && !failure.is_loss()
             && matches!(failure.state, TaskState::Failed | TaskState::Error | TaskState::Killed)
         {
-            let message: String = failure.message.chars().take(MAX_MESSAGE).collect();
-            return Some(format!("failed on {}: {message}", failure.host));
+            let (host, cause) = (&failure.host, failure.cause.as_ref());
+            let (what, message, kind) = match cause {
+                Some(EndCause::Unhealthy(it)) => ("became unhealthy", it, FailureKind::Unhealthy),
+                _ => ("failed", &failure.message, FailureKind::InstanceEnded),
+            };
+            let message: String = message.chars().take(MAX_MESSAGE).collect();
+            return Some((format!("{what} on {host}: {message}"), on(host, kind, cause)));
         }
-        let mut new = self
-            .state
-            .instances_of(app)
-            .filter(|it| it.version == target.version && it.goal == Goal::Running);
-        new.find_map(|instance| {
+        self.new_instances(target).find_map(|instance| {
             let host = instance.host()?;
-            let became_unhealthy =
-                instance.checks.was_ever_ready && instance.healthy == Some(false);
             if instance.condition == Condition::Finished {
-                Some(format!("exited on {host}"))
-            } else {
-                (became_unhealthy && instance.condition == Condition::Running)
-                    .then(|| format!("became unhealthy on {host}"))
+                let cause = on(host, FailureKind::InstanceEnded, Some(&EndCause::Exited(0)));
+                return Some((format!("exited on {host}"), cause));
             }
+            (has_become_unhealthy(instance) && instance.checks.is_failure_confirmed()).then(|| {
+                (format!("became unhealthy on {host}"), on(host, FailureKind::Unhealthy, None))
+            })
         })
     }
 
-    fn fail(&mut self, deployment: &Deployment, reason: String) {
-        self.revert(deployment, &Edit::reverting(&self.state, deployment, Outcome::Failed(reason)));
+    /// Kills the new instances that have stopped answering. Either their agent confirms that, and they have failed, or it
+    /// turns out to be lost.
+    fn kill_silent(&mut self, target: &VersionedRunSpec) {
+        let unhealthy = self.new_instances(target).filter(|it| has_become_unhealthy(it));
+        for instance in Vec::from_iter(unhealthy.filter(|it| !self.is_being_killed(it)).cloned()) {
+            if let Some(finding) = instance.checks.unanswered() {
+                self.kill_unhealthy(&mut Instance::clone(&instance), finding, false);
+            }
+        }
+    }
+
+    /// Whether a machine that is silent or lost explains why the new instances have not got ready within `timeout`.
+    fn is_held_up_by_loss(&self, target: &VersionedRunSpec, timeout: Duration) -> bool {
+        let is_silent = |it: &Arc<Instance>| {
+            let lead = it.run.as_ref().map(|run| run.lead());
+            it.condition == Condition::Unreachable
+                || it.checks.condemned_for.is_some()
+                || lead.is_some_and(|task| self.subscription.unconfirmed.contains_key(task))
+        };
+        let is_recent = |at| self.state.clock.instant_of(at, self.now) + timeout > self.now;
+        let setbacks =
+            self.state.apps.get(target.spec.id()).into_iter().flat_map(|it| &it.setbacks);
+        let mut losses = setbacks.filter(|it| it.is_loss() && it.version == target.version);
+        let roster = &self.state.roster;
+        let lacks_room =
+            roster.is_complete && self.new_instances(target).any(|it| it.waits_for_launch());
+        self.new_instances(target).any(is_silent)
+            || losses.any(|loss| {
+                // An instance that has waited for its machine is timed from its next launch.
+                let attempt = instance_of(&loss.task).map(|(_, it)| it + 1);
+                let next = self.state.instance_named_by(&loss.task);
+                let next = next
+                    .filter(|it| Some(it.incarnation) == attempt)
+                    .and_then(|it| it.run.as_ref());
+                let is_away = loss.agent.as_ref().is_some_and(|it| !roster.agents.contains_key(it));
+                is_recent(next.map_or(loss.timestamp, |it| it.staged_at.max(loss.timestamp)))
+                    || (is_away && lacks_room)
+            })
+    }
+
+    fn fail(&mut self, deployment: &Deployment, reason: String, cause: Failure) {
+        let outcome = Outcome::Failed(reason, Some(Box::new(cause)));
+        self.revert(deployment, &Edit::reverting(&self.state, deployment, outcome));
     }
 
     pub(super) fn revert(&mut self, deployment: &Deployment, edit: &Edit) {
@@ -201,4 +264,8 @@ impl Marathon {
             }
         });
     }
+}
+
+fn has_become_unhealthy(instance: &Instance) -> bool {
+    instance.checks.was_ever_ready && instance.is_unhealthy()
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use model::{AppId, TaskState, identity};
+use model::{TaskState, identity};
 
 use super::Marathon;
 use super::instances::Write;
@@ -10,12 +10,8 @@ use crate::command::StatusUpdate;
 use crate::effect::Call;
 use crate::events;
 use crate::instance::{Condition, Goal, Instance, Task};
-use crate::records;
-use crate::snapshot::TaskFailure;
 use crate::timers::Timer;
 
-/// How many setbacks are kept for each app.
-const MAX_SETBACKS: usize = 30;
 /// Maximum length, in characters, of the message that is kept for a task.
 const MAX_MESSAGE_CHARS: usize = 500;
 
@@ -119,15 +115,18 @@ impl Marathon {
             self.count_exit(&mut instance, update);
         }
         if reported.is_terminal() {
-            self.task_ended(&instance, update, is_being_killed);
+            self.stop_killing(&update.task);
+            self.judge_end(&instance, update, is_being_killed);
         }
         if condition.is_terminal() {
-            self.run_ended(instance, condition, !never_started(previous, update));
+            let is_own_end = !never_started(previous, update) && !update.is_loss();
+            self.run_ended(instance, condition, is_own_end);
         } else if condition.is_unreachable() {
             // Handle repeated reports too, because the unreachable time-out may have expired since the previous report.
-            if instance.goal == Goal::Running && !instance.condition.is_unreachable() {
-                self.note_setback(&instance.app, self.failure_from(&instance, update));
+            if !instance.condition.is_unreachable() {
+                self.note_loss(&instance, update);
             }
+            instance.checks.excuse_silence();
             self.became_unreachable(instance, update);
         } else if is_event || is_new_health || instance.condition != condition {
             // The master forgets a task whose end is acknowledged, so nobody could tell the next leader of it.
@@ -156,18 +155,7 @@ impl Marathon {
         }
     }
 
-    fn task_ended(&mut self, instance: &Instance, update: &StatusUpdate, was_being_killed: bool) {
-        // If the task should be running and Marathon did not ask for it to be killed, assume that the agent killed it
-        // because a health check failed.
-        let is_killed_by_agent = condition_of(update) == Condition::Killed
-            && instance.goal == Goal::Running
-            && !was_being_killed;
-        let health_failure = is_killed_by_agent.then(|| instance.checks.failure()).flatten();
-        self.stop_killing(&update.task);
-        self.note_failure(instance, update, health_failure);
-    }
-
-    fn run_ended(&mut self, mut instance: Instance, condition: Condition, has_started: bool) {
+    fn run_ended(&mut self, mut instance: Instance, condition: Condition, is_own_end: bool) {
         if let Some(run) = &instance.run {
             self.forget_drain(run.lead());
             self.release_machine_ports(&instance, &run.agent);
@@ -182,7 +170,7 @@ impl Marathon {
             self.put(instance, Write::Never);
             return self.remove(&id);
         }
-        if condition.delays_launch() && has_started && !instance.has_ended() {
+        if condition.delays_launch() && is_own_end && !instance.has_ended() {
             self.delay_launch(&instance);
         }
         self.put(instance, Write::Now);
@@ -198,84 +186,6 @@ impl Marathon {
             self.timers.arm(until, Timer::Backoff(instance.app.clone()));
             self.refresh_launchable(&instance.app);
         }
-    }
-
-    /// Records the app's last failure. If the agent killed the task for failing a health check, `health_failure`
-    /// holds the cause.
-    fn note_failure(
-        &mut self,
-        instance: &Instance,
-        update: &StatusUpdate,
-        health_failure: Option<String>,
-    ) {
-        let is_failure = match update.state {
-            TaskState::GoneByOperator if is_from_drain(update) => health_failure.is_some(),
-            TaskState::Failed
-            | TaskState::Error
-            | TaskState::Lost
-            | TaskState::Dropped
-            | TaskState::Gone
-            | TaskState::GoneByOperator
-            | TaskState::Unknown => true,
-            TaskState::Staging
-            | TaskState::Starting
-            | TaskState::Running
-            | TaskState::Killing
-            | TaskState::Finished
-            | TaskState::Killed
-            | TaskState::Unreachable => health_failure.is_some(),
-        };
-        let mut failure = self.failure_from(instance, update);
-        if let Some(reason) = health_failure {
-            failure.message = crate::health::kill_message(&reason);
-        }
-        if is_failure && self.state.apps.contains_key(&instance.app) {
-            self.store_failure(&instance.app, failure);
-        } else if update.state == TaskState::Finished
-            && instance.goal == Goal::Running
-            && !instance.has_ended()
-            && instance.run.as_ref().is_some_and(|run| run.condition() == Condition::Finished)
-        {
-            self.note_setback(&instance.app, failure);
-            self.count_failure(&instance.app);
-        }
-    }
-
-    fn count_failure(&mut self, app: &AppId) {
-        self.change_app(app, |app| app.failures = app.failures.saturating_add(1));
-    }
-
-    fn failure_from(&self, instance: &Instance, update: &StatusUpdate) -> TaskFailure {
-        TaskFailure {
-            task: update.task.clone(),
-            state: update.state,
-            message: update.message.clone().unwrap_or_default(),
-            host: instance.host().unwrap_or_default().to_owned(),
-            agent: update.agent.clone().or_else(|| instance.agent().cloned()),
-            version: instance.version,
-            timestamp: self.wall(),
-        }
-    }
-
-    fn note_setback(&mut self, app: &AppId, setback: TaskFailure) {
-        self.change_app(app, |app| {
-            app.setbacks.push_front(Arc::new(setback));
-            if app.setbacks.len() > MAX_SETBACKS {
-                app.setbacks.pop_back();
-            }
-        });
-    }
-
-    pub(super) fn store_failure(&mut self, app: &AppId, failure: TaskFailure) {
-        if failure.state == TaskState::Killed {
-            self.note_setback(app, failure.clone());
-        }
-        if matches!(failure.state, TaskState::Failed | TaskState::Error | TaskState::Killed) {
-            self.count_failure(app);
-        }
-        self.persist(records::put_failure(app, &failure));
-        self.change_app(app, |app| app.last_failure = Some(Arc::new(failure)));
-        self.pending.touch(app);
     }
 }
 
@@ -341,17 +251,19 @@ fn never_started(previous: Condition, update: &StatusUpdate) -> bool {
 
 /// Whether an agent drain caused the update. If a drain has `mark_gone` set, the tasks that it kills are reported as
 /// TASK_GONE_BY_OPERATOR. Callers use this function to treat those updates as ordinary kills.
-fn is_from_drain(update: &StatusUpdate) -> bool {
+pub(super) fn is_from_drain(update: &StatusUpdate) -> bool {
     matches!(update.reason.as_deref(), Some("REASON_AGENT_DRAINING" | "REASON_SLAVE_DRAINING"))
 }
 
 /// The condition that corresponds to the reported Mesos state.
-fn condition_of(update: &StatusUpdate) -> Condition {
+pub(super) fn condition_of(update: &StatusUpdate) -> Condition {
     match update.state {
         TaskState::Staging => Condition::Staging,
         TaskState::Starting => Condition::Starting,
         TaskState::Running => Condition::Running,
         TaskState::Killing => Condition::Killing,
+        // It has not done its work, but has obeyed the shutdown of its machine.
+        TaskState::Finished if update.is_loss() => Condition::Failed,
         TaskState::Finished => Condition::Finished,
         TaskState::Failed => Condition::Failed,
         TaskState::Killed => Condition::Killed,

@@ -255,6 +255,7 @@ fn ended_with_framework(task: &TaskId, run: &Run) -> StatusUpdate {
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        cause: None,
         has_custom_executor: false,
     }
 }

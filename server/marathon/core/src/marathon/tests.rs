@@ -1,6 +1,7 @@
 //! Scenario tests that run the whole Marathon core against a simulated Mesos master.
 
 mod backing_off;
+mod blaming;
 mod change_history;
 mod changing;
 mod checking;

@@ -209,7 +209,10 @@ impl Snapshot {
         let has_no_room = self.instances_of(id).any(|it| it.waits_for_launch())
             && self.queue.get(id).is_some_and(|it| it.offers.last_unused_at >= Some(version));
         let mut new = self.instances_of(id).filter(|it| it.version >= version && it.is_wanted());
-        app.last_failure.iter().chain(&app.setbacks).any(|it| it.version >= version)
+        app.last_failure
+            .iter()
+            .chain(&app.setbacks)
+            .any(|it| it.version >= version && !it.is_loss())
             || has_no_room
             || new.any(|it| it.healthy == Some(false) || (is_late && !it.is_ready()))
     }

@@ -10,10 +10,11 @@ use std::fmt;
 use bytes::Bytes;
 use imbl::OrdMap;
 use model::{AgentId, AppId, PathId, RecordWrite, Timestamp};
+use wire::changes::Failure;
 
 use super::paths::parse_id;
 use super::{DamagedRecord, Stored, project, put, put_extended, read, read_extended};
-use crate::change::{Change, End, Kind, Transition};
+use crate::change::{Change, End, Kind, Outcome, Transition};
 use crate::command::Caller;
 use crate::document::{Collection, Document, DocumentKey};
 use crate::identity::DeploymentId;
@@ -34,8 +35,11 @@ const APPS_PER_PART: usize = 256;
 type Part = (Vec<(AppId, Transition<Timestamp>)>, Vec<(PathId, Transition<Group>)>);
 
 /// The head record of a change. If the client that made the change has a user name, the stored record consists of this
-/// tuple followed by that name.
+/// tuple followed by that name. The cause of a failure follows that as JSON, where earlier versions do not look.
 type Head = (DeploymentId, Kind, Option<Caller>, Option<End>);
+
+/// Stands for a missing name before a cause. It is no UTF-8, so no version takes it for a name.
+const NO_USER: &[u8] = &[0xff];
 
 /// The path of a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -139,9 +143,12 @@ pub(crate) fn put_change(change: &Change) -> impl Iterator<Item = RecordWrite> {
 pub(crate) fn put_change_head(change: &Change) -> RecordWrite {
     let path = Path::Change(change.version);
     let head = (&change.deployment, change.kind, &change.caller, &change.end);
-    match change.caller.as_ref().and_then(|caller| caller.user.as_ref()) {
-        Some(user) => path.put((head, user)),
-        None => path.put(head),
+    let user = change.caller.as_ref().and_then(|caller| caller.user.as_ref());
+    let cause = change.failure().and_then(|(_, cause)| serde_json::to_string(cause?).ok());
+    match (user, cause) {
+        (_, Some(cause)) => path.put((head, user.map_or(NO_USER, String::as_bytes), cause)),
+        (Some(user), None) => path.put((head, user)),
+        (None, None) => path.put(head),
     }
 }
 
@@ -196,6 +203,11 @@ fn read_part(path: &str, value: &Bytes) -> Result<Part, DamagedRecord> {
     Ok((apps, groups))
 }
 
+fn read_cause(path: &str, value: &Bytes) -> Option<Failure> {
+    let (_, _, cause) = read::<(Head, Vec<u8>, String)>(path, value).ok()?;
+    serde_json::from_str(&cause).ok()
+}
+
 fn read_strategy(path: &str, json: &str) -> Result<Strategy, DamagedRecord> {
     let posted = serde_json::from_str(json).map_err(|error| DamagedRecord::new(path, error))?;
     Strategy::parse(posted).map_err(|error| DamagedRecord::new(path, error))
@@ -227,7 +239,10 @@ impl Extensions {
                 self.groups.insert(id, Group { enforces_role, ..group });
             }
             Path::Change(version) => {
-                let (deployment, kind, caller, end) = read::<Head>(path, value)?;
+                let (deployment, kind, caller, mut end) = read::<Head>(path, value)?;
+                if let Some(End { outcome: Outcome::Failed(reason, cause), .. }) = &mut end {
+                    *cause = read_cause(path, value).or(Failure::from_reason(reason)).map(Box::new);
+                }
                 let user = read::<(Head, String)>(path, value).ok().map(|(_, user)| user);
                 let caller = caller.map(|caller| Caller { user, ..caller });
                 let (apps, groups, project) = Default::default();

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use model::cause::EndCause;
 use model::standing::Standing;
 use model::{AgentId, AppId, Attributes, InstanceId, Role, TaskId, TaskState, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -78,8 +79,9 @@ impl From<&TaskFailure> for Failure {
 }
 
 impl Failure {
-    pub(super) fn restore(self) -> Result<TaskFailure, String> {
+    pub(super) fn restore(self, cause: Option<&str>) -> Result<TaskFailure, String> {
         Ok(TaskFailure {
+            cause: EndCause::recorded(cause, &self.state, &self.message),
             state: task_state(&self.state)?,
             task: self.task,
             message: self.message,

@@ -70,7 +70,7 @@ fn summary(change: &Change, scope: &PathId, max_apps: usize) -> json::Change {
         Some(Outcome::Stopped) => (json::Outcome::Stopped, None),
         Some(Outcome::Superseded) => (json::Outcome::Superseded, None),
         Some(Outcome::RolledBack) => (json::Outcome::RolledBack, None),
-        Some(Outcome::Failed(reason)) => (json::Outcome::Failed, Some(reason.clone())),
+        Some(Outcome::Failed(reason, _)) => (json::Outcome::Failed, Some(reason.clone())),
         Some(Outcome::Unknown) => (json::Outcome::Unknown, None),
     };
     let ended = change.end.as_ref().map(|end| end.at);
@@ -98,6 +98,7 @@ fn summary(change: &Change, scope: &PathId, max_apps: usize) -> json::Change {
         uri: change.caller.as_ref().map(|caller| caller.uri.clone()),
         outcome,
         reason,
+        cause: change.failure().and_then(|(_, cause)| cause.cloned()),
         ended_at: ended.map(Timestamp::to_rfc3339_millis),
         duration_ms: ended.map(|at| at.as_millis().abs_diff(change.version.as_millis())),
         apps: apps.collect(),

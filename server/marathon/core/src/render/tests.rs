@@ -175,6 +175,7 @@ fn embed_values_add_to_the_default_fields() {
 fn the_last_failure_is_shown_if_there_was_one() {
     let snapshot = scaling();
     let failure = TaskFailure {
+        cause: None,
         task: TaskId::generate(format_args!("{RUNNING}._app.1")),
         state: TaskState::Failed,
         message: "Container exited with status 137".to_owned(),

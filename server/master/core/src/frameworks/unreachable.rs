@@ -32,6 +32,14 @@ impl UnreachableTasks {
         self.by_id.values().map(|(_, task)| task)
     }
 
+    /// Returns the tasks that have become unreachable since the list was `earlier`.
+    pub fn since<'a>(&'a self, earlier: Option<&'a Self>) -> impl Iterator<Item = &'a Arc<Task>> {
+        let is_new = move |task: &&Arc<Task>| {
+            earlier.and_then(|it| it.get(&task.id)).is_none_or(|known| !Arc::ptr_eq(known, task))
+        };
+        self.by_age.values().rev().filter_map(|id| self.get(id)).take_while(is_new)
+    }
+
     /// Returns the number of tasks.
     pub fn len(&self) -> usize {
         self.by_id.len()

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use marathon_core::Snapshot;
-use marathon_core::change::{Change, Kind, Outcome};
+use marathon_core::change::{Change, Kind};
 use marathon_core::instance::{Condition, Goal, Instance};
 use marathon_core::run_spec::{Limit, Workload};
 use marathon_core::snapshot::{App, TaskFailure};
@@ -34,21 +34,21 @@ pub struct Diagnosis<'a> {
     snapshot: &'a Snapshot,
     now: Instant,
     now_ms: u64,
-    /// For each app whose latest change is an automatic rollback, the change that failed, and why.
-    rolled_back: BTreeMap<&'a AppId, (&'a Change, &'a str)>,
+    /// For each app whose latest change is an automatic rollback, the change that failed.
+    rolled_back: BTreeMap<&'a AppId, &'a Change>,
     kept: OnceLock<data::Kept<'a>>,
     roles: Roles,
 }
 
 impl<'a> Diagnosis<'a> {
     pub fn new(snapshot: &'a Snapshot, now: Instant, roles: Roles) -> Self {
-        let mut rolled_back: BTreeMap<&AppId, (&Change, &str)> = BTreeMap::new();
+        let mut rolled_back: BTreeMap<&AppId, &Change> = BTreeMap::new();
         for change in snapshot.changes.values() {
             if change.kind != Kind::Rollback || change.caller.is_some() {
                 rolled_back.retain(|app, _| !change.apps.contains_key(*app));
             }
-            if let Some(Outcome::Failed(reason)) = change.end.as_ref().map(|end| &end.outcome) {
-                rolled_back.extend(change.apps.keys().map(|app| (app, (&**change, &**reason))));
+            if change.failure().is_some() {
+                rolled_back.extend(change.apps.keys().map(|app| (app, &**change)));
             }
         }
         Self {
@@ -251,7 +251,7 @@ impl<'a> Diagnosis<'a> {
     fn of_failure(&self, app: &App, failure: &TaskFailure, severity: Severity) -> Option<Concern> {
         let entry = self.snapshot.queue.get(app.definition.spec.id());
         let delay = entry.and_then(|it| it.delayed_until);
-        // A task that went with its agent has no cause of its own, but the delay that follows keeps the app down.
+        // A task that the master has dropped has no cause of its own, but the delay that follows keeps the app down.
         let is_delayed = entry.is_some_and(|it| !it.is_overdue(self.now));
         let cause = cause_of(self.snapshot, app, failure).or(is_delayed.then_some(Cause::Failed))?;
         let task = Witness {
@@ -273,26 +273,21 @@ impl<'a> Diagnosis<'a> {
 
     fn caused_rollback(&self, app: &App, failure: &TaskFailure) -> bool {
         let id = app.definition.spec.id();
-        let failed = self.rolled_back.get(id).and_then(|(change, _)| change.apps.get(id)?.after);
+        let failed = self.rolled_back.get(id).and_then(|change| change.apps.get(id)?.after);
         failed == Some(failure.version)
     }
 
     fn rollback(&self, app: &App) -> Option<Concern> {
-        let (change, reason) = self.rolled_back.get(app.definition.spec.id())?;
+        let change = self.rolled_back.get(app.definition.spec.id())?;
+        let (reason, why) = change.failure()?;
         // The job has a concern of its own.
-        if reason.starts_with(Outcome::BY_JOB) {
+        if why.is_some_and(|it| it.is_by_job()) {
             return None;
         }
         let failure = latest_failure(app).filter(|it| self.caused_rollback(app, it));
         let failed = failure.and_then(|it| self.of_failure(app, it, Severity::Warning));
-        let because = match &failed {
-            Some(failed) => Some(failed.cause.clone()),
-            None if reason.contains(" became unhealthy on ") => {
-                Some(Cause::CheckFailing { check: None, finding: String::new(), instances: 0 })
-            }
-            None if reason.contains(" were not ready within ") => None,
-            None => Some(Cause::Failed),
-        };
+        let because =
+            failed.as_ref().map(|it| it.cause.clone()).or_else(|| failure::of_change(why));
         let cause = Cause::RolledBack { because: because.map(Box::new) };
         Some(Concern {
             since_ms: Some(millis(change.version)),
@@ -333,7 +328,7 @@ pub fn cause_of(snapshot: &Snapshot, app: &App, failure: &TaskFailure) -> Option
     let limit = workloads
         .find(|it| it.name.as_deref() == container_of(&failure.task))
         .and_then(memory_limit);
-    failure::cause(failure.state.name(), &failure.message, limit)
+    failure::cause(failure.cause.as_ref()?, limit)
 }
 
 fn memory_limit(workload: &Workload) -> Option<f64> {

@@ -42,7 +42,7 @@ fn of_runs(job: &Job, now: Timestamp) -> Option<Concern> {
         (Some(Outcome::TimedOut), _) => Cause::TimedOut,
         (Some(Outcome::Missed), _) => Cause::Missed,
         (_, Some((_, end))) => {
-            failure::cause(&end.state, &end.message, limit).unwrap_or(Cause::Failed)
+            end.cause.as_ref().and_then(|it| failure::cause(it, limit)).unwrap_or(Cause::Failed)
         }
         (_, None) => Cause::LaunchFailed,
     };

@@ -61,16 +61,17 @@ fn the_cause_is_read_from_the_messages_of_ekiden_and_of_mesos() {
         (launch("tar exited with status 2"), kind("launch_failed")),
         (String::new(), kind("failed")),
     ] {
-        assert_eq!(
-            json!(failure::cause("TASK_FAILED", &message, Some(32.0))),
-            expected,
-            "{message}"
-        );
+        assert_eq!(json!(read("TASK_FAILED", &message)), expected, "{message}");
     }
-    assert_eq!(failure::cause("TASK_ERROR", "no Docker here", None), Some(Cause::LaunchFailed));
+    assert_eq!(read("TASK_ERROR", "no Docker here"), Some(Cause::LaunchFailed));
     for state in ["TASK_KILLED", "TASK_GONE_BY_OPERATOR", "TASK_UNREACHABLE"] {
-        assert_eq!(failure::cause(state, "Container exited with status 137", None), None);
+        assert_eq!(read(state, "Container exited with status 137"), None);
     }
+}
+
+/// The cause of a task whose agent has named none.
+fn read(state: &str, message: &str) -> Option<Cause> {
+    failure::cause(&model::cause::EndCause::recorded(None, state, message)?, Some(32.0))
 }
 
 fn app(id: &str, running: u32, cause: Cause) -> Concern {

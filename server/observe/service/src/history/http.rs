@@ -56,6 +56,7 @@ fn task(task: TaskRecord) -> EndedTask {
         state: task.state,
         reason: task.reason,
         message: task.message,
+        cause: task.cause,
         started_ms: task.started_ms.map(ms),
         ended_ms: ms(task.ended_ms),
         resources: task.resources,

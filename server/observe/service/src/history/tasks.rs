@@ -1,4 +1,4 @@
-//! Records ended tasks from the leading master's snapshots, and loads the tasks that earlier leaders recorded.
+//! Records ended and unreachable tasks from the leading master's snapshots, and loads the tasks that earlier leaders recorded.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use std::time::Duration;
 use console_data::TaskRow;
 use host::clock::Clock;
 use master_core::{Framework, Snapshot, Task};
+use model::cause::EndCause;
 use model::{Epoch, FrameworkId, Timestamp};
 use observe_core::task_rows::{amount_of, task_row};
 use proto::mesos::v1::task_status::Reason;
@@ -109,8 +110,15 @@ impl Seen {
         };
         let mut records = Vec::new();
         for framework in snapshot.frameworks.values().chain(&snapshot.completed_frameworks) {
-            if known(framework).is_some_and(|known| Arc::ptr_eq(&known, framework)) {
+            let known = known(framework);
+            if known.as_ref().is_some_and(|known| Arc::ptr_eq(known, framework)) {
                 continue;
+            }
+            // A task may never be heard of again, and only this leader knows when it was lost.
+            for task in
+                framework.unreachable_tasks.since(known.as_ref().map(|it| &it.unreachable_tasks))
+            {
+                records.push(self.record(snapshot, framework, task, now));
             }
             for task in self.newly_completed(framework, snapshot) {
                 records.push(self.record(snapshot, framework, &task, now));
@@ -161,6 +169,7 @@ impl Seen {
         let row = task_row(snapshot, task);
         let last = task.statuses.last();
         let reason = last.and_then(|status| Reason::try_from(status.reason?).ok());
+        let lost = snapshot.unreachable_agents.get(&task.agent);
         let sequence = self.sequence;
         self.sequence += 1;
         Record::Task(Box::new(TaskRecord {
@@ -172,12 +181,13 @@ impl Seen {
             name: row.name,
             role: row.role,
             agent_id: row.agent_id,
-            host: row.host,
+            host: row.host.or_else(|| Some(lost?.record.description.info.hostname.clone())),
             executor_id: row.executor_id,
             container: row.container,
             state: row.state,
             reason: reason.map(|reason| reason.as_str_name().to_owned()),
             message: last.and_then(|status| status.message.clone()),
+            cause: last.and_then(|it| EndCause::named_in(it)).map(|it| it.to_string()),
             started_ms: row.started_ms.and_then(|ms| i64::try_from(ms).ok()),
             ended_ms: row
                 .stopped_ms

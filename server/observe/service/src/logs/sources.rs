@@ -182,7 +182,8 @@ fn of_job(
 }
 
 fn recorded(record: TaskRecord) -> (Source, LogTaskLife) {
-    let cause = failure::cause(&record.state, record.message.as_deref().unwrap_or_default(), None);
+    let (state, cause) =
+        failure::recorded(record.cause.as_deref(), &record.state, record.message.as_deref());
     let at_ms = u64::try_from(record.ended_ms).unwrap_or(0);
     let host = record.host.unwrap_or_else(|| record.agent_id.clone());
     let place = LogLocation {
@@ -190,10 +191,7 @@ fn recorded(record: TaskRecord) -> (Source, LogTaskLife) {
         framework: record.framework_id,
         executor: record.executor_id,
     };
-    (
-        Source { place, task: record.task_id, host },
-        LogTaskLife::Ended { at_ms, state: record.state, cause },
-    )
+    (Source { place, task: record.task_id, host }, LogTaskLife::Ended { at_ms, state, cause })
 }
 
 /// The failures that Marathon remembers, then the tasks that run.

@@ -129,6 +129,7 @@ fn the_agents_reason_replaces_that_of_a_reconciliation() {
         agent: None,
         state,
         message: "Reconciliation".to_owned(),
+        cause: None,
         addresses: Vec::new(),
         is_from_agent: false,
     };
@@ -137,4 +138,29 @@ fn the_agents_reason_replaces_that_of_a_reconciliation() {
 
     let job = render::whole(&world.job("/a"));
     assert_eq!((job.runs[0].reason.as_deref(), job.failures), (Some("why"), 1));
+}
+
+#[test]
+fn the_named_cause_of_an_attempt_outranks_its_message_and_outlasts_a_failover() {
+    use model::cause::EndCause;
+    let said = "Container exited with status 137";
+    for (cause, status, reason) in [
+        (EndCause::Exited(3), Some(3), said),
+        (EndCause::MachineLost, None, "Its machine was lost or rebooted"),
+    ] {
+        let (mut world, task) = running(json!({}));
+        let update = Update {
+            task,
+            agent: None,
+            state: TaskState::Failed,
+            message: said.to_owned(),
+            cause: Some(cause),
+            addresses: Vec::new(),
+            is_from_agent: true,
+        };
+        world.act(|it| it.updated(&update));
+        world.fail_over(1);
+        let run = render::whole(&world.job("/a")).runs.remove(0);
+        assert_eq!((run.exit_status, run.reason.as_deref()), (status, Some(reason)));
+    }
 }

@@ -186,15 +186,16 @@ fn terminal_states_cause_back_off_and_count_as_failures_as_in_marathon() {
 }
 
 #[test]
-fn a_launch_lost_in_transit_causes_no_back_off() {
+fn a_launch_lost_in_transit_or_a_lost_agent_causes_no_back_off() {
     for (state, reason, known, delays) in [
         (TaskState::Dropped, "REASON_INVALID_OFFERS", Condition::Provisioned, false),
         (TaskState::Lost, "REASON_INVALID_OFFERS", Condition::Provisioned, false),
         (TaskState::Dropped, "REASON_SLAVE_DISCONNECTED", Condition::Provisioned, false),
         (TaskState::Dropped, "REASON_AGENT_REMOVED", Condition::Provisioned, false),
         (TaskState::Gone, "REASON_RECONCILIATION", Condition::Provisioned, false),
-        (TaskState::Gone, "REASON_RECONCILIATION", Condition::Running, true),
-        (TaskState::Dropped, "REASON_AGENT_REMOVED", Condition::Staging, true),
+        (TaskState::Gone, "REASON_RECONCILIATION", Condition::Running, false),
+        (TaskState::Dropped, "REASON_AGENT_REMOVED", Condition::Staging, false),
+        (TaskState::Gone, "REASON_EXECUTOR_REREGISTRATION_TIMEOUT", Condition::Running, true),
         (TaskState::Error, "REASON_TASK_INVALID", Condition::Provisioned, true),
     ] {
         let (mut world, task) = world_in(known, Goal::Running);

@@ -61,7 +61,7 @@ fn scenario(world: &mut World) {
     );
     let outcomes: Vec<_> =
         world.core.state.changes.values().map(|it| it.end.clone().unwrap().outcome).collect();
-    assert!(matches!(outcomes[2], Outcome::Failed(_)), "{outcomes:?}");
+    assert!(matches!(outcomes[2], Outcome::Failed(..)), "{outcomes:?}");
     assert_eq!(outcomes.iter().filter(|it| **it == Outcome::Succeeded).count(), 5, "{outcomes:?}");
 }
 

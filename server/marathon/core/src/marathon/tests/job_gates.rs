@@ -102,7 +102,7 @@ fn a_failed_migration_stops_the_deployment_and_the_next_tries_again() {
     world.end_run(JOB, TaskState::Failed);
 
     assert!(
-        matches!(world.outcome(&upgrade), Some(Outcome::Failed(why)) if why.contains("/shop/migrate did not succeed in run #2"))
+        matches!(world.outcome(&upgrade), Some(Outcome::Failed(why, _)) if why.contains("/shop/migrate did not succeed in run #2"))
     );
     assert_eq!((world.shop().as_str(), world.tasks_of("/shop/web", 'a')), ("b 2 a", served));
     assert_eq!(world.deployments().len(), 0);

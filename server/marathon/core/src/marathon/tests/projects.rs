@@ -227,7 +227,7 @@ fn jobs_run_after_the_apps_one_at_a_time_and_once_whoever_leads() {
     world.restart();
     world.end_run("/shop/seed", TaskState::Failed);
     assert!(
-        matches!(world.outcome(&second), Some(Outcome::Failed(why)) if why.contains(Outcome::AFTER_APPS))
+        matches!(world.outcome(&second), Some(Outcome::Failed(_, Some(it))) if it.kind == wire::changes::FailureKind::JobAfterApps)
     );
     assert_eq!((world.seeds(), world.deployments().len()), ([2, 1], 0));
     world.up(with_seeds('b'));

@@ -22,7 +22,7 @@ fn running(instances: u32, strategy: Value) -> World {
 fn assert_failed(world: &World, upgrade: &Deploying, expected_reason: &str) {
     let outcome = world.outcome(upgrade);
     assert!(
-        matches!(&outcome, Some(Outcome::Failed(reason)) if reason.contains(expected_reason)),
+        matches!(&outcome, Some(Outcome::Failed(reason, _)) if reason.contains(expected_reason)),
         "{outcome:?}"
     );
     assert!(world.deployments().is_empty());

@@ -119,8 +119,8 @@ fn a_move_waits_for_readiness_and_the_load_balancer_across_a_failover() {
 }
 
 #[test]
-fn a_task_killed_by_a_drain_with_mark_gone_is_not_a_failure() {
-    for (reason, is_failure) in
+fn a_task_killed_by_a_drain_with_mark_gone_is_neither_a_failure_nor_a_loss() {
+    for (reason, is_loss) in
         [("REASON_AGENT_DRAINING", false), ("REASON_AGENT_REMOVED_BY_OPERATOR", true)]
     {
         let mut world = crowded(1, json!({}));
@@ -128,7 +128,11 @@ fn a_task_killed_by_a_drain_with_mark_gone_is_not_a_failure() {
             update(&world.live_tasks()[0], &AgentId::from("S0"), TaskState::GoneByOperator);
         gone.reason = Some(reason.to_owned());
         world.send(Command::StatusUpdate(gone));
-        assert_eq!(world.core.state.apps[&id("/a")].last_failure.is_some(), is_failure);
+        let app = &world.core.state.apps[&id("/a")];
+        assert_eq!(
+            (&app.last_failure, app.setbacks.iter().any(|it| it.is_loss())),
+            (&None, is_loss)
+        );
     }
 }
 

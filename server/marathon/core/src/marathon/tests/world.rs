@@ -798,6 +798,7 @@ pub(super) fn update(task: &TaskId, agent: &AgentId, state: TaskState) -> Status
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        cause: None,
         has_custom_executor: false,
     }
 }

@@ -27,7 +27,7 @@ fn change() -> Change {
         apps: OrdMap::unit(id("/g/a"), Transition { before: Some(before), after: Some(version) }),
         groups: OrdMap::unit(id("/g"), Transition { before: None, after: Some(group()) }),
         project: Default::default(),
-        end: Some(End { at, outcome: Outcome::Failed("why".to_owned()) }),
+        end: Some(End { at, outcome: Outcome::Failed("why".to_owned(), None) }),
     }
 }
 
@@ -124,4 +124,31 @@ fn the_user_is_encoded_after_the_fields_that_older_releases_read() {
     let head = b"\0\x01d\x01\x01\x03::1\x03/v2\x01\x0e\x04\x03why\x04dana";
     let read = pinned(put_change_head(&change), "changes/5", head);
     assert_eq!(read.changes[&change.version].caller, change.caller);
+}
+
+#[test]
+fn the_cause_of_a_failure_is_stored_where_earlier_versions_do_not_look() {
+    use wire::changes::FailureKind;
+    let reason = "the job /a did not succeed in run #1: x";
+    for user in [None, Some("ann".to_owned())] {
+        let caller = Caller { ip: "i".to_owned(), uri: "u".to_owned(), user: user.clone() };
+        let with = |cause: Option<Failure>| {
+            let (at, outcome) =
+                (Timestamp::default(), Outcome::Failed(reason.to_owned(), cause.map(Box::new)));
+            let (apps, groups, project) = Default::default();
+            let (deployment, end) = (DeploymentId::new("d"), Some(End { at, outcome }));
+            let (kind, caller) = (Kind::Update, Some(caller.clone()));
+            Change { version: at, deployment, kind, caller, apps, groups, project, end }
+        };
+        let named = Failure::new(FailureKind::NotReady, "/b");
+        for (written, found) in
+            [(Some(named.clone()), named), (None, Failure::new(FailureKind::Job, "/a"))]
+        {
+            let RecordWrite { path, value, .. } = put_change_head(&with(written));
+            let (value, mut stored) = (value.unwrap(), Extensions::default());
+            stored.add(&path, &value).unwrap();
+            assert_eq!(stored.changes.pop_first().unwrap().1, with(Some(found)));
+            assert_eq!(read::<(Head, String)>(&path, &value).ok().map(|it| it.1), user);
+        }
+    }
 }

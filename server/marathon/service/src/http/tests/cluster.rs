@@ -203,6 +203,7 @@ impl TestMarathon {
             check: None,
             addresses: vec!["172.17.0.2".parse().unwrap()],
             unreachable_since: None,
+            cause: None,
             has_custom_executor: false,
         }));
     }

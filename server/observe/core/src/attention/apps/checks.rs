@@ -12,6 +12,9 @@ use super::{Diagnosis, checked_task, millis, raw, subject, witness};
 
 /// How long an instance may take for its first success without being listed, if no probe is known to have failed.
 const STARTING_MS: u64 = 10_000;
+/// How long an instance that has answered before may be silent without being listed. By then the master has declared its
+/// agent lost if that is the reason, unless it waits for longer than it does by default.
+const SILENCE_MS: u64 = 20_000;
 const MAX_SHOWN_CHARS: usize = 120;
 
 impl Diagnosis<'_> {
@@ -20,7 +23,11 @@ impl Diagnosis<'_> {
         app: &App,
         instances: impl Iterator<Item = &'a Instance>,
     ) -> Option<Concern> {
-        let has_failed = |it: &&Health| !it.is_alive && it.last_failure.is_some();
+        let has_failed = |it: &&Health| {
+            let silent_since = it.unanswered_since.filter(|_| it.first_success.is_some());
+            let may_be_lost = silent_since.is_some_and(|it| self.now_ms < millis(it) + SILENCE_MS);
+            !it.is_alive && it.last_failure.is_some() && !may_be_lost
+        };
         let mut failing = instances.filter_map(|instance| {
             let mut checks = self.checks_of(instance);
             checks.find_map(|(task, check, health)| {
