@@ -45,6 +45,8 @@ pub enum Bug {
     ReasonMisread,
     /// An agent confirms a copy of content that it has not fetched.
     CopyNotMade,
+    /// An agent has the same boot id after every reboot.
+    RebootNotNoticed,
     /// A voter extends the raft leader's lease, restarts, and then votes for another candidate before that lease has
     /// expired.
     VoterForgetsLease,
@@ -66,7 +68,7 @@ pub enum Bug {
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 27] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -85,6 +87,7 @@ impl Bug {
         Self::NotesNotWritten,
         Self::ReasonMisread,
         Self::CopyNotMade,
+        Self::RebootNotNoticed,
         Self::VoterForgetsLease,
         Self::WriteRepeated,
         Self::SyncSkipped,

@@ -1,6 +1,7 @@
 //! Invariants that must hold after every simulation step. Each has its own file.
 
 mod accounting;
+mod blame;
 mod capacity;
 mod content;
 mod convergence;
@@ -39,6 +40,7 @@ use crate::world::World;
 pub(crate) struct Checks {
     pub(crate) content: Option<content::Content>,
     pub(crate) copies: Copies,
+    pub(crate) cut_off: blame::CutOff,
     pub(crate) data: Option<data::Data>,
     pub(crate) endings: Option<crate::endings::Endings>,
     pub(crate) epochs: Epochs,
@@ -72,6 +74,7 @@ impl World {
             {
                 residents.decided(&marathon.decided(), self.now);
             }
+            self.check_blame(node);
             self.check_capacity(node, before);
             self.check_ports(node);
             self.check_one_per_agent(node, before);

@@ -135,7 +135,8 @@ impl World {
         state.incarnation += 1;
         state.paused_until = None;
         state.crash_countdown = None;
-        let mut settings = settings(machine, state.boot, state.incarnation);
+        let boot = if self.options.bug == Some(Bug::RebootNotNoticed) { 0 } else { state.boot };
+        let mut settings = settings(machine, boot, state.incarnation);
         settings.nonce = format!("nonce-{machine}-{}", state.installs).into();
         let records = state.journal.open();
         self.trace
@@ -181,6 +182,7 @@ impl World {
     /// Turns the power off: stops the process and every container, and drops unsynced data.
     pub(crate) fn crash_machine(&mut self, machine: usize, restart_after: Duration) {
         self.trace.note(self.now, || format!("machine {machine}: loses power"));
+        self.note_cut_off(machine);
         self.orphan_connections(ProcessId::Agent(machine), true);
         let state = &mut self.machines[machine];
         let was_running = state.agent.take().is_some();

@@ -50,6 +50,11 @@ fn an_incomplete_reregistration_is_detected() {
 }
 
 #[test]
+fn an_app_that_is_blamed_for_a_reboot_is_detected() {
+    assert_detected(Bug::RebootNotNoticed, "blame", 0);
+}
+
+#[test]
 fn unfenced_writes_are_detected() {
     assert_detected(Bug::FenceNotChecked, "definitions", 28);
 }
