@@ -14,6 +14,7 @@
 //! * [`secrets`]: the JSON about stored secrets.
 //! * [`projects`]: the JSON of a group that changes as one with its jobs and secrets.
 //! * [`jobs`]: the JSON about jobs and their runs.
+//! * [`status`]: the routes with which the command line follows apps.
 //! * [`json_text`]: explanations for invalid JSON.
 //!
 //! Domain types are defined elsewhere and never serialize themselves for a public API.
@@ -45,6 +46,7 @@ pub mod projects;
 pub mod routes;
 pub mod secrets;
 pub mod sessions;
+pub mod status;
 pub mod strategy;
 pub mod tagged;
 pub mod terminal;

@@ -8,6 +8,7 @@ pub(crate) mod contexts;
 pub(crate) mod credentials;
 mod machine;
 mod place;
+pub(crate) mod routes;
 
 use std::net::ToSocketAddrs as _;
 

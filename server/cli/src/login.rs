@@ -3,7 +3,7 @@
 //! Invariant: no credentials are sent before the authority is settled, and no password is stored.
 
 use anyhow::{Context as _, Result, bail, ensure};
-use console_data::{AppList, escape};
+use console_data::escape;
 use host::clock::Clock;
 use host::settings_file;
 use host::text::inert;
@@ -16,6 +16,7 @@ use web::auth::{Login, Redacted};
 
 use crate::client::Failure;
 use crate::cluster::contexts::{self, Context, Contexts};
+use crate::cluster::routes::Routes;
 use crate::cluster::{Cluster, Place, variable};
 use crate::flags::{ClientTls, LoginFlags};
 use crate::output::{ask, confirm, note, warn};
@@ -129,7 +130,7 @@ async fn sign_in(flags: &LoginFlags, cluster: &mut Cluster) -> Result<Context> {
     if marathon.get::<Value>(&account).await.is_ok() {
         cluster.place.masters.clone_from(&cluster.place.marathon);
     }
-    cluster.learn(&marathon.get::<AppList>("/ui/api/v1/apps?size=1").await?.masters);
+    cluster.learn(&Routes::find(&marathon).await?.1.masters);
     let mut label = None;
     if token.is_none() && !matches!(cluster.login, Login::None) {
         ensure!(

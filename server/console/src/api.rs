@@ -1,5 +1,7 @@
 //! `/ui/api/v1`: the data of the pages as JSON, for the code that runs in the browser and for scripts.
 
+pub(super) mod public;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -206,16 +208,7 @@ pub(super) fn apps_routes() -> Router {
         reply(backend.volumes(VolumesQuery::from_query(&query.unwrap_or_default())).await)
     };
     let review = |backend: Shared, RawQuery(query): RawQuery, update: Bytes| async move {
-        let query = query.as_deref();
-        let is_whole = value(query, "whole") == "true";
-        match backend.review(value(query, "id"), update.into(), is_whole).await {
-            Ok(Err((status, error))) => {
-                let status = StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_REQUEST);
-                (status, Json(error)).into_response()
-            }
-            Ok(Ok(review)) => Json(review).into_response(),
-            Err(error) => refusal(&error),
-        }
+        review(&**backend, query.as_deref(), update).await.unwrap_or_else(|it| refusal(&it))
     };
     let fit = |backend: Shared, RawQuery(query): RawQuery, body: Bytes| async move {
         match FitQuery::from_query(query.as_deref().unwrap_or_default()) {
@@ -244,6 +237,22 @@ pub(super) fn apps_routes() -> Router {
         .route("/compose", post(compose))
         .route("/fit", post(fit))
         .route(LOSS_PATH, post(loss))
+}
+
+/// The review of a change, or Marathon's refusal of it.
+async fn review(
+    backend: &dyn AppsBackend,
+    query: Option<&str>,
+    update: Bytes,
+) -> Result<Response, ConsoleError> {
+    let is_whole = value(query, "whole") == "true";
+    Ok(match backend.review(value(query, "id"), update.into(), is_whole).await? {
+        Ok(review) => Json(review).into_response(),
+        Err((status, error)) => {
+            let status = StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_REQUEST);
+            (status, Json(error)).into_response()
+        }
+    })
 }
 
 /// Routes for downloading whole files, byte ranges or lines, on both consoles.

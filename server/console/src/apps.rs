@@ -64,6 +64,7 @@ use super::files::Download;
 use super::forecast::PossibleOffers;
 
 pub(super) use self::jobs::upcoming as upcoming_runs;
+pub(crate) use self::task_files::find as find_sandbox;
 pub use changes::mark_changes;
 pub(super) use task_files::routes as task_file_routes;
 pub(super) use volumes::routes as volume_routes;

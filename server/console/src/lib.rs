@@ -158,7 +158,8 @@ pub fn apps_router(
 ) -> Router {
     let api = api::apps_routes();
     let logs = observe::logs::routes(backend.observer().clone(), config.stop.clone())
-        .merge(apps::volume_routes(Arc::clone(&backend)));
+        .merge(apps::volume_routes(Arc::clone(&backend)))
+        .merge(api::public::routes());
     let logs =
         logs.layer(middleware::map_response(security::harden)).merge(apps::task_file_routes());
     let pages = Router::new()

@@ -10,14 +10,14 @@ use wire::changes::{Change, Changes, Outcome};
 
 use super::Kind;
 use crate::Client;
+use crate::cluster::routes::Routes;
 use crate::cluster::{Cluster, Prefer};
 use crate::flags::MarathonTarget;
-
-const LIST: &str = "/ui/api/v1/apps";
 
 pub(crate) struct Api {
     pub(super) cluster: Cluster,
     pub(super) client: Client,
+    pub(super) routes: &'static Routes,
     /// The totals and the masters, when the command began.
     pub(super) overview: AppList,
 }
@@ -28,10 +28,8 @@ impl Api {
     ) -> Result<Self> {
         let mut cluster = target.cluster(Prefer::Context, http_port)?;
         let mut client = cluster.marathon();
-        let overview: AppList = client
-            .read(Method::GET, &format!("{LIST}?size=1"), Vec::new())
-            .await
-            .map_err(|error| match &cluster.context {
+        let (routes, overview) =
+            Routes::find(&client).await.map_err(|error| match &cluster.context {
                 Some(name) => {
                     error.context(format!("the context {name}, at {}", cluster.place.url()))
                 }
@@ -39,7 +37,7 @@ impl Api {
             })?;
         cluster.learn(&overview.masters);
         client.add(cluster.place.marathon_addresses());
-        Ok(Self { cluster, client, overview })
+        Ok(Self { cluster, client, routes, overview })
     }
 
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
@@ -51,7 +49,7 @@ impl Api {
         let (mut rows, mut number) = (Vec::new(), 1);
         loop {
             let AppList { page, .. } =
-                self.get(&format!("{LIST}?size=500&page={number}&q={scope}")).await?;
+                self.get(&format!("{}?size=500&page={number}&q={scope}", self.routes.apps)).await?;
             rows.extend(page.rows);
             if number * u64::from(page.size) >= page.matching {
                 break;
@@ -73,7 +71,11 @@ impl Api {
         }
         if id.is_root()
             || !rows.is_empty()
-            || self.get::<AppList>(&format!("{LIST}?size=1&group={id}")).await?.folder.is_some()
+            || self
+                .get::<AppList>(&format!("{}?size=1&group={id}", self.routes.apps))
+                .await?
+                .folder
+                .is_some()
         {
             return Ok((Kind::Group, rows));
         }
@@ -100,7 +102,7 @@ impl Api {
     /// An app with all its instances.
     pub(super) async fn detail(&self, id: &PathId) -> Result<AppDetail> {
         self.find_app(id).await?;
-        self.get(&format!("/ui/api/v1/app?id={id}")).await
+        self.get(&format!("{}?id={id}", self.routes.app)).await
     }
 
     pub(super) async fn attention(&self, scope: &PathId) -> Result<Attention> {

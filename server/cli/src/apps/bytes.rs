@@ -127,8 +127,11 @@ impl Copier {
 }
 
 async fn locate(api: &Api, task: &str, stream: Stream) -> Result<String> {
-    let asked =
-        request(Method::GET, &format!("/ui/tasks/{task}/download/{}", stream.name()), Vec::new())?;
+    let asked = request(
+        Method::GET,
+        &format!("{}/{task}/download/{}", api.routes.tasks, stream.name()),
+        Vec::new(),
+    )?;
     let answer = api.client.respond_with(asked, PIECE_TIMEOUT, Some(StatusCode::SEE_OTHER)).await?;
     Ok(answer
         .headers()

@@ -25,9 +25,6 @@ use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{note, print, warn};
 use crate::volumes::warnings::{before_deploy, has_data};
 
-const FIT: &str = "/ui/api/v1/fit";
-const REVIEW: &str = "/ui/api/v1/app/review";
-
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
     let flags = super::finding::complete(flags)?;
     let sources: Vec<_> = flags.files.iter().map(|it| Source::read(it)).collect::<Result<_>>()?;
@@ -252,7 +249,11 @@ pub(super) async fn warn_of_data(
 async fn warn_of_no_room(api: &Api, id: &str, json: &Value) {
     let fit = api
         .client
-        .read::<Fit>(Method::POST, &format!("{FIT}?id={id}&whole=true"), json.to_string().into())
+        .read::<Fit>(
+            Method::POST,
+            &format!("{}?id={id}&whole=true", api.routes.fit),
+            json.to_string().into(),
+        )
         .await;
     for why in fit.iter().flat_map(|it| &it.apps).flat_map(|it| &it.outlook.why) {
         let why = wording::attention::shortage(wording::Lang::En, why);
@@ -291,7 +292,7 @@ async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, Str
         // Whatever the plan touches is destroyed, unless the file has it.
         diffs.extend(touched.map(|id| (id.to_owned(), diff::render(id, Delete, &[]))));
     } else if !present.contains_key(id.as_str()) {
-        api.client.read::<Value>(Method::POST, REVIEW, body).await?;
+        api.client.read::<Value>(Method::POST, api.routes.review, body).await?;
     }
     for part in definition.apps() {
         let (id, json) = (part.id.as_str(), definition.json_of(part));
@@ -324,7 +325,7 @@ async fn update(
     if *is_pod != (kind == Kind::Pod) {
         bail!("{id} exists, but is no {}; destroy it first, or choose another id", kind.name());
     }
-    let path = format!("{REVIEW}?id={id}&whole=true");
+    let path = format!("{}?id={id}&whole=true", api.routes.review);
     let mut json = json.clone();
     spell_out(&mut json);
     let Review { before, after, .. } =

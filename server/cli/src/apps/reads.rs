@@ -48,7 +48,7 @@ pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
         },
         Kind::App | Kind::Pod | Kind::Job => {
             let detail: Value =
-                api.get(&format!("/ui/api/v1/app?id={id}&show=configuration")).await?;
+                api.get(&format!("{}?id={id}&show=configuration", api.routes.app)).await?;
             detail["versions"][0]["definition"].clone()
         }
     };

@@ -57,7 +57,11 @@ async fn redirect(
     }
 }
 
-async fn find(backend: &dyn AppsBackend, task: String) -> Result<(String, String), ConsoleError> {
+/// The agent of a task, and the path of its sandbox there.
+pub(crate) async fn find(
+    backend: &dyn AppsBackend,
+    task: String,
+) -> Result<(String, String), ConsoleError> {
     let LogLocation { agent, framework, executor } = backend.log_location(task).await?;
     let found = backend.sandbox(agent.clone(), framework, executor).await?;
     Ok((agent, found.path))

@@ -16,6 +16,7 @@ mod overview;
 mod pasted;
 mod placement;
 mod pods;
+mod public;
 mod quotas;
 mod roles;
 mod services;

@@ -34,7 +34,7 @@ async fn detail(core: &Arc<Core>, query: &str) -> AppDetail {
     json(&get(core.router(), &format!("/ui/api/v1/app?id=/shop/site&{query}"), &[]).await.body)
 }
 
-async fn post(router: Router, path: &str, body: String) -> (u16, String) {
+pub(super) async fn post(router: Router, path: &str, body: String) -> (u16, String) {
     let request = Request::post(path).header("host", "m:8080").header("origin", "http://m:8080");
     let response = router.oneshot(request.body(Body::from(body)).unwrap()).await.unwrap();
     let status = response.status().as_u16();

@@ -22,9 +22,15 @@ use crate::query::Query;
 /// passwords.
 const SWITCHES: [&str; 5] = ["force", "scale", "wipe", "dryRun", "open_cluster"];
 
-/// The consoles' reads that need a body. Like other reads, they are not recorded.
-const DRY_RUNS: [&str; 4] =
-    ["/ui/api/v1/app/review", console_data::compose::PATH, "/ui/api/v1/fit", "/ui/api/v1/loss"];
+/// The reads that need a body. Like other reads, they are not recorded.
+const DRY_RUNS: [&str; 6] = [
+    wire::status::REVIEW_PATH,
+    wire::status::FIT_PATH,
+    "/ui/api/v1/app/review",
+    console_data::compose::PATH,
+    "/ui/api/v1/fit",
+    "/ui/api/v1/loss",
+];
 
 /// Middleware that records a request in the audit trail.
 pub(crate) async fn record(

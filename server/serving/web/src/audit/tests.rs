@@ -36,6 +36,8 @@ async fn changes_are_recorded_without_values_and_routine_requests_are_skipped() 
         ("POST /api/v1/scheduler", ""),
         ("PUT /v2/groups/a?dryRun=true", ""),
         ("POST /ui/api/v1/fit?id=/a", "{}"),
+        ("POST /ekiden/v1/fit?id=/a", "{}"),
+        ("POST /ekiden/v1/review?id=/a", "{}"),
         ("POST /ui/api/v1/compose", "{}"),
         ("POST /ui/api/v1/loss", "{}"),
         ("PUT /ekiden/v1/balancers/a", ""),

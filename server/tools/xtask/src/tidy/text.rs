@@ -44,6 +44,20 @@ pub(super) fn forbidden_words(file: &File) -> Vec<Finding> {
     .collect()
 }
 
+/// Rejects the consoles' routes in the command line, which may use only public ones. One file has them for earlier clusters.
+pub(super) fn console_routes(file: &File) -> Vec<Finding> {
+    let applies =
+        file.path.starts_with("server/cli/") && file.path != "server/cli/src/cluster/routes.rs";
+    let text = file.text().filter(|_| applies && file.is_rust()).unwrap_or_default();
+    let lines = text.lines().take_while(|line| *line != "mod tests {").enumerate();
+    let hits = lines.filter(|(_, line)| line.contains("/ui/") || line.contains("CONSOLE_PATH"));
+    hits.map(|(at, _)| {
+        let cure = "give it a public one below /ekiden/v1";
+        Finding::Violation(format!("{}:{}: names a route of a console; {cure}", file.path, at + 1))
+    })
+    .collect()
+}
+
 /// The forbidden words. They are built from pieces, so that this file does not violate its own rule.
 fn forbidden() -> Vec<String> {
     let folders = ["work", "farm", "home"].map(|folder| format!("/{folder}/"));
@@ -73,6 +87,14 @@ mod tests {
         super::{file, violations},
         *,
     };
+
+    #[test]
+    fn the_command_line_may_not_name_a_route_of_a_console() {
+        let found = |path| console_routes(&file(path, "get(\"/ui/api/v1/apps\")\n")).len();
+        let paths =
+            ["server/cli/src/apps.rs", "server/cli/src/cluster/routes.rs", "app/src/lib.rs"];
+        assert_eq!(paths.map(found), [1, 0, 0]);
+    }
 
     #[test]
     fn trailing_whitespace_is_reported_with_its_line() {

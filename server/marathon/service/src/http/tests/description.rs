@@ -39,6 +39,13 @@ pub(super) async fn document() -> Value {
             wire::attention::PATH,
             wire::logs::PATH,
             wire::members::LIST_PATH,
+            wire::status::APPS_PATH,
+            wire::status::APP_PATH,
+            wire::status::FIT_PATH,
+            wire::status::JOBS_PATH,
+            wire::status::REVIEW_PATH,
+            "/ekiden/v1/tasks/{task}/download/{file}",
+            "/ekiden/v1/agents/{agent}/files/download",
             wire::terminal::PATH,
             wire::volumes::PATH,
         ]
