@@ -1,6 +1,7 @@
 //! The addresses of the application console. The start page is in its program, and all others are loaded on demand.
 
 use account_pages::{UserPage, UsersPage, new_token_page};
+use alert_pages::{alerts_page, returned_form};
 use kit::components::{NotFound, RefusedPage};
 use kit::lazy_page;
 use leptos::prelude::*;
@@ -38,6 +39,7 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/volumes") view=lazy_page!(pages, VolumesPage)/>
             <Route path=path!("/ui/changes") view=lazy_page!(pages, ChangesPage)/>
             <Route path=path!("/ui/changes/:version") view=lazy_page!(pages, ChangePage)/>
+            <Route path=path!("/ui/alerts") view=lazy_page!(alerts, alerts_page)/>
             <Route path=path!("/ui/users") view=lazy_page!(accounts, UsersPage)/>
             <Route path=path!("/ui/users/:name") view=lazy_page!(accounts, UserPage)/>
             <Route path=path!("/ui/do/:action") view=lazy_page!(accounts, form_result)/>
@@ -57,5 +59,6 @@ fn form_result() -> AnyView {
     // The message about a group or about several apps already says what is blocked.
     let obstacle = operation.is_none().then(|| AppWords::here().locked);
     new_token_page()
+        .or_else(returned_form)
         .unwrap_or_else(|| view! { <RefusedPage title=title obstacle=obstacle/> }.into_any())
 }

@@ -30,11 +30,13 @@ pub enum Topic {
     ZooKeeper,
     /// What needs attention.
     Attention,
+    /// Alerts, mutes and receivers.
+    Alert,
 }
 
 impl Topic {
     /// Every topic, in the order of the documentation.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::App,
         Self::Deployment,
         Self::Queue,
@@ -45,6 +47,7 @@ impl Topic {
         Self::Leader,
         Self::ZooKeeper,
         Self::Attention,
+        Self::Alert,
     ];
 
     /// The text of the `event:` line.
@@ -60,6 +63,7 @@ impl Topic {
             Self::Leader => "leader",
             Self::ZooKeeper => "zookeeper",
             Self::Attention => "attention",
+            Self::Alert => "alert",
         }
     }
 }

@@ -41,23 +41,6 @@ pub(crate) fn charts(query: Option<UseQuery>) -> Pending<Option<Charts>> {
     ask::<dyn crate::backend::UseBackend, _, _>(move |backend| backend.charts(query))
 }
 
-/// A list of which only the length matters. Parsing its rows would put their code into every page.
-#[derive(Default, serde::Deserialize)]
-pub(crate) struct Counted {
-    pub(crate) rows: Vec<serde::de::IgnoredAny>,
-}
-
-/// Counts the deployments that are in progress. Only the browser asks; the server puts their number into the page.
-pub(crate) fn running_deployments() -> Pending<Counted> {
-    #[cfg(feature = "hydrate")]
-    return fetch::json(format!(
-        "/ui/api/v1/deployments?{}",
-        console_data::DeploymentsQuery::default().to_query()
-    ));
-    #[cfg(not(feature = "hydrate"))]
-    Box::pin(std::future::ready(Ok(Counted::default())))
-}
-
 /// Sends a request only to find out whether the session has ended.
 #[cfg(feature = "hydrate")]
 pub(crate) fn check_session() {

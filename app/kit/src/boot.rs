@@ -77,6 +77,8 @@ pub struct Boot {
     pub now_ms: u64,
     /// Number of deployments in progress, for the badge in the navigation. Always 0 on the cluster console.
     pub deployments: u64,
+    /// Number of alerts that ring, for the bell; `None` if it is not known.
+    pub alerts: Option<u64>,
     /// Whether the server has the WebAssembly bundle. Without it, pages reload themselves periodically.
     pub has_script: bool,
     /// A token that is embedded in this page's forms. The server uses the token to verify that a submitted form came
@@ -134,6 +136,7 @@ impl Boot {
             origin: "http://127.0.0.1:8080".to_owned(),
             now_ms: 0,
             deployments: 0,
+            alerts: None,
             has_script: true,
             form_token: String::new(),
             refused: None,

@@ -2,6 +2,7 @@
 
 mod account;
 mod attention;
+mod badges;
 mod bars;
 mod command;
 mod console;

@@ -4,6 +4,7 @@ mod accounts;
 mod additions;
 mod agents;
 mod alerts;
+mod alerts_page;
 mod attention;
 mod browser;
 mod certificates;

@@ -5,6 +5,7 @@
 //! and the same responses. The cluster console's forms are in [`switches`], and those for users in [`accounts`].
 
 mod accounts;
+mod alerts;
 mod batch;
 mod jobs;
 mod machines;
@@ -227,6 +228,11 @@ pub(super) async fn post(
         site.config.machines.clone().filter(|_| head.uri.path() == wire::machines::FORM_PATH)
     {
         return Box::pin(machines::post(&register, site, boot, head, &fields)).await;
+    }
+    if let Some((marathon, form)) =
+        site.config.marathon.clone().zip(alert_pages::Form::named(&action))
+    {
+        return Box::pin(alerts::post(marathon, site, boot, head, form, fields)).await;
     }
     audit::note(
         Note::default().with_subjects(fields.app().ok().filter(|id| id == fields.get("subject"))),

@@ -5,11 +5,13 @@
 #![forbid(unsafe_code)]
 
 mod accounts;
+mod alerts;
 mod api;
 pub mod apps;
 pub mod assets;
 pub mod attention;
 mod audit;
+pub mod badges;
 mod caller;
 pub mod cluster;
 mod etag;
@@ -68,6 +70,10 @@ pub struct ConsoleConfig {
     pub form_token: Arc<str>,
     /// Marathon's public API, called by the application console's forms; `None` on the cluster console.
     pub marathon: Option<Router>,
+    /// The alerts, on the application console.
+    pub alerts: Option<observe::alerts::Alerts>,
+    /// Asks Marathon's leader how many ring, on the cluster console.
+    pub bell: Option<observe::bell::Bell>,
     /// The master to which the cluster console's forms send operator actions; `None` on the application console.
     pub master: Option<master_service::MasterHandle>,
     /// Set on the console that has the pages of the accounts.
@@ -199,6 +205,8 @@ fn router(
         .route("/ui/preferences", get(request::preferences))
         .route("/ui/assets/{file}", get(assets::file))
         .merge(accounts::routes())
+        .merge(alerts::routes())
+        .merge(badges::routes())
         .with_state(site)
         .nest(
             "/ui/api/v1",

@@ -7,14 +7,17 @@ use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::response::{IntoResponse, Redirect, Response};
-use console_data::{DeploymentsQuery, escape, executor_path, query_pairs};
+use console_data::{escape, executor_path, query_pairs};
 use kit::backend::{AppsBackend, ClusterBackend, Deadline, FilesBackend};
 use kit::boot::{Boot, ConsoleKind};
 use kit::link::Link;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
+use web::auth::Caller;
 
-use super::{Backend, Site, accounts, api, forms, manual, masters, request, security};
+use super::{
+    Backend, Site, accounts, alerts, api, badges, forms, manual, masters, request, security,
+};
 
 /// Serves any page of the console.
 pub(super) async fn page(State(site): State<Site>, request: Request) -> Response {
@@ -34,8 +37,10 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
         let user = request::user(&request);
         let quorum = masters::quorum(&site).await;
         let masters = masters::origins(&site, &quorum);
+        let caller = Caller::of(request.extensions());
         Boot {
-            deployments: running_deployments(&site, &backend).await,
+            deployments: badges::deployments(&site, &backend).await.unwrap_or(0),
+            alerts: badges::alerts(&site, &caller, badges::PAGE_PATIENCE).await,
             user,
             masters,
             quorum,
@@ -49,7 +54,9 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     let audit = crate::audit::backend(request.extensions()).filter(|_| administers);
     let accounts = accounts::backend(&site, &request).filter(|_| administers);
     let secrets = forms::secrets::backend(&site, &request);
+    let alerts = alerts::backend(&site, request.extensions());
     let context = move || {
+        provide_if_some(&alerts);
         provide_if_some(&audit);
         provide_if_some(&accounts);
         provide_if_some(&secrets);
@@ -97,20 +104,6 @@ fn has_no_form(request: &Request) -> bool {
     request.method() == Method::GET
         && !matches!(tab, Some((_, "strategy" | "configuration")))
         && !query_pairs(query).any(|(name, _)| name == "modal")
-}
-
-/// Number of running deployments; 0 if the backend does not answer in time, because a badge must not delay the page.
-async fn running_deployments(site: &Site, backend: &Backend) -> u64 {
-    let Backend::Apps(backend) = backend else { return 0 };
-    match tokio::time::timeout(
-        site.config.deadline,
-        backend.deployments(DeploymentsQuery::default()),
-    )
-    .await
-    {
-        Ok(Ok(list)) => list.rows.len() as u64,
-        Ok(Err(_)) | Err(_) => 0,
-    }
 }
 
 /// `…/executors/{executor}/browse`: looks up the sandbox and redirects to it.

@@ -46,6 +46,7 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         origin: format!("{scheme}://{}", authority(host_header)),
         now_ms: (site.config.wall_ms)(),
         deployments: 0,
+        alerts: None,
         has_script: site.bundle.program.is_some(),
         form_token: site.config.form_token.to_string(),
         refused: None,

@@ -28,6 +28,8 @@ pub(super) fn config() -> ConsoleConfig {
         wall_ms: Arc::new(|| NOW),
         stop: CancellationToken::new(),
         marathon: None,
+        alerts: None,
+        bell: None,
         master: None,
         registrar: None,
         machines: None,
@@ -55,7 +57,7 @@ pub(super) async fn get(router: Router, path: &str, headers: &[(&str, &str)]) ->
     send(router, request.body(Body::empty()).unwrap()).await
 }
 
-async fn send(router: Router, request: Request<Body>) -> TestResponse {
+pub(super) async fn send(router: Router, request: Request<Body>) -> TestResponse {
     let response = router.oneshot(request).await.unwrap();
     let (parts, body) = response.into_parts();
     let body = body.collect().await.unwrap().to_bytes();

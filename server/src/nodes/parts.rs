@@ -26,6 +26,7 @@ use observe::alerts::{self, Alerts, Board};
 use observe::attention::Peer;
 use observe::attention::edge::Edge;
 use observe::attention::masters::Masters;
+use observe::bell::Bell;
 use observe::history::{self, Bounds};
 use observe::sandboxes::MasterFiles;
 use observe::usage::Usage;
@@ -283,8 +284,11 @@ impl<'a> Parts<'a> {
             .with_usage(self.usage.clone(), Some(history.clone()));
         let backend =
             Arc::new(backend.with_neighbours(self.masters.clone(), self.marathon_leader()));
-        process.spawn(attention::mark_changes(Arc::clone(&backend), feed));
+        process.spawn(attention::mark_changes(Arc::clone(&backend), feed.clone()));
+        let bell = Bell::new(&self.marathon_leader());
+        process.spawn(console::badges::mark_changes(bell.clone(), feed));
         let pages = ConsoleConfig {
+            bell: Some(bell),
             master: Some(service.handle.clone()),
             registrar: Some(self.registrar(Election::Mesos)),
             machines: self.machines.clone(),
@@ -381,7 +385,7 @@ impl<'a> Parts<'a> {
         let session = node.session();
         let observer = Observer::new(Arc::new(handle.clone()), files)
             .with_history(history.clone())
-            .with_board(board)
+            .with_board(board.clone())
             .with_neighbours(self.masters.clone(), Peer::new(Leader::Mesos, master, login), edge);
         let alerts = self.watch_alerts(observer.clone(), handle.config());
         let router = router.merge(alerts.routes());
@@ -389,11 +393,16 @@ impl<'a> Parts<'a> {
             .with_formats(move |format| session.require(format).is_ok())
             .with_usage(self.usage.clone());
         let apps = Arc::new(apps);
-        process.spawn(attention::mark_changes(Arc::clone(&apps), feed));
+        process.spawn(attention::mark_changes(Arc::clone(&apps), feed.clone()));
+        process.spawn(board.follow(move || feed.mark(&[Topic::Alert])));
         let registrar = is_alone.then(|| self.registrar(Election::Marathon));
         let trusts_deployers = handle.config().core.trusts_deployers;
-        let pages =
-            ConsoleConfig { registrar, trusts_deployers, ..self.consoles(Some(router.clone())) };
+        let pages = ConsoleConfig {
+            registrar,
+            trusts_deployers,
+            alerts: Some(alerts),
+            ..self.consoles(Some(router.clone()))
+        };
         let console = console::apps_router(apps, changes, pages);
         let is_ready = move || handle.snapshot().is_some();
         self.announce(Election::Marathon, zk, is_ready.clone());
@@ -445,6 +454,8 @@ impl<'a> Parts<'a> {
     fn consoles(&self, marathon: Option<Router>) -> ConsoleConfig {
         ConsoleConfig {
             master: None,
+            alerts: None,
+            bell: None,
             registrar: None,
             machines: None,
             trusts_deployers: false,

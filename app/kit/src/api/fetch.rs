@@ -34,6 +34,11 @@ pub fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pending<T> {
     }))
 }
 
+/// Loads a number; `None` for any other answer. Unlike [`json`], this adds no reader to the start page.
+pub(crate) async fn number(path: &str) -> Option<u64> {
+    text(path).await.ok().filter(|(status, _)| *status == 200)?.1.parse().ok()
+}
+
 /// Whether anything answers at `url`, which may belong to another origin.
 pub(crate) async fn answers(url: &str) -> bool {
     let options = web_sys::RequestInit::new();

@@ -1,14 +1,13 @@
 //! The frame around every page: navigation within and between the consoles, notices, and breadcrumbs.
 
-use console_data::Topic;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use wire::accounts::USERS_PAGE;
 
-use crate::api;
 use crate::boot::{Boot, ConsoleKind};
 use crate::components::Icon;
 use crate::components::account::{AccountMenu, SessionNotice};
+use crate::components::badges::{Badges, bell};
 use crate::components::keys::{Keys, help_links};
 use crate::components::menus;
 use crate::components::notice::ScriptNotice;
@@ -112,7 +111,7 @@ enum Placement {
 #[component]
 fn Tabs(place: Placement) -> impl IntoView {
     let path = use_location().pathname;
-    let count = DeploymentCount::here();
+    let count = Badges::here().deployments;
     tabs(Boot::here().kind)
         .into_iter()
         // A phone's bottom bar has no room for more entries; the menu lists them all.
@@ -132,43 +131,12 @@ fn Tabs(place: Placement) -> impl IntoView {
         .collect_view()
 }
 
-/// Number of deployments in progress, shown as a badge in the navigation. The server supplies the initial value.
-#[derive(Debug, Clone, Copy)]
-struct DeploymentCount(RwSignal<u64>);
-
-impl DeploymentCount {
-    /// Puts the deployment count into the leptos context. In a browser, also keeps the count up to date.
-    fn provide() {
-        let boot = Boot::here();
-        let count = RwSignal::new(boot.deployments);
-        provide_context(Self(count));
-        if boot.kind == ConsoleKind::Apps {
-            let changes = Stream::here().changes(&[Topic::Deployment]);
-            Effect::new(move |seen: Option<u64>| {
-                let now = changes.get();
-                if seen.is_some_and(|seen| seen != now) {
-                    leptos::task::spawn_local(async move {
-                        if let Ok(list) = api::running_deployments().await {
-                            count.try_set(list.rows.len() as u64);
-                        }
-                    });
-                }
-                now
-            });
-        }
-    }
-
-    fn here() -> RwSignal<u64> {
-        expect_context::<Self>().0
-    }
-}
-
 /// Shows the number of deployments in progress. At 0 it is invisible but keeps its space, to avoid a layout shift.
 #[component]
-fn Badge(count: RwSignal<u64>) -> impl IntoView {
-    let lang = Boot::here().lang;
-    let label = move || phrases::running_deployments(lang, count.get());
-    let is_none = move || count.get() == 0;
+fn Badge(count: RwSignal<Option<u64>>) -> impl IntoView {
+    let (lang, count) = (Boot::here().lang, move || count.get().unwrap_or(0));
+    let label = move || phrases::running_deployments(lang, count());
+    let is_none = move || count() == 0;
     view! { <span class="count" class:none=is_none aria-label=label data-testid="deployments-count">{count}</span> }
 }
 
@@ -211,7 +179,7 @@ pub fn Frame(children: Children) -> impl IntoView {
     let boot = Boot::here();
     let is_cluster = boot.kind == ConsoleKind::Cluster;
     let home = if is_cluster { "/" } else { "/ui/apps" };
-    DeploymentCount::provide();
+    Badges::provide();
     Palette::provide();
     menus::listen();
     let path = use_location().pathname;
@@ -231,7 +199,7 @@ pub fn Frame(children: Children) -> impl IntoView {
             <a class="skip" href="#main">{words.skip}</a>
             <details class="drawer">
                 <summary class="nav-btn burger" aria-label=words.menu><Icon name="menu"/></summary>
-                <nav class="menu" aria-label=words.menu><ConsoleSwitch/><hr/><Tabs place=Placement::Menu/><hr/>{help_links(boot.kind)}</nav>
+                <nav class="menu" aria-label=words.menu><ConsoleSwitch/><hr/><Tabs place=Placement::Menu/>{bell(true)}<hr/>{help_links(boot.kind)}</nav>
             </details>
             <a class="brand" href=home><Mark/>"Ekiden"</a>
             <nav class="switch" aria-label=words.console_switch><ConsoleSwitch/></nav>
@@ -239,7 +207,7 @@ pub fn Frame(children: Children) -> impl IntoView {
             <span class="grow"></span>
             <SearchButton/>
             <LiveDot/>
-            <div class="nav-end"><LangToggle/><ThemeToggle/><Keys kind=boot.kind/><AccountMenu/></div>
+            <div class="nav-end">{bell(false)}<LangToggle/><ThemeToggle/><Keys kind=boot.kind/><AccountMenu/></div>
         </header>
         <ScriptNotice/>
         <SessionNotice/>

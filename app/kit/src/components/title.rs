@@ -3,14 +3,20 @@
 use leptos::prelude::*;
 use leptos::text_prop::TextProp;
 
-/// Sets the title of the browser tab.
+use super::badges::Badges;
+
+/// Sets the title of the browser tab, which begins with the number of alerts that ring.
 #[component]
 pub fn PageTitle(
     /// The page-specific part of the title.
     #[prop(into)]
     text: TextProp,
 ) -> impl IntoView {
-    let title = move || format!("{} · Ekiden", text.get().as_str());
+    let badges = use_context::<Badges>();
+    let title = move || match badges.and_then(|it| it.alerts.get()) {
+        Some(count @ 1..) => format!("({count}) {} · Ekiden", text.get().as_str()),
+        _ => format!("{} · Ekiden", text.get().as_str()),
+    };
     // An effect ends with its page. The `Title` of `leptos_meta` does not: when one view is rebuilt into another, it
     // keeps the text for good, and later reads signals that have been disposed of.
     #[cfg(not(feature = "ssr"))]

@@ -22,6 +22,7 @@ words! {
         key_apps: "Applications", "应用";
         key_deployments: "Deployments", "部署";
         history: "History", "历史";
+        alerts: "Alerts", "告警";
         jobs: "Jobs", "作业";
         secrets: "Secrets", "密钥";
         volumes: "Volumes", "卷";

@@ -1,5 +1,6 @@
 //! Tests that send complete HTTP requests to the application console, backed by a real Marathon core.
 
+mod alerts;
 mod attention;
 mod copies;
 mod definitions;

@@ -8,6 +8,7 @@
 
 pub mod alerts;
 pub mod attention;
+pub mod bell;
 mod error;
 pub mod history;
 pub mod logs;

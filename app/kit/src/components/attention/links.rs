@@ -26,7 +26,8 @@ impl Link {
         }
     }
 
-    pub(super) fn of_subject(boot: &Boot, subject: &Subject) -> Option<Self> {
+    /// The page of `subject`, if it has one.
+    pub fn of_subject(boot: &Boot, subject: &Subject) -> Option<Self> {
         Self::to_page(boot, subject, "")
     }
 

@@ -26,6 +26,7 @@ fn pages(boot: &Boot, lang: Lang) -> Vec<Entry> {
         (true, Apps, "role", shell.secrets, "/secrets"),
         (true, Apps, "run", shell.jobs, "/jobs"),
         (true, Apps, "volume", shell.volumes, "/volumes"),
+        (true, Apps, "bell", shell.alerts, "/alerts"),
         (true, Cluster, "cluster", shell.key_home, ""),
         (true, Cluster, "cluster", MasterWords::of(lang).masters, "/masters"),
         (true, Cluster, "framework", shell.frameworks, "/frameworks"),

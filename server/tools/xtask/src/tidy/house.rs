@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 57] = [
+const MAY_USE: [(&str, &[&str]); 58] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -15,8 +15,9 @@ const MAY_USE: [(&str, &[&str]); 57] = [
     // The pages. They know nothing of the server.
     ("kit", &["console-data", "wording"]),
     ("account-pages", &["kit"]),
+    ("alert-pages", &["kit"]),
     ("sandbox-pages", &["kit"]),
-    ("apps-pages", &["account-pages", "sandbox-pages"]),
+    ("apps-pages", &["account-pages", "alert-pages", "sandbox-pages"]),
     ("cluster-pages", &["account-pages", "sandbox-pages"]),
     ("app", &["apps-pages", "cluster-pages"]),
     ("frontend", &["apps-pages", "cluster-pages"]),
@@ -76,9 +77,10 @@ const MAY_USE: [(&str, &[&str]); 57] = [
 ];
 
 /// The crates that may name Leptos.
-const CONSOLES: [&str; 8] = [
+const CONSOLES: [&str; 9] = [
     "kit",
     "account-pages",
+    "alert-pages",
     "apps-pages",
     "cluster-pages",
     "sandbox-pages",
