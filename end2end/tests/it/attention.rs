@@ -15,7 +15,7 @@ use end2end::{
 use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// What the start pages must say, without a click.
+/// What the start pages must say, once their rows are unfolded.
 const SENTENCES: [&str; 17] = [
     "/hungry runs out of memory at 32 MiB",
     "/broken exits with status 3",
@@ -160,8 +160,15 @@ async fn lose_a_master(cluster: &Cluster) -> Result<[String; 3]> {
     .await
 }
 
+/// A start page shows only three rows at once.
+async fn unfold(browser: &Browser) -> Result<()> {
+    let script = "document.querySelector('.issues-more')?.setAttribute('open', ''); return null";
+    browser.script(script).await.map(drop)
+}
+
 async fn shows(browser: &Browser, parts: &[&str]) -> Result<()> {
     until("the panel names every cause", TIMEOUT, async || {
+        unfold(browser).await?;
         let text = browser.text(&hook("attention"), |_| true).await?;
         let missing = parts.iter().find(|part| !text.contains(*part));
         missing.map_or(Ok(()), |part| Err(anyhow::anyhow!("`{part}` is missing in:\n{text}")))
@@ -230,6 +237,7 @@ async fn fix(browser: &Browser, cluster: &Cluster, [drained, lost]: [&str; 2]) -
         (lost.to_owned(), &hook("dialog-confirm")),
     ] {
         browser.go(&cluster.master("/")).await?;
+        unfold(browser).await?;
         browser.follow(&format!("{} {}", concern(&key), hook("fix"))).await?;
         if key == lost {
             browser.click("dialog [name=confirmed]").await?;
@@ -245,6 +253,7 @@ async fn fix(browser: &Browser, cluster: &Cluster, [drained, lost]: [&str; 2]) -
         })
         .await?;
         browser.go(&cluster.master("/")).await?;
+        unfold(browser).await?;
         browser.gone(&concern(&key), TIMEOUT).await?;
     }
     ensure!(cluster.app("hungry").await?["mem"] == 64.0, "the memory was not raised");

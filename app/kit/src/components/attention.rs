@@ -9,9 +9,13 @@ use wire::attention::{Attention, Cause, Concern, Fix, Resource, Severity, Subjec
 
 use super::{Command, Icon, TimeAgo};
 use crate::boot::{Boot, ConsoleKind, Now};
+use crate::i18n::ShellWords;
 use crate::i18n::attention::{self as say, AttentionWords};
 use crate::link::Link;
 use crate::{format, viewer};
+
+/// So many rows stand above the main list of a start page, which has to begin on the first screen.
+const ON_START_PAGE: usize = 3;
 
 /// The panel.
 #[component]
@@ -25,7 +29,7 @@ pub fn NeedsAttention(
     let total = Memo::new(move |_| attention.with(|it| it.total));
     let unanswered = Memo::new(move |_| attention.with(|it| it.unanswered).filter(|_| is_start));
     let is_calm = Memo::new(move |_| total.get() == 0 && unanswered.get().is_none());
-    let rows = Memo::new(move |_| open_and_folded(attention.with(|it| it.concerns.clone())));
+    let rows = Memo::new(move |_| split(attention.with(|it| it.concerns.clone()), is_start));
     let open = Memo::new(move |_| rows.with(|(open, _)| open.clone()));
     let folded = Memo::new(move |_| rows.with(|(_, folded)| folded.clone()));
     let has_more = Memo::new(move |_| !folded.with(Vec::is_empty));
@@ -54,6 +58,7 @@ pub fn NeedsAttention(
             <section class="panel attention" data-testid="attention" aria-label=words.title>
                 <div class=if is_start { "panel-head" } else { "sr" }>
                     <h2>{words.title}<span class="n">{move || attention.with(count)}</span></h2>
+                    {is_start.then(|| anchor(Link::to(&Boot::here(), ConsoleKind::Apps, "/alerts"), ShellWords::here().alerts.to_owned()))}
                 </div>
                 <Concerns concerns=open/>
                 {more}
@@ -62,6 +67,15 @@ pub fn NeedsAttention(
         }
         .into_any()
     }
+}
+
+/// The rows that are shown at once, and those that are folded.
+fn split(all: Vec<Concern>, is_start: bool) -> (Vec<Concern>, Vec<Concern>) {
+    let (mut open, folded) = open_and_folded(all);
+    let mut rest =
+        open.split_off(if is_start { open.len().min(ON_START_PAGE) } else { open.len() });
+    rest.extend(folded);
+    (open, rest)
 }
 
 /// How many concerns there are, as far as that is known.
@@ -250,6 +264,16 @@ mod tests {
     use wire::attention::Leader;
 
     use super::*;
+
+    #[test]
+    fn a_start_page_shows_three_rows_whatever_their_kinds() {
+        let causes = [Cause::Failed, Cause::TimedOut, Cause::Missed, Cause::Failed, Cause::Missed];
+        let job =
+            |cause| Concern::new(Severity::Warning, Subject::Job { id: "/a".to_owned() }, cause);
+        let all = Vec::from(causes.map(job));
+        assert_eq!(split(all.clone(), true), (all[..3].to_vec(), all[3..].to_vec()));
+        assert_eq!(split(all.clone(), false), (all, Vec::new()));
+    }
 
     #[test]
     fn a_count_is_exact_only_if_both_leaders_have_answered() {
