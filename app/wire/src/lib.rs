@@ -12,6 +12,7 @@
 //! * [`routes`]: the JSON that load balancers exchange with Marathon.
 //! * [`certificates`]: the JSON about the certificates of virtual hosts.
 //! * [`secrets`]: the JSON about stored secrets.
+//! * [`scaling`]: the JSON about apps that scale themselves.
 //! * [`projects`]: the JSON of a group that changes as one with its jobs and secrets.
 //! * [`jobs`]: the JSON about jobs and their runs.
 //! * [`status`]: the routes with which the command line follows apps.
@@ -44,6 +45,7 @@ pub mod offsite;
 pub mod progress;
 pub mod projects;
 pub mod routes;
+pub mod scaling;
 pub mod secrets;
 pub mod sessions;
 pub mod status;

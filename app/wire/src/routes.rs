@@ -35,6 +35,9 @@ pub struct App {
     /// Present during a canary or blue/green upgrade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<Upgrade>,
+    /// Whether it scales itself by its requests in flight, so that balancers count them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_counted: bool,
 }
 
 /// An upgrade during which balancers count the requests to the old and the new tasks apart.

@@ -17,6 +17,8 @@ pub const CONFIG_FILES: &str = "configFiles";
 pub const FILE_PERMISSIONS: &str = "filePermissions";
 /// A member of an app.
 pub const SERVICE: &str = "service";
+/// A member of an app.
+pub const AUTOSCALE: &str = "autoscale";
 /// A member of an app or a pod.
 pub const ON_EVERY_AGENT: &str = "onEveryAgent";
 
@@ -25,6 +27,7 @@ impl App {
     #[must_use]
     pub fn without_additions(self) -> Self {
         Self {
+            autoscale: None,
             config_files: BTreeMap::new(),
             file_permissions: None,
             on_every_agent: false,
@@ -67,6 +70,7 @@ pub fn spell_out(definition: &mut Value) {
         if !members.contains_key("containers") {
             fill(members, FILE_PERMISSIONS, Map::new().into());
             fill(members, SERVICE, Map::new().into());
+            fill(members, AUTOSCALE, Map::new().into());
         }
     }
 }

@@ -126,6 +126,9 @@ pub struct App {
     /// How it behaves as a service of a project. One of the additions too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<Value>,
+    /// The bounds and the target with which it scales itself. One of the additions too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub autoscale: Option<Value>,
     /// Number of instances whose task has been launched but is not running yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tasks_staged: Option<u32>,

@@ -44,6 +44,9 @@ pub struct Pod {
     /// Whether every agent that meets the constraints runs one instance. One of the [`additions`](super::additions).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_every_agent: Option<bool>,
+    /// Refused, since only apps scale themselves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub autoscale: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scheduling: Option<PodScheduling>,
     /// Apps, pods or groups that must be running first. The original Marathon has this only for apps.

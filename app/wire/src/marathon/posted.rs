@@ -95,6 +95,9 @@ pub struct PostedApp {
     /// How it behaves as a service of a project. One of the [`additions`](super::additions).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<Value>,
+    /// The bounds and the target with which it scales itself. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub autoscale: Option<Value>,
     /// Deprecated form of `fetch`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uris: Option<Vec<String>>,

@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+mod autoscale;
 mod check;
 mod cluster_network;
 mod config_files;
@@ -47,6 +48,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use model::{AppId, PathId, Role, Scalar};
 
+pub use autoscale::{Autoscale, OutOfBounds};
 pub use check::{Check, CheckAction, ExecCommand};
 pub use config_files::{ConfigFiles, MAX_CONFIG_BYTES, MAX_CONFIG_FILES};
 pub use constraint::{Constraint, Operator, Pattern};
@@ -85,6 +87,7 @@ pub struct RunSpec {
     body: Body,
     instances: u32,
     is_on_every_agent: bool,
+    autoscale: Option<Autoscale>,
     constraints: Vec<Constraint>,
     networking: Networking,
     health_checks: Vec<HealthCheck>,
@@ -171,7 +174,8 @@ impl RunSpec {
         self.workloads().iter().map(amount).fold(Scalar::ZERO, Scalar::saturating_add)
     }
 
-    /// The desired number of instances: in all, or [on each agent](Self::is_on_every_agent).
+    /// The desired number of instances: in all, or [on each agent](Self::is_on_every_agent). For an app that
+    /// [scales itself](Self::autoscale), Marathon keeps it up to date without making a version.
     pub fn instances(&self) -> u32 {
         self.instances
     }
@@ -313,12 +317,14 @@ impl RunSpec {
         self
     }
 
-    /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances` and
-    /// `service.network` differs.
+    /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances`,
+    /// `autoscale` and `service.network` differs.
     ///
     /// Source: d2iq-archive/marathon: AppDefinition.isUpgrade.
     pub fn is_upgrade_from(&self, old: &Self) -> bool {
-        self.with_instances(old.instances).with_zones_of(old) != *old
+        Self { instances: old.instances, autoscale: old.autoscale, ..self.clone() }
+            .with_zones_of(old)
+            != *old
     }
 }
 

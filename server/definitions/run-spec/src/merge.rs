@@ -6,7 +6,7 @@ use wire::marathon::{Pod, PodContainer, PostedApp};
 use super::migrate::{migrate, mode_of};
 use super::parse::volumes_of;
 use super::service::Service;
-use super::{Executor, InvalidDefinition, RunSpec, Violations, limits, schema};
+use super::{Autoscale, Executor, InvalidDefinition, RunSpec, Violations, limits, schema};
 use crate::render;
 
 impl RunSpec {
@@ -28,6 +28,7 @@ impl RunSpec {
         app.on_every_agent.get_or_insert(self.is_on_every_agent);
         app.config_files.get_or_insert_with(|| self.workload().config_files.to_map());
         app.service = app.service.take().or_else(|| self.service().map(Service::to_json));
+        app.autoscale = app.autoscale.take().or_else(|| self.autoscale.map(Autoscale::to_json));
         self.keep_permissions(app);
     }
 
@@ -127,6 +128,7 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         config_files: update.config_files.or(old.config_files),
         on_every_agent: update.on_every_agent.or(old.on_every_agent),
         service: update.service.or(old.service),
+        autoscale: update.autoscale.or(old.autoscale),
         env: update.env.or(old.env),
         secrets: update.secrets.or(old.secrets),
         labels: update.labels.or(old.labels),

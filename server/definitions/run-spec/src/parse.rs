@@ -26,9 +26,9 @@ use wire::marathon::{PostedApp, PostedUnreachableStrategy, PostedVolume};
 
 use super::service::{self, Service};
 use super::{
-    Backoff, Body, Command, ConfigFiles, FilePermissions, InvalidDefinition, KillSelection,
-    Message, RunSpec, UnreachableStrategy, UpgradeStrategy, Violations, Workload, config_files,
-    every_agent, limits, migrate, schema,
+    Autoscale, Backoff, Body, Command, ConfigFiles, FilePermissions, InvalidDefinition,
+    KillSelection, Message, RunSpec, UnreachableStrategy, UpgradeStrategy, Violations, Workload,
+    autoscale, config_files, every_agent, limits, migrate, schema,
 };
 
 pub(super) use check::command as exec_command;
@@ -132,10 +132,12 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         ports: 0..ports.count,
         health_checks: 0..health_checks.len(),
     };
+    let (instances, autoscale) = scaling_of(posted, errors);
     let spec = RunSpec {
         id: id.unwrap_or_else(PathId::root),
         body: Body::App { workload, executor, readiness_check },
-        instances: posted.instances.map_or(1, |count| u32::try_from(count).unwrap_or(u32::MAX)),
+        instances,
+        autoscale,
         is_on_every_agent: posted.on_every_agent == Some(true),
         constraints: constraints::parse(posted.constraints.as_deref().unwrap_or_default(), errors),
         health_checks,
@@ -150,13 +152,25 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         role,
         service: Service::parse(posted, errors),
     };
-    service::check(&spec, errors);
-    check_single_instance(&spec, errors);
-    config_files::check(spec.workloads(), errors);
-    every_agent::check(&spec, errors);
-    volumes::check(&spec, posted, errors);
-    content::check_own_copies(&spec, errors);
+    check_whole(&spec, posted, errors);
     spec
+}
+
+/// The rules that concern several members.
+fn check_whole(spec: &RunSpec, posted: &PostedApp, errors: &mut Violations) {
+    service::check(spec, errors);
+    check_single_instance(spec, errors);
+    config_files::check(spec.workloads(), errors);
+    every_agent::check(spec, errors);
+    autoscale::check(spec, errors);
+    volumes::check(spec, posted, errors);
+    content::check_own_copies(spec, errors);
+}
+
+fn scaling_of(posted: &PostedApp, errors: &mut Violations) -> (u32, Option<Autoscale>) {
+    let instances = posted.instances.map_or(1, |count| u32::try_from(count).unwrap_or(u32::MAX));
+    let autoscale = Autoscale::parse(posted, errors);
+    (autoscale.map_or(instances, |it| it.bound(instances)), autoscale)
 }
 
 /// The error for a malformed id.

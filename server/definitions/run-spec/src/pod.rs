@@ -61,6 +61,11 @@ impl RunSpec {
         let mut spec = as_apps::whole(&posted)?;
         let mut errors = Violations::default();
         shape::check_names(&posted, &spec, &mut errors);
+        errors.forbid(
+            posted.autoscale.as_ref().is_some_and(|it| !parse::is_blank(it)),
+            "/autoscale",
+            "is only for apps; scale a pod with `scaling.instances`",
+        );
         let linux = parse::linux(posted.linux_info.as_ref(), "/linuxInfo", &mut errors);
         errors.forbid(
             linux.seccomp.is_some(),

@@ -2,6 +2,7 @@
 //! time.
 
 mod additions;
+mod autoscale;
 mod catalogue;
 mod check;
 mod content;

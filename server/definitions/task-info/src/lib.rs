@@ -76,7 +76,7 @@ fn of_workload(
         own_labels.insert(OwnLabel::LeavesLast.key().to_owned(), "true".to_owned());
     }
     if launch.mounted.is_some()
-        && spec.instances() == 1
+        && spec.most_instances() == 1
         && !model::identity::is_run(&launch.instance)
     {
         own_labels.insert(OwnLabel::SoleWriter.key().to_owned(), "true".to_owned());

@@ -36,6 +36,8 @@ pub enum Command {
     ControlDeployment { request: RequestId, deployment: DeploymentId, control: Control },
     /// A client sets an app's strategy. Answered by `Reply::Done` or `Reply::Refused`.
     SetStrategy { request: RequestId, app: AppId, strategy: Strategy },
+    /// The watcher of the load scales apps that scale themselves. Answered by `Reply::Done`.
+    Autoscale { request: RequestId, orders: Vec<crate::scaling::Order> },
     /// A client sets an app's protection, or for the root group the default. Answered by `Reply::Done` or `Reply::Refused`.
     SetProtection { request: RequestId, app: AppId, protection: Protection },
     /// An operator closes projects and top-level groups to each other, or opens them. Answered by `Reply::Done`.

@@ -96,6 +96,10 @@ impl DeploymentPlan {
     pub fn intent_of(&self, app: &AppId) -> Option<&Intent> {
         self.intents.get(self.positions.get(app)?.intent?)
     }
+
+    pub(crate) fn intent_mut(&mut self, app: &AppId) -> Option<&mut Intent> {
+        self.intents.get_mut(self.positions.get(app)?.intent?)
+    }
 }
 
 /// Actions that run in parallel.

@@ -206,6 +206,7 @@ impl Edit {
             if instances > 1 && definition.spec.is_single_instance() {
                 return Err(Refusal::SingleInstance(app.clone()));
             }
+            let instances = definition.spec.autoscale().map_or(instances, |it| it.bound(instances));
             self.apps.push(AppChange::Scale { app: app.clone(), instances });
         }
         Ok(())

@@ -250,6 +250,9 @@ pub enum Refusal {
     )]
     OnEveryAgent(AppId, &'static str),
     /// HTTP 422.
+    #[error(transparent)]
+    OutOfBounds(#[from] run_spec::OutOfBounds),
+    /// HTTP 422.
     #[error(
         "'{0}' cannot run on every agent, since the Mesos master does not list them; that needs a master of Ekiden 0.19.0 or later"
     )]
@@ -364,6 +367,7 @@ impl Refusal {
             | Self::ChangeUnknown(_)
             | Self::TooManyInstances(_) | Self::SingleInstance(_)
             | Self::OnEveryAgent(..)
+            | Self::OutOfBounds(_)
             | Self::NoRoster(_)
             | Self::NothingToPromote(_)
             | Self::DocumentChanged(_)

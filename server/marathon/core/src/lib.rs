@@ -32,6 +32,7 @@ pub mod render;
 pub mod roles;
 pub mod rollout;
 pub mod roster;
+pub mod scaling;
 pub mod scheduler_api;
 pub mod secret;
 mod settings;

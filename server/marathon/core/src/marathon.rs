@@ -4,6 +4,7 @@
 //! apps against the app's deployment or definition, until there is nothing left to do. `effects` collects the I/O for
 //! the caller to perform; durable writes come before the effects that depend on them.
 
+mod autoscaling;
 mod blame;
 mod changes;
 mod content;
@@ -164,6 +165,10 @@ impl Marathon {
             }
             Command::SetStrategy { request, app, strategy } => {
                 self.confirm(request, |core| core.set_strategy(&app, strategy));
+            }
+            Command::Autoscale { request, orders } => {
+                orders.into_iter().for_each(|it| self.autoscale(it));
+                self.reply(request, Reply::Done);
             }
             Command::SetProtection { request, app, protection } => {
                 self.confirm(request, |core| {

@@ -41,6 +41,8 @@ pub struct Snapshot {
     pub changes: OrdMap<Timestamp, Arc<Change>>,
     /// The strategy of each app that does not use the default strategy.
     pub strategies: OrdMap<AppId, Strategy>,
+    /// One for each app that scales itself, or has done so.
+    pub courses: OrdMap<AppId, Arc<wire::scaling::Course>>,
     /// Stored definitions of each app by version.
     pub versions: OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>,
     /// All instances, by app. Includes instances of removed apps until those instances have ended.

@@ -126,6 +126,12 @@ impl Handle {
         }
     }
 
+    /// Scales apps that scale themselves. Returns once that is stored, or this process has stopped leading.
+    pub async fn autoscale(&self, orders: Vec<marathon_core::scaling::Order>) {
+        // The next leader's watcher decides afresh.
+        let _ = self.ask(|request| Command::Autoscale { request, orders }).await;
+    }
+
     /// Subscribes to future events.
     pub fn events(&self) -> EventStream {
         self.0.events.subscribe()

@@ -40,6 +40,7 @@ mod progress;
 mod projects;
 mod queue;
 mod routes;
+mod scaling;
 mod secrets;
 mod strategies;
 mod streams;
@@ -263,6 +264,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/changes/{version}", any(change_records::member))
         .route("/ekiden/v1/deployments", any(progress::collection))
         .route("/ekiden/v1/deployments/{id}", any(progress::member))
+        .route(wire::scaling::PATH, any(scaling::list))
         .route(DEFINITIONS_PATH, any(definitions::show))
         .route("/ekiden/v1/definitions/{*rest}", any(definitions::show))
         .route("/v2/tasks", any(tasks::collection))

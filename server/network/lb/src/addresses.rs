@@ -171,7 +171,10 @@ mod tests {
         let labels =
             labels.iter().map(|&(name, value)| (format!("HAPROXY_{name}"), value.to_owned()));
         let (id, labels) = ("/web".to_owned(), labels.collect());
-        addresses(&App { id, labels, ports: vec![port], upgrade: None }, balancers)
+        addresses(
+            &App { id, labels, ports: vec![port], upgrade: None, is_counted: false },
+            balancers,
+        )
     }
 
     fn balancer(ip: &str, group: &str) -> Balancer {

@@ -162,7 +162,13 @@ fn sample(settings: &Settings) -> Plan {
             claim: None,
             targets: vec![target],
         };
-        App { id: "/sample".to_owned(), labels: BTreeMap::new(), ports: vec![port], upgrade: None }
+        App {
+            id: "/sample".to_owned(),
+            labels: BTreeMap::new(),
+            ports: vec![port],
+            upgrade: None,
+            is_counted: false,
+        }
     };
     let routes = Routes { apps: vec![app(1, "HTTP"), app(2, "TCP")], ..Routes::default() };
     let hosts = BTreeMap::from([(String::new(), [127, 0, 0, 1].into())]);

@@ -41,6 +41,7 @@ fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
     App {
         id: id.to_owned(),
         upgrade: None,
+        is_counted: false,
         labels: labels
             .map(|(name, value)| (format!("HAPROXY_{name}"), (*value).to_owned()))
             .collect(),

@@ -23,6 +23,7 @@ pub fn whole_definition(spec: &RunSpec) -> App {
         file_permissions: spec.workload().file_permissions.to_json(),
         on_every_agent: spec.is_on_every_agent(),
         service: spec.service().map(Service::to_json),
+        autoscale: spec.autoscale().map(crate::Autoscale::to_json),
         ..definition(spec)
     }
 }

@@ -94,7 +94,7 @@ impl Lifetime {
         all.filter_map(|(name, need)| Some((sibling(own, name)?, *need)))
     }
 
-    fn may_end(&self) -> bool {
+    pub(crate) fn may_end(&self) -> bool {
         self.restart.is_some_and(|it| it != Restart::Always)
     }
 

@@ -104,8 +104,8 @@ impl RunSpec {
     /// Whether paths decide on which machine it runs. What is meant for several machines has the paths of each.
     pub fn stays(&self) -> bool {
         let is_spread = self.constraints().iter().any(|it| match it.operator {
-            Operator::Unique | Operator::GroupBy(_) => self.instances() > 1,
-            Operator::MaxPer(most) => self.instances() > most,
+            Operator::Unique | Operator::GroupBy(_) => self.most_instances() > 1,
+            Operator::MaxPer(most) => self.most_instances() > most,
             Operator::Cluster(_) | Operator::Like(_) | Operator::Unlike(_) | Operator::Is(_) => {
                 false
             }

@@ -40,6 +40,7 @@ impl Scope {
             tree: state.tree.limited_to(self),
             changes: changes.collect(),
             strategies: self.select(&state.strategies),
+            courses: self.select(&state.courses),
             versions: self.select(&state.versions),
             instances: self.select(&state.instances),
             volumes: state.volumes.limited_to(|id| self.contains(id)),

@@ -352,13 +352,14 @@ impl Draft {
             }
             AppChange::Create(_) => return Err(Refusal::AppExists(id.clone())),
             AppChange::Put { spec, .. } => {
-                Some(current.updated(self.with_ports(spec, Some(&current.spec))?, version))
+                let spec = self.with_ports(spec, Some(&current.spec))?;
+                Some(current.updated(spec.keeping_number_of(&current.spec), version))
             }
             AppChange::Scale { instances: 2.., .. } if current.spec.is_on_every_agent() => {
                 return Err(Refusal::OnEveryAgent(id.clone(), "scaling"));
             }
             AppChange::Scale { instances, .. } => {
-                Some(current.updated(current.spec.with_instances(*instances), version))
+                Some(current.updated(current.spec.scaled_by_hand(*instances)?, version))
             }
             AppChange::Restart(_) => Some(current.restarted(version)),
             AppChange::Delete(_) => None,

@@ -141,6 +141,7 @@ impl Marathon {
                     self.state.apps.remove(&intent.app);
                     self.state.departures.remove(&intent.app);
                     self.backoffs.reset(&intent.app);
+                    self.forget_course(&intent.app);
                     self.persist(records::delete(&Path::Pointer(intent.app.clone())));
                     self.persist(records::delete(&Path::Failure(intent.app.clone())));
                 }
@@ -171,6 +172,8 @@ impl Marathon {
         self.persist(records::put_pointer(&id, definition.version));
         let versions = self.state.versions.entry(id.clone()).or_default();
         versions.insert(definition.version, Arc::clone(definition));
+        let replaced = self.state.apps.get(&id).map(|it| Arc::clone(&it.definition));
+        self.follow_change(replaced.as_ref().map(|it| &it.spec), definition);
         let before = self.state.apps.get(&id);
         let app = App {
             definition: Arc::clone(definition),

@@ -322,6 +322,7 @@ impl Marathon {
         let is_gated = definition.spec.is_attached()
             || definition.spec.is_on_every_agent()
             || self.state.locks.contains_key(&instance.app)
+            || definition.spec.autoscale().is_some()
             || self.vacating.concerns(&instance.app)
             || (instance.condition == Condition::Scheduled && instance.checks.blocks_traffic());
         self.take_machine_ports(&definition.spec, &offer.agent, &mut ports);

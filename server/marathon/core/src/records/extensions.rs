@@ -11,6 +11,7 @@ use bytes::Bytes;
 use imbl::OrdMap;
 use model::{AgentId, AppId, PathId, RecordWrite, Timestamp};
 use wire::changes::Failure;
+use wire::scaling::Course;
 
 use super::paths::parse_id;
 use super::{DamagedRecord, Stored, project, put, put_extended, read, read_extended};
@@ -54,6 +55,8 @@ pub(crate) enum Path {
     /// Marks a change whose jobs and documents may not all have been written.
     Unapplied(Timestamp),
     Strategy(AppId),
+    /// The steps of an app that scales itself. The newest has its present number.
+    Course(AppId),
     Vacating(AgentId),
     Pause(DeploymentId),
     Stage(DeploymentId, AppId),
@@ -83,6 +86,7 @@ impl Path {
             ["unapplied", version] => Self::Unapplied(time(version)?),
             ["changes", version, part] => Self::ChangePart(time(version)?, part.parse().ok()?),
             ["strategies", app] => Self::Strategy(parse_id(app)?),
+            ["scaling", app] => Self::Course(parse_id(app)?),
             ["vacating", agent] => Self::Vacating(AgentId::named(agent)?),
             ["pauses", id] => Self::Pause(DeploymentId::new(id)),
             ["stages", id, app] => Self::Stage(DeploymentId::new(id), parse_id(app)?),
@@ -110,6 +114,7 @@ impl fmt::Display for Path {
             Self::ProjectPart(version, part) => write!(f, "{}/p{part}", Self::Change(*version)),
             Self::Unapplied(version) => write!(f, "{PREFIX}/unapplied/{}", version.as_millis()),
             Self::Strategy(app) => write!(f, "{PREFIX}/strategies/{}", app.safe_path()),
+            Self::Course(app) => write!(f, "{PREFIX}/scaling/{}", app.safe_path()),
             Self::Vacating(agent) => write!(f, "{PREFIX}/vacating/{agent}"),
             Self::Pause(id) => write!(f, "{PREFIX}/pauses/{id}"),
             Self::Stage(id, app) => write!(f, "{PREFIX}/stages/{id}/{}", app.safe_path()),
@@ -164,6 +169,12 @@ fn count_parts(change: &Change) -> usize {
 
 pub(crate) fn put_strategy(app: &AppId, strategy: &Strategy) -> RecordWrite {
     Path::Strategy(app.clone()).put(strategy_json(strategy))
+}
+
+/// As JSON, like a strategy.
+pub(crate) fn put_course(app: &AppId, course: &Course) -> RecordWrite {
+    let json = serde_json::to_string(course).expect("a course has only string keys");
+    Path::Course(app.clone()).put(json)
 }
 
 pub(crate) fn put_vacating(agent: &AgentId, since: Timestamp) -> RecordWrite {
@@ -223,6 +234,7 @@ pub(crate) struct Extensions {
     pub(crate) projects: BTreeMap<Timestamp, BTreeMap<usize, Bytes>>,
     pub(crate) unapplied: BTreeSet<Timestamp>,
     pub(crate) strategies: OrdMap<AppId, Strategy>,
+    pub(crate) courses: BTreeMap<AppId, Course>,
     pub(crate) vacating: BTreeMap<AgentId, Timestamp>,
     pub(crate) pauses: BTreeSet<DeploymentId>,
     pub(crate) stages: Vec<(DeploymentId, AppId, StagedUpgrade)>,
@@ -262,6 +274,10 @@ impl Extensions {
             }
             Path::Strategy(app) => {
                 self.strategies.insert(app, read_strategy(path, &read::<String>(path, value)?)?);
+            }
+            Path::Course(app) => {
+                let course = serde_json::from_str(&read::<String>(path, value)?);
+                self.courses.insert(app, course.map_err(|it| DamagedRecord::new(path, it))?);
             }
             Path::Vacating(agent) => {
                 self.vacating.insert(agent, read(path, value)?);

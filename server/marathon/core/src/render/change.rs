@@ -41,7 +41,9 @@ pub fn change(snapshot: &Snapshot, change: &Change, scope: &PathId) -> json::Cha
     let mut shown = summary(change, scope, usize::MAX);
     for (app, (id, versions)) in shown.apps.iter_mut().zip(within(&change.apps, scope)) {
         let stored = |version: Option<Timestamp>| snapshot.version_of(id, version?);
-        app.diff = Some(diff(stored(versions.before), stored(versions.after)));
+        let (before, after) = (stored(versions.before), stored(versions.after));
+        let replaced = before.zip(after).map(|(old, new)| Arc::new(snapshot.as_replaced(old, new)));
+        app.diff = Some(diff(replaced.as_ref().or(before), after));
     }
     shown
 }

@@ -2,6 +2,7 @@
 
 use model::AppId;
 use wire::routes::{App, Claim, Port, Routes, Target, Upgrade};
+use wire::scaling::Metric;
 
 use crate::endpoint;
 use crate::run_spec::{CheckPort, Networking, Protocol, RunSpec};
@@ -37,6 +38,12 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
         labels: labels.map(|(name, value)| (name.clone(), value.clone())).collect(),
         ports: ports.collect(),
         upgrade: upgrade(snapshot, app),
+        is_counted: snapshot
+            .tree
+            .get(app)?
+            .spec
+            .autoscale()
+            .is_some_and(|it| it.metric == Metric::RequestsInFlight),
     })
 }
 

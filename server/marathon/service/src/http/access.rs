@@ -91,6 +91,7 @@ const READABLE: &[&str] = &[
     wire::network::ISOLATION_PATH,
     super::network::REFUSALS_ROUTE,
     wire::routes::ROUTES_PATH,
+    wire::scaling::PATH,
     wire::secrets::PATH,
     wire::volumes::DEFAULT_PROTECTION_PATH,
     "/help",

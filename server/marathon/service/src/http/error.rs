@@ -198,6 +198,7 @@ impl From<effect::Refusal> for ApiError {
             R::GroupVersionUnknown(..)
             | R::TooManyDocuments(_)
             | R::OnEveryAgent(..)
+            | R::OutOfBounds(_)
             | R::NoRoster(_)
             | R::Content(S::TooManyNames | S::Missing(..) | S::NoImage(_) | S::NoTree(_))
             | R::Volume(

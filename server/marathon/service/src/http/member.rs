@@ -211,6 +211,12 @@ impl DesiredApp {
             }
         };
         match current {
+            // Any other update keeps the number of an app that scales itself.
+            Some(app)
+                if partial && let Some(instances) = app.definition.spec.number_set_by(&update) =>
+            {
+                Ok(AppChange::Scale { app: id.clone(), instances })
+            }
             Some(app) if partial => Ok(AppChange::Put {
                 spec: Box::new(app.definition.spec.merged(update)?),
                 based_on: Some(app.definition.version),

@@ -18,6 +18,7 @@ mod pods;
 mod projects;
 mod reads;
 mod roles;
+mod scaling;
 mod secrets;
 mod strategies;
 mod streams;

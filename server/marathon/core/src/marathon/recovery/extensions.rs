@@ -42,6 +42,7 @@ impl Marathon {
         self.restore_changes(stored.changes);
         self.restore_last_steps();
         self.restore_groups(&stored.groups);
+        self.restore_courses(stored.courses);
 
         for id in stored.pauses {
             if !self.update_deployment(&id, |deployment| deployment.is_paused = true) {
