@@ -89,11 +89,17 @@ pub struct Balancer {
     pub refused: BTreeSet<String>,
     /// One entry for each app in a canary or blue/green upgrade that it serves as HTTP.
     pub upgrades: Vec<UpgradeTraffic>,
+    /// The mean of the requests in flight since about the last heartbeat, in thousandths, for each app that it serves and
+    /// that [is counted](crate::routes::App::is_counted). `None` if it cannot tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_flight: Option<BTreeMap<String, u64>>,
 }
 
 impl Balancer {
     /// The most entries in each of its lists.
     pub const MAX_ENTRIES: usize = 1_000;
+    /// The most entries in [`Self::in_flight`], which has a limit of its own.
+    pub const MAX_COUNTED: usize = 20_000;
 
     /// Whether its lists keep to [`Self::MAX_ENTRIES`].
     pub fn is_within_limits(&self) -> bool {
@@ -107,6 +113,7 @@ impl Balancer {
         ]
         .iter()
         .all(|length| *length <= Self::MAX_ENTRIES)
+            && self.in_flight.as_ref().is_none_or(|it| it.len() <= Self::MAX_COUNTED)
     }
 }
 

@@ -126,6 +126,19 @@ impl Control {
         Ok(busy)
     }
 
+    /// Each worker's counters for all backends, as CSV.
+    pub(super) async fn backends(&self) -> Result<Vec<String>> {
+        let mut tables = Vec::new();
+        for pid in self.processes().await?.workers() {
+            let table = self.master(&format!("@!{pid} show stat -1 2 -1")).await?;
+            let is_complete =
+                table.starts_with("# pxname,svname,qcur,qmax,scur,") && table.ends_with("\n\n");
+            ensure!(is_complete, "worker {pid} did not list its backends");
+            tables.push(table);
+        }
+        Ok(tables)
+    }
+
     /// The current worker's counters for the servers of one backend, as CSV.
     pub(super) async fn servers_of(&self, backend: &str) -> Result<String> {
         // A name that begins with a digit is still looked up as a name first.

@@ -1,7 +1,9 @@
-//! Tells Marathon how this balancer is, where it listens, and how the apps that are being upgraded answer.
+//! Tells Marathon how this balancer is, where it listens, how the apps that are being upgraded answer, and how many
+//! requests those have that scale themselves.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use host::clock::Clock;
 use tokio::sync::watch;
@@ -13,8 +15,14 @@ use wire::consumers::{Balancer, Heartbeat, UpgradeTraffic};
 use super::admin::Status;
 use super::control::Control;
 use super::feed::Latest;
+use super::in_flight::Gauge;
 use super::plan::{Plan, Settings};
 use super::traffic::Meter;
+
+/// The shortest pause between two counts of the requests in flight.
+const COUNT_PAUSE: Duration = Duration::from_millis(200);
+/// The longest, after which the last count would be too old for a heartbeat.
+const LONGEST_COUNT_PAUSE: Duration = Duration::from_millis(1_500);
 
 /// The source of the heartbeats.
 pub(super) struct Pulse {
@@ -22,6 +30,7 @@ pub(super) struct Pulse {
     control: Control,
     status: watch::Receiver<Status>,
     upgrades: watch::Sender<Vec<UpgradeTraffic>>,
+    gauge: watch::Sender<Gauge>,
 }
 
 impl Pulse {
@@ -30,7 +39,13 @@ impl Pulse {
         control: Control,
         status: watch::Receiver<Status>,
     ) -> Self {
-        Self { settings, control, status, upgrades: watch::Sender::default() }
+        Self {
+            settings,
+            control,
+            status,
+            upgrades: watch::Sender::default(),
+            gauge: watch::Sender::default(),
+        }
     }
 
     pub(super) fn heartbeat(&self, own_ip: Option<std::net::IpAddr>) -> Heartbeat {
@@ -50,6 +65,7 @@ impl Pulse {
             ),
             refused: status.plan.refused.iter().take(Balancer::MAX_ENTRIES).cloned().collect(),
             upgrades: self.upgrades.borrow().clone(),
+            in_flight: self.gauge.borrow().figures(Clock.now()),
         };
         Heartbeat { problem: status.problem(), balancer: Some(balancer) }
     }
@@ -67,6 +83,34 @@ impl Pulse {
 
     /// Never returns. It runs beside the heartbeats, so that a slow HAProxy does not make the balancer look dead.
     pub(super) async fn keep_measuring(&self, routes: watch::Receiver<Latest>) {
+        tokio::join!(self.keep_counting(&routes), self.keep_comparing(&routes));
+    }
+
+    async fn keep_counting(&self, routes: &watch::Receiver<Latest>) {
+        let mut followed = None;
+        loop {
+            let (started, latest) = (Clock.now(), routes.borrow().clone().unwrap_or_default());
+            let (applied, plan) = {
+                let status = self.status.borrow();
+                (status.revision, Arc::clone(&status.plan))
+            };
+            let state = Some((latest.revision, applied, plan.services.len()));
+            if std::mem::replace(&mut followed, state) != state {
+                self.gauge.send_modify(|it| it.follow(&latest, &plan));
+            }
+            if !self.gauge.borrow().is_idle() {
+                match self.control.backends().await {
+                    Ok(tables) => self.gauge.send_modify(|it| it.read(Clock.now(), &tables)),
+                    Err(error) => debug!("could not count the requests in flight: {error:#}"),
+                }
+            }
+            // With thousands of backends, a count takes HAProxy a while.
+            let took = Clock.now().duration_since(started);
+            sleep((took * 10).clamp(COUNT_PAUSE, LONGEST_COUNT_PAUSE)).await;
+        }
+    }
+
+    async fn keep_comparing(&self, routes: &watch::Receiver<Latest>) {
         let mut meters = BTreeMap::<(String, String), Meter>::new();
         loop {
             let latest = routes.borrow().clone().unwrap_or_default();

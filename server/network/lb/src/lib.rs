@@ -18,6 +18,7 @@ mod control;
 mod feed;
 mod haproxy;
 mod heartbeat;
+mod in_flight;
 mod labels;
 mod machine;
 mod plan;

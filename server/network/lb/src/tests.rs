@@ -341,3 +341,16 @@ fn deployment_groups_with_different_names_stay_apart() {
         .map(|(id, group)| app(id, 1, &[("DEPLOYMENT_GROUP", group)]));
     assert_eq!(plan(apps.into()).servers.len(), 2);
 }
+
+#[test]
+fn only_an_app_that_is_counted_and_served_has_a_figure_and_only_once_it_has_been_read() {
+    let counted = |it: App| App { is_counted: true, ..it };
+    let elsewhere = counted(app("/c", 10_002, &[("GROUP", "internal")]));
+    let apps = vec![counted(app("/a", 10_000, &[])), app("/b", 10_001, &[]), elsewhere];
+    let (mut gauge, now) = (crate::in_flight::Gauge::default(), model::Instant::ZERO);
+    gauge.read(now, &[]);
+    gauge.follow(&Routes { apps: apps.clone(), ..Routes::default() }, &plan(apps));
+    assert_eq!(gauge.figures(now), None);
+    gauge.read(now, &["a_10000,BACKEND,0,0,3\nb_10001,BACKEND,0,0,4\n".to_owned()]);
+    assert_eq!(gauge.figures(now), Some([("/a".to_owned(), 3_000)].into()));
+}

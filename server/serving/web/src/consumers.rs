@@ -94,6 +94,20 @@ impl Consumers {
         all.iter().map(|(name, (_, balancer))| (name.clone(), Arc::clone(balancer))).collect()
     }
 
+    /// Every balancer that is listed or has been heard, with what it has said within two heartbeats. A new leader thus
+    /// knows which ones it has yet to hear.
+    pub fn latest_words(&self) -> BTreeMap<String, Option<Arc<Balancer>>> {
+        let (now, lists) = (Clock.now(), self.lock());
+        let listed = lists.stored.keys().filter(|(kind, _)| *kind == Kind::Balancer);
+        let mut all = BTreeMap::from_iter(listed.map(|(_, name)| (name.clone(), None)));
+        for (name, (at, balancer)) in &lists.balancers {
+            if now < *at + HEARTBEAT * 2 + Duration::from_secs(1) {
+                all.insert(name.clone(), Some(Arc::clone(balancer)));
+            }
+        }
+        all
+    }
+
     pub fn forget(&self, kind: Kind, name: &str) {
         if kind == Kind::Balancer {
             self.lock().balancers.remove(name);
@@ -256,8 +270,9 @@ async fn heartbeat(
         if let Some(balancer) = balancer {
             if kind != Kind::Balancer || !balancer.is_within_limits() {
                 let message = format!(
-                    "only a balancer may send `balancer`, with at most {} entries in each list",
-                    Balancer::MAX_ENTRIES
+                    "only a balancer may send `balancer`, with at most {} entries in each list, and {} in `in_flight`",
+                    Balancer::MAX_ENTRIES,
+                    Balancer::MAX_COUNTED
                 );
                 return Err(ApiError { status: StatusCode::BAD_REQUEST, message });
             }
@@ -276,4 +291,24 @@ async fn forget(
 ) -> Result<StatusCode, ApiError> {
     consumers.forget(check(&caller, &kind, &name)?, &name);
     Ok(StatusCode::ACCEPTED)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listed_balancer_that_has_not_been_heard_is_not_overlooked() {
+        let consumers = Consumers::default();
+        for (kind, name) in [(Kind::Balancer, "a"), (Kind::Balancer, "b"), (Kind::Webhook, "c")] {
+            let listed =
+                Consumer { kind, name: name.to_owned(), problem: None, since: String::new() };
+            consumers.lock().stored.insert((kind, name.to_owned()), listed);
+        }
+        consumers.describe("b", Balancer::default());
+        consumers.describe("d", Balancer::default());
+        let words = consumers.latest_words();
+        let heard = Vec::from_iter(words.iter().map(|(name, it)| (name.as_str(), it.is_some())));
+        assert_eq!(heard, [("a", false), ("b", true), ("d", true)]);
+    }
 }
