@@ -206,6 +206,16 @@ pub enum Cause {
         /// Why.
         why: Shortage,
     },
+    /// An app that scales itself has its most instances, and its load needs more.
+    AtMaximum {
+        /// How many it needs in all.
+        needed: u32,
+    },
+    /// An app that scales itself has lacked figures for a while, so it does not scale down.
+    LoadUnknown {
+        /// The balancer that does not report them, if that is why.
+        balancer: Option<String>,
+    },
     /// Unused guarantees leave apps too little, and this role has the largest.
     KeptFree {
         /// Of which resource.
@@ -539,6 +549,11 @@ pub enum Fix {
     /// Scale to the number of instances that have a place.
     Scale {
         /// That number.
+        to: u32,
+    },
+    /// Let an app that scales itself have more instances.
+    Allow {
+        /// The new `autoscale.max`.
         to: u32,
     },
     /// Roll back the running upgrade.

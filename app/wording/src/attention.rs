@@ -127,6 +127,10 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
             let count = instances(lang, *count);
             say!(lang, "has no place for {count}", "有 {count}无处放置")
         }
+        Cause::AtMaximum { .. } => say!(lang, "is held at its maximum", "已达到实例数上限"),
+        Cause::LoadUnknown { .. } => {
+            say!(lang, "lacks figures to scale by", "缺少扩缩容所需的数据")
+        }
         Cause::Unreachable { instances: count } => {
             let count = instances(lang, *count);
             say!(lang, "has {count} on a lost agent", "有 {count}位于失联的节点上")
@@ -277,6 +281,20 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
         Cause::Unreachable { .. } if matches!(concern.fixes[..], [Fix::SeeVolumes { .. }]) => {
             volumes::with_data(lang, host, None)
         }
+        Cause::AtMaximum { needed } => {
+            say!(lang, "Its load needs {needed} instances.", "其负载需要 {needed} 个实例。")
+        }
+        Cause::LoadUnknown { balancer: Some(name) } => {
+            say!(
+                lang,
+                "The balancer {name} does not report them.",
+                "负载均衡器 {name} 未上报数据。"
+            )
+        }
+        Cause::LoadUnknown { .. } if matches!(concern.fixes[..], [Fix::Edit]) => {
+            say!(lang, "No balancer serves it.", "没有负载均衡器为其转发流量。")
+        }
+        Cause::LoadUnknown { .. } => say!(lang, "Its CPU is not measured.", "未测得其 CPU 用量。"),
         Cause::Unreachable { .. } => {
             say!(
                 lang,

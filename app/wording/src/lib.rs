@@ -22,6 +22,7 @@ pub mod format;
 pub mod jobs;
 mod lang;
 pub mod phrases;
+pub mod scaling;
 pub mod schedules;
 pub mod unknown;
 

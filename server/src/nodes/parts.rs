@@ -376,6 +376,11 @@ impl<'a> Parts<'a> {
             backups,
         );
         process.spawn(history::follow_changes(handle.clone(), history.clone(), Clock));
+        process.spawn(observe::scaling::run(
+            handle.clone(),
+            self.consumers.clone(),
+            self.usage.clone(),
+        ));
         let (feed, changes) = self.change_feed();
         process.spawn(console::apps::mark_changes(handle.leading(), feed.clone()));
         let subscribed = handle.clone();

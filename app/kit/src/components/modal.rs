@@ -7,8 +7,8 @@ use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
 /// URL parameters that belong to dialogs.
-const KEYS: [&str; 9] =
-    ["modal", "app", "template", "version", "instances", "task", "subject", "secret", "fix"];
+const KEYS: [&str; 10] =
+    ["modal", "app", "template", "version", "instances", "max", "task", "subject", "secret", "fix"];
 
 /// Reads from the page's URL which dialog is open, and builds URLs that open or close dialogs.
 #[derive(Debug, Clone, Copy)]

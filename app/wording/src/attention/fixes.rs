@@ -29,6 +29,7 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
         Fix::Move { .. } => say!(lang, "Move…", "迁移…"),
         Fix::AnyPort => say!(lang, "Use any port…", "使用任意端口…"),
         Fix::Scale { to } => say!(lang, "Scale to {to}…", "缩容到 {to} 个…"),
+        Fix::Allow { to } => say!(lang, "Raise to {to}…", "提高到 {to}…"),
         Fix::RollBack { .. } => say!(lang, "Roll back…", "回滚…"),
         Fix::Edit => say!(lang, "Edit…", "编辑…"),
         Fix::SeeChange { .. } => say!(lang, "See the change", "查看更改"),

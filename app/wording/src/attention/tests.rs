@@ -53,6 +53,14 @@ fn each_cause_is_one_sentence_with_its_evidence() {
             "has its data on n4, which does not answer | The latest snapshot is 10 min old. Bring the agent back, or restore that snapshot elsewhere and lose what was written since.",
         ),
         (
+            json!({"kind": "at_maximum", "needed": 12}),
+            "is held at its maximum | Its load needs 12 instances.",
+        ),
+        (
+            json!({"kind": "load_unknown", "balancer": "n1:9090"}),
+            "lacks figures to scale by | The balancer n1:9090 does not report them.",
+        ),
+        (
             json!({"kind": "snapshot_overdue", "snapshot_ms": null}),
             "is overdue for a snapshot | There is no snapshot.",
         ),

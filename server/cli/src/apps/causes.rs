@@ -86,6 +86,7 @@ pub(super) fn cure(concern: &Concern) -> String {
     let step = concern.fixes.iter().find_map(|fix| {
         Some(match fix {
             Fix::Scale { to } => format!("ekiden app scale {id} {to} --force"),
+            Fix::Allow { to } => format!("ekiden app scale {id} --max {to}"),
             Fix::RollBack { .. } => format!("ekiden app rollback {id}"),
             Fix::SeeChange { .. } => format!("ekiden app history {id}"),
             Fix::SeeVolumes { schedule: Some(_), .. } => {

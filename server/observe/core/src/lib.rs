@@ -6,4 +6,5 @@
 pub mod alerts;
 pub mod attention;
 pub mod places;
+pub mod scaling;
 pub mod task_rows;

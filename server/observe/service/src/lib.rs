@@ -16,6 +16,7 @@ mod observer;
 pub mod other_leader;
 pub mod output;
 pub mod sandboxes;
+pub mod scaling;
 pub mod usage;
 
 pub use self::error::{console_error, refusal};

@@ -126,6 +126,16 @@ impl Usage {
         locked(&self.0.recent).used(key, self.slot(UsePeriod::Hour))
     }
 
+    /// The present use of CPU, in thousandths.
+    pub(crate) fn millicpus(&self, key: Key) -> Option<u64> {
+        locked(&self.0.recent).millicpus(key, self.slot(UsePeriod::Hour))
+    }
+
+    /// The step of the points that have arrived last.
+    pub(crate) fn newest(&self) -> u64 {
+        *self.0.added.borrow()
+    }
+
     fn now_ms(&self) -> u64 {
         (self.0.now_ms)()
     }

@@ -168,6 +168,7 @@ impl World {
         let request = RequestId(self.client.requests);
         let Some(leadership) = self.leadership_of(node, Election::Marathon) else { return };
         let (command, outcome) = make(self, request, &app);
+        let outcome = outcome.map(|it| it.map(|(number, mark)| (self.known_number(number), mark)));
         self.trace.note(self.now, || {
             let what = match &command {
                 Command::ChangeApps(change) => match change.changes.first() {
@@ -228,6 +229,7 @@ impl World {
         self.vary_spread(&mut posted, &mut instances);
         self.vary_ties(&mut posted);
         self.vary_endings(&mut posted);
+        self.vary_scaling(&mut posted);
         if self.check.has_pods
             && app.as_str() != "/batch"
             && posted["container"]["volumes"].is_null()

@@ -53,6 +53,7 @@ pub(crate) struct Checks {
     /// The releases that leaders have shown, in a run with a project.
     pub(crate) releases: Option<std::collections::BTreeSet<String>>,
     pub(crate) runs: Option<crate::schedules::Runs>,
+    pub(crate) scalings: Option<crate::autoscale::Scalings>,
     pub(crate) started: Started,
     pub(crate) ties: Option<crate::ties::Ties>,
     pub(crate) terminal: Terminal,
@@ -80,6 +81,7 @@ impl World {
             self.check_one_per_agent(node, before);
             self.check_ties(node);
             self.check_endings(node);
+            self.check_scalings(node);
             self.check_runs(node);
             self.check_project(node);
             self.check_content(node);

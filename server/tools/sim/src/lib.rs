@@ -8,6 +8,7 @@
 //! The same seed always gives the same run: nothing here depends on clocks, memory addresses or hash order.
 #![forbid(unsafe_code)]
 
+mod autoscale;
 mod batch;
 mod borrower;
 mod bug;
@@ -42,6 +43,7 @@ mod world;
 
 use std::time::Duration;
 
+pub use crate::autoscale::{Steps, run_with_autoscale};
 pub use crate::batch::volumes::run_with_volumes;
 pub use crate::borrower::run_with_borrower;
 pub use crate::bug::Bug;

@@ -47,6 +47,9 @@ fn main() -> ExitCode {
         ["every-agent", rest @ ..] => {
             (|seed, options| Ok(sim::run_on_every_agent(seed, options)?.0), rest)
         }
+        ["autoscale", rest @ ..] => {
+            (|seed, options| Ok(sim::run_with_autoscale(seed, options)?.0), rest)
+        }
         ["apps", rest @ ..] => (sim::run, rest),
         args => (|seed, options| Ok(sim::run_mixed(seed, options)?.0), args),
     };
@@ -76,7 +79,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | endings | every-agent | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -43,6 +43,7 @@ impl Link {
                 dialog(&format!("edit&fix={}", escape(&serde_json::to_string(fix).ok()?)))
             }
             Fix::Scale { to } => dialog(&format!("scale&instances={to}")),
+            Fix::Allow { to } => dialog(&format!("scale&max={to}")),
             Fix::Edit => dialog("edit"),
             Fix::MarkGone => dialog("mark-gone"),
             Fix::CancelDrain => dialog("cancel-drain"),

@@ -4,6 +4,7 @@ mod checks;
 mod copies;
 mod data;
 mod disks;
+mod scaling;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -93,6 +94,7 @@ impl<'a> Diagnosis<'a> {
             lost,
             no_place.or_else(|| self.held_back(app)).or_else(|| self.holds_drain(app)),
             self.rollback(app),
+            self.hindered(app),
         ];
         let mut all: Vec<_> = all.into_iter().flatten().collect();
         all.sort_by_key(|concern| concern.severity);

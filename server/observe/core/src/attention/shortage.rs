@@ -51,7 +51,9 @@ pub fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortage, Vec<
     let (why, fix) = among(spec, offers);
     // With none running, scaling would suspend the app. With all running, only a replacement waits.
     let running = app.counts.running;
-    let fewer = (1..spec.instances()).contains(&running).then_some(Fix::Scale { to: running });
+    // An app that scales itself would ask for the same instances again.
+    let can_shrink = spec.autoscale().is_none() && (1..spec.instances()).contains(&running);
+    let fewer = can_shrink.then_some(Fix::Scale { to: running });
     let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
     (why, fewer.into_iter().chain(fix).chain(agent).collect())
 }

@@ -57,6 +57,11 @@ impl Recent {
         });
     }
 
+    pub(super) fn millicpus(&self, key: Key, now: u64) -> Option<u64> {
+        let trail = self.0.get(&key).filter(|it| it.slot + FRESH_SLOTS >= now)?;
+        trail.lines[Metric::Cpus as usize].latest
+    }
+
     pub(super) fn used(&self, key: Key, now: u64) -> Option<Used> {
         let trail = self.0.get(&key)?;
         let is_fresh = trail.slot + FRESH_SLOTS >= now;

@@ -9,19 +9,20 @@ use model::AppId;
 use crate::client::AppState;
 use crate::world::World;
 
-fn app_state(snapshot: &Snapshot, app: &AppId) -> AppState {
-    snapshot.apps.get(app).map(|app| {
-        let spec = &app.definition.spec;
-        (spec.instances(), spec.workload().env.get("MARK").cloned().unwrap_or_default())
-    })
-}
-
 impl World {
+    fn app_state(&self, snapshot: &Snapshot, app: &AppId) -> AppState {
+        snapshot.apps.get(app).map(|app| {
+            let spec = &app.definition.spec;
+            let mark = spec.workload().env.get("MARK").cloned().unwrap_or_default();
+            (self.known_number(spec.instances()), mark)
+        })
+    }
+
     /// Checks the result of a client's read against the responses that the client has already received. The two must be
     /// consistent, because the responding process is the leader, or was the leader until just now.
     pub(crate) fn check_read(&mut self, node: usize, app: &AppId) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
-        let found = app_state(&marathon.published, app);
+        let found = self.app_state(&marathon.published, app);
         let Some(possible) = self.client.apps.get(app) else { return };
         if !possible.contains(&found) {
             let found = format!("a client read app {app} as {found:?}, but expected {possible:?}");
@@ -35,7 +36,7 @@ impl World {
         let published = &marathon.published;
         let mut problem = None;
         for app in self.client.apps.keys().cloned().collect::<Vec<_>>() {
-            let found = app_state(published, &app);
+            let found = self.app_state(published, &app);
             let is_waiting = self.client.is_waiting(&app);
             let Some(possible) = self.client.apps.get_mut(&app) else { continue };
             if !possible.contains(&found) {
