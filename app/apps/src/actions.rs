@@ -1,6 +1,7 @@
 //! Small dialogs for actions that take a single request: scale, restart, suspend, destroy, kill and roll back.
 
 mod action;
+mod autoscale;
 mod batch;
 mod preview;
 
@@ -18,7 +19,7 @@ use super::fit::WhereItFits;
 use super::urls;
 use super::volumes::DataOfDestroyed;
 use crate::api::batch::parent_of;
-use crate::api::{Change, Outcome, curl, send};
+use crate::api::{Change, Outcome, curl, scaling, send};
 use crate::definition::MAX_INSTANCES;
 use crate::i18n::phrases::{self, Done};
 use crate::i18n::timeline::TimelineWords;
@@ -73,19 +74,27 @@ pub(super) fn ActionDialogs(
     // the dialog while it is open.
     let action = Memo::new(move |_| {
         let subject = subject.get();
-        let facts = untrack(|| facts.run(subject.clone()));
+        let mut facts = untrack(|| facts.run(subject.clone()));
+        let autoscale = facts.autoscale.take();
         let Facts { is_pod, is_on_every_agent, .. } = facts;
         let action =
             search.with(|query| Action::from_query(query.trim_start_matches('?'), facts))?;
-        (is_allowed && !subject.is_empty()).then_some((action, subject, is_pod, is_on_every_agent))
+        (is_allowed && !subject.is_empty()).then_some((
+            action,
+            subject,
+            is_pod,
+            is_on_every_agent,
+            autoscale,
+        ))
     });
     move || {
-        let (action, subject, is_pod, is_on_every_agent) = action.get()?;
+        let (action, subject, is_pod, is_on_every_agent, autoscale) = action.get()?;
         let props = ActionDialogProps {
             action,
             subject,
             is_pod,
             is_on_every_agent,
+            autoscale,
             close: modal.closing(),
             preview,
         };
@@ -100,6 +109,7 @@ fn ActionDialog(
     subject: String,
     is_pod: bool,
     is_on_every_agent: bool,
+    autoscale: Option<serde_json::Value>,
     close: Callback<()>,
     preview: Signal<Option<RollbackPreview>>,
 ) -> impl IntoView {
@@ -112,13 +122,24 @@ fn ActionDialog(
         Action::Scale(instances) => instances.to_string(),
         _ => String::new(),
     });
+    let draft = match action {
+        Action::Scale(instances) if !is_pod && !is_on_every_agent => {
+            Some(autoscale::Draft::new(autoscale.as_ref(), instances))
+        }
+        _ => None,
+    };
     let refused = RwSignal::new(None::<FailedChange>);
     let is_busy = RwSignal::new(false);
     let (is_rollback, is_scale) = (action.is_rollback(), matches!(action, Action::Scale(_)));
     let change = {
         let (action, subject) = (action.clone(), subject.clone());
         Memo::new(move |_| {
-            let change = typed.with(|typed| action.change(&subject, is_pod, typed));
+            let change = typed.with(|typed| {
+                let number = typed.trim().parse().ok();
+                let ruled =
+                    draft.and_then(|it| scaling::change(&subject, number, &|name| it.get(name)));
+                ruled.or_else(|| action.change(&subject, is_pod, typed))
+            });
             change.filter(|_| !is_rollback || allows(preview))
         })
     };
@@ -208,6 +229,7 @@ fn ActionDialog(
                     {(action == Action::Destroy).then(|| view! { <DataOfDestroyed within=vec![subject.clone()]/> })}
                     {is_rollback.then(|| view! { <Preview preview=preview/> })}
                     <ActionInput action=action.clone() subject=subject.clone() typed=typed/>
+                    {draft.map(autoscale::fields)}
                     {is_scale.then(|| view! { <WhereItFits changes=Signal::derive(move || change.get().into_iter().collect())/> })}
                     <details class="by-command">
                         <summary>{words.by_command}</summary>

@@ -6,6 +6,7 @@ pub mod compose;
 pub mod fit;
 pub mod images;
 mod review;
+pub mod scaling;
 pub mod secrets;
 pub mod volumes;
 

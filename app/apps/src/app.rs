@@ -208,6 +208,7 @@ pub(super) fn facts_of(detail: Memo<AppDetail>) -> Callback<String, Facts> {
             Facts {
                 is_pod: detail.row.is_pod,
                 is_on_every_agent: detail.row.per_agent.is_some(),
+                autoscale: detail.row.autoscale.clone(),
                 instances: detail.row.tally.wanted,
                 apps: deployment.apps,
                 created: deployment.created,

@@ -17,6 +17,7 @@ use super::urls::{self, Tab};
 use crate::api::secrets::MOVE;
 use crate::definition::without_files;
 use crate::i18n::history::HistoryWords;
+use crate::i18n::scaling::ScalingWords;
 use crate::i18n::{AppWords, FormWords, InstanceWords, PodWords, SecretWords, phrases};
 use crate::json_editor::JsonLines;
 use crate::pod::{self, Facts};
@@ -161,7 +162,11 @@ fn rare_facts(lang: Lang, app: &App) -> Facts {
     ];
     let set = all.into_iter().filter(|(_, value, is_rare)| *is_rare && !value.is_null());
     let service = app.service.as_ref().map(|it| (words.service, lines("", it).join("\n")));
-    set.map(|(label, value, _)| (label, plain(value))).chain(service).collect()
+    let scaling = app
+        .autoscale
+        .as_ref()
+        .map(|it| (ScalingWords::here().scales_itself, lines("", it).join("\n")));
+    set.map(|(label, value, _)| (label, plain(value))).chain(scaling).chain(service).collect()
 }
 
 fn plain(value: &Value) -> String {

@@ -15,6 +15,7 @@ pub mod overview;
 pub mod phrases;
 pub mod pods;
 pub mod roles;
+pub mod scaling;
 pub mod secrets;
 pub mod terminal;
 pub mod timeline;

@@ -176,7 +176,8 @@ fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -
             let row = rows.iter().find(|row| row.id == app);
             let (is_pod, instances) = row.map_or((false, 1), |row| (row.is_pod, row.tally.wanted));
             let is_on_every_agent = row.is_some_and(|row| row.per_agent.is_some());
-            Facts { is_pod, is_on_every_agent, instances, ..Facts::default() }
+            let autoscale = row.and_then(|row| row.autoscale.clone());
+            Facts { is_pod, is_on_every_agent, autoscale, instances, ..Facts::default() }
         })
     });
     let groups =

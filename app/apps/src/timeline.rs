@@ -6,6 +6,8 @@ use kit::components::{Modal, Status, TaskStatus, TimeAgo, Tone, explained};
 use kit::format;
 use leptos::prelude::*;
 use wire::audit::{Entry, Outcome};
+use wire::scaling::Step;
+use wording::scaling;
 
 use super::urls;
 use crate::i18n::history::{self, HistoryWords};
@@ -31,6 +33,7 @@ pub(super) fn Entries(
             format!("{scope} {} {} {:?}", row.task, row.state, row.replaced_on)
         }
         TimelineEntry::Move(row) => format!("{scope} {} {:?}", row.task, row.replaced_on),
+        TimelineEntry::Scaling { app, step } => format!("{scope} {app} {} {}", step.at_ms, step.to),
         TimelineEntry::Version { version, .. } => version.clone(),
         TimelineEntry::Request(request) => request.id.clone(),
     };
@@ -40,6 +43,7 @@ pub(super) fn Entries(
             TimelineEntry::Change(row) => ("change", change(&scope, &row), Some(row.version)),
             TimelineEntry::Failure(row) => ("failure", failure(&scope, row), None),
             TimelineEntry::Move(row) => ("move", moved(&scope, &row), None),
+            TimelineEntry::Scaling { app, step } => ("scaling", scaled(&scope, &app, &step), None),
             TimelineEntry::Version { version, .. } => {
                 ("version", stored(version.clone()), Some(version))
             }
@@ -173,6 +177,15 @@ fn moved(scope: &str, row: &MoveRow) -> AnyView {
     view! {
         <p class="row"><a class="entry" href=href>{TimelineWords::here().instance_moved}</a>{app}</p>
         <p class="named">{text}</p>
+    }
+    .into_any()
+}
+
+fn scaled(scope: &str, app: &str, step: &Step) -> AnyView {
+    let (lang, app) = (Boot::here().lang, app_link(scope, app));
+    view! {
+        <p class="row"><span class="entry">{scaling::step(lang, step.from, step.to)}</span>{app}</p>
+        <p class="named">{scaling::reason(lang, step)}</p>
     }
     .into_any()
 }

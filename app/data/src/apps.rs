@@ -347,6 +347,9 @@ pub struct AppRow {
     /// If it runs on every agent: 1, or 0 while it is suspended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per_agent: Option<u32>,
+    /// As in its definition, if it scales itself. It stays JSON, which adds no code to the start page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub autoscale: Option<serde_json::Value>,
     /// Docker image. For a pod, what each container runs.
     pub image: Option<String>,
     /// Shell command.

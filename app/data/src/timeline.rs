@@ -196,6 +196,11 @@ pub enum TimelineEntry {
     Failure(FailureRow),
     /// A task was moved off an agent that is being drained or is due for maintenance.
     Move(MoveRow),
+    /// An app has scaled itself.
+    Scaling {
+        app: String,
+        step: wire::scaling::Step,
+    },
     /// A stored definition whose change is no longer known.
     Version {
         version: String,
@@ -212,6 +217,7 @@ impl TimelineEntry {
             Self::Change(ChangeRow { started_ms: at_ms, .. })
             | Self::Failure(FailureRow { at_ms, .. })
             | Self::Move(MoveRow { at_ms, .. })
+            | Self::Scaling { step: wire::scaling::Step { at_ms, .. }, .. }
             | Self::Version { at_ms, .. }
             | Self::Request(wire::audit::Entry { at_ms, .. }) => *at_ms,
         }

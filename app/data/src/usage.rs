@@ -213,6 +213,8 @@ pub struct Mark {
 pub enum MarkedEvent {
     Deployment(Option<Operation>),
     Failure(Option<Cause>),
+    /// The app has scaled itself to this number.
+    Scaling(u32),
 }
 
 /// An amount that does not suit what an app uses.

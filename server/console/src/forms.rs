@@ -14,7 +14,7 @@ mod switches;
 
 use apps_pages::api::batch::{Operation, parent_of};
 use apps_pages::api::secrets::{DELETE, SET};
-use apps_pages::api::{Change, Control, Outcome, volumes};
+use apps_pages::api::{Change, Control, Outcome, scaling, volumes};
 use apps_pages::strategy_form::StrategyForm;
 use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path, Request, State};
@@ -60,7 +60,7 @@ impl Fields {
         let is_pod = self.get("pod") == self.get("subject");
         match action {
             "create" => Ok(Change::Create { definition: self.get("definition").to_owned() }),
-            "scale" => Ok(Change::Scale { app: self.app()?, is_pod, instances: self.instances()? }),
+            "scale" => self.scale(is_pod),
             "suspend" => Ok(Change::Scale { app: self.app()?, is_pod, instances: 0 }),
             "restart" => Ok(Change::Restart { app: self.app()?, is_pod }),
             "reset-delay" => Ok(Change::ResetDelay { app: self.app()? }),
@@ -118,6 +118,15 @@ impl Fields {
     fn app_page(&self) -> Option<String> {
         let app = AppId::parse(self.get("app")).ok().filter(|app| !app.is_root())?;
         Some(format!("/ui/apps{app}"))
+    }
+
+    fn scale(&self, is_pod: bool) -> Result<Change, ConsoleError> {
+        let (app, instances) = (self.app()?, self.instances());
+        match scaling::change(&app, instances.as_ref().ok().copied(), &|it| self.get(it).to_owned())
+        {
+            Some(change) => Ok(change),
+            None => Ok(Change::Scale { app, is_pod, instances: instances? }),
+        }
     }
 
     fn instances(&self) -> Result<u32, ConsoleError> {

@@ -13,6 +13,7 @@ use crate::i18n::{AppWords, InstanceWords, deployments, instances};
 pub(crate) struct Facts {
     pub(crate) is_pod: bool,
     pub(crate) is_on_every_agent: bool,
+    pub(crate) autoscale: Option<serde_json::Value>,
     /// Desired number of instances of the app.
     pub(crate) instances: u32,
     /// Apps that the deployment changes.

@@ -9,6 +9,7 @@ use leptos::prelude::*;
 use crate::actions::act;
 use crate::api::Change;
 use crate::health_bar::{HealthBar, segment_label, segments};
+use crate::i18n::scaling::ScalingWords;
 use crate::i18n::{AppWords, FormWords, overview, phrases};
 use crate::state::AppState;
 
@@ -93,6 +94,7 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
 /// The health bar and its instance counts, plus the app's labels and endpoints.
 #[component]
 pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
+    let lang = Boot::here().lang;
     let tally = Memo::new(move |_| detail.with(shown_tally));
     let has_checks = Memo::new(move |_| {
         detail.with(|it| it.versions.first().is_some_and(|it| it.definition.has_health_checks()))
@@ -101,13 +103,19 @@ pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
     let everywhere = move || {
         detail.with(|it| it.row.per_agent.is_some()).then(|| view! { <span class="badge" data-testid="on-every-agent">{FormWords::here().on_every_agent}</span> })
     };
+    let scaling = move || {
+        let rule = detail.with(|it| wording::scaling::rule(lang, it.row.autoscale.as_ref()?))?;
+        Some(
+            view! { <span class="badge" data-testid="autoscale">{ScalingWords::of(lang).scales_itself}</span><span class="dim">{rule}</span> },
+        )
+    };
     let labels = move || labels.with(|all| kit::components::labels(all));
     view! {
         <div class="hline">
             <HealthBar tally=tally is_large=true/>
             <span class="row gap-4 cnt">{move || numbers(tally.get(), has_checks.get())}</span>
             <span class="grow"></span>
-            <span class="row">{move || detail.with(|it| it.row.is_pod).then(|| view! { <span class="badge" data-testid="pod">{AppWords::here().pod}</span> })}{everywhere}{labels}</span>
+            <span class="row">{move || detail.with(|it| it.row.is_pod).then(|| view! { <span class="badge" data-testid="pod">{AppWords::here().pod}</span> })}{everywhere}{scaling}{labels}</span>
         </div>
     }
 }

@@ -83,6 +83,12 @@ fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
                 vec![text],
             )
         }
+        TimelineEntry::Scaling { step, .. } => (
+            Tone { icon: "scale", ..Tone::NEUTRAL },
+            wording::scaling::step(lang, step.from, step.to),
+            in_history(),
+            vec![wording::scaling::reason(lang, step)],
+        ),
         TimelineEntry::Version { version, .. } => (
             Tone::NEUTRAL,
             HistoryWords::of(lang).version.to_owned(),

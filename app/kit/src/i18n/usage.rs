@@ -67,6 +67,7 @@ pub(crate) fn mark(lang: Lang, mark: &Mark) -> String {
         MarkedEvent::Deployment(_) if count > 1 => {
             say!(lang, "{count} deployments", "{count} 次部署")
         }
+        MarkedEvent::Scaling(to) => say!(lang, "Scaled to {to}", "扩缩容到 {to} 个"),
         MarkedEvent::Failure(Some(cause)) => brief(lang, cause),
         MarkedEvent::Failure(None) => say!(lang, "Failure", "失败"),
         MarkedEvent::Deployment(Some(Operation::Create)) => say!(lang, "Created", "创建"),

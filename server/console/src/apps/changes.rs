@@ -48,6 +48,7 @@ pub(super) fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
     let same_apps = last.apps.ptr_eq(&next.apps)
         && last.versions.ptr_eq(&next.versions)
         && last.strategies.ptr_eq(&next.strategies)
+        && last.courses.ptr_eq(&next.courses)
         && last.volumes.sets.ptr_eq(&next.volumes.sets)
         && last.volumes.users.ptr_eq(&next.volumes.users)
         && last.volumes.requested.ptr_eq(&next.volumes.requested)

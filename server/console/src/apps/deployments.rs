@@ -329,7 +329,7 @@ async fn definitions(
     if let Some(after) = stored.and_then(|versions| versions.get(&version)) {
         let before = stored.and_then(|versions| versions.range(..version).next_back());
         if let Some((_, before)) = before {
-            return Ok((Some(json(before)), Some(json(after))));
+            return Ok((Some(json(&snapshot.as_replaced(before, after))), Some(json(after))));
         }
     }
     let filter = VersionFilter {

@@ -65,6 +65,8 @@ pub(super) fn app(
             .own_versions(id)
             .rev()
             .take(max_versions)
+            // Only the definition in force has the present number of an app that scales itself.
+            .map(|it| if it.version == app.definition.version { &app.definition } else { it })
             .map(|versioned| VersionRow {
                 version: versioned.version.to_rfc3339_millis(),
                 version_ms: millis(versioned.version),

@@ -82,6 +82,7 @@ impl Gathering<'_> {
         let outcome = self.add_archived(&mut entries).await;
         add_versions(snapshot, scope, &mut entries);
         self.add(entries);
+        self.add_newest(super::timeline::scalings(snapshot, scope));
         outcome
     }
 
@@ -223,6 +224,7 @@ impl Gathering<'_> {
                 vec![&row.app, &row.task, &row.host, &row.state, &row.message]
             }
             TimelineEntry::Move(row) => vec![&row.app, &row.task, &row.host],
+            TimelineEntry::Scaling { app, .. } => vec![app],
             TimelineEntry::Version { version, .. } => vec![version],
             TimelineEntry::Request(it) => optional([&it.user, &it.client_ip, &it.action])
                 .chain(it.subjects.iter().chain([&it.request]).map(String::as_str))

@@ -45,16 +45,9 @@ pub(super) fn changes(
     if let Some(change) = snapshot.changes.get(&version) {
         list.rows.push(row(snapshot, change, &scope, NAMED_ON_PAGE));
         for (app, versions) in apps_within(change, &scope).take(MAX_DIFFS) {
-            let text = |version| {
-                definition(snapshot, app, version)
-                    .as_ref()
-                    .map(difference::masked_text)
-                    .unwrap_or_default()
-            };
-            list.definitions.push(DefinitionPair {
-                before: text(versions.before),
-                after: text(versions.after),
-            });
+            let [before, after] = definitions(snapshot, app, versions)
+                .map(|it| it.as_ref().map(difference::masked_text).unwrap_or_default());
+            list.definitions.push(DefinitionPair { before, after });
         }
     }
     if let Some((side, id)) = &query.restore {
@@ -156,8 +149,7 @@ fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, limit: usize) -> Ch
     let groups =
         || change.groups.iter().filter(|(id, group)| id.is_within(scope) && group.is_structural());
     let apps = apps_within(change, scope).take(limit).map(|(app, versions)| {
-        let before = definition(snapshot, app, versions.before);
-        let after = definition(snapshot, app, versions.after);
+        let [before, after] = definitions(snapshot, app, versions);
         difference::change(app.as_str(), before.as_ref(), after.as_ref())
     });
     let jobs = || change.project.jobs.iter().filter(|(id, _)| id.is_within(scope));
@@ -200,9 +192,16 @@ fn apps_within<'a>(
     change.apps.iter().filter(move |(app, _)| app.is_within(scope))
 }
 
-fn definition(snapshot: &Snapshot, app: &AppId, version: Option<Timestamp>) -> Option<Value> {
-    let stored = snapshot.version_of(app, version?)?;
-    Some(difference::json(stored))
+/// Before and after a change.
+fn definitions(
+    snapshot: &Snapshot,
+    app: &AppId,
+    versions: &Transition<Timestamp>,
+) -> [Option<Value>; 2] {
+    let [before, after] =
+        [versions.before, versions.after].map(|it| snapshot.version_of(app, it?).map(|it| &**it));
+    let replaced = before.zip(after).map(|(old, new)| snapshot.as_replaced(old, new));
+    [replaced.as_ref().or(before), after].map(|it| it.map(difference::json))
 }
 
 pub(super) fn parse_scope(text: &str) -> Result<PathId, ConsoleError> {

@@ -122,8 +122,13 @@ fn merged(
     } else {
         let mut update: PostedApp = read(update)?;
         settings.default_network_name.iter().for_each(|name| name_networks(&mut update, name));
+        if let Some(instances) = before.number_set_by(&update) {
+            let scaled = before.scaled_by_hand(instances);
+            return scaled.map_err(|it| InvalidDefinition::rule("/instances", it.to_string()));
+        }
         before.merged(update)?
     };
+    let after = after.keeping_number_of(before);
     let after = snapshot.volumes.converted(&after).unwrap_or(after);
     if !before.keeps_volumes_in(&after, |name| snapshot.volumes.largest_volume(before.id(), name)) {
         return Err(before.changed_volumes());

@@ -80,6 +80,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         id: spec.id().to_string(),
         is_pod: spec.is_pod(),
         per_agent: spec.is_on_every_agent().then(|| spec.instances()),
+        autoscale: spec.autoscale().map(|it| it.to_json()),
         image: image(spec),
         cmd: command(spec.workload()).filter(|_| !spec.is_pod()).as_deref().map(shortened),
         labels: spec

@@ -20,6 +20,7 @@ mod pods;
 mod public;
 mod quotas;
 mod roles;
+mod scaling;
 mod services;
 mod sign_in;
 mod timeline;

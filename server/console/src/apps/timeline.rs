@@ -1,9 +1,10 @@
-//! The latest events of an app: its change records, merged with its failed, lost and moved tasks.
+//! The latest events of an app: its change records, merged with its steps and its failed, lost and moved tasks.
 
 use std::cmp::Reverse;
 
 use console_data::{Timeline, TimelineEntry};
 use marathon_core::Snapshot;
+use marathon_core::tree::within;
 use model::AppId;
 use store::History;
 
@@ -26,8 +27,20 @@ pub(super) async fn of_app(
     let mut entries: Vec<_> = records::rows(snapshot, app).map(TimelineEntry::Change).collect();
     entries.extend(failures.take(MAX_FAILURES as usize).map(TimelineEntry::Failure));
     entries.extend(incidents::moves(snapshot, app).into_iter().map(TimelineEntry::Move));
+    entries.extend(scalings(snapshot, app));
     entries.sort_by_key(|entry| Reverse(entry.at_ms()));
     Timeline { entries, problem, ..Timeline::default() }
+}
+
+/// The steps that apps within `scope` have taken by themselves, newest first. The others are parts of changes.
+pub(super) fn scalings(snapshot: &Snapshot, scope: &AppId) -> Vec<TimelineEntry> {
+    let steps = within(&snapshot.courses, scope).flat_map(|(app, course)| {
+        let own = course.steps.iter().filter(|it| it.reason.is_some());
+        own.map(move |step| TimelineEntry::Scaling { app: app.to_string(), step: step.clone() })
+    });
+    let mut entries = Vec::from_iter(steps);
+    entries.sort_by_key(|entry| Reverse(entry.at_ms()));
+    entries
 }
 
 /// Adds the stored versions of `app` that no change among `entries` has made.

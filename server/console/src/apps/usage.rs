@@ -112,6 +112,7 @@ fn event(entry: TimelineEntry, task: Option<&str>) -> Option<(u64, MarkedEvent)>
         TimelineEntry::Failure(it) if task.is_none_or(|task| task == it.task) => {
             Some((it.at_ms, MarkedEvent::Failure(it.cause)))
         }
+        TimelineEntry::Scaling { step, .. } => Some((step.at_ms, MarkedEvent::Scaling(step.to))),
         TimelineEntry::Failure(_)
         | TimelineEntry::Move(_)
         | TimelineEntry::Version { .. }

@@ -93,6 +93,28 @@ async fn a_dialog_form_works_without_javascript() {
 }
 
 #[tokio::test]
+async fn the_scale_dialog_sets_and_removes_autoscale_without_javascript() {
+    let requests = Requests::default();
+    let router = console(&requests);
+    let page = dialog(&router).await;
+    let rule = "min=1&max=8&metric=requestsInFlight&target=20&scaleDownAfterSeconds=";
+    for name in rule.split('&').filter_map(|it| it.split('=').next()).chain(["automatic"]) {
+        assert!(page.contains(&format!("name=\"{name}\"")), "{name}");
+    }
+    let on = serde_json::json!({"min": 1, "max": 8, "requestsInFlight": 20});
+    for (more, autoscale) in [("automatic=true", on), ("was_automatic=true", serde_json::json!({}))]
+    {
+        let form =
+            format!("token={}&subject=%2Fnginx&force=true&typed=3&{rule}&{more}", token_of(&page));
+        assert_eq!(send(&router, "http://m:8080", form).await.status(), StatusCode::SEE_OTHER);
+        let sent = requests.lock().unwrap().pop().unwrap();
+        let body: serde_json::Value =
+            super::json(sent.strip_prefix("PUT /v2/apps/nginx?force=true ").unwrap());
+        assert_eq!(body, serde_json::json!({"instances": 3, "autoscale": autoscale}));
+    }
+}
+
+#[tokio::test]
 async fn a_cross_site_form_or_one_without_the_token_is_refused() {
     let requests = Requests::default();
     let router = console(&requests);

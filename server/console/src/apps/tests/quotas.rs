@@ -87,6 +87,20 @@ async fn an_app_says_that_it_waits_for_its_quota_or_for_its_role() {
 }
 
 #[tokio::test]
+async fn an_app_that_scales_itself_into_its_quota_says_so_and_asks_for_no_more() {
+    let (core, rule) = (shop(), json!({"max": 50, "requestsInFlight": 10}));
+    create(&core, "/shop/web", 1, json!({"role": "shop", "mem": 700, "autoscale": rule}));
+    core.run_with("S0", Role::new("shop"), 1_000);
+    let mut web = scaling::Loaded::of(&core);
+    assert_eq!([30, 400].map(|it| web.bear(30, &[Some(it)], None)), [3, 3]);
+    let page = get(consoles(&core, &["*", "shop"]).await.apps.clone(), "/ui/apps", &[]).await;
+    assert_has(
+        &page,
+        &["has no place for 2 instances", "The quota of the role shop allows 600 MiB"],
+    );
+}
+
+#[tokio::test]
 async fn a_forecast_has_the_guarantee_and_the_limit_of_the_role() {
     let consoles = consoles(&shop(), &["*", "shop"]).await;
     for (id, placed, kind) in [("/shop/new", 6, "quota_limit"), ("/other", 4, "too_little")] {
