@@ -22,6 +22,7 @@ mod order;
 pub(crate) mod project;
 pub(crate) mod reads;
 mod release;
+mod scaling;
 mod session;
 mod tables;
 mod wait;
@@ -64,7 +65,7 @@ pub(crate) async fn run(api: &Api, command: AppCommand) -> Result<()> {
         AppCommand::Status(it) => reads::status(api, &it.of.id, it.format).await,
         AppCommand::Get(it) => reads::get(api, &it.of.id).await,
         AppCommand::History(it) => reads::history(api, &it.of.id, it.format).await,
-        AppCommand::Scale { change, instances } => changes::scale(api, &change, instances).await,
+        AppCommand::Scale { change, flags } => changes::scale(api, &change, &flags).await,
         AppCommand::Restart(change) => changes::restart(api, &change).await,
         AppCommand::Rollback { change, to } => changes::roll_back(api, &change, to).await,
         AppCommand::Promote(it) => {

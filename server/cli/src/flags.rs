@@ -13,6 +13,7 @@ mod machine;
 mod network;
 mod offsite;
 mod project;
+mod scale;
 mod secret;
 mod switches;
 mod user;
@@ -38,6 +39,7 @@ pub(crate) use self::machine::{MachineCommand, TokenCommand};
 pub(crate) use self::network::NetworkCommand;
 pub(crate) use self::offsite::OffsiteCommand;
 pub(crate) use self::project::{DownFlags, SourceFlags};
+pub(crate) use self::scale::ScaleFlags;
 pub(crate) use self::secret::{SecretCommand, SecretFlags};
 pub(crate) use self::switches::{
     AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,

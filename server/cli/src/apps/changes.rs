@@ -9,8 +9,8 @@ use wire::changes::{self, Change, Outcome, Preview};
 
 use super::order::Order;
 use super::wait::Wait;
-use super::{Api, Kind, diff};
-use crate::flags::{Changing, Waiting};
+use super::{Api, Kind, diff, scaling};
+use crate::flags::{Changing, ScaleFlags, Waiting};
 use crate::output::{confirm, note};
 
 /// How many apps the question before a group's destruction names.
@@ -19,11 +19,22 @@ const MAX_LISTED: usize = 20;
 pub(super) async fn scale(
     api: &Api,
     Changing { of, waiting, force }: &Changing,
-    instances: u32,
+    flags: &ScaleFlags,
 ) -> Result<()> {
-    let kind = api.find_app(&of.id).await?;
-    crate::volumes::warnings::before_scaling(&api.client, &of.id, instances).await;
-    let count = json!({"instances": instances});
+    let (id, kind) = (&of.id, api.find_app(&of.id).await?);
+    let mut present = None;
+    if let Some(instances) = flags.instances {
+        crate::volumes::warnings::before_scaling(&api.client, id, instances).await;
+    }
+    if flags.fixed || flags.instances.is_none() {
+        ensure!(kind != Kind::Pod, "{id} is a pod, and only apps scale themselves; give a number");
+        // An older cluster would ignore the member.
+        let all = scaling::list(api, id).await?;
+        let mut all =
+            all.context("apps scale themselves from version 0.29.0 on; upgrade the masters")?;
+        present = all.apps.pop().and_then(|it| it.autoscale);
+    }
+    let count = scaling::update(id, flags, present.as_ref())?;
     let body = if kind == Kind::Pod { json!({"scaling": count}) } else { count };
     let order =
         Order::new(Method::PATCH, format!("{}?force={force}", kind.path(&of.id))).with(&body);

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use wire::attention::{self, Attention};
 use wire::changes::Changes;
 use wire::marathon::additions::DEFINITIONS_PATH;
+use wire::scaling::Step;
 use wording::format::task_tag;
 
 use super::causes::{self, now_ms};
@@ -67,7 +68,11 @@ pub(super) async fn history(api: &Api, id: &PathId, format: Format) -> Result<()
     if changes.is_empty() {
         api.find(id).await?;
     }
-    print(&format.show(changes.as_slice(), tables::history)?)
+    let steps = super::scaling::steps(api, id).await?;
+    let of_step =
+        |(app, step): &(String, Step)| json!({"kind": "autoscale", "app": app, "step": step});
+    let json = Vec::from_iter(changes.iter().map(|it| json!(it)).chain(steps.iter().map(of_step)));
+    print(&format.show(&json!(json), |_| tables::history(id, &changes, &steps))?)
 }
 
 pub(crate) async fn top(api: &Api, id: &PathId, format: Format) -> Result<()> {

@@ -3,12 +3,15 @@
 use anstyle::Style;
 use console_data::{Activity, AppDetail, AppList, AppRow, AppStatus, InstanceRow, Used};
 use host::address::authority;
+use model::{PathId, Timestamp};
 use serde_json::json;
 use wire::changes::{Change, Outcome};
+use wire::scaling::{MAX, MIN, Step};
 use wording::Lang::En;
 use wording::attention::brief;
 use wording::format::{ago, clipped, mebibytes, number, short_state, task_tag};
 use wording::phrases::duration;
+use wording::scaling;
 
 use super::wait::summary;
 use crate::output::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, paint};
@@ -47,7 +50,12 @@ pub(super) fn apps(rows: &[AppRow]) -> String {
                 (Some(concern), _) => (RED, brief(En, &concern.cause)),
                 (None, Some(Activity::AwaitingPromotion)) => plain("waiting for promotion"),
                 (None, Some(Activity::Paused)) => plain("paused"),
-                (None, _) => plain(""),
+                (None, _) => match &it.autoscale {
+                    Some(rule) => {
+                        (DIM, format!("scales itself from {} to {}", rule[MIN], rule[MAX]))
+                    }
+                    None => plain(""),
+                },
             },
         ]
     };
@@ -69,6 +77,8 @@ pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
     text.extend(
         row.per_agent.map(|_| fact("Where", PLAIN, "on every agent that meets its constraints")),
     );
+    let rule = row.autoscale.as_ref().and_then(|it| scaling::rule(En, it));
+    text.extend(rule.map(|it| fact("Scaling", PLAIN, &format!("by itself: {it}"))));
     let names = detail.addresses.iter().map(|it| &it.network).filter(|it| !it.is_empty());
     text.extend(names.map(|it| fact("Network", PLAIN, &it.join(", "))));
     let ports = detail.addresses.iter().flat_map(|it| &it.ports);
@@ -121,7 +131,8 @@ fn fact(name: &str, style: Style, value: &str) -> String {
     format!("{DIM}{name:13}{DIM:#}{}\n", paint(style, value))
 }
 
-pub(super) fn history(changes: &[Change]) -> String {
+/// Newest first. A step has no version of its own, so its time stands there.
+pub(super) fn history(scope: &PathId, changes: &[Change], steps: &[(String, Step)]) -> String {
     let row = |it: &Change| {
         let style = match it.outcome {
             Outcome::Succeeded => GREEN,
@@ -139,7 +150,16 @@ pub(super) fn history(changes: &[Change]) -> String {
             plain(it.reason.as_deref().unwrap_or_default()),
         ]
     };
-    styled(["VERSION", "KIND", "OUTCOME", "BY", "TOOK", "REASON"], changes.iter().map(row))
+    let step = |(app, it): &(String, Step)| {
+        let at = Timestamp::from_millis(it.at_ms.cast_signed()).to_rfc3339_millis();
+        let app = if app == scope.as_str() { String::new() } else { format!("{app}: ") };
+        let reason =
+            format!("{app}{}. {}", scaling::step(En, it.from, it.to), scaling::reason(En, it));
+        [(DIM, at), plain("autoscale"), plain(""), plain(""), plain(""), plain(reason)]
+    };
+    let mut rows = Vec::from_iter(steps.iter().map(step).chain(changes.iter().map(row)));
+    rows.sort_by(|a, b| b[0].1.cmp(&a[0].1));
+    styled(["VERSION", "KIND", "OUTCOME", "BY", "TOOK", "REASON"], rows.into_iter())
 }
 
 /// What an app or an instance uses, and what it has asked for, in cores and MiB.

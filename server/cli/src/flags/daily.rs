@@ -161,13 +161,12 @@ pub enum AppCommand {
     Get(Reading),
     /// Shows who has changed an app or a group, and how each change ended.
     History(Reading),
-    /// Changes the number of instances.
+    /// Changes the number of instances, or makes the app scale itself.
     Scale {
         #[command(flatten)]
         change: Changing,
-        /// The new number; 0 suspends the app.
-        #[arg(value_name = "N", value_parser = |text: &str| whole_number(text, 0..=u32::MAX))]
-        instances: u32,
+        #[command(flatten)]
+        flags: super::ScaleFlags,
     },
     /// Replaces all instances with new ones.
     Restart(Changing),

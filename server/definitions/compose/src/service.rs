@@ -1,5 +1,6 @@
 //! One service on its way to an app or a job. Each module reads the keys of one concern.
 
+mod autoscale;
 mod build;
 mod deploy;
 mod environment;

@@ -134,6 +134,7 @@ impl Definition {
                 (VolumePath::new(group, name)?.to_string(), self.json_of(&self.parts[mount.part]));
             let (instances, is_global) =
                 (app["instances"].as_u64().unwrap_or(1), app["onEveryAgent"] == true);
+            let instances = app["autoscale"]["max"].as_u64().unwrap_or(instances);
             let form = Writable {
                 needs_name: all.len() > 1 || *kind == Kind::Job,
                 is_spread: instances > 1 || is_global,

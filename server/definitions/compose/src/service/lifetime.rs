@@ -87,14 +87,7 @@ impl Reader<'_, '_> {
             if mode == Some("global") {
                 service.own["onEveryAgent"] = true.into();
             }
-            if is_like_docker {
-                return self.restart(restart);
-            }
-            policy
-                .iter()
-                .filter(|_| restart != Some(Restart::Always))
-                .for_each(|it| self.cx.warn(it, Problem::AlwaysRestarts));
-            return Ok(());
+            return self.keep_running(policy, restart);
         }
         if let Some(Restart::OnFailure(times)) = restart {
             let times = node.read("deploy.restart_policy.max_attempts", Node::count)?.or(times);
@@ -107,6 +100,21 @@ impl Reader<'_, '_> {
             node.at("deploy.mode")?.filter(|_| mode == Some("global")),
         ];
         only_for_apps.iter().flatten().for_each(|it| self.cx.warn(it, Problem::NoEffect));
+        self.autoscale().map(drop)
+    }
+
+    /// The rest for a service that is no job. `restart` is what `policy` says.
+    fn keep_running(&mut self, policy: Option<&Node>, restart: Option<Restart>) -> Result<()> {
+        let scales = self.autoscale()?;
+        match policy.filter(|_| restart != Some(Restart::Always)) {
+            Some(other) if !self.cx.is_like_docker => self.cx.warn(other, Problem::AlwaysRestarts),
+            // An instance that has ended would count, but take no load.
+            Some(other) if scales => return Err(other.expected("always | unless-stopped")),
+            _ if self.cx.is_like_docker => {
+                self.restart(restart.or(scales.then_some(Restart::Always)))?
+            }
+            _ => {}
+        }
         Ok(())
     }
 

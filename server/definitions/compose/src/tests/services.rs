@@ -106,6 +106,24 @@ fn deploy_says_how_many_run_and_where() {
 }
 
 #[test]
+fn a_service_that_scales_itself_is_translated_for_its_most_instances() {
+    let rule = "x-ekiden: {autoscale: {min: 2, max: 9, cpu_percent: 70, scale_down_after: 1m}}";
+    let expected = json!({"min": 2, "max": 9, "cpuPercent": 70, "scaleDownAfterSeconds": 60});
+    let old = of(&file(&format!("ports: ['53:53/udp'], {rule}")));
+    assert_eq!((&old.json("a")["autoscale"], &old.json("a")["instances"]), (&expected, &json!(1)));
+    assert_eq!(old.json("a")["constraints"], json!([["hostname", "UNIQUE"]]));
+    let new = |members: &str| with(&file(members), &[], |it| it.knows_services = true);
+    assert_eq!(new(rule).json("a")["service"]["lifetime"]["restart"], "always");
+    assert_eq!(new(rule).problems(), []);
+    assert!(new(&format!("restart: on-failure, {rule}")).error().contains("unless-stopped"));
+    for flawed in ["{max: 2}", "{cpu_percent: 1}", "true"] {
+        assert!(new(&format!("x-ekiden: {{autoscale: {flawed}}}")).error().contains("max: 10"));
+    }
+    let job = new("x-ekiden: {schedule: '@daily', autoscale: {max: 2, cpu_percent: 1}}");
+    assert_eq!(job.problems(), [Problem::NoEffect]);
+}
+
+#[test]
 fn every_name_of_a_service_leads_to_it() {
     let all = of("services:
   my_db: {image: i, container_name: pg, networks: {default: {aliases: [db.local]}}}
