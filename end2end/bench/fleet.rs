@@ -47,9 +47,14 @@ pub(crate) struct Master {
 impl Master {
     /// Starts the master, and waits until both Mesos and Marathon have become leader.
     pub(crate) async fn start(nodes: &Nodes) -> Result<Self> {
+        Self::start_with(nodes, &["--max_agent_ping_timeouts=100"]).await
+    }
+
+    /// The same with these flags, which decide how long it bears with agents that answer no ping.
+    pub(crate) async fn start_with(nodes: &Nodes, flags: &[&str]) -> Result<Self> {
         let address = |url: String| url.trim_start_matches("http://").parse::<SocketAddrV4>();
         let (mesos, marathon) = (address(nodes.mesos(""))?, address(nodes.marathon(""))?);
-        let process = nodes.master(&["--max_agent_ping_timeouts=100"])?;
+        let process = nodes.master(flags)?;
         until("the master leads", TIMEOUT, async || {
             client::request(&mesos.to_string(), "GET", "/frameworks", "").await?;
             client::request(&marathon.to_string(), "GET", "/v2/apps", "").await

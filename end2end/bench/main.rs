@@ -6,6 +6,7 @@
 #![forbid(unsafe_code)]
 
 mod app_list;
+mod autoscale;
 mod client;
 mod commands;
 mod compose;
@@ -94,6 +95,7 @@ fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
         ("volumes", volumes::rows().boxed_local()),
         ("release", release::rows().boxed_local()),
         ("compose", compose::rows().boxed_local()),
+        ("autoscale", autoscale::rows().boxed_local()),
         ("upgrade", upgrade::rows().boxed_local()),
         ("soak", soak::rows(size).boxed_local()),
         ("zookeeper", zookeeper::print_tables().map_ok(|()| Vec::new()).boxed_local()),

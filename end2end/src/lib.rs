@@ -15,6 +15,7 @@ pub mod cluster;
 pub mod commands;
 pub mod comparison;
 pub mod containers;
+pub mod crowd;
 pub mod curl;
 pub mod data_folders;
 pub mod debian_machine;

@@ -1,4 +1,4 @@
-//! Config files, an app for every agent and volumes that are mounted by name in a data folder.
+//! Config files, an app for every agent, one that scales itself, and volumes that are mounted by name in a data folder.
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -30,10 +30,14 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
         "user",
         json!({"containerPath": "/data", "hostPath": format!("volume:{name}_data"), "mode": "RW"}),
     );
-    send("PUT", &cluster.marathon("/v2/apps"), &json!([app, lender, borrower, user]))
-        .await?
-        .expect(200)
-        .map(drop)
+    // No agent has room for it. Its suspension is a step, so it has a record of those.
+    let id = format!("/added/{name}-scaling");
+    let scaling = json!({"id": id, "cmd": "true", "cpus": 1_000, "autoscale": {"min": 2, "max": 3, "cpuPercent": 70}});
+    let suspension = json!([{"id": id, "instances": 0}]);
+    for apps in [json!([app, lender, borrower, user]), json!([scaling]), suspension] {
+        send("PUT", &cluster.marathon("/v2/apps?force=true"), &apps).await?.expect(200)?;
+    }
+    Ok(())
 }
 
 /// Null for a folder without such apps.

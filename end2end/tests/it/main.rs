@@ -6,6 +6,7 @@ mod agents;
 mod alerts;
 mod alerts_page;
 mod attention;
+mod autoscale;
 mod browser;
 mod certificates;
 mod command_line;

@@ -15,7 +15,7 @@ const ALONE: [[&str; 3]; 2] =
     [["commits", "coordination", "commit_bench"], ["allocator", "allocator", "cycle"]];
 const BROWSER: &[&str] = &["chromium-driver", "chromium-headless-shell", "python3"];
 /// The Debian packages that benchmarks need.
-const PACKAGES: [(&str, &[&str]); 14] = [
+const PACKAGES: [(&str, &[&str]); 15] = [
     ("zookeeper", &["zookeeper"]),
     ("commands", &["busybox-static"]),
     ("state", &["nginx"]),
@@ -24,6 +24,7 @@ const PACKAGES: [(&str, &[&str]); 14] = [
     ("volumes", &["restic"]),
     ("release", &["conntrack", "curl", "docker-registry", "iproute2", "nftables"]),
     ("compose", &["conntrack", "curl", "haproxy", "iproute2", "nftables"]),
+    ("autoscale", &["curl", "haproxy", "python3"]),
     ("floors", &["iproute2"]),
     ("nomad", &["iproute2"]),
     ("consoles", BROWSER),
@@ -31,7 +32,8 @@ const PACKAGES: [(&str, &[&str]); 14] = [
     ("open-tab", BROWSER),
     ("soak", BROWSER),
 ];
-const WITHOUT_DOCKER: [&str; 11] = [
+const WITHOUT_DOCKER: [&str; 12] = [
+    "autoscale",
     "zookeeper",
     "state",
     "spark",
