@@ -9,6 +9,7 @@ import email
 import email.policy
 import hmac
 import json
+import logging
 import ssl
 import sys
 import threading
@@ -60,6 +61,8 @@ class Webhook(BaseHTTPRequestHandler):
 
 def main() -> None:
     address, certificate, key = sys.argv[1:4]
+    # The journey fails one handshake on purpose.
+    logging.disable(logging.ERROR)
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(certificate, key)
     Controller(

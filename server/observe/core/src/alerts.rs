@@ -9,6 +9,7 @@
 
 mod failures;
 mod findings;
+mod losses;
 pub mod message;
 mod mutes;
 mod outbox;

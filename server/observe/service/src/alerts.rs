@@ -29,6 +29,7 @@ use web::offsite::Offsite;
 use wire::alerts::{Receiver, Settings};
 use wire::certificates::Sealed;
 
+pub(crate) use self::listing::{rings, visible};
 use crate::Observer;
 
 /// How long a request waits for a new leader to load the records, and for its change to be stored.

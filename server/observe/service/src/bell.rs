@@ -4,15 +4,13 @@
 
 use std::sync::Arc;
 
-use model::PathId;
-use observe_core::alerts::{narrowed, touches};
 use web::ApiError;
 use web::auth::Caller;
 use wire::alerts::Alert;
-use wire::attention::{Concern, Severity};
+use wire::attention::Concern;
 
-use crate::alerts::Alerts;
-use crate::attention::{Peer, Reader, may_see};
+use crate::alerts::{Alerts, rings, visible};
+use crate::attention::{Peer, Reader};
 
 /// Where Marathon's leader offers [`ringing`].
 pub const RINGING_PATH: &str = "/ui/api/v1/alerts/ringing";
@@ -25,11 +23,10 @@ pub async fn ringing(alerts: &Alerts, caller: &Caller) -> Result<Vec<Alert>, Api
     let (mut all, mut cursor) = (Vec::new(), String::new());
     loop {
         let page = alerts.list(caller, &format!("state=open&limit=1000{cursor}")).await?;
-        for alert in page.alerts {
+        for alert in page.alerts.into_iter().filter(rings) {
             let Concern { severity, subject, cause, .. } = alert.concern;
-            let rings = alert.muted_until_ms.is_none() && severity != Severity::Notice;
             let concern = Concern::new(severity, subject, cause);
-            all.extend(rings.then_some(Alert { concern, sent: Vec::new(), ..alert }));
+            all.push(Alert { concern, sent: Vec::new(), ..alert });
         }
         let Some(next) = page.next else { return Ok(all) };
         cursor = format!("&cursor={next}");
@@ -54,11 +51,9 @@ impl Bell {
 
     /// How many of them `caller` may see.
     pub async fn count(&self, caller: &Caller) -> Option<usize> {
-        let sees = |app: &str| PathId::parse(app).is_ok_and(|app| caller.may_see(&app));
         // Without a leader the peer would say that there are none.
         (self.0.other.address)()?;
         let all = self.0.ask(Reader::Page).await?;
-        let own = all.iter().filter_map(|it| narrowed(it, &sees));
-        Some(own.filter(|it| may_see(caller, &it.concern.subject, touches(it, &sees))).count())
+        Some(all.iter().filter_map(|it| visible(it, caller)).count())
     }
 }

@@ -246,6 +246,18 @@ fn a_lost_machine_is_one_entry_with_its_effects_and_each_group_hears_only_of_its
 }
 
 #[test]
+fn a_new_mesos_leader_that_knows_no_task_of_a_lost_machine_puts_no_blame_on_its_apps() {
+    let mut night = Night::new();
+    let no_place =
+        app("/a", Severity::Critical, Cause::NoPlace { instances: 1, why: Shortage::NoOffer });
+    night.with([lost_agent(&["/a"])], MINUTE);
+    night.fail_over();
+    night.with([lost_agent(&[]), no_place], MINUTE);
+    let [machine] = night.alerts()[..] else { panic!("{:?}", night.alerts()) };
+    assert_eq!(machine.concern.cause, lost_agent(&["/a"]).cause);
+}
+
+#[test]
 fn nothing_ends_while_the_mesos_master_is_silent_or_the_leader_is_new() {
     let mut night = Night::new();
     night.with([lost_agent(&[]), crash("/a")], MINUTE);

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use wire::alerts::{Alert, Effect};
-use wire::attention::Concern;
+use wire::attention::{Concern, Subject};
 
 use super::findings::{self, Finding, Findings, Sighting};
 use super::records::Name;
-use super::{Alerts, Book, Entry, PASS_MS};
+use super::{Alerts, Book, Entry, PASS_MS, losses};
 use crate::attention::failure::has_run;
 
 /// How long a concern must last. It is a little less than a pass, since passes are not exact.
@@ -49,14 +49,20 @@ impl Tracker {
 
 impl Alerts {
     /// Takes in one pass.
-    pub fn observe(&mut self, sighting: Sighting, now_ms: u64) {
+    pub fn observe(&mut self, mut sighting: Sighting, now_ms: u64) {
+        for concern in &mut sighting.concerns {
+            if let Subject::Agent { host, .. } = &concern.subject
+                && let Some(open) = self.open(&findings::key_of_machine(host))
+            {
+                losses::recall(concern, &open.alert);
+            }
+        }
         let knows_agents = sighting.knows_agents;
         let found = Findings::of(sighting, now_ms);
         self.tracker.pending.retain(|key, _| found.by_key.contains_key(key));
         self.review_absent(&found, knows_agents, now_ms);
         for (key, finding) in found.by_key {
-            let known = self.tracker.by_key.get(&key).and_then(|id| self.book.entries.get(id));
-            match known.filter(|it| it.alert.ended_ms.is_none()).cloned() {
+            match self.open(&key).cloned() {
                 Some(open) => self.update(&open, finding, now_ms),
                 None => self.consider(key, finding, now_ms),
             }
@@ -68,6 +74,11 @@ impl Alerts {
             self.unsaved.extend(is_due.then_some(Name::Entry(*id)));
             !self.unsaved.contains(&Name::Entry(*id))
         });
+    }
+
+    fn open(&self, key: &str) -> Option<&Arc<Entry>> {
+        let latest = self.book.entries.get(self.tracker.by_key.get(key)?);
+        latest.filter(|it| it.alert.ended_ms.is_none())
     }
 
     fn consider(&mut self, key: String, finding: Finding, now_ms: u64) {

@@ -112,8 +112,13 @@ impl Query {
     }
 }
 
+/// Whether the bell counts an alert that is open.
+pub(crate) fn rings(alert: &Alert) -> bool {
+    alert.muted_until_ms.is_none() && alert.concern.severity != Severity::Notice
+}
+
 /// What `caller` may know of an alert, by the rules of "Needs attention".
-pub(super) fn visible(alert: &Alert, caller: &Caller) -> Option<Alert> {
+pub(crate) fn visible(alert: &Alert, caller: &Caller) -> Option<Alert> {
     let sees = |app: &str| PathId::parse(app).is_ok_and(|app| caller.may_see(&app));
     let mut alert = narrowed(alert, &sees)?;
     let touches_apps = touches(&alert, &sees);
@@ -133,10 +138,11 @@ impl Alerts {
         let mut alerts: Vec<_> =
             book.entries.values().filter_map(|it| query.select(&it.alert, caller)).collect();
         let open = || alerts.iter().filter(|it| it.ended_ms.is_none());
-        let rings =
-            |it: &&Alert| it.muted_until_ms.is_none() && it.concern.severity != Severity::Notice;
-        let mut list =
-            List { open: open().count(), ringing: open().filter(rings).count(), ..List::default() };
+        let mut list = List {
+            open: open().count(),
+            ringing: open().filter(|it| rings(it)).count(),
+            ..List::default()
+        };
         alerts.retain(|it| query.has(it));
         let mut read_until = None;
         let listed_open = alerts.iter().filter(|it| it.ended_ms.is_none()).count();

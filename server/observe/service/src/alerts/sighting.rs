@@ -45,7 +45,8 @@ pub(super) async fn look(observer: Observer, seen: mpsc::Sender<(Sighting, Figur
             (snapshot.wall(now), observer.volume_use(&snapshot, Reader::Page).await);
         let figures = Figures::new(concerns.clone(), measured, millis(wall));
         let failures = failures.count(&snapshot, &concerns, wall);
-        let sighting = Sighting { concerns, knows_agents: of_mesos.is_some(), failures };
+        let mut sighting = Sighting { concerns, knows_agents: of_mesos.is_some(), failures };
+        sighting.add_losses(&snapshot);
         if seen.send((sighting, figures)).await.is_err() {
             return;
         }
