@@ -1,7 +1,11 @@
 //! The HTTP request that each kind of receiver expects, and what its answer means.
 
+use std::borrow::Cow;
+use std::cmp::Reverse;
+
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use hmac::{Hmac, KeyInit as _, Mac as _};
+use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use sha2::Sha256;
 use url::Url;
@@ -18,6 +22,8 @@ const MAX_ALERTS: usize = 1_000;
 const MAX_ANSWER_CHARS: usize = 300;
 /// Shorter parts of an address are words such as `hook`, and no tokens.
 const MIN_TOKEN: usize = 8;
+/// The same where a token is expected. Anything shorter would also match the status of the answer.
+const MIN_LAST: usize = 5;
 
 /// A `POST` with JSON, or a `GET` without a body.
 pub struct Request {
@@ -114,9 +120,22 @@ pub fn answer(is_delivered: bool, text: &str, access: &Access) -> Answer {
     let url = access.url().ok();
     let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
     let parts = access.address.0.split(['/', '?', '&', '=', ':', '@']);
-    let tokens = parts.filter(|it| it.len() >= MIN_TOKEN && *it != host);
-    let password = url.as_ref().and_then(Url::password);
-    for secret in tokens.chain(password).chain(access.secret.as_ref().map(|it| &*it.0)) {
+    let tokens = parts.filter(|it| it.len() >= MIN_TOKEN && *it != host).map(str::to_owned);
+    let mut secrets = Vec::from_iter(tokens.chain(access.secret.as_ref().map(|it| it.0.clone())));
+    if let Some(url) = &url {
+        // A token of any length stands last in the path, or in the query.
+        let last = url.path().rsplit('/').find(|it| !it.is_empty());
+        let whole = [Some(url.path()).filter(|it| *it != "/"), url.query(), url.password()];
+        let short = last.into_iter().map(Cow::from).chain(url.query_pairs().map(|(_, it)| it));
+        let all = short
+            .filter(|it| it.len() >= MIN_LAST)
+            .chain(whole.into_iter().flatten().map(Cow::from));
+        secrets.extend(all.flat_map(|it| {
+            [percent_decode_str(&it).decode_utf8_lossy().into_owned(), it.into_owned()]
+        }));
+    }
+    secrets.sort_by_key(|it| Reverse(it.len()));
+    for secret in secrets.iter().filter(|it| !it.is_empty()) {
         text = text.replace(secret, "***");
     }
     Answer { is_delivered, answer: clipped(&text, MAX_ANSWER_CHARS) }

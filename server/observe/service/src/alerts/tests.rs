@@ -209,7 +209,7 @@ async fn a_test_shows_the_real_answer_and_stores_nothing() {
     for (path, kind, is_delivered, expected) in [
         ("/robot", "dingtalk", false, r#"200 OK {"errcode":310000,"errmsg":"sign not match"}"#),
         ("/moved", "slack", false, "307 Temporary Redirect (redirects are not followed)"),
-        ("/sesame-sesame", "webhook", false, "404 Not Found no /***"),
+        ("/sesame-sesame", "webhook", false, "404 Not Found no ***"),
         ("/good/sesame-sesame", "slack", true, "200 OK thanks"),
     ] {
         let answer = leader.send(

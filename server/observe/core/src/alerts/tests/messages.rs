@@ -148,5 +148,10 @@ fn a_refusal_with_status_200_is_no_delivery_and_no_answer_has_a_secret() {
         "404 hooks.test has no\n/hook/token12345?key=key1234567 pw SECabc\x1b",
         &access,
     );
-    assert_eq!(echo.answer, "404 hooks.test has no /hook/***?key=*** *** ***");
+    assert_eq!(echo.answer, "404 hooks.test has no ***?*** *** ***");
+    let short = self::access("http://hooks.test/a/SECRETF", None);
+    assert_eq!(
+        answer(false, "Cannot POST /a/SECRETF: SECRETF", &short).answer,
+        "Cannot POST ***: ***"
+    );
 }
