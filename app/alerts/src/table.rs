@@ -148,7 +148,9 @@ pub(crate) fn evidence(clock: Clock, alert: &Alert) -> String {
 
 /// The text of "Sent to", and whether it says that nobody hears of the alert.
 fn told(clock: Clock, alert: &Alert) -> (String, bool) {
-    let names = Vec::from_iter(alert.sent.iter().map(|it| it.receiver.clone()));
+    let mut names = Vec::from_iter(alert.sent.iter().map(|it| it.receiver.clone()));
+    names.sort();
+    names.dedup();
     match alert.muted_until_ms {
         Some(until) if alert.ended_ms.is_none() || names.is_empty() => {
             (i18n::muted_until(clock.lang, &clock.at(until)), true)

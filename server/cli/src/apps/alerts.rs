@@ -99,6 +99,8 @@ fn listed(all: &[Alert]) -> String {
     }
     let row = |it: &Alert| {
         let mut told = Vec::from_iter(it.sent.iter().map(|it| it.receiver.as_str()));
+        told.sort_unstable();
+        told.dedup();
         told.extend(it.muted_until_ms.map(|_| "(muted)"));
         [
             it.id.to_string(),

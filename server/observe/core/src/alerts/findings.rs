@@ -88,10 +88,12 @@ impl Findings {
     }
 }
 
-/// The lost agents.
+/// The lost agents and balancers.
 #[derive(Default)]
 struct Lost {
     hosts: BTreeSet<String>,
+    /// The names of the balancers that are silent.
+    balancers: BTreeSet<String>,
     /// For each app that had tasks on some, those hosts.
     of_apps: BTreeMap<String, BTreeSet<String>>,
 }
@@ -100,6 +102,11 @@ impl Lost {
     fn of(concerns: &[Concern]) -> Self {
         let mut lost = Self::default();
         for concern in concerns {
+            if let (Subject::Balancer { name }, Cause::BalancerSilent) =
+                (&concern.subject, &concern.cause)
+            {
+                lost.balancers.insert(name.clone());
+            }
             if let (Subject::Agent { host, .. }, Cause::AgentLost { apps, .. }) =
                 (&concern.subject, &concern.cause)
             {
@@ -124,7 +131,10 @@ impl Lost {
             (Subject::Agent { host, .. }, Cause::AgentLost { .. })
             | (Subject::Master { host, .. }, Cause::MasterDown { .. })
             | (_, Cause::VolumeLost { host, .. }) => Some(host.clone()),
-            (Subject::Balancer { name }, Cause::BalancerSilent) => {
+            (Subject::Balancer { name }, Cause::BalancerSilent)
+            | (_, Cause::LoadUnknown { balancer: Some(name) })
+                if self.balancers.contains(name) =>
+            {
                 Some(name.rsplit_once(':').map_or(&**name, |(host, _)| host).to_owned())
             }
             (_, Cause::Unreachable { .. }) => witness.cloned(),

@@ -6,7 +6,7 @@ use wire::alerts::{Alert, Kind, PAGE, Receiver};
 use wire::attention::Fix;
 use wording::attention::{evidence, label};
 use wording::format::clipped;
-use wording::{Lang, alerts};
+use wording::{Lang, alerts, say};
 
 const MAX_TITLE_CHARS: usize = 150;
 const MAX_LINE_CHARS: usize = 300;
@@ -122,9 +122,20 @@ impl Writer<'_> {
         let most = if self.kind == Kind::Mail { output.len() } else { CHAT_LINES };
         lines
             .extend(output[output.len().saturating_sub(most)..].iter().map(|it| format!("| {it}")));
-        lines.extend(concern.fixes.first().filter(|_| is_open).map(|fix| match fix {
-            Fix::Run { command } => format!("$ {command}"),
-            fix => format!("→ {}", label(lang, fix).trim_end_matches('…')),
+        lines.extend(concern.fixes.first().filter(|_| is_open).and_then(|fix| {
+            let label = label(lang, fix);
+            let label = label.trim_end_matches('…');
+            Some(match fix {
+                // The link says as much.
+                Fix::Edit => return None,
+                Fix::Run { command } => format!("$ {command}"),
+                Fix::MarkGone => say!(
+                    lang,
+                    "→ {label}, if it will never return",
+                    "→ 若该节点不会再恢复：{label}"
+                ),
+                _ => format!("→ {label}"),
+            })
         }));
         lines.retain(|it| !it.is_empty());
         lines

@@ -76,7 +76,8 @@ impl Alerts {
                 continue;
             }
             let owed = self.book.entries.values().filter(|it| is_owed(&it.alert, shown));
-            let owed: Vec<_> = owed.collect();
+            // What may have ended waits until that is known, also after a failover or a restore.
+            let owed: Vec<_> = owed.filter(|it| self.tracker.is_certain(&it.alert)).collect();
             let ages = || owed.iter().map(|it| now_ms.abs_diff(it.news_ms));
             let is_due = match shown.kind {
                 Kind::Heartbeat => now_ms.abs_diff(self.leads_since_ms) >= FIRST_BEAT_MS,
@@ -99,9 +100,17 @@ impl Alerts {
         self.lines.entry(name.clone()).or_default().is_busy = false;
         for (id, severity, is_over) in told.into_iter().filter(|_| answer.is_delivered) {
             self.edit(id, |entry| {
-                entry.alert.sent.retain(|it| it.receiver != *name);
-                let sent = Sent { receiver: name.clone(), at_ms: now_ms, severity, is_over };
-                entry.alert.sent.push(sent);
+                let all = &mut entry.alert.sent;
+                // The first message and the latest are kept, however often it has come back.
+                let own = |it: &Sent| it.receiver == *name;
+                if let Some(latest) =
+                    all.iter().rposition(own).filter(|at| all[..*at].iter().any(own))
+                {
+                    all.remove(latest);
+                }
+                // The clock of an earlier leader may have been ahead.
+                let at_ms = now_ms.max(entry.alert.ended_ms.filter(|_| is_over).unwrap_or(0));
+                all.push(Sent { receiver: name.clone(), at_ms, severity, is_over });
             });
         }
         self.note_answer(&receiver, answer, now_ms);
@@ -142,9 +151,10 @@ fn is_owed(alert: &Alert, receiver: &Receiver) -> bool {
         return false;
     }
     let (sent, severity) =
-        (alert.sent.iter().find(|it| it.receiver == receiver.name), alert.concern.severity);
+        (alert.sent.iter().rfind(|it| it.receiver == receiver.name), alert.concern.severity);
     match (sent, alert.ended_ms) {
-        (Some(sent), Some(_)) => !sent.is_over && is_in_groups(alert, receiver),
+        (Some(sent), Some(_)) if !sent.is_over => is_in_groups(alert, receiver),
+        (Some(sent), Some(ended_ms)) if sent.at_ms >= ended_ms => false,
         (Some(sent), None) if !sent.is_over && sent.severity <= severity => false,
         (_, ended_ms) => {
             let is_itself = matches!(&alert.concern.subject, Subject::Receiver { name } if *name == receiver.name);

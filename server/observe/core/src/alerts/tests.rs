@@ -171,8 +171,11 @@ fn a_concern_opens_lasts_and_is_resolved_but_a_blip_is_none() {
     assert!(night.arrived[0].0 - START_MS <= 25_000);
     let [kept] = Vec::from_iter(night.history.values())[..] else { panic!("{:?}", night.history) };
     assert_eq!(
-        (kept.ended_ms.unwrap() - kept.opened_ms, kept.sent[0].is_over),
-        (10 * MINUTE, true)
+        (
+            kept.ended_ms.unwrap() - kept.opened_ms,
+            Vec::from_iter(kept.sent.iter().map(|it| it.is_over))
+        ),
+        (10 * MINUTE, vec![false, true])
     );
     assert_eq!(night.records.len(), 1, "only the receiver is left");
 }
@@ -208,6 +211,7 @@ fn what_comes_back_soon_continues_its_alert_and_what_gets_worse_is_told_again() 
     night.with([crash("/a")], MINUTE);
     assert_eq!(night.told("all"), ["/a", "/a over", "/a", "/a"]);
     assert_eq!(Vec::from_iter(night.alerts().iter().map(|it| it.count)), [2]);
+    assert_eq!(night.alerts()[0].sent.len(), 2);
     night.with([], KEPT_MS + MINUTE);
     night.with([crash("/a")], MINUTE);
     assert!(night.alerts()[0].id > *night.history.keys().next().unwrap());
@@ -255,6 +259,33 @@ fn a_new_mesos_leader_that_knows_no_task_of_a_lost_machine_puts_no_blame_on_its_
     night.with([lost_agent(&[]), no_place], MINUTE);
     let [machine] = night.alerts()[..] else { panic!("{:?}", night.alerts()) };
     assert_eq!(machine.concern.cause, lost_agent(&["/a"]).cause);
+}
+
+#[test]
+fn the_apps_that_lack_the_figures_of_a_silent_balancer_are_its_effects() {
+    let (mut night, name) = (Night::new(), "n3:9090".to_owned());
+    let blind =
+        |id| app(id, Severity::Warning, Cause::LoadUnknown { balancer: Some(name.clone()) });
+    let subject = Subject::Balancer { name: name.clone() };
+    night.with(
+        [blind("/a"), blind("/b"), Concern::new(Severity::Warning, subject, Cause::BalancerSilent)],
+        MINUTE,
+    );
+    assert_eq!(
+        (night.told("all"), night.alerts()[0].effects.len()),
+        (vec!["Balancer n3:9090".to_owned()], 2)
+    );
+}
+
+#[test]
+fn a_new_leader_does_not_send_as_open_what_it_no_longer_finds() {
+    let mut night = Night::new();
+    night.with([crash("/a")], 2 * PASS_MS);
+    night.now_ms += MINUTE;
+    night.fail_over();
+    assert!(night.core.due(night.now_ms).is_empty());
+    night.with([], 2 * MINUTE);
+    assert_eq!(night.told("all"), ["/a over"]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use wire::alerts::{Alert, Effect};
-use wire::attention::{Concern, Subject};
+use wire::attention::{Cause, Concern, Subject};
 
 use super::findings::{self, Finding, Findings, Sighting};
 use super::records::Name;
@@ -38,12 +38,18 @@ pub(super) struct Tracker {
     absent: BTreeMap<u64, u64>,
     /// Since when an entry has had details that are not stored.
     changed: BTreeMap<u64, u64>,
+    has_looked: bool,
 }
 
 impl Tracker {
     pub(super) fn of(book: &Book) -> Self {
         let by_key = book.entries.iter().map(|(id, it)| (it.key.clone(), *id)).collect();
         Self { by_key, ..Self::default() }
+    }
+
+    /// Whether the alert has ended, or the latest pass of this leader has found its concern.
+    pub(super) fn is_certain(&self, alert: &Alert) -> bool {
+        alert.ended_ms.is_some() || (self.has_looked && !self.absent.contains_key(&alert.id))
     }
 }
 
@@ -57,6 +63,7 @@ impl Alerts {
                 losses::recall(concern, &open.alert);
             }
         }
+        self.tracker.has_looked = true;
         let knows_agents = sighting.knows_agents;
         let found = Findings::of(sighting, now_ms);
         self.tracker.pending.retain(|key, _| found.by_key.contains_key(key));
@@ -138,6 +145,9 @@ impl Alerts {
             self.edit(id, |entry| {
                 (entry.alert.ended_ms, entry.news_ms) = (Some(since), now_ms);
                 entry.alert.effects.iter_mut().for_each(|it| it.is_over = true);
+                if let Cause::AgentLost { apps, .. } = &mut entry.alert.concern.cause {
+                    apps.clear();
+                }
             });
             self.archive.extend(self.book.entries.get(&id).map(|it| it.alert.clone()));
         }
@@ -166,8 +176,6 @@ fn first_sight(Finding { concern, mut effects, failures }: Finding, now_ms: u64)
 fn reopen(entry: &mut Entry, Alert { concern, effects, count, .. }: Alert, now_ms: u64) {
     merge(&mut entry.alert, Finding { concern, effects, failures: count });
     (entry.alert.ended_ms, entry.news_ms) = (None, now_ms);
-    // Who has not heard of the end need not hear of the return.
-    entry.alert.sent.retain(|it| !it.is_over);
 }
 
 /// Takes the newer sighting, but keeps the evidence that it lacks.

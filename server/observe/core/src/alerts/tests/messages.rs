@@ -35,10 +35,11 @@ fn access(address: &str, secret: Option<&str>) -> Access {
 
 #[test]
 fn a_message_has_the_cause_the_evidence_and_a_link_to_the_fix_in_either_language() {
-    let english = message(json!({}), vec![alert(7, crash("/shop/api"))]);
+    let fixes = vec![Fix::Run { command: "ekiden logs /shop/api".to_owned() }];
+    let english = message(json!({}), vec![alert(7, Concern { fixes, ..crash("/shop/api") })]);
     assert_eq!(english.title, "Ekiden: [Critical] /shop/api exits with status 1");
     let expected = "Ekiden\n\n[Critical] /shop/api exits with status 1\n  Attempt 1; 0 of 1 running.\n  4 times.\n  \
-                    | db refused\n  → Edit\n  http://m1:8080/ui/alerts?alert=7";
+                    | db refused\n  $ ekiden logs /shop/api\n  http://m1:8080/ui/alerts?alert=7";
     assert_eq!(english.text, expected);
     let over = Alert { ended_ms: Some(START_MS + 7 * MINUTE), ..alert(8, crash("/b")) };
     let settings = json!({"language": "zh", "console_url": "https://ops.test/ui/apps"});
