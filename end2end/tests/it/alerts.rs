@@ -244,7 +244,11 @@ async fn check_while_open(cluster: &Cluster, operator: &Operator<'_>) -> Result<
         Ok(())
     })
     .await?;
-    operator.run("alert mute /shop --for 1hrs").await?;
+    ensure!(!operator.run("alert mute /shop --for 1h").await?.contains("warning"));
+    ensure!(
+        operator.run("alert mute /shpo").await?.contains("there is no app, job or group /shpo")
+    );
+    ensure!(operator.run("alert mute --host agent-2").await?.contains("no machine in service"));
     ensure!(operator.run("alert list /shop/api --open").await?.contains("(muted)"));
     operator.run("alert unmute shop").await?;
     let audit = format!("http://{}:5050/ekiden/v1/audit", operator.master);

@@ -6,6 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use host::text::inert;
 use http::Method;
 use model::{PathId, Timestamp};
+use serde_json::Value;
 use wire::alerts::{Alert, List, MUTES_PATH, Mute, MuteRequest, Mutes, PATH, Target};
 use wording::Lang::En;
 use wording::alerts;
@@ -32,6 +33,11 @@ pub(crate) async fn run(api: &Api, command: AlertCommand) -> Result<()> {
             let mute: Mute = serde_json::from_slice(
                 &api.client.send(Method::POST, MUTES_PATH, &request).await?,
             )?;
+            match &mute.target {
+                Target::App { id } => warn_unless_known(api, id).await,
+                Target::Host { host } => warn_unless_machine(api, host).await,
+                Target::Alert { .. } => {}
+            }
             format!("Muted until {}: {}\n", time(mute.until_ms), name(&mute.target))
         }
         AlertCommand::Unmute(target) => unmute(api, request(target)).await?,
@@ -53,6 +59,26 @@ async fn list(api: &Api, filter: &str) -> Result<Vec<Alert>> {
         }
         let Some(next) = page.next else { return Ok(all) };
         cursor = format!("&cursor={next}");
+    }
+}
+
+/// What does not exist yet may be meant, but a typo would go unnoticed for months.
+async fn warn_unless_known(api: &Api, id: &str) {
+    let Ok(id) = PathId::parse(id) else { return };
+    if Box::pin(api.find(&id)).await.is_err() && matches!(api.find_job(&id).await, Ok(None)) {
+        warn(&format!("there is no app, job or group {id} at present"));
+    }
+}
+
+async fn warn_unless_machine(api: &Api, host: &str) {
+    let Ok(state) = api.cluster.masters().get::<Value>("/slaves").await else { return };
+    let agents =
+        state["slaves"].as_array().into_iter().flatten().filter_map(|it| it["hostname"].as_str());
+    let masters = api.overview.masters.iter().filter_map(|it| Some(it.address.rsplit_once(':')?.0));
+    let hosts = Vec::from_iter(agents.chain(masters));
+    if !hosts.contains(&host) {
+        let some = hosts[..hosts.len().min(3)].join(", ");
+        warn(&format!("no machine in service has that host name; they have names like {some}"));
     }
 }
 

@@ -38,7 +38,7 @@ pub(super) fn update(id: &PathId, flags: &ScaleFlags, present: Option<&Value>) -
     let rule = Value::from(rule);
     ensure!(
         !rule[MAX].is_null() && Metric::of(&rule).is_some(),
-        "{id} does not scale itself yet, so it needs --max, and --cpu_percent or --requests_in_flight"
+        "{id} does not scale itself yet, so it needs both --max and a target, which is --cpu_percent or --requests_in_flight"
     );
     Ok(json!({AUTOSCALE: rule}))
 }

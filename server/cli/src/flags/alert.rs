@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Args, Subcommand};
 use model::PathId;
-use wire::alerts::{Kind, MUTE_SECONDS};
+use wire::alerts::Kind;
 use wire::attention::Severity;
 
 use super::Format;
-use super::volume::seconds;
+use super::daily::duration;
 
 #[derive(Debug, Subcommand)]
 pub enum AlertCommand {
@@ -20,7 +20,7 @@ pub enum AlertCommand {
         #[arg(default_value = "/", value_parser = PathId::parse)]
         id: PathId,
         /// How far back the list goes.
-        #[arg(long, value_name = "DURATION", default_value = "1days", value_parser = |text: &str| seconds(text, 1..=366 * 86_400))]
+        #[arg(long, value_name = "DURATION", default_value = "1d", value_parser = seconds)]
         since: u32,
         /// Only those that are open.
         #[arg(long, conflicts_with = "since")]
@@ -41,7 +41,7 @@ pub enum AlertCommand {
         #[command(flatten)]
         target: Muted,
         /// For how long.
-        #[arg(long = "for", value_name = "DURATION", default_value = "1hrs", value_parser = |text: &str| seconds(text, MUTE_SECONDS))]
+        #[arg(long = "for", value_name = "DURATION", default_value = "1h", value_parser = seconds)]
         seconds: u32,
     },
     /// Ends a mute early.
@@ -117,4 +117,18 @@ pub struct ReceiverFlags {
 
 fn named<T: serde::de::DeserializeOwned>(name: String) -> serde_json::Result<T> {
     serde_json::from_value(name.into())
+}
+
+fn seconds(text: &str) -> Result<u32, &'static str> {
+    duration(text).map(|it| u32::try_from(it.as_secs()).unwrap_or(u32::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mute_takes_short_and_long_units() {
+        assert_eq!(["1d", "24h", "1440m", "1days"].map(seconds), [Ok(86_400); 4]);
+    }
 }

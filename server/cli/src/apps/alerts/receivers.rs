@@ -13,7 +13,7 @@ use wire::machines::Secret;
 use wording::Lang::En;
 use wording::alerts::severity;
 
-use super::{Api, time};
+use super::{Api, time, warn_unless_known};
 use crate::flags::{ReceiverCommand, ReceiverFlags};
 use crate::table::table;
 
@@ -28,8 +28,11 @@ pub(super) async fn run(api: &Api, command: ReceiverCommand) -> Result<String> {
         }
         ReceiverCommand::Set(flags) => {
             let (path, settings) = (path(&flags.name), settings(*flags)?);
-            let Receiver { name, kind, host, .. } =
+            let Receiver { name, kind, host, groups, .. } =
                 serde_json::from_slice(&api.client.send(Method::PUT, &path, &settings).await?)?;
+            for group in &groups {
+                warn_unless_known(api, group).await;
+            }
             let (name, quoted) = (inert(&name), shlex::try_quote(&name)?);
             Ok(format!(
                 "Stored {name}: {} at {host}. Try it with: ekiden alert receiver test {quoted}\n",

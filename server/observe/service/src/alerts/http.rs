@@ -135,7 +135,12 @@ fn admit(caller: &Caller, book: &Book, target: &Target) -> Result<(), ApiError> 
     audit::note(Note::default().with_subject(name));
     match (caller.role(), app) {
         (Some(role), Some(app)) if role.may_deploy(app) => Ok(()),
-        _ => Ok(caller.check_operator()?),
+        _ => caller.check_operator().map_err(|error| {
+            ApiError::new(
+                StatusCode::FORBIDDEN,
+                format!("{error}; deployers may mute their own apps"),
+            )
+        }),
     }
 }
 
