@@ -82,6 +82,12 @@ pub(super) fn fields(draft: Draft) -> AnyView {
 
 fn number(draft: Draft, name: &'static str, label: &'static str) -> AnyView {
     let (id, value) = (format!("scale-{name}"), move || draft.get(name));
+    // The browser then refuses at the field, in its own language. A hidden field must never be the one.
+    let least = move || match (draft.get(AUTOMATIC) == "true", name) {
+        (false, _) => String::new(),
+        (true, MAX) => draft.get(MIN),
+        (true, _) => "1".to_owned(),
+    };
     view! {
         <div class="field">
             <label for=id.clone()>{label}</label>
@@ -91,7 +97,8 @@ fn number(draft: Draft, name: &'static str, label: &'static str) -> AnyView {
                 name=name
                 data-testid=id
                 autocomplete="off"
-                inputmode="numeric"
+                type="number"
+                prop:min=least
                 prop:value=value
                 value=untrack(value)
                 on:input=move |event| draft.set(name, event_target_value(&event))

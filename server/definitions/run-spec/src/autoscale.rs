@@ -67,7 +67,8 @@ impl Autoscale {
             let value = Some(&given[name]).filter(|it| !it.is_null())?;
             let whole = value.as_u64().and_then(|it| u32::try_from(it).ok());
             let valid = whole.filter(|it| (least..=most).contains(it));
-            let error = format!("must be a whole number from {least} to {most}, got {value}");
+            let error =
+                format!("`{name}` must be a whole number from {least} to {most}, got {value}");
             errors.forbid(valid.is_none(), format!("{FIELD}/{name}"), error);
             valid
         };
@@ -108,10 +109,11 @@ impl RunSpec {
         self.active_autoscale().map_or(self.instances, |it| it.max)
     }
 
-    /// This definition as the successor of `present`. If both scale themselves, it goes on from the present number.
+    /// This definition as the successor of `present`. If it scales itself, it goes on from the present number, also if that
+    /// was set by hand, so that turning it on stops nothing under load.
     #[must_use]
     pub fn keeping_number_of(mut self, present: &Self) -> Self {
-        if let Some((rule, _)) = self.active_autoscale().zip(present.active_autoscale()) {
+        if let Some(rule) = self.active_autoscale().filter(|_| present.instances > 0) {
             self.instances = rule.bound(present.instances);
         }
         self
