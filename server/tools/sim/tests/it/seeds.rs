@@ -125,7 +125,7 @@ fn seeds_pass_while_data_is_moved_restored_and_rescued() {
     let run = |seed| {
         run_with_copies(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
     };
-    let all: Vec<_> = (0..8).map(run).collect();
+    let all: Vec<_> = (0..12).map(run).collect();
     let counts =
         all.iter().fold([0; 3], |[a, b, c], it| [a + it.moved, b + it.replaced, c + it.lost]);
     assert!(
