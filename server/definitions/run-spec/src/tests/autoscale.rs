@@ -92,7 +92,7 @@ fn a_definition_only_says_whether_it_runs_and_a_number_by_hand_must_fit() {
     let [suspended, first, present] = [0, 1, 7].map(|it| spec(&web(json!({"instances": it}))));
     assert_eq!([&suspended, &first].map(RunSpec::instances), [0, 2]);
     assert_eq!(first.clone().keeping_number_of(&present), present);
-    let fixed = crate::RunSpec { autoscale: None, ..present.clone() };
+    let fixed = RunSpec { autoscale: None, ..present.clone() };
     assert_eq!(first.clone().keeping_number_of(&fixed), present);
     assert_eq!(first.clone().keeping_number_of(&suspended), first);
     assert_eq!(suspended.clone().keeping_number_of(&present), suspended);

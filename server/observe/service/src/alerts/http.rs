@@ -62,7 +62,9 @@ impl Alerts {
             Target::Host { .. } => caller.may_see(&PathId::root()),
         }
         };
-        Ok(Mutes { mutes: self.book().await?.mutes.values().cloned().filter(is_visible).collect() })
+        Ok(Mutes {
+            mutes: self.book().await?.mutes.values().filter(|it| is_visible(it)).cloned().collect(),
+        })
     }
 
     /// # Errors
