@@ -3,7 +3,7 @@
 use console_data::{GroupRole, GroupRow};
 use kit::boot::Boot;
 use kit::components::{Icon, Modal};
-use kit::viewer;
+use kit::{lazy_view, viewer};
 use leptos::prelude::*;
 
 use super::super::urls;
@@ -52,14 +52,25 @@ pub(super) fn FolderButtons(folder: Memo<Option<GroupRow>>) -> impl IntoView {
 
 /// The role of a top-level group, and its quota.
 pub(super) fn role(role: Memo<Option<GroupRole>>) -> impl IntoView {
-    let lang = Boot::here().lang;
     move || {
         let role = role.get()?;
-        let quota = role.quota.iter().map(|row| roles::quota(lang, row));
-        let text =
-            [roles::role(lang, &role)].into_iter().chain(quota).collect::<Vec<_>>().join("\n");
-        Some(view! { <p class="group-role lines" data-testid="group-role">{text}</p> })
+        // Few roles have a quota, so its code stays out of the start page.
+        Some(if role.quota.is_empty() {
+            role_lines(roles::role(Boot::here().lang, &role))
+        } else {
+            lazy_view!(Page, folder, role_with_quota(role: GroupRole))
+        })
     }
+}
+
+fn role_with_quota(role: GroupRole) -> AnyView {
+    let lang = Boot::here().lang;
+    let quota = role.quota.iter().map(|row| roles::quota(lang, row));
+    role_lines([roles::role(lang, &role)].into_iter().chain(quota).collect::<Vec<_>>().join("\n"))
+}
+
+fn role_lines(text: String) -> AnyView {
+    view! { <p class="group-role lines" data-testid="group-role">{text}</p> }.into_any()
 }
 
 /// A group's action menu, shown in the group's table row or above the list of its contents.
@@ -108,8 +119,11 @@ pub(super) fn GroupMenu(
 }
 
 /// Says why the list has no rows.
-#[component]
-pub(super) fn NoRows(folder: Memo<Option<GroupRow>>) -> impl IntoView {
+pub(super) fn no_rows(folder: Memo<Option<GroupRow>>) -> AnyView {
+    lazy_view!(Page, folder, why_no_rows(folder: Memo<Option<GroupRow>>))
+}
+
+fn why_no_rows(folder: Memo<Option<GroupRow>>) -> impl IntoView {
     let (words, folder_words) = (AppWords::here(), FolderWords::here());
     let query = current_query();
     move || {

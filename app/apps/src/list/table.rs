@@ -10,7 +10,7 @@ use leptos::prelude::*;
 
 use super::super::state::{AppState, Cause};
 use super::super::urls;
-use super::folder::{GroupMenu, NoRows};
+use super::folder::{GroupMenu, no_rows};
 use super::selection::{BulkBar, Checkbox, Selection};
 use super::{current_query, list_url, menu_id};
 use crate::app_status::{app_status_label, tone_of_app};
@@ -50,10 +50,8 @@ pub(super) fn Table(
         })
     });
     let folder = live.pick(|list| list.folder.clone());
-    let none = move || {
-        (rows.with(Vec::is_empty) && groups.with(Vec::is_empty))
-            .then(|| view! { <NoRows folder=folder/> })
-    };
+    let none =
+        move || (rows.with(Vec::is_empty) && groups.with(Vec::is_empty)).then(|| no_rows(folder));
     view! {
         <section class="panel">
             <ForDeployers><BulkBar rows=rows selection=selection/></ForDeployers>
