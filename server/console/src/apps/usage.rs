@@ -9,6 +9,7 @@ use marathon_core::snapshot::App;
 use model::identity::{app_of, container_of, instance_of};
 use model::{AppId, TaskId};
 use observe::usage::{Asked, Key, Request, Usage};
+use wire::attention::Cause;
 
 use super::rows::millis;
 use super::{AppsConsole, timeline};
@@ -110,7 +111,8 @@ fn event(entry: TimelineEntry, task: Option<&str>) -> Option<(u64, MarkedEvent)>
             Some((it.started_ms, MarkedEvent::Deployment(Some(it.operation))))
         }
         TimelineEntry::Failure(it) if task.is_none_or(|task| task == it.task) => {
-            Some((it.at_ms, MarkedEvent::Failure(it.cause)))
+            let cause = it.cause.unwrap_or(Cause::Unreachable { instances: 1 });
+            Some((it.at_ms, MarkedEvent::Failure(Some(cause))))
         }
         TimelineEntry::Scaling { step, .. } => Some((step.at_ms, MarkedEvent::Scaling(step.to))),
         TimelineEntry::Failure(_)
