@@ -27,7 +27,7 @@ macro_rules! lazy_dialog {
     ($($call:tt)*) => { $crate::lazy_view!(Dialog, $($call)*) };
 }
 
-#[doc(hidden)]
+/// A view whose code is in `part`, with the placeholder of a [`Kind`]: `lazy_view!(Page, folder, quota(role: Role))`.
 #[macro_export]
 macro_rules! lazy_view {
     ($kind:ident, $part:ident, $view:ident($($name:ident: $type:ty),*)) => {{
