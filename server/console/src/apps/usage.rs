@@ -130,3 +130,18 @@ fn asked(spec: &RunSpec) -> Asked {
     };
     Asked { cpus: spec.cpus().to_f64(), mem: spec.mem().to_f64(), mem_limit }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_mark_of_an_instance_on_a_lost_machine_does_not_blame_the_app() {
+        let lost = json!({"task": "web.1", "state": "TASK_UNREACHABLE", "host": "a", "message": "", "at_ms": 7});
+        let lost = serde_json::from_value(lost).unwrap();
+        let mark = MarkedEvent::Failure(Some(Cause::Unreachable { instances: 1 }));
+        assert_eq!(event(TimelineEntry::Failure(lost), None), Some((7, mark)));
+    }
+}
