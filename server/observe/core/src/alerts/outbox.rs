@@ -13,6 +13,9 @@ use super::{Alerts, PASS_MS, StoredReceiver};
 const QUIET_MS: u64 = 2 * PASS_MS - 1_000;
 /// It goes out after this time in any case.
 pub(super) const GATHERS_MS: u64 = 5 * PASS_MS - 1_000;
+/// Older news, as after a restore, waits while it may have ended. Fresher news does not, so that the message which a
+/// failover repeats is not split into several.
+const STALE_MS: u64 = 60_000;
 /// The least time between two messages, which is below the limits of the chat services. It doubles with each failure.
 const PAUSE_MS: u64 = 2 * PASS_MS - 1_000;
 /// The longest pause, and the time between two heartbeats.
@@ -76,8 +79,10 @@ impl Alerts {
                 continue;
             }
             let owed = self.book.entries.values().filter(|it| is_owed(&it.alert, shown));
-            // What may have ended waits until that is known, also after a failover or a restore.
-            let owed: Vec<_> = owed.filter(|it| self.tracker.is_certain(&it.alert)).collect();
+            let is_fresh = |news_ms| now_ms.abs_diff(news_ms) < STALE_MS;
+            let owed: Vec<_> = owed
+                .filter(|it| is_fresh(it.news_ms) || self.tracker.is_certain(&it.alert))
+                .collect();
             let ages = || owed.iter().map(|it| now_ms.abs_diff(it.news_ms));
             let is_due = match shown.kind {
                 Kind::Heartbeat => now_ms.abs_diff(self.leads_since_ms) >= FIRST_BEAT_MS,
