@@ -23,7 +23,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 17] = [
+const STYLES: [&str; 18] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -40,6 +40,7 @@ const STYLES: [&str; 17] = [
     include_str!("../../../style/terminal.css"),
     include_str!("../../../style/placement.css"),
     include_str!("../../../style/accounts.css"),
+    include_str!("../../../style/alerts.css"),
     include_str!("../../../style/manual.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");

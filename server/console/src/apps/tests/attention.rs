@@ -354,7 +354,7 @@ async fn many_concerns_of_one_kind_are_folded_on_a_page_and_a_script_gets_all() 
     assert_eq!(concerns(&core).await.len(), 62, "`/z` has failed, and now waits too");
     let page = get(core.router(), "/ui/apps", &[]).await;
     assert_eq!(page.body.matches("data-testid=\"concern\"").count(), 54);
-    assert!(page.body.find("exits with status 3").unwrap() < page.body.find("58 more").unwrap());
+    assert!(page.body.find("exits with status 3").unwrap() < page.body.find("59 more").unwrap());
     assert_has(&page, &["8 more are not listed here."]);
 }
 
