@@ -2,7 +2,7 @@
 
 mod links;
 
-use console_data::attention::open_and_folded;
+use console_data::attention::{OpenRows, open_and_folded};
 use console_data::escape;
 use leptos::prelude::*;
 use wire::attention::{Attention, Cause, Concern, Fix, Resource, Severity, Subject};
@@ -13,9 +13,6 @@ use crate::i18n::ShellWords;
 use crate::i18n::attention::{self as say, AttentionWords};
 use crate::link::Link;
 use crate::{format, viewer};
-
-/// So many rows stand above the main list of a start page, which has to begin on the first screen.
-const ON_START_PAGE: usize = 3;
 
 /// The panel.
 #[component]
@@ -29,7 +26,8 @@ pub fn NeedsAttention(
     let total = Memo::new(move |_| attention.with(|it| it.total));
     let unanswered = Memo::new(move |_| attention.with(|it| it.unanswered).filter(|_| is_start));
     let is_calm = Memo::new(move |_| total.get() == 0 && unanswered.get().is_none());
-    let rows = Memo::new(move |_| split(attention.with(|it| it.concerns.clone()), is_start));
+    let most = if is_start { OpenRows::ON_START_PAGE } else { OpenRows::USUAL };
+    let rows = Memo::new(move |_| open_and_folded(attention.with(|it| it.concerns.clone()), most));
     let open = Memo::new(move |_| rows.with(|(open, _)| open.clone()));
     let folded = Memo::new(move |_| rows.with(|(_, folded)| folded.clone()));
     let has_more = Memo::new(move |_| !folded.with(Vec::is_empty));
@@ -67,15 +65,6 @@ pub fn NeedsAttention(
         }
         .into_any()
     }
-}
-
-/// The rows that are shown at once, and those that are folded.
-fn split(all: Vec<Concern>, is_start: bool) -> (Vec<Concern>, Vec<Concern>) {
-    let (mut open, folded) = open_and_folded(all);
-    let mut rest =
-        open.split_off(if is_start { open.len().min(ON_START_PAGE) } else { open.len() });
-    rest.extend(folded);
-    (open, rest)
 }
 
 /// How many concerns there are, as far as that is known.

@@ -8,7 +8,7 @@ pub mod edge;
 pub mod masters;
 mod peer;
 
-use console_data::attention::open_and_folded;
+use console_data::attention::{OpenRows, open_and_folded};
 use model::{PathId, Timestamp};
 use observe_core::attention::{About, join, millis};
 use web::auth::Caller;
@@ -65,7 +65,7 @@ impl Request<'_> {
             all.filter_map(|it| self.visible(it)).filter(|it| self.about.has(it)).collect();
         let total = concerns.len();
         if self.reader == Reader::Page {
-            let (open, folded) = open_and_folded(concerns);
+            let (open, folded) = open_and_folded(concerns, OpenRows::USUAL);
             concerns = open.into_iter().chain(folded.into_iter().take(FOLDED_ROWS)).collect();
         }
         Attention { concerns, total, unanswered }
