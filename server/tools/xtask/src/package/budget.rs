@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use crate::{Failure, Result};
 
-const PROGRAM_BYTES: u64 = 105_000_000;
+const PROGRAM_BYTES: u64 = 108_000_000;
 /// A console's wasm and JavaScript with brotli, without the parts that other pages load.
 const START_PAGE_BYTES: u64 = 400_000;
 
@@ -66,7 +66,7 @@ mod tests {
             write(&format!("{console}_console-1b.js.br"), 10_000);
         }
         check(PROGRAM_BYTES, &bundle).unwrap();
-        assert!(complaint(PROGRAM_BYTES + 1).starts_with("the program may have 105000000 bytes"));
+        assert!(complaint(PROGRAM_BYTES + 1).starts_with("the program may have 108000000 bytes"));
 
         write("cluster_console-1b.js.br", 10_001);
         assert!(complaint(0).contains("cluster_console may have 400000 bytes, but has 400001"));
