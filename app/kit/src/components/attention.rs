@@ -255,13 +255,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_start_page_shows_three_rows_whatever_their_kinds() {
-        let causes = [Cause::Failed, Cause::TimedOut, Cause::Missed, Cause::Failed, Cause::Missed];
+    fn a_start_page_shows_three_rows_and_not_all_of_one_kind() {
+        let causes = [Cause::Failed, Cause::Failed, Cause::Failed, Cause::TimedOut, Cause::Missed];
         let job =
             |cause| Concern::new(Severity::Warning, Subject::Job { id: "/a".to_owned() }, cause);
         let all = Vec::from(causes.map(job));
-        assert_eq!(split(all.clone(), true), (all[..3].to_vec(), all[3..].to_vec()));
-        assert_eq!(split(all.clone(), false), (all, Vec::new()));
+        let (open, folded) = open_and_folded(all.clone(), OpenRows::ON_START_PAGE);
+        assert_eq!(open, [0, 1, 3].map(|at| all[at].clone()));
+        assert_eq!(folded, [2, 4].map(|at| all[at].clone()));
+        assert_eq!(open_and_folded(all.clone(), OpenRows::USUAL), (all, Vec::new()));
     }
 
     #[test]
