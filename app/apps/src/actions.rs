@@ -7,7 +7,7 @@ mod preview;
 
 use console_data::RollbackPreview;
 use kit::api::FailedChange;
-use kit::boot::{Boot, Lang};
+use kit::boot::Boot;
 use kit::components::{Command, Dialog, FormFields, Icon, Modal, Toasts};
 use kit::{format, lazy_dialog, viewer};
 use leptos::html;
@@ -15,40 +15,25 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use super::fit::WhereItFits;
-use super::urls;
-use super::volumes::DataOfDestroyed;
-use crate::api::batch::parent_of;
-use crate::api::{Change, Outcome, curl, scaling, send};
-use crate::definition::MAX_INSTANCES;
-use crate::i18n::phrases::{self, Done};
-use crate::i18n::timeline::TimelineWords;
-use crate::i18n::{AppWords, FormWords};
 use action::{Action, last_part};
+use app_definition::MAX_INSTANCES;
+use apps_common::announce::{announce, done};
+use apps_common::api::Change;
+use apps_common::api::batch::parent_of;
+use apps_common::api::curl;
+use apps_common::api::scaling;
+use apps_common::api::send;
+use apps_common::fit::WhereItFits;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::FormWords;
+use apps_common::i18n::phrases;
+use apps_common::i18n::timeline::TimelineWords;
+use apps_common::urls;
 use preview::{Preview, allows};
+use volume_pages::DataOfDestroyed;
 
-pub(super) use action::{Facts, done};
+pub(super) use action::Facts;
 pub(super) use batch::BatchDialogs;
-
-/// Shows a notification about the action, with a link to its deployment.
-pub(super) fn announce(lang: Lang, toasts: Toasts, notification: &Done, outcome: &Outcome) {
-    let link = outcome
-        .deployment
-        .as_ref()
-        .map(|id| (urls::deployment(id), phrases::deployment(lang, urls::short(id))));
-    toasts.show(phrases::done(lang, notification), link);
-}
-
-/// Sends a change that needs no dialog, and reports success or failure in a notification.
-pub(super) fn act(lang: Lang, toasts: Toasts, change: Change) {
-    leptos::task::spawn_local(async move {
-        let notification = done(&change);
-        match send(change, false).await {
-            Ok(outcome) => announce(lang, toasts, &notification, &outcome),
-            Err(refusal) => toasts.show(refusal.reason(), None),
-        }
-    });
-}
 
 /// Renders the action dialog named in the URL, if any.
 #[component]

@@ -5,7 +5,7 @@ use kit::boot::{Boot, Lang};
 use kit::components::{CopyButton, Icon};
 use leptos::prelude::*;
 
-use crate::i18n::traffic::{self, TrafficWords};
+use apps_common::i18n::traffic::{self, TrafficWords};
 
 /// How many addresses of one kind are listed.
 const LISTED: usize = 2;

@@ -11,23 +11,25 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use self::head::{Bar, Head};
-use super::actions::{ActionDialogs, Facts};
-use super::configuration::Configuration;
-use super::debug::Debug;
-use super::deployments::{Controls, Waits};
-use super::history::History;
-use super::instances::{Instances, TaskPage};
-use super::logs::Logs;
-use super::new::EditApp;
-use super::overview::{Overview, RolloutPanel};
-use super::strategy::StrategyPanel;
-use super::urls::{self, AppRoute, Tab};
-use crate::api;
-use crate::i18n::history::HistoryWords;
-use crate::i18n::logs::LogWords;
-use crate::i18n::overview::OverviewWords;
-use crate::i18n::{AppWords, phrases};
-use crate::step_bar::StepBar;
+use crate::actions::ActionDialogs;
+use crate::actions::Facts;
+use crate::configuration::Configuration;
+use crate::debug::Debug;
+use crate::deployments::{Controls, Waits};
+use crate::instances::{Instances, TaskPage};
+use crate::overview::{Overview, RolloutPanel};
+use crate::strategy::StrategyPanel;
+use apps_common::api;
+use apps_common::history::History;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::history::HistoryWords;
+use apps_common::i18n::overview::OverviewWords;
+use apps_common::i18n::phrases;
+use apps_common::step_bar::StepBar;
+use apps_common::urls::{self, AppRoute, Tab};
+use editor_pages::EditApp;
+use log_pages::Logs;
+use log_pages::i18n::LogWords;
 
 /// The page of an app.
 #[component]
@@ -56,7 +58,7 @@ pub fn AppPage() -> impl IntoView {
             _ => None,
         }
     });
-    let logs = Logs::new();
+    let logs = Logs::start();
     live_page_with_charts(query, topics, api::app, subject, move |live, charts| {
         page(live, charts, logs, query)
     })
@@ -101,8 +103,9 @@ fn page(
 #[component]
 fn Gone(id: Memo<String>) -> impl IntoView {
     let words = AppWords::here();
-    let texts =
-        Memo::new(move |_| super::deployer::absence(&id.get(), [words.gone, words.gone_text]));
+    let texts = Memo::new(move |_| {
+        apps_common::deployer::absence(&id.get(), [words.gone, words.gone_text])
+    });
     let [title, text] = [0, 1].map(|at| move || texts.with(|texts| texts[at].clone()));
     view! {
         <PageTitle text=title/>

@@ -9,10 +9,10 @@ use kit::live::{Live, live_page};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use super::history::History;
-use super::urls;
-use crate::api;
-use crate::i18n::history::HistoryWords;
+use apps_common::api;
+use apps_common::history::History;
+use apps_common::i18n::history::HistoryWords;
+use apps_common::urls;
 
 const PATH: &str = "/ui/changes";
 const TOPICS: &[Topic] = &[Topic::Deployment, Topic::App];

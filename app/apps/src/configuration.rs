@@ -11,16 +11,21 @@ use wire::hidden::is_secret;
 use wire::marathon::additions::FILE_PERMISSIONS;
 use wire::marathon::{App, HealthCheck};
 
-use super::new::text as json;
-use super::secrets::MoveToSecret;
-use super::urls::{self, Tab};
-use crate::api::secrets::MOVE;
-use crate::definition::without_files;
-use crate::i18n::history::HistoryWords;
-use crate::i18n::scaling::ScalingWords;
-use crate::i18n::{AppWords, FormWords, InstanceWords, PodWords, SecretWords, phrases};
-use crate::json_editor::JsonLines;
-use crate::pod::{self, Facts};
+use app_definition::without_files;
+use apps_common::api::secrets::MOVE;
+use apps_common::definition_text::text as json;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::FormWords;
+use apps_common::i18n::InstanceWords;
+use apps_common::i18n::PodWords;
+use apps_common::i18n::SecretWords;
+use apps_common::i18n::history::HistoryWords;
+use apps_common::i18n::phrases;
+use apps_common::i18n::scaling::ScalingWords;
+use apps_common::json_editor::JsonLines;
+use apps_common::pod::{self, Facts};
+use apps_common::urls::{self, Tab};
+use secret_pages::MoveToSecret;
 
 /// Constraints such as "hostname:UNIQUE", one per line.
 fn constraints(app: &App) -> String {
@@ -110,7 +115,7 @@ fn facts(lang: Lang, app: &App) -> Facts {
     };
     let command = app.cmd.clone().or_else(|| {
         (!app.args.is_empty())
-            .then(|| crate::definition::arguments::line(app.args.iter().map(String::as_str)))
+            .then(|| app_definition::arguments::line(app.args.iter().map(String::as_str)))
     });
     vec![
         (words.id, app.id.clone()),

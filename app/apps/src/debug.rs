@@ -9,9 +9,10 @@ use leptos::prelude::*;
 use wire::attention::Subject;
 use wire::marathon::QueueItem;
 
-use super::urls;
-use super::waiting::{blocking, offered};
-use crate::i18n::{AppWords, phrases};
+use crate::waiting::{blocking, offered};
+use apps_common::i18n::AppWords;
+use apps_common::i18n::phrases;
+use apps_common::urls;
 
 /// The "Debug" tab.
 #[component]

@@ -16,11 +16,13 @@ use leptos_router::NavigateOptions;
 use leptos_router::components::Redirect;
 use leptos_router::hooks::use_location;
 
-use super::actions::{ActionDialogs, Facts};
-use super::urls;
-use crate::api;
-use crate::i18n::history::HistoryWords;
-use crate::i18n::{DeploymentWords, deployments};
+use crate::actions::ActionDialogs;
+use crate::actions::Facts;
+use apps_common::api;
+use apps_common::i18n::DeploymentWords;
+use apps_common::i18n::deployments;
+use apps_common::i18n::history::HistoryWords;
+use apps_common::urls;
 use ended::EndedPage;
 use running::Running;
 

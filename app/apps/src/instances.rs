@@ -20,11 +20,14 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use super::urls::{self, Tab};
-use crate::i18n::overview::{self, OverviewWords};
-use crate::i18n::terminal::TerminalWords;
-use crate::i18n::traffic::TrafficWords;
-use crate::i18n::{AppWords, InstanceWords, instances, phrases};
+use apps_common::i18n::AppWords;
+use apps_common::i18n::InstanceWords;
+use apps_common::i18n::instances;
+use apps_common::i18n::overview::{self, OverviewWords};
+use apps_common::i18n::phrases;
+use apps_common::i18n::terminal::TerminalWords;
+use apps_common::i18n::traffic::TrafficWords;
+use apps_common::urls::{self, Tab};
 
 pub(super) use task::TaskPage;
 

@@ -1,6 +1,5 @@
 //! The first tab of an app: its use, its address, what happened last, what it wrote last, and its newest instances.
 
-mod events;
 mod output;
 mod rollout;
 
@@ -9,11 +8,12 @@ use kit::components::UsePanel;
 use kit::live::LiveCharts;
 use leptos::prelude::*;
 
-pub(super) use self::events::{Event, events_of};
 pub(super) use self::rollout::RolloutPanel;
-use super::addresses::AddressPanel;
-use super::instances::NewestInstances;
-use super::{pod, volumes};
+use crate::addresses::AddressPanel;
+use crate::instances::NewestInstances;
+use apps_common::events;
+use apps_common::pod;
+use volume_pages as volumes;
 
 #[component]
 pub(super) fn Overview(detail: Memo<AppDetail>, charts: LiveCharts) -> impl IntoView {

@@ -10,16 +10,16 @@ use leptos_router::hooks::use_location;
 use leptos_router::path;
 use sandbox_pages::SandboxPage;
 
-use crate::api::batch::Operation;
 use crate::app::AppPage;
 use crate::changes::{ChangePage, ChangesPage};
 use crate::deployments::DeploymentsPage;
-use crate::i18n::AppWords;
-use crate::i18n::folders::FolderWords;
-use crate::jobs::JobsPage;
 use crate::list::AppsPage;
-use crate::secrets::SecretsPage;
-use crate::volumes::VolumesPage;
+use apps_common::api::batch::Operation;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::folders::FolderWords;
+use job_pages::JobsPage;
+use secret_pages::SecretsPage;
+use volume_pages::VolumesPage;
 
 /// The page at the current address.
 pub fn routes() -> AnyView {

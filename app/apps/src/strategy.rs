@@ -15,9 +15,9 @@ use leptos::prelude::*;
 
 use self::draft::Draft;
 use self::fields::{Kinds, Number, Rebalance, Steps};
-use crate::i18n::FormWords;
-use crate::i18n::traffic::TrafficWords;
-use crate::strategy_form::Field;
+use apps_common::i18n::FormWords;
+use apps_common::i18n::traffic::TrafficWords;
+use apps_common::strategy_form::Field;
 
 /// The form. Unsaved input is discarded when the user switches to another app.
 #[component]

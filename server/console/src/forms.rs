@@ -12,10 +12,10 @@ mod machines;
 pub(super) mod secrets;
 mod switches;
 
-use apps_pages::api::batch::{Operation, parent_of};
-use apps_pages::api::secrets::{DELETE, SET};
-use apps_pages::api::{Change, Control, Outcome, scaling, volumes};
-use apps_pages::strategy_form::StrategyForm;
+use apps_common::api::batch::{Operation, parent_of};
+use apps_common::api::secrets::{DELETE, SET};
+use apps_common::api::{Change, Control, Outcome, scaling};
+use apps_common::strategy_form::StrategyForm;
 use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path, Request, State};
 use axum::http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, ORIGIN};
@@ -32,6 +32,7 @@ use kit::boot::{Boot, Lang, Refused};
 use model::{AppId, Timestamp};
 use subtle::ConstantTimeEq;
 use tower::ServiceExt as _;
+use volume_pages::api as volumes;
 use web::audit::{self, Note};
 use web::auth::is_administration;
 
@@ -147,7 +148,7 @@ impl Fields {
 
     fn restore(&self, side: Side) -> Result<Change, ConsoleError> {
         let scope = if self.get("subject") == "/" { "/".to_owned() } else { self.app()? };
-        if !apps_pages::i18n::timeline::confirms_restore(&scope, self.get("typed")) {
+        if !apps_common::i18n::timeline::confirms_restore(&scope, self.get("typed")) {
             return Err(refused("type `Everything` to roll back all applications".to_owned()));
         }
         let text = self.get("version");
@@ -269,7 +270,7 @@ async fn post_to_marathon(
             Err((status, refused)) => refuse(site, boot, head, status, refused).await,
         };
     }
-    if apps_pages::job_form::FORMS.contains(&action.as_str()) {
+    if job_pages::job_form::FORMS.contains(&action.as_str()) {
         return Box::pin(jobs::post(marathon, site, boot, head, &action, &fields)).await;
     }
     if matches!(action.as_str(), SET | DELETE) {

@@ -3,10 +3,13 @@
 use console_data::{Side, query_pairs};
 use kit::boot::Lang;
 
-use crate::api::Change;
-use crate::i18n::phrases::{self, Done};
-use crate::i18n::timeline::{self, TimelineWords};
-use crate::i18n::{AppWords, InstanceWords, deployments, instances};
+use apps_common::api::Change;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::InstanceWords;
+use apps_common::i18n::deployments;
+use apps_common::i18n::instances;
+use apps_common::i18n::phrases;
+use apps_common::i18n::timeline::{self, TimelineWords};
 
 /// The details of an app or deployment that an action dialog needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -161,28 +164,6 @@ impl Action {
 /// The last segment of an id.
 pub(super) fn last_part(id: &str) -> &str {
     id.rsplit('/').next().unwrap_or(id)
-}
-
-/// The notification to show after a change has succeeded.
-pub(crate) fn done(change: &Change) -> Done {
-    match change {
-        Change::Create { .. } => Done::Created(String::new()),
-        Change::Scale { app, instances, .. } => Done::Scaled(app.clone(), *instances),
-        Change::Restart { app, .. } => Done::Restarted(app.clone()),
-        Change::Destroy { app, .. } => Done::Destroyed(app.clone()),
-        Change::CreateGroup { group } => Done::Created(group.clone()),
-        Change::ScaleGroup { group, .. } => Done::GroupScaled(group.clone()),
-        Change::DestroyGroup { group } => Done::Destroyed(group.clone()),
-        Change::ResetDelay { app } => Done::DelayReset(app.clone()),
-        Change::SetStrategy { app, .. } => Done::StrategySet(app.clone()),
-        Change::Apply { app, .. } => Done::Applied(app.clone()),
-        Change::Rollback { .. } | Change::Restore { .. } => Done::RolledBack,
-        Change::Control { control, .. } => Done::Controlled(*control),
-        Change::SetSecret { path, .. } => Done::SecretSet(path.clone()),
-        Change::DeleteSecret { path } => Done::SecretDeleted(path.clone()),
-        Change::Volume { step, .. } => Done::Volume(step.done.clone()),
-        Change::Kill { tasks, .. } => Done::Killed(tasks.len()),
-    }
 }
 
 #[cfg(test)]

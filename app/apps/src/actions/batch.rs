@@ -11,13 +11,14 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use super::action::done;
 use super::announce;
-use crate::api::batch::{Batch, Operation, Report};
-use crate::api::{Change, send};
-use crate::fit::WhereItFits;
-use crate::volumes::DataOfDestroyed;
+use apps_common::announce::done;
+use apps_common::api::Change;
+use apps_common::api::batch::{Batch, Operation, Report};
+use apps_common::api::send;
+use apps_common::fit::WhereItFits;
 use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
+use volume_pages::DataOfDestroyed;
 
 /// Renders the dialog that the URL names, if any.
 #[component]

@@ -6,12 +6,15 @@ use kit::components::{Icon, Modal, Toasts};
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 
-use crate::actions::act;
-use crate::api::Change;
-use crate::health_bar::{HealthBar, segment_label, segments};
-use crate::i18n::scaling::ScalingWords;
-use crate::i18n::{AppWords, FormWords, overview, phrases};
-use crate::state::AppState;
+use apps_common::announce::act;
+use apps_common::api::Change;
+use apps_common::health_bar::{HealthBar, segment_label, segments};
+use apps_common::i18n::AppWords;
+use apps_common::i18n::FormWords;
+use apps_common::i18n::overview;
+use apps_common::i18n::phrases;
+use apps_common::i18n::scaling::ScalingWords;
+use apps_common::state::AppState;
 
 #[component]
 pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {

@@ -7,13 +7,15 @@ use kit::live::Live;
 use kit::viewer;
 use leptos::prelude::*;
 
-use super::super::actions::{ActionDialogs, Facts};
-use super::super::timeline::{named_line, summary};
-use super::super::{review, urls};
 use super::{PATH, crumbs, enclosing};
-use crate::i18n::deployments;
-use crate::i18n::history::HistoryWords;
-use crate::i18n::timeline::{self, TimelineWords};
+use crate::actions::ActionDialogs;
+use crate::actions::Facts;
+use apps_common::i18n::deployments;
+use apps_common::i18n::history::HistoryWords;
+use apps_common::i18n::timeline::{self, TimelineWords};
+use apps_common::review;
+use apps_common::timeline::{named_line, summary};
+use apps_common::urls;
 
 pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> AnyView {
     let scope = live.pick(|list| list.scope.clone());

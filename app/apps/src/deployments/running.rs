@@ -5,11 +5,13 @@ use kit::boot::Boot;
 use kit::components::{Concerns, CopyButton, Icon, TimeAgo};
 use leptos::prelude::*;
 
-use super::super::urls;
 use super::controls::{Controls, Waits};
-use crate::i18n::DeploymentWords;
-use crate::i18n::{AppWords, deployments, phrases};
-use crate::step_bar::{StepBar, StepState, step_states};
+use apps_common::i18n::AppWords;
+use apps_common::i18n::DeploymentWords;
+use apps_common::i18n::deployments;
+use apps_common::i18n::phrases;
+use apps_common::step_bar::{StepBar, StepState, step_states};
+use apps_common::urls;
 
 /// Renders an `article` element for each running deployment.
 #[component]

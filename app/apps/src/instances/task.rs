@@ -13,14 +13,15 @@ use leptos_router::hooks::use_location;
 use wire::attention::{Attention, Cause};
 use wire::marathon::HealthCheckResult;
 
-use super::super::actions::ActionDialogs;
-use super::super::app::{crumbs, facts_of};
-use super::super::urls::{self, Tab};
 use super::endpoints;
-use crate::i18n::logs::LogWords;
-use crate::i18n::terminal::TerminalWords;
-use crate::i18n::{InstanceWords, PodWords};
+use crate::actions::ActionDialogs;
+use crate::app::{crumbs, facts_of};
 use crate::terminal;
+use apps_common::i18n::InstanceWords;
+use apps_common::i18n::PodWords;
+use apps_common::i18n::terminal::TerminalWords;
+use apps_common::urls::{self, Tab};
+use log_pages::i18n::LogWords;
 
 /// The page of a task.
 #[component]

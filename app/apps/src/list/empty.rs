@@ -4,7 +4,7 @@ use kit::boot::Boot;
 use kit::components::Command;
 use leptos::prelude::*;
 
-use crate::i18n::AppWords;
+use apps_common::i18n::AppWords;
 
 /// Explains how to create the first app.
 #[component]

@@ -6,11 +6,13 @@ use kit::components::{Icon, Modal};
 use kit::{lazy_view, viewer};
 use leptos::prelude::*;
 
-use super::super::urls;
 use super::{current_query, menu_id};
-use crate::api::batch::Operation;
-use crate::i18n::folders::FolderWords;
-use crate::i18n::{AppWords, phrases, roles};
+use apps_common::api::batch::Operation;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::folders::FolderWords;
+use apps_common::i18n::phrases;
+use apps_common::i18n::roles;
+use apps_common::urls;
 
 /// URL of the change history for a group, including its subgroups.
 fn changes(group: &str) -> String {
@@ -138,7 +140,7 @@ fn why_no_rows(folder: Memo<Option<GroupRow>>) -> impl IntoView {
             Some(_) => (folder_words.empty, folder_words.empty_text, None),
         };
         let [title, text] = match query.get().group.filter(|_| folder.with(Option::is_none)) {
-            Some(group) => crate::deployer::absence(&group, [title, text]),
+            Some(group) => apps_common::deployer::absence(&group, [title, text]),
             None => [title, text].map(str::to_owned),
         };
         let link = link.map(|(href, label)| view! { <a class="btn" href=href>{label}</a> });

@@ -8,14 +8,15 @@ use kit::live::{Live, Rows};
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 
-use super::super::state::{AppState, Cause};
-use super::super::urls;
 use super::folder::{GroupMenu, no_rows};
 use super::selection::{BulkBar, Checkbox, Selection};
 use super::{current_query, list_url, menu_id};
-use crate::app_status::{app_status_label, tone_of_app};
-use crate::health_bar::HealthBar;
-use crate::i18n::{AppWords, phrases};
+use apps_common::app_status::{app_status_label, tone_of_app};
+use apps_common::health_bar::HealthBar;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::phrases;
+use apps_common::state::{AppState, Cause};
+use apps_common::urls;
 
 #[component]
 pub(super) fn Table(

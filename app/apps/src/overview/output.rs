@@ -5,9 +5,9 @@ use kit::boot::Boot;
 use kit::format;
 use leptos::prelude::*;
 
-use crate::i18n::logs::LogWords;
-use crate::i18n::overview::{self, OverviewWords};
-use crate::urls::{self, Tab};
+use apps_common::i18n::overview::{self, OverviewWords};
+use apps_common::urls::{self, Tab};
+use log_pages::i18n::LogWords;
 
 const FILES: [&str; 2] = ["stdout", "stderr"];
 

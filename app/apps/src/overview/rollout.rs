@@ -7,11 +7,12 @@ use kit::format;
 use leptos::prelude::*;
 
 use crate::deployments::{Controls, Waits};
-use crate::i18n::overview::{self, OverviewWords};
-use crate::i18n::{deployments, timeline};
-use crate::step_bar::StepBar;
-use crate::timeline::deployment_link;
-use crate::urls;
+use apps_common::i18n::deployments;
+use apps_common::i18n::overview::{self, OverviewWords};
+use apps_common::i18n::timeline;
+use apps_common::step_bar::StepBar;
+use apps_common::timeline::deployment_link;
+use apps_common::urls;
 
 #[component]
 pub(crate) fn RolloutPanel(detail: Memo<AppDetail>, row: Memo<DeploymentRow>) -> impl IntoView {

@@ -1,6 +1,6 @@
 //! Forms that act on a group or on several applications.
 
-use apps_pages::api::batch::{Batch, Operation, Report};
+use apps_common::api::batch::{Batch, Operation, Report};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::http::request::Parts;

@@ -1,13 +1,13 @@
 //! Turns the forms of the Jobs page into requests to the public API.
 
-use apps_pages::i18n::jobs::JobWords;
-use apps_pages::job_form::{self, Input, PAUSE, REMOVE, RESUME, RUN, SAVE, STOP};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::{Json, Router};
 use console_data::escape;
 use console_data::forms::{Accepted, Rejected};
+use job_pages::i18n::JobWords;
+use job_pages::job_form::{self, Input, PAUSE, REMOVE, RESUME, RUN, SAVE, STOP};
 use jobs_core::dialect;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};

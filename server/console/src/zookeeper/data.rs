@@ -25,7 +25,7 @@ pub(super) fn excerpt(data: &[u8], format: Option<DataFormat>) -> ZnodeData {
 fn indented(data: &[u8]) -> Option<String> {
     let text = str::from_utf8(data).ok().filter(|it| it.trim_start().starts_with(['{', '[']))?;
     serde_json::from_str::<serde::de::IgnoredAny>(text).ok()?;
-    apps_pages::json::pretty(text).filter(|it| it.len() <= 4 * MAX_SHOWN)
+    app_definition::json::pretty(text).filter(|it| it.len() <= 4 * MAX_SHOWN)
 }
 
 /// Truncates `data` to `MAX_SHOWN` bytes. Never splits a UTF-8 character, because that would make text look binary.

@@ -6,10 +6,11 @@ use kit::components::{Command, Icon};
 use leptos::prelude::*;
 
 use super::State;
-use crate::api::batch::{Operation, Report};
-use crate::api::curl;
-use crate::i18n::folders::{self, FolderWords};
-use crate::i18n::{AppWords, phrases};
+use apps_common::api::batch::{Operation, Report};
+use apps_common::api::curl;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::folders::{self, FolderWords};
+use apps_common::i18n::phrases;
 
 pub(super) fn title_and_question(operation: Operation) -> (&'static str, &'static str) {
     let words = FolderWords::here();

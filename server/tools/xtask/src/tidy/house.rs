@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 58] = [
+const MAY_USE: [(&str, &[&str]); 65] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -17,7 +17,24 @@ const MAY_USE: [(&str, &[&str]); 58] = [
     ("account-pages", &["kit"]),
     ("alert-pages", &["kit"]),
     ("sandbox-pages", &["kit"]),
-    ("apps-pages", &["account-pages", "alert-pages", "sandbox-pages"]),
+    ("app-definition", &["console-data", "wording"]),
+    ("apps-common", &["app-definition", "kit"]),
+    ("editor-pages", &["apps-common"]),
+    ("log-pages", &["apps-common"]),
+    ("job-pages", &["editor-pages", "log-pages"]),
+    ("secret-pages", &["apps-common"]),
+    ("volume-pages", &["apps-common"]),
+    (
+        "apps-pages",
+        &[
+            "account-pages",
+            "alert-pages",
+            "job-pages",
+            "sandbox-pages",
+            "secret-pages",
+            "volume-pages",
+        ],
+    ),
     ("cluster-pages", &["account-pages", "sandbox-pages"]),
     ("app", &["apps-pages", "cluster-pages"]),
     ("frontend", &["apps-pages", "cluster-pages"]),
@@ -77,12 +94,18 @@ const MAY_USE: [(&str, &[&str]); 58] = [
 ];
 
 /// The crates that may name Leptos.
-const CONSOLES: [&str; 9] = [
+const CONSOLES: [&str; 15] = [
     "kit",
     "account-pages",
     "alert-pages",
+    "apps-common",
     "apps-pages",
     "cluster-pages",
+    "editor-pages",
+    "job-pages",
+    "log-pages",
+    "secret-pages",
+    "volume-pages",
     "sandbox-pages",
     "app",
     "frontend",

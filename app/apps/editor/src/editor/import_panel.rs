@@ -1,0 +1,142 @@
+//! What a pasted compose file would create, what it lacks, and where that fits.
+
+use console_data::compose::{Item, Plan, Remark, Role};
+use kit::boot::Boot;
+use kit::components::{Icon, focus_on};
+use leptos::prelude::*;
+use wording::format::{mebibytes, precise};
+
+use super::import::{Answers, Import};
+use crate::i18n::{self as compose, ComposeWords};
+use apps_common::fit;
+use apps_common::i18n::AppWords;
+use apps_common::i18n::phrases;
+
+/// Inputs are keyed, so that they keep the focus when an answer arrives. The group's comes first, so that no answer moves it
+/// away from under a click.
+#[component]
+pub(super) fn ImportPanel(import: Import) -> impl IntoView {
+    let words = ComposeWords::here();
+    let plan = Memo::new(move |_| import.plan.get().unwrap_or_default());
+    let refusal = move || {
+        plan.read().refusal.as_ref().map(|it| view! { <div class="banner danger" role="alert" tabindex="-1" data-testid="compose-refusal">{remark(it)}</div> })
+    };
+    let variable = move |name: String| {
+        let kind = if wire::hidden::is_secret(&name) { "password" } else { "text" };
+        let (value, set) = answer(import.variables, &name);
+        view! { <label><code>{name.clone()}</code><input class="in" type=kind data-variable=name autocomplete="new-password" prop:value=value on:input=set/></label> }
+    };
+    let file = move |path: String| {
+        let (value, set) = answer(import.files, &path);
+        view! { <label><code>{path.clone()}</code><textarea class="in code" rows="3" data-file=path spellcheck="false" placeholder=words.content prop:value=value on:input=set></textarea></label> }
+    };
+    view! {
+        <div class="import" data-testid="compose-plan">
+            <label>
+                <b>{words.group}</b>
+                <input class="in code" data-testid="compose-group" spellcheck="false" placeholder=move || plan.read().group.clone()
+                    prop:value=import.group on:input=move |event| import.group.set(event_target_value(&event))/>
+            </label>
+            <p class="muted" hidden=move || import.plan.with(Option::is_some)>{words.empty}</p>
+            {refusal}
+            <section hidden=move || plan.with(|it| it.variables.is_empty() && it.files.is_empty())>
+                <h3>{words.asked}</h3>
+                <For each=move || plan.read().variables.clone() key=String::clone children=variable/>
+                <For each=move || plan.read().files.clone() key=String::clone children=file/>
+            </section>
+            {move || plan.with(outcome)}
+        </div>
+    }
+}
+
+/// What has been typed for `name`, and the handler that keeps it. An empty field is no answer.
+fn answer(all: Answers, name: &str) -> (String, impl Fn(leptos::ev::Event) + use<>) {
+    let (value, name) = (all.read_untracked().get(name).cloned(), name.to_owned());
+    (value.unwrap_or_default(), move |event| {
+        match event_target_value(&event) {
+            text if text.is_empty() => all.write().remove(&name),
+            text => all.write().insert(name.clone(), text),
+        };
+    })
+}
+
+fn outcome(plan: &Plan) -> AnyView {
+    let (words, lang) = (ComposeWords::here(), Boot::here().lang);
+    let made = (!plan.items.is_empty()).then(|| {
+        let secrets = plan.secrets.iter().map(|it| view! { <li><Icon name="role"/><b>{it.clone()}</b><span>{words.secret}</span></li> });
+        let items = plan.items.iter().map(|it| item(it, plan));
+        view! { <section><h3>{words.made}</h3><ul class="made">{secrets.collect_view()}{items.collect_view()}</ul></section> }
+    });
+    let warnings = (!plan.warnings.is_empty()).then(|| {
+        let all = plan.warnings.iter().map(|it| view! { <li>{remark(it)}</li> }).collect_view();
+        view! { <section tabindex="-1" data-testid="compose-warnings"><h3>{words.differs}</h3><ul class="left-out">{all}</ul></section> }
+    });
+    let fit = plan.fit.clone().map(|it| {
+        view! { <section tabindex="-1" data-testid="compose-fit"><h3>{words.fits}</h3><div class="fit">{fit::line(lang, &Ok(it))}</div></section> }
+    });
+    (made, warnings, fit).into_any()
+}
+
+fn item(it: &Item, plan: &Plan) -> AnyView {
+    let (words, lang) = (ComposeWords::here(), Boot::here().lang);
+    let (icon, role) = match &it.role {
+        Role::App => ("app", None),
+        Role::Step => ("task", Some(words.step.to_owned())),
+        Role::OnDemand => ("task", Some(words.on_demand.to_owned())),
+        Role::Scheduled(cron) => ("clock", Some(format!("{} {cron}", words.scheduled))),
+    };
+    let mut notes = Vec::from_iter(role);
+    notes.extend(
+        it.volumes
+            .iter()
+            .map(|(name, size)| format!("{} {name} · {}", words.volume, mebibytes((*size).into()))),
+    );
+    notes
+        .extend((!it.ports.is_empty()).then(|| format!("{} {}", words.ports, it.ports.join(", "))));
+    let outlooks = plan
+        .fit
+        .iter()
+        .flat_map(|it| &it.apps)
+        .map(|it| &it.outlook)
+        .filter(|own| own.app == it.id);
+    let hosts = Vec::from_iter(outlooks.flat_map(|it| &it.landings).map(|it| it.host.as_str()));
+    notes.extend((!hosts.is_empty()).then(|| format!("{} {}", words.lands, hosts.join(", "))));
+    view! {
+        <li>
+            <Icon name=icon/>
+            <span><b>{it.id.clone()}</b>" "<span class="muted">{it.image.clone()}</span></span>
+            <span>{phrases::each(lang, &it.instances.to_string(), &precise(it.cpus), &precise(it.mem))}</span>
+            {notes.into_iter().map(|it| view! { <small>{it}</small> }).collect_view()}
+        </li>
+    }
+    .into_any()
+}
+
+fn remark(Remark { line, key, text }: &Remark) -> AnyView {
+    let line = (*line > 0).then(|| compose::line(Boot::here().lang, *line));
+    let piece = |(at, text): (usize, &str)| {
+        if at % 2 == 1 {
+            view! { <code>{text.to_owned()}</code> }.into_any()
+        } else {
+            text.to_owned().into_any()
+        }
+    };
+    let key = (!key.is_empty()).then(|| view! { <b>{key.clone()}": "</b> });
+    view! { <Icon name="warn"/><p class="grow">{key}{text.split('`').enumerate().map(piece).collect_view()}</p><small>{line}</small> }.into_any()
+}
+
+#[component]
+pub(super) fn ImportFoot(import: Import, cancel: Callback<()>) -> impl IntoView {
+    let lang = Boot::here().lang;
+    let count = move || import.plan.read().as_ref().map_or(0, |it| it.warnings.len());
+    view! {
+        <footer>
+            <button type="button" class="btn quiet is-warn" hidden=move || count() == 0 on:click=|_| focus_on("[data-testid=compose-warnings]")>
+                <Icon name="warn"/>{move || compose::warnings(lang, count())}
+            </button>
+            <span class="grow"></span>
+            <button type="button" class="btn" data-testid="dialog-cancel" on:click=move |_| cancel.run(())>{AppWords::here().cancel}</button>
+            <button type="submit" class="btn primary" data-testid="btn-submit-app" disabled=import.is_busy>{ComposeWords::here().create}</button>
+        </footer>
+    }
+}
