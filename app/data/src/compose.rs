@@ -22,6 +22,43 @@ pub struct Pasted {
     pub files: BTreeMap<String, String>,
     /// Of the remarks: `en` or `zh-CN`.
     pub lang: String,
+    /// The folder that the text has come from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub folder: Option<Folder>,
+}
+
+/// A folder on the user's machine.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Folder {
+    pub name: String,
+    /// By their paths within it.
+    pub files: BTreeMap<String, Listed>,
+}
+
+/// A file of a [`Folder`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Listed {
+    /// In bytes.
+    pub size: u64,
+    /// The digits of its SHA-256.
+    pub digest: String,
+    /// Whether it begins like a script or a program. Browsers do not tell a file's mode.
+    pub is_program: bool,
+    /// In Base64, once a plan has named it as unread.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub content: Option<String>,
+}
+
+/// A file or a folder that has to be in the content store before the requests are sent.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Upload {
+    pub root: String,
+    pub group: String,
+    pub name: String,
+    /// The blob of the root. All others are files of the [`Folder`].
+    pub list: String,
 }
 
 /// A refusal is an ordinary answer, because the console asks while one types.
@@ -41,6 +78,11 @@ pub struct Plan {
     pub fit: Option<Fit>,
     /// The path and the body of each PUT that creates all this, in order.
     pub requests: Vec<(String, String)>,
+    /// The files of the folder whose content is needed. Until that is sent too, the rest of the plan means nothing.
+    #[serde(default)]
+    pub unread: Vec<String>,
+    #[serde(default)]
+    pub uploads: Vec<Upload>,
 }
 
 /// An app or a job.

@@ -280,6 +280,9 @@ pub struct Attempt {
     pub number: u64,
     /// The task's id.
     pub task: String,
+    /// The id of its agent, until it has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub agent: Option<String>,
     /// The host name of its agent.
     pub host: String,
     /// When it was launched.

@@ -52,4 +52,5 @@ pub mod status;
 pub mod strategy;
 pub mod tagged;
 pub mod terminal;
+pub mod variables;
 pub mod volumes;

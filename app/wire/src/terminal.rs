@@ -47,6 +47,27 @@ pub struct Open {
     pub command: String,
     #[serde(default)]
     pub size: Size,
+    #[serde(default, skip_serializing_if = "Purpose::is_program")]
+    pub purpose: Purpose,
+}
+
+/// What a connection is for. Only a program takes a `command`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Purpose {
+    /// It starts a further program in the task.
+    #[default]
+    Program,
+    /// It starts the [one-off container](crate::sessions) of this task, and has its streams.
+    OneOff,
+    /// Its input is a tar archive, which is unpacked in this folder. An empty message ends it.
+    Unpack(String),
+}
+
+impl Purpose {
+    fn is_program(&self) -> bool {
+        *self == Self::Program
+    }
 }
 
 /// What the master says.

@@ -70,22 +70,16 @@ impl Terminal {
         Ok(Self { _listeners: typing::listen(&parts), parts, observer, _on_resize: on_resize })
     }
 
-    /// Starts a program below what is on the screen. `report` gets each [`wire::terminal::Event`] as JSON, and `null`
+    /// Starts a program below what is on the screen. `open` is an [`Open`] as JSON. `report` gets each [`wire::terminal::Event`] as JSON, and `null`
     /// when the connection has closed.
-    pub fn connect(
-        &self,
-        agent: String,
-        task: String,
-        command: String,
-        report: Function,
-    ) -> Result<(), JsValue> {
+    pub fn connect(&self, open: &str, report: Function) -> Result<(), JsValue> {
+        let open: Open = serde_json::from_str(open).map_err(|error| error.to_string())?;
         let parts = Rc::clone(&self.parts);
         let size = parts.screen.borrow_mut().restart();
-        let connection =
-            Connection::open(Open { agent, task, command, size }, report, move |bytes| {
-                parts.screen.borrow_mut().receive(bytes);
-                parts.schedule();
-            })?;
+        let connection = Connection::open(Open { size, ..open }, report, move |bytes| {
+            parts.screen.borrow_mut().receive(bytes);
+            parts.schedule();
+        })?;
         self.parts.connection.replace(Some(connection));
         self.parts.display.scroll_to_end();
         self.focus();

@@ -23,7 +23,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 18] = [
+const STYLES: [&str; 19] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -31,6 +31,7 @@ const STYLES: [&str; 18] = [
     include_str!("../../../style/apps.css"),
     include_str!("../../../style/running.css"),
     include_str!("../../../style/edit.css"),
+    include_str!("../../../style/add.css"),
     include_str!("../../../style/attention.css"),
     include_str!("../../../style/use.css"),
     include_str!("../../../style/overview.css"),

@@ -3,6 +3,7 @@
 pub mod definition;
 pub mod deployer;
 pub mod deployments;
+pub mod files;
 pub mod fit;
 pub mod folders;
 pub mod history;

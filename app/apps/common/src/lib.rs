@@ -9,6 +9,7 @@ pub mod change_form;
 pub mod definition_text;
 pub mod deployer;
 pub mod events;
+pub mod files;
 pub mod fit;
 pub mod health_bar;
 pub mod history;

@@ -8,6 +8,7 @@
 pub mod arguments;
 mod compare;
 mod constraints;
+pub mod dotenv;
 mod fields;
 mod files;
 mod fix;

@@ -15,13 +15,7 @@ extern "C" {
     async fn new_terminal(viewport: &HtmlElement, label: &str) -> Result<JsValue, JsValue>;
 
     #[wasm_bindgen(method, catch)]
-    fn connect(
-        this: &Terminal,
-        agent: &str,
-        task: &str,
-        command: &str,
-        report: JsValue,
-    ) -> Result<(), JsValue>;
+    fn connect(this: &Terminal, open: &str, report: JsValue) -> Result<(), JsValue>;
 
     #[wasm_bindgen(method)]
     fn disconnect(this: &Terminal);
@@ -101,12 +95,13 @@ impl Program {
     }
 
     pub(super) fn connect(self) {
-        let (state, Open { agent, task, command, .. }) = (self.state, self.target.get_untracked());
+        let (state, open) = (self.state, self.target.with_untracked(serde_json::to_string));
+        let open = open.unwrap_or_default();
         let report = Closure::<dyn Fn(Option<String>)>::new(move |message: Option<String>| {
             state.try_update(|state| state.hear(message.as_deref()));
         });
         self.with(|terminal| {
-            let connecting = terminal.connect(&agent, &task, &command, report.into_js_value());
+            let connecting = terminal.connect(&open, report.into_js_value());
             state.set(connecting.map_or(State::NoSocket, |()| State::Connecting));
         });
     }

@@ -2,11 +2,13 @@
 //!
 //! **Invariant:** the text sees only the variables and the files that came with it, never those of this machine.
 
+mod files;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use compose::{Input, Kind, Member, Place, Problem, Project, Published, translate};
+use compose::{Input, Kind, Member, Place, Problem, Project, Published, Store, translate};
 use console_data::Fit;
 use console_data::compose::{Item, Pasted, Plan, Remark, Role};
 use jobs_core::dialect::typed;
@@ -21,6 +23,7 @@ use serde_json::{Value, json};
 use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
 use wording::Lang;
 
+use self::files::UserFiles;
 use super::{AppsConsole, review};
 
 impl AppsConsole {
@@ -28,11 +31,15 @@ impl AppsConsole {
         let ((snapshot, _), settings) = (self.state()?, self.observer.marathon.settings());
         let state = Arc::clone(&snapshot);
         let knows_services = (self.knows)(formats::PROJECTS);
+        let has_store = (self.knows)(formats::CONTENT)
+            && state.content.agents.values().any(|it| !it.is_deactivated);
+        let store =
+            if has_store && pasted.folder.is_some() { Store::Available } else { Store::Unused };
         let planning = self.forecasts.run(move || {
             let lang = Lang::from_tag(&pasted.lang).unwrap_or_default();
             let plan = Plan::default();
             let mut planner =
-                Planner { state: &state, settings: &settings, knows_services, lang, plan };
+                Planner { state: &state, settings: &settings, knows_services, store, lang, plan };
             let specs = planner.translate(pasted).and_then(|(project, source)| {
                 let specs = planner.check(&project)?;
                 planner.send_as_one(&project, source);
@@ -69,6 +76,7 @@ struct Planner<'a> {
     state: &'a Snapshot,
     settings: &'a Settings,
     knows_services: bool,
+    store: Store,
     lang: Lang,
     plan: Plan,
 }
@@ -77,7 +85,7 @@ impl Planner<'_> {
     /// Returns the files too, unless the text is a line of `docker run`.
     fn translate(
         &mut self,
-        Pasted { text, group, parent, variables, files, .. }: Pasted,
+        Pasted { text, group, parent, variables, files, folder, .. }: Pasted,
     ) -> Result<(Project, Option<Source>), Remark> {
         let id = |text: &str| {
             PathId::parse(&format!("/{}", text.trim().trim_matches('/')))
@@ -86,11 +94,16 @@ impl Planner<'_> {
         let (parent, group) =
             (id(&parent)?, (!group.trim().is_empty()).then(|| id(&group)).transpose());
         let main = wire::compose::run_arguments(&text).is_none().then(|| text.clone());
+        let name = folder.as_ref().map(|it| it.name.clone()).filter(|it| !it.is_empty());
+        let files = UserFiles::new(files, folder.unwrap_or_default())
+            .map_err(|text| Remark { text, ..Remark::default() })?;
+        let overrides = files.overrides();
         let mut input = Input {
             knows_services: self.knows_services,
+            store: self.store,
             volumes: Some(Vec::new()),
             environment: [("PWD".to_owned(), ".".to_owned())].into(),
-            env_files: files.keys().filter(|it| *it == ".env").cloned().collect(),
+            env_files: Vec::from_iter(files.has(".env").then(|| ".env".to_owned())),
             answers: variables,
             // A single container needs no group of its own.
             group: group
@@ -98,8 +111,11 @@ impl Planner<'_> {
                 .unwrap_or_default()
                 .or(wire::compose::run_arguments(&text).map(|_| parent.clone())),
             parent,
-            name: Some("project".to_owned()),
-            ..Input::new(vec![(String::new(), text)], &files)
+            name: name.or_else(|| Some("project".to_owned())),
+            ..Input::new(
+                [(String::new(), text)].into_iter().chain(overrides.clone()).collect(),
+                &files,
+            )
         };
         let mut translation = translate(&input);
         // A project has one behaviour and one name, so what joins it has to know them. It may have volumes too.
@@ -114,10 +130,35 @@ impl Planner<'_> {
         self.plan.warnings =
             translation.warnings.iter().map(|it| self.remark(&it.place, &it.problem)).collect();
         (self.plan.variables, self.plan.files) = (translation.variables, translation.files);
+        self.plan.unread = files.unread();
+        if let Some(path) = self.plan.unread.first() {
+            return Err(self.remark(&Place::default(), &Problem::MissingFile(path.clone())));
+        }
         // Only now, so that the dialog keeps its fields.
         group?;
         let project = translation.project.map_err(|it| self.remark(&it.place, &it.problem))?;
-        Ok((project, main.map(|it| source(it, &translation.compose_files, &files))))
+        self.refuse_builds(&project)?;
+        self.plan.uploads = files.uploads(&project);
+        let source = main.map(|text| {
+            let mut source = source(text, &translation.compose_files, &files.texts());
+            source.given.extend(overrides.iter().map(|(name, _)| name.clone()));
+            source.files.extend(overrides);
+            source
+        });
+        Ok((project, source))
+    }
+
+    /// With a store, the translation counts on its caller to build images. A browser cannot.
+    fn refuse_builds(&mut self, project: &Project) -> Result<(), Remark> {
+        for Member { image, place, .. } in
+            project.members.iter().filter(|it| it.image.build.is_some())
+        {
+            if image.name.is_none() {
+                return Err(self.remark(place, &Problem::NeedsBuild));
+            }
+            self.plan.warnings.push(self.remark(place, &Problem::NotBuilt));
+        }
+        Ok(())
     }
 
     /// A project that has its group to itself becomes one change, and the cluster keeps its files. That request would

@@ -58,6 +58,7 @@ pub fn command(job: &Job) -> String {
 /// A run with its attempts.
 pub fn run(job: &Job, run: &Run) -> json::Run {
     let attempt = |it: &Attempt| json::Attempt {
+        agent: it.end.is_none().then(|| it.agent.to_string()),
         number: it.number,
         task: it.task.to_string(),
         host: it.host.to_string(),

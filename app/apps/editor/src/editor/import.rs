@@ -56,6 +56,7 @@ impl Import {
                 variables: variables.get(),
                 files: files.get(),
                 lang: lang.tag().to_owned(),
+                folder: None,
             })
         });
         let import = Self {

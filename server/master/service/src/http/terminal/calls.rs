@@ -11,7 +11,8 @@ use proto::mesos::v1::agent::{Call, ProcessIo};
 use proto::mesos::v1::environment::Variable;
 use proto::mesos::v1::{self, CommandInfo, ContainerId, ContainerInfo, TtyInfo};
 use web::operator::transport::Rejection;
-use wire::terminal::{End, Reason, Size};
+use wire::sessions::parameter::{ATTACH, WRITE_AS_USER};
+use wire::terminal::{End, Open, Purpose, Reason, Size};
 
 /// Without `iutf8`, which Docker does not set, Backspace would erase one byte of a Chinese character.
 /// The whole path of a sandbox would make a prompt of several rows.
@@ -56,15 +57,37 @@ pub(super) fn command(line: &str) -> Result<CommandInfo, End> {
     })
 }
 
-pub(super) fn launch(container_id: ContainerId, command: CommandInfo, size: Size) -> Call {
-    let container = ContainerInfo {
-        r#type: v1::container_info::Type::Mesos.into(),
-        tty_info: Some(terminal(size)),
-        ..ContainerInfo::default()
+/// The call that opens the session, once its id is known.
+pub(super) fn launch(open: &Open) -> Result<impl FnOnce(ContainerId) -> Call + use<>, End> {
+    let tty_info = Some(terminal(open.size));
+    let (command, container) = match &open.purpose {
+        Purpose::Program => {
+            let kind = v1::container_info::Type::Mesos.into();
+            let container = ContainerInfo { r#type: kind, tty_info, ..ContainerInfo::default() };
+            (Some(command(&open.command)?), container)
+        }
+        _ if !open.command.is_empty() => {
+            let text = "only the purpose `program` takes a command; leave it out";
+            return Err(End::new(Reason::Invalid, text));
+        }
+        Purpose::OneOff => (None, ContainerInfo { tty_info, ..with_parameter(ATTACH, "true") }),
+        Purpose::Unpack(folder) => (None, with_parameter(WRITE_AS_USER, folder)),
     };
-    let (command, container) = (Some(command), Some(container));
-    let launch = LaunchNestedContainerSession { container_id, command, container };
-    Call { launch_nested_container_session: Some(launch), ..of(Type::LaunchNestedContainerSession) }
+    Ok(move |container_id| {
+        let launch =
+            LaunchNestedContainerSession { container_id, command, container: Some(container) };
+        let call = of(Type::LaunchNestedContainerSession);
+        Call { launch_nested_container_session: Some(launch), ..call }
+    })
+}
+
+fn with_parameter(key: &str, value: &str) -> ContainerInfo {
+    let parameters = vec![v1::Parameter { key: key.to_owned(), value: value.to_owned() }];
+    ContainerInfo {
+        r#type: v1::container_info::Type::Docker.into(),
+        docker: Some(v1::container_info::DockerInfo { parameters, ..Default::default() }),
+        ..ContainerInfo::default()
+    }
 }
 
 /// The first record of the input.

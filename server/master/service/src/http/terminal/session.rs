@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 use web::operator::transport::{Media, RECORDIO, Rejection};
 use wire::mesos::v0::AgentState;
-use wire::terminal::{End, Open, Reason};
+use wire::terminal::{End, Open, Purpose, Reason};
 
 use super::Relay;
 use super::calls::{self, Input, refusal};
@@ -43,10 +43,10 @@ pub(super) struct Agent<'a> {
 impl Agent<'_> {
     /// Starts the program. Returns the session's id, and the body to give to [`output`].
     pub(super) async fn open(self, open: &Open) -> Result<(ContainerId, Body), End> {
-        let command = calls::command(&open.command)?;
-        let parent = ContainerId { value: self.container_of(&open.task).await?, parent: None };
+        let launch = calls::launch(open)?;
+        let parent = ContainerId { value: self.container_of(open).await?, parent: None };
         let id = ContainerId { value: Uuid::new_v4().to_string(), parent: Some(Box::new(parent)) };
-        let launch = encoded(&calls::launch(id.clone(), command, open.size));
+        let launch = encoded(&launch(id.clone()));
         Ok((id, self.call(launch).await?))
     }
 
@@ -82,7 +82,7 @@ impl Agent<'_> {
     }
 
     /// Asks the agent, because only the leading master knows the tasks.
-    async fn container_of(self, task: &str) -> Result<String, End> {
+    async fn container_of(self, Open { task, purpose, .. }: &Open) -> Result<String, End> {
         // Credentials for Marathon's port are no key to the tasks of other frameworks.
         if TaskId::named(task).and_then(|task| instance_of(&task)).is_none() {
             let text = format!("`{task}` is not the id of an app's task; see /v2/tasks");
@@ -92,7 +92,11 @@ impl Agent<'_> {
         let state: AgentState = serde_json::from_slice(&state).map_err(broken)?;
         let mut executors = state.frameworks.into_iter().flat_map(|it| it.executors);
         let container = executors.find_map(|executor| {
-            let task = executor.tasks.into_iter().find(|it| it.id == task)?;
+            let task = executor.tasks.into_iter().find(|it| it.id == *task)?;
+            // A one-off container can be attached to only once it has been created.
+            if *purpose == Purpose::OneOff && task.state != "TASK_STARTING" {
+                return None;
+            }
             // The task of a group has a container of its own, nested in its executor's.
             let own = task.statuses.into_iter().find_map(|it| it.container_status?.container_id);
             Some(own.map_or(executor.container, |it| it.value))

@@ -123,3 +123,18 @@ fn a_refusal_is_a_sentence_in_whichever_form_it_came() {
         assert_eq!(calls::refusal(rejection), End::new(Reason::Failed, "try again"));
     }
 }
+
+#[test]
+fn only_a_program_takes_a_command_and_an_archive_gets_no_terminal() {
+    use wire::terminal::{Open, Purpose};
+    let launch = |purpose, command: &str| {
+        let open = Open { purpose, command: command.to_owned(), ..Open::default() };
+        let call = calls::launch(&open).map_err(|it| it.reason)?(Default::default());
+        let container = call.launch_nested_container_session.unwrap().container.unwrap();
+        let parameters = container.docker.into_iter().flat_map(|it| it.parameters);
+        Ok((String::from_iter(parameters.map(|it| it.key)), container.tty_info.is_some()))
+    };
+    assert_eq!(launch(Purpose::OneOff, ""), Ok(("attach".to_owned(), true)));
+    assert_eq!(launch(Purpose::Unpack("/a".into()), ""), Ok(("write-as-user".to_owned(), false)));
+    assert_eq!(launch(Purpose::OneOff, "top"), Err(Reason::Invalid));
+}
