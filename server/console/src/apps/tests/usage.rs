@@ -12,7 +12,7 @@ use crate::tests::usage::{Bench, container};
 async fn measured() -> (Arc<AppsConsole>, Vec<TaskId>, Bench) {
     let core = Core::new();
     core.create(&command("/idle"), 1);
-    core.create(br#"{"id": "/shop/web", "cmd": "serve", "cpus": 0.5, "mem": 512}"#, 2);
+    core.create(br#"{"id": "/shop/web", "cmd": "serve", "cpus": 0.5, "mem": 64}"#, 2);
     let mut tasks = core.run_on("S0");
     tasks.sort();
     let bench = Bench::new();
@@ -29,8 +29,17 @@ async fn the_charts_and_the_advice_are_in_the_page_that_the_server_sends() {
     let (console, tasks, _bench) = measured().await;
     let router = apps_router(console, ChangeFeed::new().1, config());
     let page = get(router.clone(), "/ui/apps/shop/web?use=day", &[]).await;
-    let advice = "Asks for 512 MiB, uses 60 MiB.";
-    assert_has(&page, &[advice, "in 10 min", "Ask for 96 MiB…", "Limit 512 MiB", "Created", "UTC"]);
+    assert_has(
+        &page,
+        &[
+            "data-testid=\"advice\"",
+            "in 10 min",
+            "Raise to 96 MiB…",
+            "Limit 512 MiB",
+            "Created",
+            "UTC",
+        ],
+    );
     assert_has(&page, &["modal=edit&amp;fix=", "data-period=\"day\""]);
     let chinese = [("accept-language", "zh-CN")];
     let page =

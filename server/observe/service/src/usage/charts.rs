@@ -95,7 +95,10 @@ fn charts(request: Request, series: &[BTreeMap<u64, Point>; 3], now_ms: u64) -> 
         received: chart(Metric::Received),
         sent: chart(Metric::Sent),
         marks: marks(request.events, first * period.step_ms(), period),
-        advice: request.asked.map(|asked| advice::of(&asked, series)).unwrap_or_default(),
+        advice: request
+            .asked
+            .map(|asked| advice::of(&asked, present.is_some(), series))
+            .unwrap_or_default(),
         query: request.query,
         problem: None,
     }

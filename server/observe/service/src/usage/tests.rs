@@ -244,7 +244,7 @@ async fn the_series_of_ten_thousand_instances_fit_in_two_gibibytes_or_in_less_if
 }
 
 #[tokio::test]
-async fn advice_needs_ten_minutes_and_leaves_room_above_the_peak() {
+async fn ten_minutes_are_enough_for_the_advice_to_raise_but_not_to_lower() {
     let bench = Bench::new();
     let advice = async |cpus, mem| {
         let asked = Some(Asked { cpus, mem, mem_limit: Some(mem) });
@@ -258,15 +258,12 @@ async fn advice_needs_ten_minutes_and_leaves_room_above_the_peak() {
         all.into_iter().map(|it| it.fix).collect::<Vec<_>>()
     };
     bench.web(300, 60).await;
-    assert_eq!(advice(1.0, 512.0).await, []);
+    assert_eq!(advice(0.1, 64.0).await, []);
     for _ in 0..39 {
         bench.web(100, 40).await;
     }
-    let (cpus, mem) = (Resource::Cpus, Resource::Mem);
-    let lower = [Fix::Lower { resource: mem, to: 96.0 }, Fix::Lower { resource: cpus, to: 0.5 }];
-    assert_eq!(advice(1.0, 512.0).await, lower);
-    assert_eq!(advice(0.1, 64.0).await, [Fix::Raise { resource: mem, to: 96.0 }]);
-    assert_eq!(advice(0.5, 128.0).await, []);
+    assert_eq!(advice(0.1, 64.0).await, [Fix::Raise { resource: Resource::Mem, to: 96.0 }]);
+    assert_eq!(advice(1.0, 512.0).await, []);
 }
 
 #[tokio::test]
