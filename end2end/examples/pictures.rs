@@ -42,7 +42,7 @@ async fn main() -> Result<()> {
     take("placement-in-chinese", BrowserProfile::CHINESE_DARK, &map, &hook("verdict")).await?;
 
     cause_trouble(&cluster).await?;
-    take("attention", LIGHT, &cluster.master("/"), &hook("attention")).await
+    take("attention", LIGHT, &cluster.marathon("/ui/apps"), &hook("attention")).await
 }
 
 async fn post(cluster: &Cluster, app: Value) -> Result<()> {

@@ -56,7 +56,7 @@ fn dialog(
     let (title, notice, (fields, body)) = match form {
         Form::Mute => {
             let alert = data.case.alert.as_ref().filter(|it| it.id.to_string() == subject);
-            (words.mute, words.muted, mutes::inputs(alert)?)
+            (words.mute, words.muted, mutes::inputs(alert, subject)?)
         }
         Form::Unmute => {
             let row = data.mutes.iter().find(|it| it.may_end && it.mute.id.to_string() == subject);

@@ -90,14 +90,18 @@ fn choices(lang: Lang, role: &Role, alert: Option<&Alert>) -> Vec<(String, Strin
     all
 }
 
-pub(crate) fn inputs(alert: Option<&Alert>) -> Option<(Fields, Vec<AnyView>)> {
+/// Without an alert, `subject` may fill the form in: `app:/shop/web` or `host:node-1`.
+pub(crate) fn inputs(alert: Option<&Alert>, subject: &str) -> Option<(Fields, Vec<AnyView>)> {
     let (words, boot) = (AlertWords::here(), Boot::here());
     let choices = choices(boot.lang, &boot.role(), alert);
     let (id, group) = (alert.map(|it| it.id.to_string()), viewer::group_for_new(""));
+    let named = subject.split_once(':').filter(|(kind, _)| choices.iter().any(|it| it.0 == *kind));
+    let value_of = |wanted| named.filter(|(kind, _)| *kind == wanted).map(|(_, value)| value);
     let fields = Fields::new(pairs(&[
-        ("target", &choices.first()?.0),
+        ("target", named.map_or(&choices.first()?.0, |(kind, _)| kind)),
         ("alert", &id.unwrap_or_default()),
-        ("app", &group),
+        ("app", value_of("app").unwrap_or(&group)),
+        ("host", value_of("host").unwrap_or_default()),
     ]));
     let radios = choices.into_iter().map(|(value, label)| {
         let input = match value.as_str() {

@@ -114,8 +114,11 @@ fn list(live: Live<AppList>) -> impl IntoView {
     // Whoever filters wants to see the rows that are found, which name their causes themselves.
     let is_filtered = Memo::new(move |_| query.with(AppsQuery::is_filtered));
     let attention = live.pick(|list| list.attention.clone());
+    let left_out = live.pick(|list| list.left_out);
     let attention = move || {
-        (!is_filtered.get()).then(|| view! { <NeedsAttention attention=attention is_start=true/> })
+        (!is_filtered.get()).then(
+            || view! { <NeedsAttention attention=attention is_start=true left_out=left_out/> },
+        )
     };
     let is_connected = live.pick(|list| list.is_connected);
     let notice = move || {

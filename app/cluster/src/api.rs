@@ -32,6 +32,19 @@ impl HomeQuery {
         }
     }
 
+    /// With short pages, unless the address asks for a size. The page "Tasks" has long ones.
+    #[must_use]
+    pub fn abridged(mut self) -> Self {
+        for (list, size) in
+            [(&mut self.active, 10), (&mut self.unreachable, 5), (&mut self.completed, 5)]
+        {
+            if list.size == 0 {
+                list.size = size;
+            }
+        }
+        self
+    }
+
     /// Formats the three list queries as a query string.
     pub fn to_query(&self) -> String {
         let parts = [

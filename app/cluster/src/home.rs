@@ -22,7 +22,7 @@ use crate::i18n::ClusterWords;
 pub fn HomePage() -> impl IntoView {
     let search = use_location().search;
     let query = Memo::new(move |_| {
-        search.with(|search| HomeQuery::from_query(search.trim_start_matches('?')))
+        search.with(|search| HomeQuery::from_query(search.trim_start_matches('?')).abridged())
     });
     live_page_with_charts(
         query,
@@ -40,6 +40,8 @@ fn home(live: Live<Home>, charts: LiveCharts) -> impl IntoView {
         overview.with(|facts| facts.cluster.clone().unwrap_or_else(|| words.master.to_owned()))
     };
     let id = Memo::new(move |_| overview.with(|facts| facts.master_id.clone()));
+    let unreachable = live.pick(|home| home.unreachable.clone());
+    let has_unreachable = live.pick(|home| home.unreachable.total > 0);
     view! {
         <PageTitle text=title/>
         <Notices facts=overview/>
@@ -50,11 +52,11 @@ fn home(live: Live<Home>, charts: LiveCharts) -> impl IntoView {
                     <h1>{words.master}</h1>
                     <span class="kid dim">{id}<CopyButton text=id/></span>
                 </div>
-                <NeedsAttention attention=live.pick(|home| home.attention.clone()) is_start=true/>
-                <UsePanel charts=charts/>
-                <Masters masters=live.pick(|home| home.overview.masters.clone()) leads=|master| master.leads_mesos/>
+                <NeedsAttention attention=live.pick(|home| home.attention.clone()) is_start=true left_out=live.pick(|home| home.left_out)/>
                 <TaskTable scope=TaskScope::Active prefix="" page=live.pick(|home| home.active.clone())/>
-                <TaskTable scope=TaskScope::Unreachable prefix="u-" page=live.pick(|home| home.unreachable.clone())/>
+                <Masters masters=live.pick(|home| home.overview.masters.clone()) leads=|master| master.leads_mesos/>
+                <UsePanel charts=charts/>
+                {move || has_unreachable.get().then(|| view! { <TaskTable scope=TaskScope::Unreachable prefix="u-" page=unreachable/> })}
                 <TaskTable scope=TaskScope::Completed prefix="c-" page=live.pick(|home| home.completed.clone())/>
             </main>
         </div>
@@ -197,7 +199,7 @@ pub(super) fn TaskNumbers(
     };
     view! {
         <section class="side-card" data-testid="sidebar-tasks">
-            <h2>{words.tasks}</h2>
+            <h2>{words.tasks}{note.map(|_| view! { " "<a href="/ui/tasks">{ShellWords::here().view}</a> })}</h2>
             <dl class="facts num two">
                 <Count label=words.staging count=count_of(|tasks| tasks.staging)/>
                 <Count label=words.starting count=count_of(|tasks| tasks.starting)/>

@@ -497,9 +497,11 @@ pub struct AppList {
     /// Totals over the apps that match the request, on all pages.
     #[serde(default)]
     pub found: AppTotals,
-    /// What needs attention in the requested group; for the root group, in the whole cluster.
+    /// What needs attention in the requested group; for the root group, all that touches apps.
     #[serde(default)]
     pub attention: Attention,
+    #[serde(default)]
+    pub left_out: crate::attention::LeftOut,
     /// Whether Marathon is registered with a Mesos master.
     pub is_connected: bool,
     /// Whether the disk that holds the replicated log is full. If so, changes are rejected but reads still work.
@@ -519,6 +521,11 @@ impl AppList {
     pub fn numbers(&self) -> PageNumbers {
         self.page.numbers_of(self.groups.len() + self.page.rows.len())
     }
+}
+
+/// Whether a label is a setting of Ekiden or of the balancer. Only an app's configuration shows those.
+pub fn is_setting(label: &str) -> bool {
+    label.starts_with("EKIDEN_") || label.starts_with("HAPROXY_")
 }
 
 #[cfg(test)]

@@ -2,7 +2,16 @@
 
 use std::mem::discriminant;
 
+use serde::{Deserialize, Serialize};
 use wire::attention::Concern;
+
+/// How many concerns a start page leaves to the Alerts page.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeftOut {
+    /// Those that the other console begins with.
+    pub elsewhere: usize,
+    pub muted: usize,
+}
 
 /// How many rows are shown at once. The limit for each kind keeps many rows of one kind from hiding all others.
 #[derive(Debug, Clone, Copy)]

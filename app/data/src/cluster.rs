@@ -390,6 +390,8 @@ pub struct Home {
     /// "Needs attention".
     #[serde(default)]
     pub attention: wire::attention::Attention,
+    #[serde(default)]
+    pub left_out: crate::attention::LeftOut,
     /// "Active Tasks".
     pub active: Page<TaskRow>,
     /// "Unreachable Tasks".

@@ -237,8 +237,9 @@ pub fn brief(lang: Lang, cause: &Cause) -> String {
             say!(lang, "Rolled back. {because}", "已回滚。{because}")
         }
         _ => {
+            // In Chinese a predicate may begin with the particle that joins it to its subject.
             let text = predicate(lang, cause, 0);
-            let mut letters = text.chars();
+            let mut letters = text.trim_start_matches('的').chars();
             letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
         }
     }

@@ -12,7 +12,7 @@ use console_data::alerts::{self as data, AlertsQuery, Case, MuteRow};
 use console_data::escape;
 use kit::backend::{BackendFuture, ConsoleError};
 use observe::alerts::Alerts;
-use observe::bell::{RINGING_PATH, ringing};
+use observe::bell::{MUTED_PATH, RINGING_PATH, ringing};
 use observe::console_error;
 use observe_core::alerts::is_of_machine;
 use web::ApiError;
@@ -32,7 +32,10 @@ const AFTER_MS: u64 = 30_000;
 const MAX_PAGES: usize = 5;
 
 pub(super) fn routes() -> Router<Site> {
-    Router::new().route(data::PATH, get(page)).route(RINGING_PATH, get(for_the_master))
+    Router::new()
+        .route(data::PATH, get(page))
+        .route(RINGING_PATH, get(for_the_master))
+        .route(MUTED_PATH, get(muted))
 }
 
 fn missing() -> ConsoleError {
@@ -55,6 +58,14 @@ async fn for_the_master(
     let answer = async {
         let alerts = site.config.alerts.as_ref().ok_or_else(missing)?;
         ringing(alerts, &caller).await.map_err(console_error)
+    };
+    reply(answer.await)
+}
+
+async fn muted(State(site): State<Site>, Extension(caller): Extension<Caller>) -> Response {
+    let answer = async {
+        let alerts = site.config.alerts.as_ref().ok_or_else(missing)?;
+        Ok(alerts.mutes(&caller).await.map_err(console_error)?.mutes)
     };
     reply(answer.await)
 }

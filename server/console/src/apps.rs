@@ -193,15 +193,22 @@ impl AppsBackend for AppsConsole {
             let mut list = list::apps(&snapshot, now, &query, self.row_use(&snapshot));
             let group = query.group.as_deref().filter(|group| *group != "/");
             let group = group.and_then(|id| PathId::parse(id).ok());
-            let about = group.clone().map_or(About::Cluster, About::Apps);
-            let (role, attention, ()) = tokio::join!(
+            let attention = async {
+                let Some(about) = group.clone().map(About::Apps) else {
+                    return self.observer.attention_at_start(&snapshot, now).await;
+                };
+                let attention = self.observer.attention_in(&snapshot, now, about, Reader::Page);
+                (attention.await, Default::default())
+            };
+            let (role, (attention, left_out), ()) = tokio::join!(
                 async { self.group_role(&snapshot, group.as_ref()?).await },
-                self.observer.attention_in(&snapshot, now, about, Reader::Page),
+                attention,
                 self.diagnose_rows(&snapshot, now, &mut list.page.rows),
             );
             Ok(AppList {
                 role,
                 attention,
+                left_out,
                 disk_full,
                 log_problem,
                 masters: super::masters(self.observer.masters.as_ref().map(|it| &it.cluster)),

@@ -38,6 +38,7 @@ use super::lists::page_of;
 use crate::attention::Diagnose as _;
 use observe::attention::masters::Masters;
 use observe::attention::{Peer, Reader};
+use observe::bell::Bell;
 use observe::history::EarlierTasks;
 use observe::sandboxes::{AgentHttp, DownloadRequest};
 use observe::usage::{Key, Usage};
@@ -81,6 +82,7 @@ pub struct ClusterConsole {
     http: AgentHttp,
     masters: Option<Masters>,
     marathon: Option<Peer>,
+    bell: Option<Bell>,
     master: Option<master_service::MasterHandle>,
     usage: Option<Usage>,
     /// For the deployments that the charts mark.
@@ -109,6 +111,7 @@ impl ClusterConsole {
             http,
             masters,
             marathon,
+            bell: None,
             master: None,
             usage,
             history,
@@ -131,7 +134,7 @@ impl ClusterConsole {
     }
 
     pub(crate) fn with_marathon(self, marathon: Peer) -> Self {
-        Self { marathon: Some(marathon), ..self }
+        Self { bell: Some(Bell::new(&marathon)), marathon: Some(marathon), ..self }
     }
 
     /// Adds the history, so that the console also shows tasks from before this master was elected.
@@ -305,6 +308,7 @@ impl ClusterBackend for ClusterConsole {
             Ok(Home {
                 overview: self.overview_of(snapshot),
                 attention: Default::default(),
+                left_out: Default::default(),
                 active: page_of(rows::tasks(snapshot, TaskScope::Active), &active),
                 unreachable: page_of(rows::tasks(snapshot, TaskScope::Unreachable), &unreachable),
                 completed: page_of(
@@ -314,10 +318,8 @@ impl ClusterBackend for ClusterConsole {
             })
         });
         Box::pin(async move {
-            Ok(Home {
-                attention: self.attention(About::Cluster, Reader::Page).await?,
-                ..home.await?
-            })
+            let (attention, left_out) = self.attention_at_start().await?;
+            Ok(Home { attention, left_out, ..home.await? })
         })
     }
 

@@ -281,6 +281,7 @@ impl ClusterBackend for SampleCluster {
             return Box::pin(std::future::pending());
         }
         ready(Ok(Home {
+            left_out: Default::default(),
             attention: Attention::default(),
             overview: facts(),
             active: page_of(active(), &active_query),

@@ -2,14 +2,13 @@
 
 mod links;
 
-use console_data::attention::{OpenRows, open_and_folded};
+use console_data::attention::{LeftOut, OpenRows, open_and_folded};
 use console_data::escape;
 use leptos::prelude::*;
 use wire::attention::{Attention, Cause, Concern, Fix, Resource, Severity, Subject};
 
 use super::{Command, Icon, TimeAgo};
 use crate::boot::{Boot, ConsoleKind, Now};
-use crate::i18n::ShellWords;
 use crate::i18n::attention::{self as say, AttentionWords};
 use crate::link::Link;
 use crate::{format, viewer};
@@ -18,9 +17,10 @@ use crate::{format, viewer};
 #[component]
 pub fn NeedsAttention(
     attention: Memo<Attention>,
-    /// On a start page it has a heading, and also says when all is well. Elsewhere it then takes no room.
+    /// On a start page it has a heading and rows of one line, and also says when all is well. Elsewhere it then takes no room.
     #[prop(optional)]
     is_start: bool,
+    #[prop(optional, into)] left_out: Signal<LeftOut>,
 ) -> impl IntoView {
     let (words, lang) = (AttentionWords::here(), Boot::here().lang);
     let total = Memo::new(move |_| attention.with(|it| it.total));
@@ -47,16 +47,22 @@ pub fn NeedsAttention(
     let missing = move || {
         unanswered.get().map(|it| view! { <p class="issue-note" data-testid="unanswered">{say::unanswered(lang, it)}</p> })
     };
+    let others = move || left_out_links(left_out.get());
     move || {
         if is_calm.get() {
-            let calm = || view! { <p class="calm status is-ok" data-testid="attention"><Icon name="ok"/>{words.nothing}</p> };
+            let text = move || match (left_out.get() == LeftOut::default(), Boot::here().kind) {
+                (true, _) => words.nothing,
+                (false, ConsoleKind::Apps) => words.no_app,
+                (false, ConsoleKind::Cluster) => words.no_machine,
+            };
+            let calm = || view! { <p class="calm row" data-testid="attention"><span class="status is-ok"><Icon name="ok"/>{text}</span>{others}</p> };
             return is_start.then(calm).into_any();
         }
         view! {
-            <section class="panel attention" data-testid="attention" aria-label=words.title>
+            <section class=if is_start { "panel attention brief" } else { "panel attention" } data-testid="attention" aria-label=words.title>
                 <div class=if is_start { "panel-head" } else { "sr" }>
                     <h2>{words.title}<span class="n">{move || attention.with(count)}</span></h2>
-                    {is_start.then(|| anchor(Link::to(&Boot::here(), ConsoleKind::Apps, "/alerts"), ShellWords::here().alerts.to_owned()))}
+                    {others}
                 </div>
                 <Concerns concerns=open/>
                 {more}
@@ -65,6 +71,20 @@ pub fn NeedsAttention(
         }
         .into_any()
     }
+}
+
+/// Links to what a start page does not show.
+fn left_out_links(LeftOut { elsewhere, muted }: LeftOut) -> Vec<AnyView> {
+    let (boot, words) = (Boot::here(), AttentionWords::here());
+    let other = match boot.kind {
+        ConsoleKind::Apps => (elsewhere, words.of_machines, ConsoleKind::Cluster, ""),
+        ConsoleKind::Cluster => (elsewhere, words.of_apps, ConsoleKind::Apps, "/apps"),
+    };
+    let all = [other, (muted, words.muted, ConsoleKind::Apps, "/alerts")].into_iter();
+    let link = |(count, label, console, path): (usize, &str, _, _)| {
+        anchor(Link::to(&boot, console, path), label.to_owned() + &format::count(count as u64))
+    };
+    all.filter(|(count, ..)| *count > 0).map(link).collect()
 }
 
 /// How many concerns there are, as far as that is known.
@@ -165,7 +185,8 @@ fn row(concern: &Concern, now_ms: u64) -> AnyView {
     };
     let output = concern.task.as_ref().and_then(|task| task.output.clone());
     let output = output.map(|text| view! { <pre class="code" aria-label=words.last_lines data-testid="output">{text}</pre> });
-    let links = further(&boot, concern).into_iter().map(|link| (" ", link));
+    let links = further(&boot, concern).into_iter().chain(mute(&boot, &concern.subject));
+    let links = links.map(|link| (" ", link));
     let since = concern.since_ms.map(|at| view! { <TimeAgo at=Some(at)/> });
     let (commands, buttons): (Vec<_>, Vec<_>) =
         concern.fixes.iter().partition(|fix| matches!(fix, Fix::Run { .. }));
@@ -175,6 +196,7 @@ fn row(concern: &Concern, now_ms: u64) -> AnyView {
     view! {
         <span class=format!("sign {}", severity_class(concern.severity))><Icon name=icon(concern)/></span>
         <div class="what">
+            <details class="unfold"><summary aria-label=words.details title=words.details><Icon name="right"/></summary></details>
             <h3>{name}" "{say::predicate(lang, &concern.cause, now_ms)}</h3>
             <p>{say::evidence(lang, concern, now_ms)}<span class="more">{links.collect_view()}</span></p>
             {concern.raw.clone().map(folded)}
@@ -207,6 +229,19 @@ fn further(boot: &Boot, concern: &Concern) -> Vec<AnyView> {
         }));
     }
     links
+}
+
+/// The link to the form that mutes an app or a machine, for those who may.
+fn mute(boot: &Boot, subject: &Subject) -> Option<AnyView> {
+    let (key, name) = match subject {
+        Subject::App { id, .. } | Subject::Job { id } if viewer::may_deploy(id) => ("app", id),
+        Subject::Agent { host, .. } | Subject::Master { host, .. } if viewer::may_operate() => {
+            ("host", host)
+        }
+        _ => return None,
+    };
+    let path = format!("/alerts?modal=alert-mute&subject={key}:{}", escape(name));
+    Some(anchor(Link::to(boot, ConsoleKind::Apps, &path), AttentionWords::here().mute.to_owned()))
 }
 
 /// The button for a fix; `None` if it is a command, or if the user may not do it.

@@ -29,6 +29,7 @@ use wire::attention::{Cause, Concern, Fix, Severity, Subject};
 
 pub use self::failures::Failures;
 pub use self::findings::{Sighting, is_of_machine};
+pub use self::mutes::silences;
 pub use self::outbox::{Delivery, Receipt};
 pub use self::records::PREFIX;
 pub use self::view::{narrowed, touches};
@@ -99,6 +100,18 @@ impl Book {
         self.entries.ptr_eq(&other.entries)
             && self.receivers.ptr_eq(&other.receivers)
             && self.mutes.ptr_eq(&other.mutes)
+    }
+
+    /// A failure knows only its last attempt. Its alert knows when the failing began.
+    pub fn backdate(&self, concerns: &mut [Concern]) {
+        let open = self.entries.values().filter(|it| it.alert.ended_ms.is_none());
+        let failing = open.filter(|it| findings::counts_failures(&it.key));
+        let began: BTreeMap<_, _> = failing.map(|it| (&it.key, it.alert.opened_ms)).collect();
+        for concern in concerns {
+            if let Some(&began) = began.get(&findings::key_of(concern)) {
+                concern.since_ms = concern.since_ms.map(|last| last.min(began));
+            }
+        }
     }
 
     /// The receivers that do not get their messages.

@@ -9,6 +9,7 @@ mod machines;
 pub mod network;
 pub mod roles;
 pub mod shortage;
+pub mod start_page;
 pub mod volume_use;
 
 use console_data::query_pairs;

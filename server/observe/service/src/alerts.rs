@@ -51,6 +51,17 @@ impl Board {
         self.0.borrow().iter().flat_map(|it| it.book.concerns()).collect()
     }
 
+    pub(crate) fn mutes(&self) -> Vec<wire::alerts::Mute> {
+        self.0.borrow().iter().flat_map(|it| it.book.mutes.values().cloned()).collect()
+    }
+
+    /// Gives failures the time at which their alerts opened.
+    pub(crate) fn backdate(&self, concerns: &mut [wire::attention::Concern]) {
+        if let Some(published) = &*self.0.borrow() {
+            published.book.backdate(concerns);
+        }
+    }
+
     /// Calls `changed` whenever alerts, mutes or receivers have changed. Never returns.
     pub async fn follow(self, changed: impl Fn()) {
         let (mut published, mut shown) = (self.0.subscribe(), Book::default());

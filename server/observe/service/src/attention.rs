@@ -8,12 +8,14 @@ pub mod edge;
 pub mod masters;
 mod peer;
 
-use console_data::attention::{OpenRows, open_and_folded};
+use console_data::attention::{LeftOut, OpenRows, open_and_folded};
 use model::{PathId, Timestamp};
+use observe_core::attention::start_page::StartPage;
 use observe_core::attention::{About, join, millis};
 use web::auth::Caller;
 use web::auth::policy::Action;
-use wire::attention::{Attention, Cause, Concern, Subject};
+use wire::alerts::Mute;
+use wire::attention::{Attention, Cause, Concern, Leader, Subject};
 
 pub(crate) use self::apps::location;
 pub use self::peer::Peer;
@@ -52,6 +54,28 @@ impl Request<'_> {
         own: impl Future<Output = Vec<Concern>>,
         peer: Option<&Peer>,
     ) -> Attention {
+        let (concerns, unanswered) = self.gather(own, peer).await;
+        self.listed(concerns, unanswered)
+    }
+
+    /// Like [`Self::answer`], with only what `page` shows.
+    pub async fn answer_for(
+        &self,
+        page: StartPage,
+        mutes: impl Future<Output = Vec<Mute>>,
+        own: impl Future<Output = Vec<Concern>>,
+        peer: Option<&Peer>,
+    ) -> (Attention, LeftOut) {
+        let ((mut concerns, unanswered), mutes) = tokio::join!(self.gather(own, peer), mutes);
+        let left_out = page.keep(&mut concerns, &mutes);
+        (self.listed(concerns, unanswered), left_out)
+    }
+
+    async fn gather(
+        &self,
+        own: impl Future<Output = Vec<Concern>>,
+        peer: Option<&Peer>,
+    ) -> (Vec<Concern>, Option<Leader>) {
         let asking = async { Some(peer?.ask(self.reader).await) };
         let (mut own, heard) = tokio::join!(own, asking);
         let mut unanswered = None;
@@ -61,8 +85,11 @@ impl Request<'_> {
             None => {}
         }
         let all = join::joined(own, millis(self.now)).into_iter();
-        let mut concerns: Vec<_> =
-            all.filter_map(|it| self.visible(it)).filter(|it| self.about.has(it)).collect();
+        let shown = all.filter_map(|it| self.visible(it)).filter(|it| self.about.has(it));
+        (shown.collect(), unanswered)
+    }
+
+    fn listed(&self, mut concerns: Vec<Concern>, unanswered: Option<Leader>) -> Attention {
         let total = concerns.len();
         if self.reader == Reader::Page {
             let (open, folded) = open_and_folded(concerns, OpenRows::USUAL);

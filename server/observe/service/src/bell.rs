@@ -1,4 +1,4 @@
-//! How many alerts ring, as the Mesos master learns it from Marathon's leader.
+//! How many alerts ring, and what is muted, as the Mesos master learns it from Marathon's leader.
 //!
 //! The master fetches them once for all its callers, and each caller counts those that it may see.
 
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use web::ApiError;
 use web::auth::Caller;
-use wire::alerts::Alert;
+use wire::alerts::{Alert, Mute};
 use wire::attention::Concern;
 
 use crate::alerts::{Alerts, rings, visible};
@@ -14,6 +14,8 @@ use crate::attention::{Peer, Reader};
 
 /// Where Marathon's leader offers [`ringing`].
 pub const RINGING_PATH: &str = "/ui/api/v1/alerts/ringing";
+/// Where it offers the mutes that are in force, as a list.
+pub const MUTED_PATH: &str = "/ui/api/v1/alerts/muted";
 
 /// The alerts that are open, and neither notices nor muted, with only what decides who may see them.
 ///
@@ -35,25 +37,34 @@ pub async fn ringing(alerts: &Alerts, caller: &Caller) -> Result<Vec<Alert>, Api
 
 /// Clones share their answers.
 #[derive(Debug, Clone)]
-pub struct Bell(Peer<Alert>);
+pub struct Bell {
+    ringing: Peer<Alert>,
+    mutes: Peer<Mute>,
+}
 
 impl Bell {
     /// Asks the leader that `marathon` asks.
     pub fn new(marathon: &Peer) -> Self {
-        Self(Peer::at(marathon.other.clone(), RINGING_PATH))
+        let other = || marathon.other.clone();
+        Self { ringing: Peer::at(other(), RINGING_PATH), mutes: Peer::at(other(), MUTED_PATH) }
+    }
+
+    /// None are known while Marathon's leader does not answer.
+    pub async fn mutes(&self) -> Vec<Mute> {
+        self.mutes.ask(Reader::Page).await.as_deref().unwrap_or_default().to_vec()
     }
 
     /// `None` while Marathon's leader does not answer.
     pub async fn all(&self) -> Option<Arc<[Alert]>> {
-        (self.0.other.address)()?;
-        self.0.ask(Reader::Script).await
+        (self.ringing.other.address)()?;
+        self.ringing.ask(Reader::Script).await
     }
 
     /// How many of them `caller` may see.
     pub async fn count(&self, caller: &Caller) -> Option<usize> {
         // Without a leader the peer would say that there are none.
-        (self.0.other.address)()?;
-        let all = self.0.ask(Reader::Page).await?;
+        (self.ringing.other.address)()?;
+        let all = self.ringing.ask(Reader::Page).await?;
         Some(all.iter().filter_map(|it| visible(it, caller)).count())
     }
 }

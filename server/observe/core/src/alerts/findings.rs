@@ -47,7 +47,7 @@ impl Findings {
         all.sort_by_key(rank);
         let mut found = Self::default();
         for concern in all {
-            let own_key = format!("{} {}", name_of(&concern.subject), family(&concern.cause));
+            let own_key = key_of(&concern);
             let Some(host) = lost.machine_behind(&concern) else {
                 let failures = match &concern.subject {
                     Subject::App { id, .. } | Subject::Job { id } if counts_failures(&own_key) => {
@@ -173,6 +173,11 @@ pub(super) fn rank(concern: &Concern) -> u8 {
     }
 }
 
+/// The key of its alert, unless a lost machine explains it.
+pub(super) fn key_of(concern: &Concern) -> String {
+    format!("{} {}", name_of(&concern.subject), family(&concern.cause))
+}
+
 /// A crash loop may have another cause each time.
 fn family(cause: &Cause) -> String {
     match cause {
@@ -227,7 +232,7 @@ pub fn is_of_machine(key: &str) -> bool {
     key.starts_with(MACHINE)
 }
 
-fn counts_failures(key: &str) -> bool {
+pub(super) fn counts_failures(key: &str) -> bool {
     key.rsplit(' ').next() == Some(FAILING)
 }
 

@@ -2,7 +2,7 @@
 
 use model::PathId;
 use wire::alerts::{MUTE_SECONDS, Mute, MuteRequest, Target};
-use wire::attention::Subject;
+use wire::attention::{Cause, Concern, Subject};
 
 use super::records::Name;
 use super::view::{app_of, is_within};
@@ -95,6 +95,25 @@ impl Alerts {
                 self.edit(id, |entry| entry.alert.muted_until_ms = until_ms);
             }
         }
+    }
+}
+
+/// Whether a mute of `target` is meant for `concern`, which need not have an alert yet.
+pub fn silences(target: &Target, concern: &Concern) -> bool {
+    let machine = match &concern.subject {
+        Subject::Agent { host, .. } | Subject::Master { host, .. } => Some(host),
+        _ => None,
+    };
+    let is_lost = matches!(concern.cause, Cause::AgentLost { .. } | Cause::MasterDown { .. });
+    match target {
+        Target::Alert { key, .. } => match machine.filter(|_| is_lost) {
+            Some(host) => *key == findings::key_of_machine(host),
+            None => *key == findings::key_of(concern),
+        },
+        Target::App { id } => {
+            id == "/" || app_of(&concern.subject).is_some_and(|app| is_within(app, id))
+        }
+        Target::Host { host } => machine == Some(host),
     }
 }
 

@@ -1,10 +1,12 @@
 //! What needs attention, as Marathon's leader answers it.
 
 use console_data::LogLocation;
+use console_data::attention::LeftOut;
 use marathon_core::Snapshot;
 use model::{AppId, Instant, TaskId};
 use observe_core::attention::apps::{Diagnosis, latest_failure};
 use observe_core::attention::roles::Roles;
+use observe_core::attention::start_page::StartPage;
 use observe_core::attention::volume_use::VolumeUse;
 use observe_core::attention::{About, failure, jobs, network};
 use observe_core::places;
@@ -26,14 +28,35 @@ impl Observer {
     ) -> Attention {
         let caller = &self.caller;
         let request = Request { about, reader, caller, sees_apps: true, now: snapshot.wall(now) };
-        let own = async {
-            let mut own = self.concerns(snapshot, now, &request.about, reader).await;
-            if request.about == About::Cluster {
-                own.extend(self.masters.iter().flat_map(|masters| masters.concerns()));
-            }
-            own
-        };
-        request.answer(own, self.mesos.as_ref()).await
+        request.answer(self.own_for(&request, snapshot, now), self.mesos.as_ref()).await
+    }
+
+    /// What the start page of the application console shows.
+    pub async fn attention_at_start(
+        &self,
+        snapshot: &Snapshot,
+        now: Instant,
+    ) -> (Attention, LeftOut) {
+        let (about, reader, caller) = (About::Cluster, Reader::Page, &self.caller);
+        let request = Request { about, reader, caller, sees_apps: true, now: snapshot.wall(now) };
+        let (mutes, own) = (async { self.board.mutes() }, self.own_for(&request, snapshot, now));
+        request.answer_for(StartPage::Apps, mutes, own, self.mesos.as_ref()).await
+    }
+
+    async fn own_for(
+        &self,
+        request: &Request<'_>,
+        snapshot: &Snapshot,
+        now: Instant,
+    ) -> Vec<Concern> {
+        let mut own = self.concerns(snapshot, now, &request.about, request.reader).await;
+        if request.about == About::Cluster {
+            own.extend(self.masters.iter().flat_map(|masters| masters.concerns()));
+        }
+        if request.reader == Reader::Page {
+            self.board.backdate(&mut own);
+        }
+        own
     }
 
     /// This leader's own concerns, before they are joined with those of the other.
