@@ -1,31 +1,26 @@
 //! The page of an app, `/ui/apps/<id>`, including its tabs. Also contains the pages of the app's tasks.
 
+mod deployment;
 mod head;
+mod tabs;
 
 use console_data::{AppDetail, AppPart, AppQuery, Topic, UseOf};
-use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, NeedsAttention, PageTitle};
+use kit::lazy_view;
 use kit::live::{Live, LiveCharts, live_page_with_charts};
-use kit::viewer::{self, ForDeployers};
+use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
+use self::deployment::CurrentDeployment;
 use self::head::{Bar, Head};
 use crate::actions::ActionDialogs;
 use crate::actions::Facts;
-use crate::configuration::Configuration;
-use crate::debug::Debug;
-use crate::deployments::{Controls, Waits};
-use crate::instances::{Instances, TaskPage};
-use crate::overview::{Overview, RolloutPanel};
-use crate::strategy::StrategyPanel;
+use crate::instances::TaskPage;
 use apps_common::api;
-use apps_common::history::History;
 use apps_common::i18n::AppWords;
 use apps_common::i18n::history::HistoryWords;
 use apps_common::i18n::overview::OverviewWords;
-use apps_common::i18n::phrases;
-use apps_common::step_bar::StepBar;
 use apps_common::urls::{self, AppRoute, Tab};
 use editor_pages::EditApp;
 use log_pages::Logs;
@@ -93,11 +88,15 @@ fn page(
         if !exists.get() {
             view! { <Gone id=Memo::new(move |_| query.with(|query| query.id.clone()))/> }.into_any()
         } else if is_task.get() {
-            view! { <TaskPage detail=detail charts=charts/> }.into_any()
+            lazy_view!(Page, instances, task_page(detail: Memo<AppDetail>, charts: LiveCharts))
         } else {
             view! { <AppView detail=detail charts=charts logs=logs query=query/> }.into_any()
         }
     }
+}
+
+fn task_page(detail: Memo<AppDetail>, charts: LiveCharts) -> impl IntoView {
+    view! { <TaskPage detail=detail charts=charts/> }
 }
 
 #[component]
@@ -147,22 +146,7 @@ fn AppView(
         id.with(|id| crumbs(id, vec![Crumb::here(id.rsplit('/').next().unwrap_or_default())]))
     };
     let part = Memo::new(move |_| detail.with(|detail| detail.part.clone()));
-    let content = move || match part.get() {
-        AppPart::Overview => view! { <Overview detail=detail charts=charts/> }.into_any(),
-        AppPart::All | AppPart::Instances | AppPart::Task(_) => {
-            view! { <Instances detail=detail/> }.into_any()
-        }
-        AppPart::Logs => logs.tab(detail),
-        AppPart::History | AppPart::Timeline => history(detail, id),
-        // A link to the strategy, or its form without JavaScript, must not end below the definition.
-        AppPart::Strategy => {
-            view! { <StrategyPanel detail=detail id=id/><Configuration detail=detail/> }.into_any()
-        }
-        AppPart::Configuration => {
-            view! { <Configuration detail=detail/><StrategyPanel detail=detail id=id/> }.into_any()
-        }
-        AppPart::Debug => view! { <Debug detail=detail/> }.into_any(),
-    };
+    let content = move || tabs::content(&part.get(), detail, charts, logs);
     let preview = Memo::new(move |_| {
         detail
             .with(|detail| detail.preview.clone())
@@ -186,22 +170,6 @@ fn AppView(
     }
 }
 
-fn history(detail: Memo<AppDetail>, id: Memo<String>) -> AnyView {
-    let timeline = Memo::new(move |_| detail.with(|detail| detail.timeline.clone()));
-    let may_deploy = id.with_untracked(|id| viewer::may_deploy(id));
-    let older = Memo::new(move |_| {
-        detail.with(|it| {
-            it.versions
-                .iter()
-                .skip(1)
-                .filter(|_| may_deploy)
-                .map(|it| it.version.clone())
-                .collect::<Vec<_>>()
-        })
-    });
-    view! { <History scope=id timeline=timeline versions=older/> }.into_any()
-}
-
 /// Returns a callback that supplies the action dialogs with details of the app.
 pub(super) fn facts_of(detail: Memo<AppDetail>) -> Callback<String, Facts> {
     Callback::new(move |subject: String| {
@@ -218,42 +186,6 @@ pub(super) fn facts_of(detail: Memo<AppDetail>) -> Callback<String, Facts> {
             }
         })
     })
-}
-
-/// The deployment that is currently changing the app.
-#[component]
-fn CurrentDeployment(detail: Memo<AppDetail>) -> impl IntoView {
-    let lang = Boot::here().lang;
-    let deployment = Memo::new(move |_| detail.with(|detail| detail.deployment.clone()));
-    let row = Memo::new(move |last: Option<&_>| {
-        deployment.get().or_else(|| last.cloned()).unwrap_or_default()
-    });
-    // The app, and whether its versions stand side by side.
-    let shape = Memo::new(move |_| {
-        detail.with(|it| {
-            it.deployment
-                .as_ref()
-                // The logs need the height, and the head says what the deployment is doing.
-                .filter(|_| it.part != AppPart::Logs)
-                .map(|_| (it.row.id.clone(), it.rollout.is_some() && it.part == AppPart::Overview))
-        })
-    });
-    move || {
-        let (app, is_compared) = shape.get()?;
-        if is_compared {
-            return Some(view! { <RolloutPanel detail=detail row=row/> }.into_any());
-        }
-        let text = move || row.with(|row| phrases::deployment(lang, urls::short(&row.id)));
-        let strip = view! {
-            <section class="panel strip-dep" data-testid="app-deployment">
-                <a href=move || row.with(|row| urls::deployment(&row.id))>{text}</a>
-                <StepBar deployment=row/>
-                <div class="row controls"><Controls row=row app=app/></div>
-                <Waits row=row/>
-            </section>
-        };
-        Some(strip.into_any())
-    }
 }
 
 #[component]

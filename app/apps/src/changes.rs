@@ -16,12 +16,24 @@ use apps_common::urls;
 
 const PATH: &str = "/ui/changes";
 const TOPICS: &[Topic] = &[Topic::Deployment, Topic::App];
+const HISTORY_TOPICS: &[Topic] = &[Topic::Deployment, Topic::App, Topic::Attention];
 
 /// The history.
 #[component]
 pub fn ChangesPage() -> impl IntoView {
-    let topics = &[Topic::Deployment, Topic::App, Topic::Attention];
-    live_page(query(false), topics, api::changes, list)
+    live_page(query(false), HISTORY_TOPICS, api::changes, list)
+}
+
+/// The history of everything, as a section of another page.
+pub(super) fn of_everything() -> AnyView {
+    let search = use_location().search;
+    let query = Memo::new(move |_| search.with(|search| read(PATH, search)).unwrap_or_default());
+    let section = |live: Live<ChangeList>| {
+        let (scope, timeline) =
+            (live.pick(|it| it.scope.clone()), live.pick(|it| it.history.clone()));
+        view! { <h2>{HistoryWords::here().title}</h2><History scope=scope timeline=timeline/> }
+    };
+    live_page(query, HISTORY_TOPICS, api::changes, section).into_any()
 }
 
 /// The page of one change.

@@ -1,27 +1,23 @@
-//! Pages for deployments. `/ui/deployments` lists the running ones, and `/ui/deployments/<id>` shows one that runs or has
+//! Pages for deployments. `/ui/deployments` lists the running ones above the history, and `/ui/deployments/<id>` shows one that runs or has
 //! ended.
 
 mod controls;
 mod ended;
 mod running;
 
-use console_data::{
-    DeploymentList, DeploymentRow, DeploymentsQuery, Topic, escape, query_pairs, unescape,
-};
+use console_data::{DeploymentList, DeploymentRow, DeploymentsQuery, Topic, query_pairs, unescape};
 use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, PageTitle};
 use kit::live::{Live, live_page};
 use leptos::prelude::*;
-use leptos_router::NavigateOptions;
-use leptos_router::components::Redirect;
 use leptos_router::hooks::use_location;
 
 use crate::actions::ActionDialogs;
 use crate::actions::Facts;
+use crate::changes;
 use apps_common::api;
 use apps_common::i18n::DeploymentWords;
 use apps_common::i18n::deployments;
-use apps_common::i18n::history::HistoryWords;
 use apps_common::urls;
 use ended::EndedPage;
 use running::Running;
@@ -29,7 +25,6 @@ use running::Running;
 pub(super) use controls::{Controls, Waits};
 
 const PATH: &str = "/ui/deployments";
-const ENDED: &str = "/ui/changes?kind=changes";
 
 /// Parses the query from a URL; `None` if the URL belongs to another page.
 fn read(path: &str, search: &str) -> Option<DeploymentsQuery> {
@@ -39,12 +34,7 @@ fn read(path: &str, search: &str) -> Option<DeploymentsQuery> {
         found.map(|(_, value)| value).unwrap_or_default()
     };
     let rollback = if value("modal") == "rollback" { value("app") } else { String::new() };
-    Some(DeploymentsQuery {
-        id: unescape(id),
-        with_ended: false,
-        before: value("before"),
-        rollback,
-    })
+    Some(DeploymentsQuery { id: unescape(id), rollback, ..DeploymentsQuery::default() })
 }
 
 #[component]
@@ -56,13 +46,7 @@ pub fn DeploymentsPage() -> impl IntoView {
         page_query.or_else(|| last.cloned()).unwrap_or_default()
     });
     let topics = &[Topic::Deployment, Topic::App, Topic::Queue, Topic::Task, Topic::Attention];
-    // Older pages of ended deployments are pages of the history.
-    let before = page_query.with_untracked(|query| query.before.clone());
-    if !before.is_empty() {
-        let options = NavigateOptions { replace: true, ..NavigateOptions::default() };
-        return view! { <Redirect path=format!("{ENDED}&before={}", escape(&before)) options=options/> }.into_any();
-    }
-    live_page(page_query, topics, api::deployments, move |live| page(live, page_query)).into_any()
+    live_page(page_query, topics, api::deployments, move |live| page(live, page_query))
 }
 
 fn page(live: Live<DeploymentList>, page_query: Memo<DeploymentsQuery>) -> impl IntoView {
@@ -92,22 +76,19 @@ fn page(live: Live<DeploymentList>, page_query: Memo<DeploymentsQuery>) -> impl 
 #[component]
 fn AllDeployments(rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
     let words = DeploymentWords::here();
-    let none = move || {
-        rows.with(Vec::is_empty).then(|| {
-            view! {
-                <div class="empty" data-testid="empty"><h2>{words.none_running}</h2><p>{words.none_running_text}</p></div>
-            }
-        })
+    let is_idle = Memo::new(move |_| rows.with(Vec::is_empty));
+    let running = move || {
+        if is_idle.get() {
+            return view! { <p class="calm row dim" data-testid="empty">{words.none_running}</p> }
+                .into_any();
+        }
+        view! { <section class="panel" data-testid="table-deployments"><Running rows=rows/></section> }.into_any()
     };
-    let count = move || rows.with(Vec::len);
     view! {
         <PageTitle text=words.title/>
-        <div class="page-head"><h1>{words.title}</h1><span class="muted">{count}</span></div>
-        <section class="panel" data-testid="table-deployments">
-            <Running rows=rows/>
-            {none}
-            <div class="panel-foot"><a href=ENDED data-testid="ended-deployments">{HistoryWords::here().ended_deployments}</a></div>
-        </section>
+        <div class="page-head"><h1>{words.title}</h1></div>
+        {running}
+        {changes::of_everything()}
     }
 }
 
@@ -157,11 +138,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_url_selects_one_deployment_or_a_page_of_the_list() {
+    fn the_url_selects_one_deployment_or_the_list() {
         let selected_id = read("/ui/deployments/97c136bf-aa", "").unwrap();
         assert_eq!(selected_id.id, "97c136bf-aa");
-        let older = read("/ui/deployments", "?before=17-x&modal=rollback").unwrap();
-        assert_eq!((older.id.as_str(), older.before.as_str()), ("", "17-x"));
+        assert_eq!(read("/ui/deployments", "?before=17-x"), Some(DeploymentsQuery::default()));
         assert_eq!(read("/ui/apps", ""), None);
     }
 }

@@ -16,7 +16,7 @@ words! {
     ClusterWords {
         master: "Master", "主节点 Master";
         cluster: "Cluster:", "集群：";
-        leader: "Leader:", "当前主节点：";
+        leader: "Leader:", "领导者：";
         server: "Server:", "服务器：";
         version: "Version:", "版本：";
         built: "Built:", "构建：";
@@ -25,13 +25,13 @@ words! {
         unnamed: "(Unnamed)", "（未命名）";
         unnamed_hint: "To name this cluster, set the --cluster flag when starting the master.", "启动主节点时用 --cluster 参数为集群命名。";
         unknown: "(Unknown)", "（未知）";
-        no_leader: "No master is currently leading ...", "当前没有主节点（Leader）…";
+        no_leader: "No master is currently leading ...", "当前没有领导者（Leader）…";
         masters: "Masters", "主节点 Masters";
         only_master: "This is the only master. With three, the cluster can lose any one of them.", "这是唯一的主节点。有三个主节点时，集群可以承受其中任意一个故障。";
         elections: "Mesos, Marathon and the replicated log each elect a leader, so these may be different masters. The orange mark is on that of Mesos.", "Mesos、Marathon 和复制日志各自选举领导者，因此可能是不同的主节点。橙色标记表示 Mesos 的领导者。";
         about_masters: "How to add or replace one", "如何添加或替换";
-        not_leading: "This master does not lead. It shows the leader's data.", "此主节点不是当前主节点（Leader），显示的是 Leader 的数据。";
-        go_to_leader: "Go to the leader", "前往 Leader";
+        not_leading: "This master does not lead. It shows the leader's data.", "此主节点不是领导者（Leader），这里显示的是领导者的数据。";
+        go_to_leader: "Go to the leader", "前往领导者";
         since_election: "Ended tasks are counted since the election.", "已结束的任务自本次当选起计数。";
         facts: "Cluster facts", "集群概况";
         agents: "Agents", "节点 Agents";
@@ -67,7 +67,7 @@ words! {
         no_active_tasks: "No active tasks.", "没有活动任务。";
         no_unreachable_tasks: "No unreachable tasks.", "没有失联任务。";
         earlier: "from history", "历史记录";
-        earlier_hint: "Ended before the current master was elected", "在当前主节点当选之前结束";
+        earlier_hint: "Ended before the current master was elected", "在当前领导者当选之前结束";
         no_history: "History is not being recorded:", "历史记录已暂停：";
         no_completed_tasks: "No completed tasks.", "没有已完成任务。";
         no_match: "Nothing matches the filter.", "没有符合筛选条件的内容。";

@@ -10,6 +10,7 @@ mod add_machine;
 mod agent;
 mod agent_actions;
 mod agents;
+mod all_tasks;
 mod amounts;
 pub mod api;
 mod audit;

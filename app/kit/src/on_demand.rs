@@ -57,6 +57,8 @@ pub type Code = Box<dyn FnOnce() -> AnyView + Send + Sync>;
 pub enum Kind {
     Page,
     Dialog,
+    /// A piece of a page, which takes no room until it has arrived.
+    Inline,
 }
 
 /// Shows the view at once if its part has been loaded, and else a placeholder until it is.
@@ -81,6 +83,7 @@ pub fn show(kind: Kind, part: &'static str, mut code: LocalBoxFuture<'static, Co
 fn placeholder(kind: Kind) -> AnyView {
     match kind {
         Kind::Page => view! { <div data-awaited="page"><Skeleton/></div> }.into_any(),
+        Kind::Inline => view! { <span hidden data-awaited="inline"></span> }.into_any(),
         Kind::Dialog => {
             let (words, close) = (ShellWords::here(), Modal::here().closing());
             view! {

@@ -68,7 +68,6 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
         let scaled = cluster.settled("shop/web", 2).await?;
         ensure!(scaled["instances"] == 2, "{scaled}");
         browser.click(&format!("{} a[href=\"/ui/deployments\"]", hook("breadcrumb"))).await?;
-        browser.click(&hook("ended-deployments")).await?;
         browser.text(&hook("change"), |text| text.contains("instances 3 → 2")).await?;
 
         // Check the page of a killed task, then the page and the sandbox of a running task.

@@ -138,6 +138,7 @@ async fn reactivate_and_schedule(browser: &Browser) -> Result<()> {
 }
 
 async fn change_a_weight_and_a_quota(browser: &Browser, cluster: &Cluster) -> Result<()> {
+    browser.click(&hook("nav-more")).await?;
     browser.click(&hook("nav-roles")).await?;
     browser.click(&format!("{} {}", hook("row"), hook("open-weight"))).await?;
     browser.type_into("#field-weight", "2.5").await?;

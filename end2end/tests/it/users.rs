@@ -67,6 +67,7 @@ async fn accounts_are_managed_and_commands_run_by_keyboard_and_the_trail_tells_i
 
 async fn the_first_user_locks_the_cluster(host: &str, browser: &Browser) -> Result<()> {
     browser.go(&format!("{host}:5050/")).await?;
+    browser.click(&hook("nav-more")).await?;
     browser.click(&hook("nav-users")).await?;
     browser.click(&hook("open-user-add")).await?;
     fill(browser, "user", &format!("ann\t{PASSWORD}\t{PASSWORD}\n")).await?;

@@ -75,6 +75,7 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
                     <AppState row=row/>
                     " "
                     <span class="dim" data-testid="app-instances">{instances}</span>
+                    {move || detail.with(is_plain).then(|| view! { <span class="dim" data-testid="unchecked">{overview::OverviewWords::of(lang).no_check}</span> })}
                 </span>
             </div>
             <ForDeployers>
@@ -99,9 +100,16 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
 pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
     let lang = Boot::here().lang;
     let tally = Memo::new(move |_| detail.with(shown_tally));
-    let has_checks = Memo::new(move |_| {
-        detail.with(|it| it.versions.first().is_some_and(|it| it.definition.has_health_checks()))
-    });
+    let has_checks = Memo::new(move |_| detail.with(has_checks));
+    let has_bar = Memo::new(move |_| !detail.with(is_plain));
+    let bar =
+        move || {
+            has_bar.get().then(|| view! {
+            <HealthBar tally=tally is_large=true/>
+            <span class="row gap-4 cnt">{move || numbers(tally.get(), has_checks.get())}</span>
+            <span class="grow"></span>
+        })
+        };
     let labels = Memo::new(move |_| detail.with(|detail| detail.row.labels.clone()));
     let everywhere = move || {
         detail.with(|it| it.row.per_agent.is_some()).then(|| view! { <span class="badge" data-testid="on-every-agent">{FormWords::here().on_every_agent}</span> })
@@ -115,12 +123,21 @@ pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
     let labels = move || labels.with(|all| kit::components::labels(all));
     view! {
         <div class="hline">
-            <HealthBar tally=tally is_large=true/>
-            <span class="row gap-4 cnt">{move || numbers(tally.get(), has_checks.get())}</span>
-            <span class="grow"></span>
+            {bar}
             <span class="row">{move || detail.with(|it| it.row.is_pod).then(|| view! { <span class="badge" data-testid="pod">{AppWords::here().pod}</span> })}{everywhere}{scaling}{labels}</span>
         </div>
     }
+}
+
+fn has_checks(detail: &AppDetail) -> bool {
+    detail.versions.first().is_some_and(|it| it.definition.has_health_checks())
+}
+
+/// Whether all instances run and nothing checks them, so that a bar would only repeat the status.
+fn is_plain(detail: &AppDetail) -> bool {
+    let tally = detail.row.tally;
+    let all_run = tally.running > 0 && tally.running == tally.wanted && tally.staged == 0;
+    all_run && detail.rollout.is_none() && !has_checks(detail)
 }
 
 /// The instances that an upgrade runs beside the old ones are wanted, and not over capacity.

@@ -51,13 +51,18 @@ impl Tab {
     }
 }
 
+/// How many tabs the top bar of the cluster console has. The others are under "More".
+const CLUSTER_TABS: usize = 3;
+
 fn tabs(kind: ConsoleKind) -> Vec<Tab> {
     let words = ShellWords::here();
     let mut tabs = match kind {
         ConsoleKind::Cluster => {
             let mut tabs = vec![
+                Tab::new("/ui/tasks", "nav-tasks", words.tasks, "task"),
                 Tab::new("/ui/frameworks", "nav-frameworks", words.frameworks, "framework"),
                 Tab::new("/ui/agents", "nav-agents", words.agents, "agent"),
+                Tab::new("/ui/masters", "nav-masters", MasterWords::here().masters, "cluster"),
                 Tab::new("/ui/roles", "nav-roles", words.roles, "role"),
                 Tab::new("/ui/maintenance", "nav-maintenance", words.maintenance, "wrench"),
             ];
@@ -72,12 +77,11 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
             Tab::new("/ui/apps", "nav-apps", words.applications, "app"),
             Tab::new("/ui/jobs", "nav-jobs", words.jobs, "run"),
             Tab::new("/ui/volumes", "nav-volumes", words.volumes, "volume"),
+            Tab::new("/ui/secrets", "nav-secrets", words.secrets, "role"),
             Tab {
                 has_badge: true,
                 ..Tab::new("/ui/deployments", "nav-deployments", words.deployments, "deploy")
             },
-            Tab::new("/ui/changes", "nav-changes", words.history, "clock"),
-            Tab::new("/ui/secrets", "nav-secrets", words.secrets, "role"),
         ],
     };
     if crate::viewer::may_operate() && Boot::here().accounts_in == kind {
@@ -93,6 +97,7 @@ fn is_tab_active(href: &str, path: &str) -> bool {
     let belongs_to_apps =
         href == "/ui/apps" && (matches!(path, "" | "/ui") || path.starts_with("/ui/agents/"));
     belongs_to_apps
+        || (href == "/ui/deployments" && path.starts_with("/ui/changes"))
         || path.strip_prefix(href).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
@@ -102,6 +107,8 @@ enum Placement {
     /// In the top bar. The navigation is rendered in several places, but only the copy in the top bar has `data-testid`
     /// attributes.
     Bar,
+    /// In the top bar's menu "More", which has these attributes too.
+    More,
     /// In the menu that the menu button opens.
     Menu,
     /// At the bottom of a narrow screen.
@@ -112,16 +119,24 @@ enum Placement {
 fn Tabs(place: Placement) -> impl IntoView {
     let path = use_location().pathname;
     let count = Badges::here().deployments;
-    tabs(Boot::here().kind)
-        .into_iter()
+    let kind = Boot::here().kind;
+    let shown = match (place, kind) {
+        (Placement::Bar, ConsoleKind::Cluster) => 0..CLUSTER_TABS,
+        (Placement::More, _) => CLUSTER_TABS..usize::MAX,
         // A phone's bottom bar has no room for more entries; the menu lists them all.
-        .take(if place == Placement::Bottom { 3 } else { usize::MAX })
+        (Placement::Bottom, _) => 0..3,
+        (Placement::Bar | Placement::Menu, _) => 0..usize::MAX,
+    };
+    tabs(kind)
+        .into_iter()
+        .take(shown.end)
+        .skip(shown.start)
         .map(|tab| {
             let is_current = move || path.with(|path| is_tab_active(tab.href, path)).then_some("page");
             let icon = (place != Placement::Bar).then(|| view! { <Icon name=tab.icon/> });
             let badge = tab.has_badge.then(|| view! { <Badge count=count/> });
             view! {
-                <a href=tab.href data-testid=(place == Placement::Bar).then_some(tab.testid) aria-current=is_current>
+                <a href=tab.href data-testid=matches!(place, Placement::Bar | Placement::More).then_some(tab.testid) aria-current=is_current>
                     {icon}
                     <span>{tab.label}</span>
                     {badge}
@@ -129,6 +144,14 @@ fn Tabs(place: Placement) -> impl IntoView {
             }
         })
         .collect_view()
+}
+
+fn more() -> AnyView {
+    view! {
+        <button type="button" popovertarget="more" style="anchor-name:--more" data-testid="nav-more">{ShellWords::here().more}<Icon name="down"/></button>
+        <div class="menu" popover="auto" id="more" style="position-anchor:--more"><Tabs place=Placement::More/></div>
+    }
+    .into_any()
 }
 
 /// Shows the number of deployments in progress. At 0 it is invisible but keeps its space, to avoid a layout shift.
@@ -203,7 +226,7 @@ pub fn Frame(children: Children) -> impl IntoView {
             </details>
             <a class="brand" href=home><Mark/>"Ekiden"</a>
             <nav class="switch" aria-label=words.console_switch><ConsoleSwitch/></nav>
-            <nav class="nav-tabs" aria-label=words.main_navigation><Tabs place=Placement::Bar/></nav>
+            <nav class="nav-tabs" aria-label=words.main_navigation><Tabs place=Placement::Bar/>{is_cluster.then(more)}</nav>
             <span class="grow"></span>
             <SearchButton/>
             <LiveDot/>
@@ -274,6 +297,7 @@ mod tests {
             ("/ui/agents", "/ui/agents/S1/browse", true),
             ("/ui/agents", "/ui/agentsmith", false),
             ("/ui/agents", "/", false),
+            ("/ui/deployments", "/ui/changes/1", true),
         ] {
             assert_eq!(is_tab_active(href, path), expected, "{href} at {path}");
         }

@@ -57,6 +57,7 @@ fn act(kind: ConsoleKind, key: &str, is_after_g: bool, is_in_field: bool) -> Opt
         (ConsoleKind::Apps, "d", true) => Some(Action::Go("/ui/deployments")),
         (ConsoleKind::Cluster, "h", true) => Some(Action::Go("/")),
         (ConsoleKind::Cluster, "a", true) => Some(Action::Go("/ui/agents")),
+        (ConsoleKind::Cluster, "t", true) => Some(Action::Go("/ui/tasks")),
         (ConsoleKind::Cluster, "f", true) => Some(Action::Go("/ui/frameworks")),
         (ConsoleKind::Cluster, "r", true) => Some(Action::Go("/ui/roles")),
         (ConsoleKind::Cluster, "m", true) => Some(Action::Go("/ui/maintenance")),
@@ -82,6 +83,7 @@ fn shortcuts(kind: ConsoleKind, words: &ShellWords) -> Vec<(&'static str, &'stat
         ConsoleKind::Cluster => {
             vec![
                 ("g h", words.key_home),
+                ("g t", words.tasks),
                 ("g a", words.key_agents),
                 ("g f", words.key_frameworks),
                 ("g r", words.roles),

@@ -7,13 +7,13 @@ use super::{Icon, Toasts};
 use crate::format;
 use crate::i18n::masters::MasterWords;
 
-/// A panel listing all masters, hidden if there are none. The `leads` predicate selects the master to show as leader. A
+/// A panel listing all masters, while one of them is out of service. The `leads` predicate selects the master to show as leader. A
 /// notification appears when the leader changes.
 #[component]
 pub fn Masters(
     masters: Memo<Vec<Member>>,
     leads: fn(&Member) -> bool,
-    /// Whether the table is unfolded even while all is well, as on the page that bears its name.
+    /// Whether it is shown even while all is well, as on the page that bears its name.
     #[prop(optional)]
     is_open: bool,
 ) -> impl IntoView {
@@ -26,9 +26,18 @@ pub fn Masters(
         }
         Some(leader.id)
     });
-    let has_masters = Memo::new(move |_| masters.with(|all| !all.is_empty()));
-    move || has_masters.get().then(|| panel(words, masters, leads, is_open))
+    let is_shown = Memo::new(move |_| {
+        let (serving, voters) = masters.with(|all| voters_in_service(all));
+        serving < voters || (is_open && voters > 0)
+    });
+    move || {
+        is_shown
+            .get()
+            .then(|| crate::lazy_view!(Inline, masters, panel(masters: Memo<Vec<Member>>, leads: Leads, is_open: bool)))
+    }
 }
+
+type Leads = fn(&Member) -> bool;
 
 fn host(member: &Member) -> &str {
     member.address.rsplit_once(':').map_or(&member.address, |(host, _)| host)
@@ -40,13 +49,8 @@ fn voters_in_service(masters: &[Member]) -> (usize, usize) {
     (serving, masters.iter().filter(|member| member.role != Role::Observer).count())
 }
 
-/// One line while all is well. The element outlives updates, so that a table that the user has opened stays open.
-fn panel(
-    words: &'static MasterWords,
-    masters: Memo<Vec<Member>>,
-    leads: fn(&Member) -> bool,
-    is_open: bool,
-) -> AnyView {
+fn panel(masters: Memo<Vec<Member>>, leads: Leads, is_open: bool) -> AnyView {
+    let words = MasterWords::here();
     let counts = Memo::new(move |_| masters.with(|all| voters_in_service(all)));
     let is_short = Memo::new(move |_| counts.with(|(serving, voters)| serving < voters));
     let badge = move || {
@@ -62,7 +66,7 @@ fn panel(
         masters.with(|all| all.iter().map(|it| row(words, it, leads(it))).collect::<Vec<_>>())
     };
     view! {
-        <details class="panel masters" open=move || is_open || is_short.get() data-testid="masters">
+        <details class="panel masters" open=true data-testid="masters">
             <summary class="panel-head">
                 <Icon name="right"/>
                 <h2>{if is_open { words.leader } else { words.masters }}</h2>

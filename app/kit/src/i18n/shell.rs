@@ -34,6 +34,8 @@ words! {
         key_help: "Show this list", "显示此列表";
         search: "Search", "搜索";
         search_all: "Search, or type a command", "搜索或输入命令";
+        tasks: "Tasks", "任务 Tasks";
+        more: "More", "更多";
         frameworks: "Frameworks", "框架 Frameworks";
         agents: "Agents", "节点 Agents";
         agent_map: "Map of the agents", "节点分布图";

@@ -29,7 +29,7 @@ async fn a_followers_console_stays_live_and_keeps_form_input_during_a_failover()
         browser.go(&format!("http://{}:8080/ui/apps", name(follower))).await?;
         browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
         browser.attribute(&status("/web"), "data-status", "deploying", TIMEOUT).await?;
-        browser.text(&hook("masters"), |text| text.contains("3 / 3")).await?;
+        browser.gone(&hook("masters"), TIMEOUT).await?;
         browser.mark().await?;
         browser.click(&hook("btn-create-app")).await?;
         browser.type_into(&hook("field-appId"), "typed").await?;

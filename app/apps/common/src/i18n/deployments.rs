@@ -10,7 +10,6 @@ words! {
         title: "Deployments", "部署";
         held_up: "What holds it up", "受阻原因";
         none_running: "No Deployments", "没有部署";
-        none_running_text: "Active deployments will be shown here.", "进行中的部署会显示在这里。";
         ended: "Ended", "结束";
         result: "Result", "结果";
         changes: "What changed", "更改内容";

@@ -13,7 +13,7 @@ words! {
         all: "All", "全部";
         changes: "Changes", "变更";
         instances: "Failures and moves", "故障与迁移";
-        requests: "Other requests", "其他请求";
+        requests: "Audit", "审计";
         none: "Nothing has been recorded yet.", "还没有记录。";
         no_match: "No entry matches your filter.", "没有符合筛选条件的记录。";
         no_match_yet: "No entry of this period matches. Older ones have not been searched yet.", "这段时间内没有匹配的记录，更早的记录尚未搜索。";
@@ -25,7 +25,6 @@ words! {
         version: "Stored version", "已保存的版本";
         apply: "Apply this version", "应用此版本";
         edit: "Edit this version", "编辑此版本";
-        ended_deployments: "Ended deployments are in History", "已结束的部署见“历史”";
         older_versions: "Older versions are in History", "旧版本见“历史”";
     }
 }

@@ -29,6 +29,7 @@ fn pages(boot: &Boot, lang: Lang) -> Vec<Entry> {
         (true, Apps, "bell", shell.alerts, "/alerts"),
         (true, Cluster, "cluster", shell.key_home, ""),
         (true, Cluster, "cluster", MasterWords::of(lang).masters, "/masters"),
+        (true, Cluster, "task", shell.tasks, "/tasks"),
         (true, Cluster, "framework", shell.frameworks, "/frameworks"),
         (true, Cluster, "agent", shell.agents, "/agents"),
         (true, Cluster, "columns", shell.agent_map, "/agents/map"),

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use console_data::LabelCount;
+use console_data::{LabelCount, is_setting};
 
 /// Maximum number of labels that the label filter offers as options. Labels that are already selected do not count
 /// towards this limit.
@@ -17,28 +17,24 @@ pub(super) fn max_bytes(selected: &[String]) -> usize {
     selected.iter().map(String::len).fold(MAX_BYTES, usize::max)
 }
 
-/// Whether a label configures the balancer, and is seldom a way to find apps.
-fn is_setting(option: &LabelCount) -> bool {
-    option.label.starts_with("HAPROXY_")
-}
-
-/// The labels that occur most often in `labels`, sorted by name, with the balancer's last. Selected labels are always included, so that they can
-/// be deselected.
+/// The labels that occur most often in `labels` and are no settings, sorted by name. Selected labels are always
+/// included, so that they can be deselected.
 pub(super) fn options(
     labels: impl Iterator<Item = String>,
     selected: &[String],
 ) -> Vec<LabelCount> {
     let mut counts: BTreeMap<String, u64> =
         selected.iter().map(|label| (label.clone(), 0)).collect();
-    for label in labels.filter(|label| label.len() <= MAX_BYTES || selected.contains(label)) {
+    let is_offered = |label: &String| label.len() <= MAX_BYTES && !is_setting(label);
+    for label in labels.filter(|label| is_offered(label) || selected.contains(label)) {
         *counts.entry(label).or_default() += 1;
     }
     let mut options: Vec<_> =
         counts.into_iter().map(|(label, count)| LabelCount { label, count }).collect();
-    options.sort_by_key(|option| (is_setting(option), Reverse(option.count)));
+    options.sort_by_key(|option| Reverse(option.count));
     let rare = options.split_off(MAX_OPTIONS.min(options.len()));
     options.extend(rare.into_iter().filter(|option| selected.contains(&option.label)));
-    options.sort_by(|a, b| (is_setting(a), &a.label).cmp(&(is_setting(b), &b.label)));
+    options.sort_by(|a, b| a.label.cmp(&b.label));
     options
 }
 
@@ -47,9 +43,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_balancers_labels_come_last_however_common() {
-        let labels = ["HAPROXY_GROUP:a", "HAPROXY_GROUP:a", "team:web"].map(str::to_owned);
-        assert_eq!(options(labels.into_iter(), &[])[0].label, "team:web");
+    fn a_setting_is_offered_only_while_the_address_selects_it() {
+        let labels =
+            ["HAPROXY_GROUP:a", "EKIDEN_DOCKER_DEFAULTS:true", "team:web"].map(str::to_owned);
+        let offered = |selected: &[String]| {
+            Vec::from_iter(
+                options(labels.clone().into_iter(), selected).into_iter().map(|it| it.label),
+            )
+        };
+        assert_eq!(offered(&[]), ["team:web"]);
+        assert_eq!(offered(&labels[..1]), ["HAPROXY_GROUP:a", "team:web"]);
     }
 
     #[test]

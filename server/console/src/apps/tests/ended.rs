@@ -108,7 +108,9 @@ async fn ended_deployments_are_shown_from_the_history() {
     assert_eq!(json::<DeploymentList>(&for_scripts.body).ended[0].id, "first-1");
     let bookmark =
         get(router.clone(), "/ui/deployments?before=2-x", &[("accept", "text/html")]).await;
-    assert_eq!(bookmark.headers["location"], "/ui/changes?kind=changes&before=2-x");
+    assert_has(&bookmark, &["data-testid=\"timeline\"", "data-testid=\"newest\""]);
+    let with_history = get(router.clone(), "/ui/deployments", &[]).await;
+    assert_has(&with_history, &["data-testid=\"change\"", "data-testid=\"kind-requests\""]);
     let page = get(router.clone(), "/ui/deployments/first-1", &[]).await;
     assert_has(&page, &["Deployment first", "no room", "data-testid=\"ended-deployment\""]);
     let unknown = get(router, "/ui/deployments/nowhere", &[]).await;

@@ -175,3 +175,19 @@ async fn the_strategy_is_part_of_the_configuration_and_comes_first_at_its_own_ad
         assert!(!page.body.contains("http-equiv=\"refresh\""), "a reload would empty the form");
     }
 }
+
+#[tokio::test]
+async fn a_running_app_without_checks_has_one_line_and_shows_no_settings_as_labels() {
+    let core = Core::new();
+    let labels =
+        r#"{"team": "web", "HAPROXY_GROUP": "external", "EKIDEN_DOCKER_DEFAULTS": "true"}"#;
+    core.create(format!(r#"{{"id": "/web", "cmd": "serve", "labels": {labels}}}"#).as_bytes(), 1);
+    core.run_on("S0");
+    for path in ["/ui/apps", "/ui/apps/web"] {
+        let page = get(core.router(), path, &[]).await;
+        assert_has(&page, &["title=\"team:web\""]);
+        assert!(!["title=\"HAPROXY_", "title=\"EKIDEN_"].iter().any(|it| page.body.contains(it)));
+        assert_eq!(page.body.contains("· no health check"), path == "/ui/apps/web");
+        assert_eq!(page.body.contains("\"health-bar\""), path == "/ui/apps");
+    }
+}
