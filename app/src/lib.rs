@@ -1,6 +1,6 @@
 //! The two web consoles: the cluster console (port 5050) and the application console (port 8080).
 //!
-//! This crate has what only the server renders: the document, the sign-in and the manual. The routes are in
+//! This crate has what only the server renders: the document and the sign-in. The routes are in
 //! `cluster-pages` and `apps-pages`, the pages that both have in `sandbox-pages` and `account-pages`,
 //! and the shared parts in `kit`.
 //!
@@ -11,7 +11,6 @@
 
 #[cfg(test)]
 mod contrast;
-pub mod manual;
 pub mod shell;
 pub mod sign_in;
 

@@ -7,7 +7,6 @@ use leptos::nonce::use_nonce;
 use leptos::prelude::*;
 use leptos_meta::MetaTags;
 
-use crate::manual::{self, Chapter};
 use crate::sign_in::SignInPage;
 
 /// All icons, embedded once in every page.
@@ -41,7 +40,6 @@ pub enum Content {
     },
     /// With the name that was last tried.
     SignIn(String),
-    Manual(Chapter),
 }
 
 /// The whole document.
@@ -94,7 +92,6 @@ pub fn Document(
                     {match content {
                         Content::Console { .. } => console(boot, routes),
                         Content::SignIn(name) => view! { <SignInPage boot=boot name=name/> }.into_any(),
-                        Content::Manual(chapter) => manual::page(boot, chapter),
                     }}
                 </div>
             </body>

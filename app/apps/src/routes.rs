@@ -4,6 +4,7 @@ use account_pages::{UserPage, UsersPage, new_token_page};
 use alert_pages::{alerts_page, returned_form};
 use kit::components::{NotFound, RefusedPage};
 use kit::lazy_page;
+use kit::manual::ManualPage;
 use leptos::prelude::*;
 use leptos_router::components::{Route, Routes};
 use leptos_router::hooks::use_location;
@@ -25,6 +26,7 @@ use volume_pages::VolumesPage;
 pub fn routes() -> AnyView {
     let start: fn() -> AnyView = || AppsPage().into_any();
     let jobs = lazy_page!(jobs, JobsPage);
+    let manual = lazy_page!(manual, ManualPage);
     view! {
         <Routes fallback=NotFound>
             <Route path=path!("/ui") view=start/>
@@ -44,6 +46,8 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/users/:name") view=lazy_page!(accounts, UserPage)/>
             <Route path=path!("/ui/do/:action") view=lazy_page!(accounts, form_result)/>
             <Route path=path!("/ui/agents/:id/browse") view=lazy_page!(sandbox, SandboxPage)/>
+            <Route path=path!("/ui/manual") view=manual/>
+            <Route path=path!("/ui/manual/:page") view=manual/>
         </Routes>
     }
     .into_any()

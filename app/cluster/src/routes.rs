@@ -3,6 +3,7 @@
 use account_pages::{UserPage, UsersPage, new_token_page};
 use kit::components::{NotFound, RefusedPage};
 use kit::lazy_page;
+use kit::manual::ManualPage;
 use leptos::prelude::*;
 use leptos_router::components::{Route, Routes};
 use leptos_router::path;
@@ -11,6 +12,7 @@ use sandbox_pages::SandboxPage;
 use crate::add_machine::join_line_page;
 use crate::agent::AgentPage;
 use crate::agents::AgentsPage;
+use crate::all_tasks::TasksPage;
 use crate::audit::AuditPage;
 use crate::executor::ExecutorPage;
 use crate::framework::FrameworkPage;
@@ -25,10 +27,12 @@ use crate::zookeeper::ZooKeeperPage;
 /// The page at the current address.
 pub fn routes() -> AnyView {
     let start: fn() -> AnyView = || HomePage().into_any();
+    let manual = lazy_page!(manual, ManualPage);
     view! {
         <Routes fallback=NotFound>
             <Route path=path!("/") view=start/>
             <Route path=path!("/ui") view=start/>
+            <Route path=path!("/ui/tasks") view=lazy_page!(pages, TasksPage)/>
             <Route path=path!("/ui/agents") view=lazy_page!(pages, AgentsPage)/>
             <Route path=path!("/ui/agents/map") view=lazy_page!(pages, MapPage)/>
             <Route path=path!("/ui/agents/:id") view=lazy_page!(pages, AgentPage)/>
@@ -46,6 +50,8 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/do/:action") view=lazy_page!(accounts, form_result)/>
             <Route path=path!("/ui/zookeeper") view=lazy_page!(pages, ZooKeeperPage)/>
             <Route path=path!("/ui/audit") view=lazy_page!(pages, AuditPage)/>
+            <Route path=path!("/ui/manual") view=manual/>
+            <Route path=path!("/ui/manual/:page") view=manual/>
         </Routes>
     }
     .into_any()

@@ -63,6 +63,10 @@ pub struct FindResults {
     pub apps: Vec<String>,
     pub groups: Vec<String>,
     pub jobs: Vec<String>,
+    /// The paths of secrets.
+    pub secrets: Vec<String>,
+    pub volumes: Vec<VolumeMatch>,
+    pub domains: Vec<String>,
     pub agents: Vec<AgentMatch>,
     pub tasks: Vec<TaskMatch>,
     pub more: MoreMatches,
@@ -70,13 +74,25 @@ pub struct FindResults {
 
 /// How many matches of each kind lie beyond the limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct MoreMatches {
     pub apps: usize,
     pub groups: usize,
-    #[serde(default)]
     pub jobs: usize,
+    pub secrets: usize,
+    pub volumes: usize,
+    pub domains: usize,
     pub agents: usize,
     pub tasks: usize,
+}
+
+/// A volume in the search results.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VolumeMatch {
+    pub id: String,
+    /// Its path, or the id of its app and its name there.
+    pub name: String,
+    pub host: String,
 }
 
 /// An agent in the search results.

@@ -26,6 +26,7 @@ pub mod forms;
 pub mod history;
 pub mod list;
 pub mod logs;
+pub mod manual;
 pub mod map;
 pub mod quorum;
 pub mod review;

@@ -11,7 +11,7 @@ mod failed_change;
 pub mod fetch;
 pub mod form;
 
-use console_data::{Charts, FindQuery, FindResults, UseQuery};
+use console_data::{Charts, FindQuery, FindResults, UseQuery, manual};
 use futures_util::future::BoxFuture;
 
 pub use self::failed_change::FailedChange;
@@ -29,6 +29,18 @@ pub(crate) fn find(query: &FindQuery) -> Pending<FindResults> {
         // Never called on the server: only typing in the browser triggers a search.
         let _ = query;
         Box::pin(std::future::ready(Ok(FindResults::default())))
+    }
+}
+
+/// Searches the manual's text.
+pub(crate) fn find_in_manual(text: &str) -> Pending<manual::Matches> {
+    let path = format!("{}?q={}", manual::FIND_PATH, console_data::escape(text));
+    #[cfg(feature = "hydrate")]
+    return fetch::json(path);
+    #[cfg(not(feature = "hydrate"))]
+    {
+        drop(path);
+        Box::pin(std::future::ready(Ok(manual::Matches::default())))
     }
 }
 

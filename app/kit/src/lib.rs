@@ -19,6 +19,7 @@ pub mod components;
 pub mod i18n;
 pub mod link;
 pub mod live;
+pub mod manual;
 pub mod on_demand;
 pub mod session;
 pub mod viewer;

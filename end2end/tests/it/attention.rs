@@ -1,4 +1,4 @@
-//! A cluster in which everything is wrong at once. Both start pages name each cause, and lead to its fix.
+//! A cluster in which everything is wrong at once. The start pages name each cause, and lead to its fix.
 
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ use end2end::{
 use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// What the start pages must say, once their rows are unfolded.
-const SENTENCES: [&str; 17] = [
+/// What the start page of the applications must say, once its rows are unfolded.
+const OF_APPS: [&str; 16] = [
     "/hungry runs out of memory at 32 MiB",
     "/broken exits with status 3",
     "no such table: users",
@@ -32,8 +32,15 @@ const SENTENCES: [&str; 17] = [
     "The version before it runs. The new one: Exit status 1.",
     "is out of contact",
     "Certificate shop expires in 5 days",
+    "More about machines: ",
+];
+/// The same for that of the cluster.
+const OF_MACHINES: [&str; 5] = [
+    "It had 1 task. Still short of instances: /stranded.",
+    "No other place for /pinned.",
     "% of its disk",
     "Masters in service: 2; the cluster needs 2.",
+    "More about applications: ",
 ];
 
 #[tokio::test]
@@ -52,19 +59,22 @@ async fn every_cause_is_read_on_the_start_pages_and_fixed_in_three_clicks() -> R
     std::fs::write(cluster.data().join("agent-2/filler"), vec![7; 32 << 20])?;
     disk.shrink_to(93)?;
 
-    Browser::run("attention", BrowserProfile::ENGLISH, async |browser| {
+    let desk = BrowserProfile { window: (1440, 900), ..BrowserProfile::ENGLISH };
+    Browser::run("attention", desk, async |browser| {
         browser.go(&cluster.master(&format!("/ui/agents/{drained}?modal=drain"))).await?;
         browser.click(&hook("dialog-confirm")).await?;
         shows(browser, &["cannot finish its drain", "% of its disk"]).await?;
         browser.go(&cluster.master("/")).await?;
         browser.mark().await?;
-        shows(browser, &SENTENCES).await?;
+        shows(browser, &OF_MACHINES).await?;
         browser.ensure_not_reloaded().await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
         browser.go(&cluster.marathon("/ui/apps")).await?;
-        shows(browser, &SENTENCES).await?;
+        shows(browser, &OF_APPS).await?;
         browser.keep_screenshot("attention").await?;
+        Box::pin(the_lists_begin_on_the_first_screen(browser, &cluster)).await?;
+        Box::pin(a_muted_row_leaves_the_page(browser, &cluster)).await?;
         Box::pin(scripts_read_the_same_on_both_ports(&cluster)).await?;
         Box::pin(causes_stand_where_they_belong(browser, &cluster)).await?;
         Box::pin(fix(browser, &cluster, [&drained, &lost])).await
@@ -160,9 +170,9 @@ async fn lose_a_master(cluster: &Cluster) -> Result<[String; 3]> {
     .await
 }
 
-/// A start page shows only three rows at once.
+/// A start page shows only three rows at once, and one line of each.
 async fn unfold(browser: &Browser) -> Result<()> {
-    let script = "document.querySelector('.issues-more')?.setAttribute('open', ''); return null";
+    let script = "for (const it of document.querySelectorAll('.issues-more, .unfold')) it.open = true; return null";
     browser.script(script).await.map(drop)
 }
 
@@ -174,6 +184,41 @@ async fn shows(browser: &Browser, parts: &[&str]) -> Result<()> {
         missing.map_or(Ok(()), |part| Err(anyhow::anyhow!("`{part}` is missing in:\n{text}")))
     })
     .await
+}
+
+async fn the_lists_begin_on_the_first_screen(browser: &Browser, cluster: &Cluster) -> Result<()> {
+    for (page, table) in
+        [(cluster.marathon("/ui/apps"), "table-apps"), (cluster.master("/"), "table-active-tasks")]
+    {
+        browser.go(&page).await?;
+        browser.find(".issues-more").await?;
+        let script = format!(
+            "return [innerHeight - document.querySelector('{} tbody tr:nth-child(3)').getBoundingClientRect().bottom,
+                Math.max(...Array.from(document.querySelectorAll('.attention > .issues > li'), it => it.offsetHeight))]",
+            hook(table)
+        );
+        let [room, tallest]: [f64; 2] = serde_json::from_value(browser.script(&script).await?)?;
+        ensure!(room > 0.0, "the third row of {table} ends {} px below the screen", -room);
+        ensure!(tallest < 45.0, "a row above {table} is {tallest} px high");
+        browser.keep_screenshot(table).await?;
+    }
+    ensure!(!browser.text(&hook("attention"), |_| true).await?.contains("/hungry"));
+    browser.click(&hook("nav-tasks")).await?;
+    browser.text("h1", |text| text == "Tasks").await?;
+    browser.text(&hook("table-completed-tasks"), |text| text.contains("broken")).await.map(drop)
+}
+
+async fn a_muted_row_leaves_the_page(browser: &Browser, cluster: &Cluster) -> Result<()> {
+    browser.go(&cluster.marathon("/ui/apps")).await?;
+    unfold(browser).await?;
+    browser.click(&format!("{} a[href*=alert-mute]", concern("/done"))).await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.text(&hook("mutes"), |text| text.contains("/done")).await?;
+    for page in [cluster.master("/"), cluster.marathon("/ui/apps")] {
+        browser.go(&page).await?;
+        shows(browser, &["Muted: 1"]).await?;
+    }
+    browser.gone(&concern("/done"), TIMEOUT).await
 }
 
 /// The kind of each concern, by the name of its subject.
@@ -229,16 +274,17 @@ fn concern(key: &str) -> String {
 }
 
 async fn fix(browser: &Browser, cluster: &Cluster, [drained, lost]: [&str; 2]) -> Result<()> {
-    let submit = hook("btn-submit-app");
-    for (key, confirm) in [
-        ("/hungry".to_owned(), &submit),
-        ("/huge place".to_owned(), &submit),
-        (format!("{drained} drain"), &hook("dialog-confirm")),
-        (lost.to_owned(), &hook("dialog-confirm")),
+    let (submit, apps, home) =
+        (hook("btn-submit-app"), cluster.marathon("/ui/apps"), cluster.master("/"));
+    for (page, key, confirm) in [
+        (&apps, "/hungry".to_owned(), &submit),
+        (&apps, "/huge place".to_owned(), &submit),
+        (&home, format!("{drained} drain"), &hook("dialog-confirm")),
+        (&home, lost.to_owned(), &hook("dialog-confirm")),
     ] {
-        browser.go(&cluster.master("/")).await?;
+        browser.go(page).await?;
         unfold(browser).await?;
-        browser.follow(&format!("{} {}", concern(&key), hook("fix"))).await?;
+        browser.click(&format!("{} {}", concern(&key), hook("fix"))).await?;
         if key == lost {
             browser.click("dialog [name=confirmed]").await?;
         }
@@ -252,7 +298,7 @@ async fn fix(browser: &Browser, cluster: &Cluster, [drained, lost]: [&str; 2]) -
             browser.gone("dialog[open]", Duration::from_secs(1)).await
         })
         .await?;
-        browser.go(&cluster.master("/")).await?;
+        browser.go(page).await?;
         unfold(browser).await?;
         browser.gone(&concern(&key), TIMEOUT).await?;
     }

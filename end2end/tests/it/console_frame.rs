@@ -27,6 +27,7 @@ async fn copying_links_search_menus_and_time_formats_work() -> Result<()> {
         the_framework_links_to_marathon(&cluster, browser).await.context("marathon")?;
         search_finds_an_app_by_name(browser).await.context("the search")?;
         arrow_keys_navigate_a_menu(browser).await.context("the menu")?;
+        the_manual_is_searched(browser).await.context("the manual")?;
         clicking_a_time_toggles_its_format(&cluster, browser).await.context("times")?;
         the_not_found_page_links_back(&cluster, browser).await.context("a wrong address")
     })
@@ -101,6 +102,37 @@ async fn search_finds_an_app_by_name(browser: &Browser) -> Result<()> {
     browser.press(Key::Enter).await?;
     browser.find(&hook("btn-scale")).await?;
     browser.gone(&hook("palette"), TIMEOUT).await
+}
+
+/// From Ctrl+K to a section, and from there by the manual's own search to another.
+async fn the_manual_is_searched(browser: &Browser) -> Result<()> {
+    let is_at = async |heading: &str| {
+        let script = format!(
+            "const top = document.getElementById('{heading}')?.getBoundingClientRect().top ?? -1;
+            return top >= 48 && top < innerHeight"
+        );
+        until(&format!("`{heading}` is on the screen"), TIMEOUT, async || {
+            ensure!(browser.script(&script).await? == true);
+            Ok(())
+        })
+        .await?;
+        is_live(browser).await
+    };
+    browser.press(Key::Escape).await?;
+    browser.press(Key::Control + "k").await?;
+    browser.find(&hook("palette-input")).await?;
+    browser.press("host volumes").await?;
+    browser.text(&format!("{} .at", hook("palette")), |text| text.contains("Host volumes")).await?;
+    browser.press(Key::Enter).await?;
+    is_at("host-volumes").await?;
+    browser.type_into(&hook("filter-input"), "without javascript").await?;
+    browser.press(Key::Enter).await?;
+    browser.click("article h2 a[href$='consoles#without-javascript']").await?;
+    is_at("without-javascript").await?;
+    browser.click(&hook("nav-apps")).await?;
+    browser.find(&hook("table-apps")).await?;
+    browser.back().await?;
+    browser.text("article h1", |text| text == "The consoles").await.map(drop)
 }
 
 async fn arrow_keys_navigate_a_menu(browser: &Browser) -> Result<()> {

@@ -52,7 +52,14 @@ async fn seeds(cluster: &Cluster, browser: &Browser) -> Result<Value> {
     let task = task["id"].as_str().context("the app has no task")?;
     browser.go(&cluster.marathon(&format!("/ui/tasks/{task}/files/stdout"))).await?;
     let log = browser.script("return location.pathname + location.search").await?;
-    Ok(json!([log, "/ui/nowhere", "/ui/do/scale", "/ui/group/shop", "/ui/users/nobody"]))
+    Ok(json!([
+        log,
+        "/ui/nowhere",
+        "/ui/do/scale",
+        "/ui/group/shop",
+        "/ui/users/nobody",
+        "/ui/manual/consoles"
+    ]))
 }
 
 /// Some of the seeds are meant to show the page for what does not exist.

@@ -1,6 +1,6 @@
 //! The search of both consoles.
 //!
-//! The Mesos master answers for agents and tasks, and Marathon for apps and groups. Each asks the other, and makes do
+//! The Mesos master answers for agents and tasks, and Marathon for everything else. Each asks the other, and makes do
 //! with what it knows itself if no answer comes.
 
 use std::sync::Arc;
@@ -71,16 +71,21 @@ pub(crate) fn best<T>(
     (found.into_iter().take(query.limit).map(|(_, it)| it).collect(), more)
 }
 
+/// Tells whether an id lies in the groups to which the other leader has narrowed its question.
+pub(crate) fn within(query: &FindQuery) -> impl Fn(&str) -> bool {
+    let scope: Scope = query.within.iter().filter_map(|it| PathId::parse(it).ok()).collect();
+    move |id| query.within.is_empty() || scope.shows(id)
+}
+
 /// The best of some apps or groups. Short ids come first, so that `/web` is never hidden behind `/a/web`.
 pub(crate) fn best_ids<'a>(
     query: &FindQuery,
     ids: impl Iterator<Item = &'a str>,
 ) -> (Vec<String>, usize) {
-    let scope: Scope = query.within.iter().filter_map(|it| PathId::parse(it).ok()).collect();
+    let is_within = within(query);
     let mut ids: Vec<_> = ids.collect();
     ids.sort_by_key(|id| id.len());
-    let (ids, more) = best(query, ids.into_iter(), |pattern, id| {
-        pattern.of_name(id).filter(|_| query.within.is_empty() || scope.shows(id))
-    });
+    let (ids, more) =
+        best(query, ids.into_iter(), |pattern, id| pattern.of_name(id).filter(|_| is_within(id)));
     (ids.into_iter().map(str::to_owned).collect(), more)
 }

@@ -214,6 +214,7 @@ fn router(
         )
         .merge(attention::routes())
         .merge(find::routes())
+        .merge(manual::routes())
         .route("/ui/api/{*path}", axum::routing::any(api::unknown))
         .layer(CatchPanicLayer::new())
         .layer(middleware::map_response(security::harden))

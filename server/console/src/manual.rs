@@ -1,8 +1,16 @@
 //! The manual at `/ui/manual`. It is part of the program, so it fits the version and needs no internet.
 
+mod search;
+
 use std::collections::BTreeMap;
 
-use app::manual::{ADDRESS, Chapter};
+use axum::extract::RawQuery;
+use axum::routing::get;
+use axum::{Json, Router};
+use console_data::manual::{ADDRESS, Chapter, FIND_PATH, PATH};
+use console_data::query_pairs;
+use kit::backend::{BackendFuture, ConsoleError};
+use kit::manual::ManualBackend;
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 
 /// The name and the Markdown of every page.
@@ -20,15 +28,38 @@ const ABOUT: &str = concat!(
     "It answers as Mesos 1.11 and Marathon 1.11. Its font is Inter, under the Open Font License.",
 );
 
-/// The page at `path`, if it is one of the manual's.
-pub(crate) fn chapter(path: &str) -> Option<Chapter> {
-    let markdown = match path.strip_prefix(ADDRESS)?.trim_end_matches('/') {
+pub(crate) struct Manual;
+
+impl ManualBackend for Manual {
+    fn chapter(&self, name: String, text: String) -> BackendFuture<'_, Chapter> {
+        let is_search = name.is_empty() && !text.trim().is_empty();
+        let found = if is_search { Some(search::results(&text)) } else { chapter(&name) };
+        let missing = || ConsoleError::NotFound { what: format!("The manual's page `{name}`") };
+        Box::pin(std::future::ready(found.ok_or_else(missing)))
+    }
+}
+
+pub(crate) fn routes() -> Router {
+    fn value(RawQuery(query): &RawQuery, name: &str) -> String {
+        let found = query_pairs(query.as_deref().unwrap_or_default()).find(|(key, _)| key == name);
+        found.map(|(_, value)| value).unwrap_or_default()
+    }
+    let page = async |query: RawQuery| {
+        crate::api::reply(Manual.chapter(value(&query, "page"), value(&query, "q")).await)
+    };
+    let find = async |query: RawQuery| Json(search::best(&value(&query, "q")));
+    Router::new().route(PATH, get(page)).route(FIND_PATH, get(find))
+}
+
+/// The page `name`, or without one the table of contents.
+fn chapter(name: &str) -> Option<Chapter> {
+    let markdown = match name {
         "" => {
             let contents = README.split_once("## Manual\n\n")?.1.split_once("\n\n")?.0;
             &format!("# Manual\n\n{contents}\n\n{ABOUT}")
         }
         name => {
-            let name = name.strip_prefix('/')?.trim_end_matches(".md");
+            let name = name.trim_end_matches(".md");
             let name = MERGED.iter().find(|(it, _)| *it == name).map_or(name, |(_, now)| now);
             PAGES.iter().find(|(it, _)| *it == name)?.1
         }
@@ -47,14 +78,12 @@ fn with_index(markdown: &str) -> String {
 }
 
 fn render(markdown: &str) -> String {
-    let (mut leads_out, mut repeats) = (false, BTreeMap::<String, usize>::new());
+    let (mut leads_out, mut anchors) = (false, Anchors::default());
     let events = Parser::new_ext(markdown, Options::ENABLE_TABLES).into_offset_iter();
     let events = events.filter_map(|(mut event, source)| {
         match &mut event {
             Event::Start(Tag::Heading { id, .. }) => {
-                let name = anchor(&markdown[source]);
-                let repeat = *repeats.entry(name.clone()).and_modify(|it| *it += 1).or_insert(0);
-                *id = Some(if repeat == 0 { name } else { format!("{name}-{repeat}") }.into());
+                *id = Some(anchors.of(&markdown[source]).into());
             }
             // A link to another file of the repository becomes plain text.
             Event::Start(Tag::Link { dest_url, .. }) => {
@@ -70,9 +99,27 @@ fn render(markdown: &str) -> String {
     let mut page = String::new();
     html::push_html(&mut page, events);
     // Wide ones scroll, also by keyboard.
-    page.replace("<pre>", r#"<pre tabindex="0">"#)
+    loading_links(&page)
+        .replace("<pre>", r#"<pre tabindex="0">"#)
         .replace("<table>", r#"<table tabindex="0">"#)
         .replace("<th></th>", "<td></td>")
+}
+
+/// The router would look for a link's heading before the text has come, so the browser follows these links itself.
+fn loading_links(html: &str) -> String {
+    html.replace("<a href=\"/", "<a rel=\"external\" href=\"/")
+}
+
+/// Numbers the equal headings of one page.
+#[derive(Default)]
+struct Anchors(BTreeMap<String, usize>);
+
+impl Anchors {
+    fn of(&mut self, heading: &str) -> String {
+        let name = anchor(heading);
+        let repeat = *self.0.entry(name.clone()).and_modify(|it| *it += 1).or_insert(0);
+        if repeat == 0 { name } else { format!("{name}-{repeat}") }
+    }
 }
 
 /// The fragment by which Markdown links to a heading.
@@ -96,12 +143,12 @@ mod tests {
 
     #[test]
     fn every_link_leads_to_a_page_and_a_heading() {
-        let paths =
-            PAGES.iter().map(|(name, _)| format!("{ADDRESS}/{name}")).chain([ADDRESS.to_owned()]);
+        let names = PAGES.iter().map(|(name, _)| *name).chain([""]);
+        let address = |name| format!("{ADDRESS}/{name}").trim_end_matches('/').to_owned();
         let pages: BTreeMap<_, _> =
-            paths.map(|it| (it.clone(), chapter(&it).unwrap().html)).collect();
+            names.map(|it| (address(it), chapter(it).unwrap().html)).collect();
         for (path, html) in &pages {
-            let links = html.split("<a href=\"").skip(1).filter_map(|it| it.split('"').next());
+            let links = html.split(" href=\"").skip(1).filter_map(|it| it.split('"').next());
             for link in links.filter(|it| !it.contains("://")) {
                 let (to, id) = link.split_once('#').unwrap_or((link, ""));
                 let page = pages.get(if to.is_empty() { path.as_str() } else { to });
@@ -115,7 +162,7 @@ mod tests {
 
     #[test]
     fn the_contents_list_every_page_for_users() {
-        let contents = chapter(ADDRESS).unwrap().html;
+        let contents = chapter("").unwrap().html;
         for (name, _) in PAGES.iter().filter(|(name, _)| *name != "internals") {
             assert!(contents.contains(&format!("\"{ADDRESS}/{name}\"")), "{name}");
         }
@@ -128,13 +175,13 @@ mod tests {
             ("moving", "How apps leave an agent"),
             ("overview", "Last log lines"),
         ] {
-            assert!(chapter(&format!("{ADDRESS}/{name}")).unwrap().html.contains(words), "{name}");
+            assert!(chapter(name).unwrap().html.contains(words), "{name}");
         }
     }
 
     #[test]
     fn a_long_page_links_to_its_sections_and_numbers_equal_headings() {
-        let html = chapter("/ui/manual/flags.md").unwrap().html;
+        let html = chapter("flags.md").unwrap().html;
         for part in [
             "href=\"#ekiden-agent-flags-of-the-mesos-agent\"",
             "id=\"refused\"",
@@ -142,6 +189,20 @@ mod tests {
         ] {
             assert_eq!(html.matches(part).count(), 1, "{part}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_page_has_the_top_bar_and_a_search_whose_text_stays_text() {
+        let page = get(cluster(), "/ui/manual/volumes", &[]).await;
+        assert_has(
+            &page,
+            &["data-testid=\"nav-agents\"", "Search the manual", "id=\"host-volumes\""],
+        );
+        let found = get(cluster(), "/ui/manual?q=host+volumes", &[]).await;
+        assert_has(&found, &["href=\"/ui/manual/volumes#host-volumes\"", "<mark>"]);
+        let none = get(cluster(), "/ui/manual?q=%3Cimg+src%3Dx%3E+zzz", &[]).await;
+        assert_has(&none, &["No section has all of these words."]);
+        assert!(!none.body.contains("<img src=x>"));
     }
 
     #[tokio::test]

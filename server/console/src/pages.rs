@@ -11,6 +11,7 @@ use console_data::{escape, executor_path, query_pairs};
 use kit::backend::{AppsBackend, ClusterBackend, Deadline, FilesBackend};
 use kit::boot::{Boot, ConsoleKind};
 use kit::link::Link;
+use kit::manual::ManualBackend;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
 use web::auth::Caller;
@@ -56,6 +57,7 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     let secrets = forms::secrets::backend(&site, &request);
     let alerts = alerts::backend(&site, request.extensions());
     let context = move || {
+        provide_context::<Arc<dyn ManualBackend>>(Arc::new(manual::Manual));
         provide_if_some(&alerts);
         provide_if_some(&audit);
         provide_if_some(&accounts);
@@ -86,8 +88,7 @@ fn content(request: &Request, is_sign_in: bool) -> Content {
     if is_sign_in {
         return Content::SignIn(request::typed_name(request.headers()).unwrap_or_default());
     }
-    let console = Content::Console { refreshes: has_no_form(request) };
-    manual::chapter(request.uri().path()).map_or(console, Content::Manual)
+    Content::Console { refreshes: has_no_form(request) }
 }
 
 fn provide_if_some<B: ?Sized + Send + Sync + 'static>(backend: &Option<Arc<B>>) {
@@ -102,6 +103,7 @@ fn has_no_form(request: &Request) -> bool {
     let query = request.uri().query().unwrap_or_default();
     let tab = request.uri().path().trim_end_matches('/').rsplit_once("/-/");
     request.method() == Method::GET
+        && !request.uri().path().starts_with(console_data::manual::ADDRESS)
         && !matches!(tab, Some((_, "strategy" | "configuration")))
         && !query_pairs(query).any(|(name, _)| name == "modal")
 }

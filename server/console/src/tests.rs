@@ -97,6 +97,9 @@ async fn a_file_is_searched_forwards_or_backwards_from_an_offset() {
 async fn the_home_page_is_complete_without_javascript() {
     let page = get(cluster(), "/", &[]).await;
     assert_eq!(page.status, StatusCode::OK);
+    assert!(!page.body.contains("Unreachable Tasks"), "an empty table takes room");
+    let tasks = get(cluster(), "/ui/tasks", &[]).await;
+    assert_has(&tasks, &["table-active-tasks", "No unreachable tasks.", "table-completed-tasks"]);
     assert_has(
         &page,
         &[
@@ -105,7 +108,6 @@ async fn the_home_page_is_complete_without_javascript() {
             "data-theme=\"system\"",
             "data-testid=\"table-active-tasks\"",
             "data-testid=\"table-completed-tasks\"",
-            "No unreachable tasks.",
             "nginx.instance-f1a121be…",
             "182.48.115.239",
             "<td>6.8<",

@@ -13,7 +13,12 @@ use super::{ROUTERS, cluster, expect_missing_pages, routes, seeds};
 
 /// What the tour leaves out, in the order of [`ROUTERS`].
 const MORE: [&[&str]; 2] = [
-    &["/ui/manual/consoles", "/ui/maintenance?modal=add-window"],
+    &[
+        "/ui/manual/consoles",
+        "/ui/tasks",
+        "/ui/manual?q=snapshot",
+        "/ui/maintenance?modal=add-window",
+    ],
     &[
         "/ui/manual",
         "/ui/apps?modal=new-app",

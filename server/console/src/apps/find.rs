@@ -1,13 +1,17 @@
-//! Marathon's half of the search: apps, groups and jobs.
+//! Marathon's half of the search: apps, groups, jobs, domains, volumes and the names of secrets.
 
-use console_data::{FindQuery, FindResults, TaskMatch};
+use console_data::{Closeness, FindQuery, FindResults, TaskMatch, VolumeMatch};
 use kit::backend::{BackendFuture, ConsoleError};
 use marathon_core::Snapshot;
+use marathon_core::document::Collection;
 use model::PathId;
 use web::auth::policy::Action;
 
 use super::AppsConsole;
-use crate::find::{Find, ask, best, best_ids};
+use crate::find::{Find, ask, best, best_ids, within};
+
+/// A shorter beginning of an id matches by chance.
+const MIN_ID_PART: usize = 6;
 
 impl Find for AppsConsole {
     fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError> {
@@ -18,6 +22,9 @@ impl Find for AppsConsole {
         (found.jobs, found.more.jobs) =
             best_ids(query, snapshot.jobs.jobs.keys().map(PathId::as_str));
         (found.apps, found.more.apps) = best_ids(query, snapshot.apps.keys().map(PathId::as_str));
+        let secrets = snapshot.documents_in(Collection::Secrets).map(|(path, _)| path);
+        (found.secrets, found.more.secrets) = best_ids(query, secrets);
+        (found.volumes, found.more.volumes) = volumes(&snapshot, query);
         Ok(found)
     }
 
@@ -37,6 +44,26 @@ impl Find for AppsConsole {
             Ok(found)
         })
     }
+}
+
+/// A volume is found by its name, and by the beginning of its id.
+fn volumes(snapshot: &Snapshot, query: &FindQuery) -> (Vec<VolumeMatch>, usize) {
+    let (is_within, id) = (within(query), query.text.trim());
+    let owners = snapshot.volumes.sets.iter().filter(|(it, _)| is_within(it.place().as_str()));
+    let all = owners.flat_map(|(_, sets)| sets.values()).flat_map(|set| {
+        set.volumes.iter().map(|volume| VolumeMatch {
+            id: volume.uuid().to_owned(),
+            name: match set.owner.path() {
+                Some(path) => path.to_string(),
+                None => format!("{} {}", set.owner.place(), volume.name),
+            },
+            host: set.host.to_string(),
+        })
+    });
+    best(query, all, |pattern, volume| {
+        let is_named = id.len() >= MIN_ID_PART && volume.id.starts_with(id);
+        pattern.of_name(&volume.name).or(is_named.then_some(Closeness::Beginning))
+    })
 }
 
 fn instances(snapshot: &Snapshot, query: &FindQuery) -> (Vec<TaskMatch>, usize) {

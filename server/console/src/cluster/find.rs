@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use console_data::{
-    AgentMatch, FindQuery, FindResults, TaskMatch, app_of_task, executor_path, shortened,
+    AgentMatch, FindQuery, FindResults, MoreMatches, TaskMatch, app_of_task, executor_path,
+    shortened,
 };
 use kit::backend::{BackendFuture, ConsoleError};
 use master_core::{Snapshot, Task};
@@ -24,9 +25,12 @@ impl Find for ClusterConsole {
         Box::pin(async move {
             let mut found = self.find_own(&query)?;
             if let Some(theirs) = self.ask_marathon(&query).await {
-                (found.apps, found.more.apps) = (theirs.apps, theirs.more.apps);
-                (found.groups, found.more.groups) = (theirs.groups, theirs.more.groups);
-                (found.jobs, found.more.jobs) = (theirs.jobs, theirs.more.jobs);
+                let more = MoreMatches {
+                    agents: found.more.agents,
+                    tasks: found.more.tasks,
+                    ..theirs.more
+                };
+                found = FindResults { agents: found.agents, tasks: found.tasks, more, ..theirs };
             } else {
                 let snapshot = self.visible()?;
                 let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());

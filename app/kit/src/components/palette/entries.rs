@@ -1,6 +1,7 @@
 //! Decides what the palette lists, and in which order.
 
-use console_data::{Closeness, FindResults, MAX_RESULTS, Pattern};
+use console_data::manual::Matches;
+use console_data::{Closeness, FindResults, MAX_RESULTS, Pattern, escape};
 
 use super::places;
 use super::things::{self, Thing};
@@ -42,6 +43,7 @@ pub(super) struct Answer {
     pub(super) named: FindResults,
     /// For what it has beside a verb.
     pub(super) targets: FindResults,
+    pub(super) manual: Matches,
     pub(super) has_failed: bool,
 }
 
@@ -91,10 +93,27 @@ pub(super) fn listing(boot: &Boot, address: &str, answer: &Answer) -> Listing {
             Some(words.not_allowed)
         }
         Some(order) if order.target.is_empty() => Some(words.needs_name),
-        _ if entries.is_empty() => Some(words.nothing),
+        _ if entries.is_empty() => answer.manual.sections.is_empty().then_some(words.nothing),
         _ => is_guess.then_some(words.similar),
     };
+    // The manual has most words somewhere, so it must not stand in for a command that lacks its name or its rights.
+    if !entries.is_empty() || remark.is_none() {
+        entries.extend(in_manual(boot, answer));
+    }
     Listing { entries, remark }
+}
+
+fn in_manual(boot: &Boot, Answer { text, manual, .. }: &Answer) -> Vec<Entry> {
+    let words = PaletteWords::of(boot.lang);
+    let entry = |icon, name: &str, rest: &str| {
+        let link = Link::to(boot, boot.kind, &format!("/manual{rest}")).loaded();
+        Entry::new(icon, name, words.section, Step::Go(link))
+    };
+    let more = (manual.more > 0).then(|| {
+        let name = format!("{} ({})", words.more_sections, format::count(manual.more as u64));
+        entry("more", &name, &format!("?q={}", escape(text.trim())))
+    });
+    manual.sections.iter().map(|it| entry("help", &it.title, &it.path)).chain(more).collect()
 }
 
 /// The things that have the text in their names, and the usual commands for the best of them.

@@ -1,7 +1,8 @@
 //! Keeps the list in step with the typing, with one request under way at a time.
 
+use console_data::manual::Matches;
 use console_data::{DEFAULT_RESULTS, FindQuery, FindResults, MAX_RESULTS};
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::{LocalBoxFuture, join3};
 use leptos::prelude::*;
 
 use super::entries::{Answer, Listing, listing};
@@ -74,14 +75,24 @@ fn list(boot: Boot, address: String, wanted: (String, usize)) -> LocalBoxFuture<
 
 async fn answer(text: &str, limit: usize) -> Answer {
     let target = Order::parse(text).map(|order| order.target).unwrap_or_default();
-    let (named, targets) = (find(text, limit).await, find(&target, limit).await);
+    let (named, targets, manual) =
+        join3(find(text, limit), find(&target, limit), in_manual(text)).await;
     let has_failed = named.is_err() || targets.is_err();
     Answer {
         text: text.to_owned(),
         named: named.unwrap_or_default(),
         targets: targets.unwrap_or_default(),
+        manual,
         has_failed,
     }
+}
+
+/// One or two letters begin a word in every section.
+async fn in_manual(text: &str) -> Matches {
+    if text.trim().len() < 3 {
+        return Matches::default();
+    }
+    api::find_in_manual(text).await.unwrap_or_default()
 }
 
 async fn find(text: &str, limit: usize) -> Result<FindResults, ConsoleError> {

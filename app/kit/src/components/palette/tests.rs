@@ -1,5 +1,6 @@
 //! What the palette lists for what was typed.
 
+use console_data::manual::{Matches, Section};
 use console_data::{AgentMatch, FindResults, MoreMatches, Pattern, TaskMatch};
 use wire::accounts::Role;
 
@@ -23,8 +24,10 @@ fn found(text: &str) -> FindResults {
         groups: named(&["/shop"]),
         agents: pattern.of_agent("S1", "node-1").map(|_| agent).into_iter().collect(),
         tasks: pattern.of_task(TASK, "/nginx").map(|_| task).into_iter().collect(),
-        jobs: Vec::new(),
+        secrets: named(&["/prod/db-password"]),
+        domains: named(&["www.example.org"]),
         more: MoreMatches { apps: if text == "shop" { 14 } else { 0 }, ..MoreMatches::default() },
+        ..FindResults::default()
     }
 }
 
@@ -33,11 +36,16 @@ fn listed(role: Role, address: &str, text: &str) -> Listing {
     let boot =
         Boot { cluster_url: "//h:5050/".to_owned(), user, ..Boot::sample(ConsoleKind::Apps) };
     let targets = found(&Order::parse(text).map(|it| it.target).unwrap_or_default());
-    listing(
-        &boot,
-        address,
-        &Answer { text: text.to_owned(), named: found(text), targets, has_failed: false },
-    )
+    let section = Section { title: "About".to_owned(), path: "/a#b".to_owned() };
+    let is_in_manual = ["password", "certificate", "destroy logs"].contains(&text);
+    let manual = if is_in_manual {
+        Matches { sections: vec![section], more: 2 }
+    } else {
+        Matches::default()
+    };
+    let answer =
+        Answer { text: text.to_owned(), named: found(text), targets, manual, has_failed: false };
+    listing(&boot, address, &answer)
 }
 
 fn names(role: Role, text: &str) -> Vec<String> {
@@ -118,4 +126,15 @@ fn commands_follow_the_role() {
         let has = |role| names(role, "").iter().any(|name| name == hidden);
         assert!(has(Role::Operator) && !has(Role::Viewer), "{hidden}");
     }
+}
+
+#[test]
+fn the_manual_comes_last_and_never_hides_why_a_command_is_missing() {
+    let password = names(Role::Viewer, "password");
+    assert_eq!(password[0], "/prod/db-password");
+    assert_eq!(password[password.len() - 2..], ["About", "More in the manual (2)"]);
+    assert_eq!(first("/ui/apps", "certificate").href, "/ui/manual/a#b");
+    assert_eq!(listed(Role::Viewer, "/ui/apps", "certificate").remark, None);
+    assert_eq!(names(Role::Viewer, "destroy logs"), [""; 0]);
+    assert_eq!(first("/ui/apps", "example.org").href, "/ui/domains?domain=www.example.org");
 }

@@ -105,6 +105,7 @@ impl Verb {
                 self.only_reads() || role.may_deploy(id)
             }
             Thing::Agent(_) | Thing::Task(_) => self.is_open_to(&role),
+            Thing::Domain(_) | Thing::Volume(_) | Thing::Secret(_) => false,
         };
         let page = |rest: String| thing.page(boot, &rest);
         let other = |path: String| Link::to(boot, ConsoleKind::Apps, &path);

@@ -1,6 +1,9 @@
 //! The search, on both consoles of one cluster.
 
 use console_data::FindResults;
+use marathon_core::command::PutDocument;
+use marathon_core::document::{DocumentKey, Expected};
+use marathon_core::secret::SecretPath;
 use serde_json::Value;
 use web::auth::policy::Action;
 use web::auth::policy::samples::{denied, deployer};
@@ -76,5 +79,28 @@ async fn beside_a_silent_or_older_leader_each_console_finds_what_it_knows() {
             let nginx = found(console, "q=nginx").await;
             assert_eq!((nginx.apps, nginx.tasks.len()), (vec!["/nginx".to_owned()], 2));
         }
+    }
+}
+
+#[tokio::test]
+async fn volumes_and_the_names_of_secrets_are_found_by_those_who_may_see_them() {
+    let core = Core::new();
+    let [own, foreign] = ["/shop/db", "/bank/db"].map(|id| volumes::start(&core, id).1);
+    for path in ["/shop/db-password", "/bank/db-password"] {
+        let key = DocumentKey::from(&SecretPath::parse(path).unwrap());
+        let (request, value, expected) = (RequestId(9), Some("sealed".into()), Expected::Any);
+        core.apply(Command::PutDocument(PutDocument { request, key, value, expected }));
+    }
+    let named = async |console: &Router, query: &str| {
+        let FindResults { volumes, secrets, .. } = found(console, query).await;
+        Vec::from_iter(volumes.into_iter().map(|it| it.id).chain(secrets))
+    };
+    let all = [foreign.uuid(), own.uuid(), "/bank/db-password", "/shop/db-password"];
+    assert_eq!(named(&core.router(), "q=db").await, all);
+    assert_eq!(named(&core.router(), &format!("q={}", own.uuid())).await, [own.uuid()]);
+    let dana = core.router().layer(axum::Extension(deployer()));
+    // The second question is the one that the cluster console asks in a deployer's name.
+    for (console, query) in [(dana, "q=db"), (core.router(), "q=db&within=/shop")] {
+        assert_eq!(named(&console, query).await, [own.uuid(), "/shop/db-password"]);
     }
 }

@@ -1,0 +1,88 @@
+//! The manual and its search, `/ui/manual`. Both consoles have it.
+
+use console_data::manual::{ADDRESS, Chapter};
+use console_data::query_pairs;
+use leptos::prelude::*;
+use leptos_router::hooks::use_location;
+
+use crate::api::Pending;
+use crate::backend::BackendFuture;
+use crate::components::{Crumb, Crumbs, Icon, PageTitle};
+use crate::i18n::ShellWords;
+use crate::live::{Live, live_page};
+
+crate::words! {
+    /// Strings around the manual's text.
+    ManualWords {
+        search: "Search the manual", "搜索手册（英文）";
+        nothing: "No section has all of these words.", "没有同时包含这些词的章节。手册为英文，请用英文搜索。";
+    }
+}
+
+/// Provides the manual's pages.
+pub trait ManualBackend: Send + Sync + 'static {
+    /// The page `name`; without a name the results for `text`, or else the table of contents.
+    fn chapter(&self, name: String, text: String) -> BackendFuture<'_, Chapter>;
+}
+
+/// The name of a page, and the text that is searched for.
+type Query = (String, String);
+
+fn load((name, text): Query) -> Pending<Chapter> {
+    #[cfg(feature = "hydrate")]
+    {
+        let [name, text] = [name, text].map(|it| console_data::escape(&it));
+        crate::api::fetch::json(format!("{}?page={name}&q={text}", console_data::manual::PATH))
+    }
+    #[cfg(not(feature = "hydrate"))]
+    crate::api::ask::<dyn ManualBackend, _, _>(move |backend| backend.chapter(name, text))
+}
+
+fn read(path: &str, search: &str) -> Option<Query> {
+    let name = path.strip_prefix(ADDRESS)?.trim_matches('/').to_owned();
+    let text = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == "q");
+    Some((name, text.map(|(_, text)| text).unwrap_or_default()))
+}
+
+#[component]
+pub fn ManualPage() -> impl IntoView {
+    let location = use_location();
+    let query = Memo::new(move |last: Option<&Query>| {
+        let query = location.pathname.with(|path| location.search.with(|it| read(path, it)));
+        query.or_else(|| last.cloned()).unwrap_or_default()
+    });
+    // Its text changes only with the program, that is, with a new leader.
+    live_page(query, &[console_data::Topic::Leader], load, move |live| page(live, query))
+}
+
+fn page(live: Live<Chapter>, query: Memo<Query>) -> AnyView {
+    let (words, manual) = (ManualWords::here(), ShellWords::here().manual);
+    let (title, html) = (live.pick(|it| it.title.clone()), live.pick(|it| it.html.clone()));
+    let crumbs = move || {
+        let steps = vec![Crumb::link(manual, ADDRESS), Crumb::here(title.get())];
+        query.with(|it| *it != Query::default()).then(|| view! { <Crumbs steps=steps/> })
+    };
+    let nothing = move || {
+        html.with(String::is_empty).then(|| view! { <h1 class="sr">{title}</h1><p class="empty" data-testid="empty">{words.nothing}</p> })
+    };
+    view! {
+        <PageTitle text=move || title.get()/>
+        <div class="shell solo">
+            <main class="manual" id="main">
+                <div class="row">
+                    {crumbs}
+                    <form method="get" action=ADDRESS role="search">
+                        <label class="find">
+                            <Icon name="search"/>
+                            <span class="sr">{words.search}</span>
+                            <input type="search" name="q" maxlength="200" placeholder=words.search value=move || query.get().1 data-testid="filter-input"/>
+                        </label>
+                    </form>
+                </div>
+                {nothing}
+                <article lang="en" inner_html=move || html.get()></article>
+            </main>
+        </div>
+    }
+    .into_any()
+}
