@@ -297,6 +297,15 @@ impl Browser {
         .await
     }
 
+    /// Gives a file or a folder to an input, as the browser's own dialog would.
+    pub async fn attach(&self, css: &str, path: &Path) -> Result<()> {
+        until(&format!("`{css}` takes a file"), TIMEOUT, async || {
+            let input = self.driver.find(By::Css(css)).await?;
+            Ok(input.send_keys(path.display().to_string()).await?)
+        })
+        .await
+    }
+
     /// Clears a field and types into it key by key. Each key goes to the focused element, as it would for a person.
     pub async fn type_into(&self, css: &str, text: &str) -> Result<()> {
         // WebDriver would leave the field at the very edge of its dialog, where no person types.

@@ -166,7 +166,7 @@ fn AppView(
             </main>
         </div>
         <ActionDialogs app=id facts=facts_of(detail) preview=preview/>
-        <ForDeployers><EditApp detail=detail/></ForDeployers>
+        <ForDeployers><EditApp detail=detail/>{crate::run::dialog(id)}</ForDeployers>
     }
 }
 

@@ -10,6 +10,7 @@ use serde_json::Value;
 use wire::hidden::is_secret;
 use wire::marathon::additions::FILE_PERMISSIONS;
 use wire::marathon::{App, HealthCheck};
+use wire::strategy::Upgrade;
 
 use app_definition::without_files;
 use apps_common::api::secrets::MOVE;
@@ -22,6 +23,7 @@ use apps_common::i18n::SecretWords;
 use apps_common::i18n::history::HistoryWords;
 use apps_common::i18n::phrases;
 use apps_common::i18n::scaling::ScalingWords;
+use apps_common::i18n::traffic::TrafficWords;
 use apps_common::json_editor::JsonLines;
 use apps_common::pod::{self, Facts};
 use apps_common::urls::{self, Tab};
@@ -121,6 +123,7 @@ fn facts(lang: Lang, app: &App) -> Facts {
         (words.id, app.id.clone()),
         (words.command, command.unwrap_or_default()),
         (words.constraints, constraints(app)),
+        (form.dependencies, app.dependencies.join("\n")),
         (words.labels, labels.collect::<Vec<_>>().join("\n")),
         (words.image, image.unwrap_or_default()),
         (words.cpus, format::number(app.cpus)),
@@ -235,6 +238,15 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
         Definition::App(app) => *app,
         Definition::Pod(_) => App::default(),
     });
+    let strategy_page = move || detail.with(|it| urls::tab(&it.row.id, Tab::Strategy));
+    let strategy = move || {
+        let words = TrafficWords::of(lang);
+        detail.with(|it| match it.strategy.upgrade {
+            Upgrade::Rolling {} => words.rolling,
+            Upgrade::Canary { .. } => words.canary,
+            Upgrade::BlueGreen { .. } => words.blue_green,
+        })
+    };
     let has_older = Memo::new(move |_| detail.with(|detail| detail.versions.len() > 1));
     let history =
         move || detail.with(|it| format!("{}?kind=changes", urls::tab(&it.row.id, Tab::History)));
@@ -253,7 +265,10 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                     <span class="grow"></span>
                     <ForDeployers><a class="btn sm" href=move || modal.href("edit", "") data-noscroll="" data-testid="btn-edit"><Icon name="edit"/>{FormWords::here().edit}</a></ForDeployers>
                 </div>
-                <dl class="facts panel-body" data-testid="configuration">{list}</dl>
+                <dl class="facts panel-body" data-testid="configuration">
+                    {list}
+                    <dt>{TrafficWords::here().strategy}</dt><dd><a href=strategy_page data-testid="strategy-link">{strategy}</a></dd>
+                </dl>
                 {containers}
                 <ForDeployers><Hidden definition=real app=app is_revealed=is_revealed/></ForDeployers>
                 <div class="panel-foot">{older}</div>
@@ -337,7 +352,7 @@ mod tests {
     #[test]
     fn a_definition_is_shown_as_labelled_values() {
         let app: App = serde_json::from_value(serde_json::json!({
-            "id": "/nginx", "cpus": 0.2, "mem": 32.0, "instances": 2,
+            "id": "/nginx", "cpus": 0.2, "mem": 32.0, "instances": 2, "dependencies": ["/db"],
             "constraints": [["hostname", "UNIQUE", ""]],
             "healthChecks": [{"protocol": "HTTP", "portIndex": 0, "path": "/health"}],
             "container": {"type": "DOCKER", "docker": {"image": "docker.io/nginx"},
@@ -355,6 +370,7 @@ mod tests {
         assert_eq!(value_of("Volumes"), "/data ← /srv RW");
         assert_eq!(value_of("Health Checks"), "HTTP $PORT0 /health");
         assert_eq!(value_of("Command"), "");
+        assert_eq!(value_of("Dependencies"), "/db");
         assert_eq!(value_of("Memory"), "32 MiB");
     }
 }

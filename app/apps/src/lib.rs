@@ -17,7 +17,7 @@ mod instances;
 mod list;
 mod overview;
 mod routes;
-mod strategy;
+mod run;
 mod terminal;
 mod waiting;
 

@@ -24,7 +24,7 @@ use apps_common::api;
 use apps_common::i18n::AppWords;
 use apps_common::i18n::phrases;
 use apps_common::urls;
-use editor_pages::NewApp;
+use editor_pages::{AddButtons, NewApp};
 use empty::Empty;
 use filters::{Facets, StatusChips};
 use folder::FolderButtons;
@@ -154,6 +154,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
                     <Find links=ListLinks::here("")/>
                     <FolderButtons folder=live.pick(|list| list.folder.clone())/>
                     <ForDeployers>
+                        <AddButtons/>
                         <a class="btn primary fab" href=move || modal.href("new-app", "") data-noscroll="" data-testid="btn-create-app">
                             <Icon name="plus"/>
                             {words.create_app}

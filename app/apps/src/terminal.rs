@@ -2,7 +2,7 @@
 //!
 //! Invariant: the address never names a command, so following a link runs nothing but a shell.
 
-mod program;
+pub(crate) mod program;
 
 use console_data::TaskDetail;
 use kit::boot::Boot;

@@ -1,6 +1,6 @@
 //! The words for jobs and runs.
 
-use wire::jobs::{Job, State, UNREACHABLE};
+use wire::jobs::{Job, State, Trigger, UNREACHABLE};
 
 use crate::Lang;
 
@@ -66,9 +66,11 @@ pub fn when(lang: Lang, job: &Job) -> String {
     let all = Vec::from_iter(
         job.schedules.iter().map(|it| crate::schedules::words(lang, it)).chain(after),
     );
-    if all.is_empty() {
-        say!(lang, "On demand", "按需运行")
-    } else {
+    if !all.is_empty() {
         all.join(&say!(lang, "; ", "；"))
+    } else if job.runs.iter().any(|it| it.trigger == Trigger::Deployment) {
+        say!(lang, "With deployments", "随部署运行")
+    } else {
+        say!(lang, "On demand", "按需运行")
     }
 }

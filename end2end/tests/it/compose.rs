@@ -29,8 +29,7 @@ async fn a_pasted_file_is_completed_shown_and_created() -> Result<()> {
     Browser::run("compose", BrowserProfile::ENGLISH, async |browser| {
         axe::install(browser).await?;
         let paste = async |text| {
-            browser.go(&cluster.marathon("/ui/apps?modal=new-app")).await?;
-            browser.click(&hook("compose-toggle")).await?;
+            browser.go(&cluster.marathon("/ui/apps?modal=new-compose")).await?;
             browser.paste(&hook("json-editor"), text).await
         };
         let shows =

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
-    browser::{Browser, BrowserProfile, hook, row},
+    browser::{Browser, BrowserProfile, hook},
     cluster::Cluster,
     fixture,
     waiting::until,
@@ -160,8 +160,8 @@ async fn going_back_asks_before_discarding_input(
 }
 
 async fn wait_until_running(browser: &Browser, app: &str) -> Result<()> {
-    let status = format!("{} {}", row(app), hook("app-status"));
-    browser.attribute(&status, "data-status", "running", TIMEOUT).await
+    browser.text("h1", |name| app.strip_prefix('/') == Some(name)).await?;
+    browser.attribute(&hook("app-status"), "data-status", "running", TIMEOUT).await
 }
 
 async fn create_tomcat_in_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {

@@ -236,6 +236,8 @@ impl Walkthrough<'_> {
 
     async fn submit(&self, browser: &Browser, app: &str) -> Result<()> {
         browser.click(&hook("btn-submit-app")).await?;
+        browser.text("h1", |name| name == app).await?;
+        browser.click(&hook("nav-apps")).await?;
         let status = format!("{} {}", row(&format!("/{app}")), hook("app-status"));
         browser.attribute(&status, "data-status", "running", TIMEOUT).await?;
         browser.ensure_not_reloaded().await

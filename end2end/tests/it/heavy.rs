@@ -2,6 +2,7 @@
 
 mod adoption;
 mod comparison;
+mod databases;
 mod disaster;
 mod java_drivers;
 mod libprocess;

@@ -96,6 +96,7 @@ async fn find_the_failure(cluster: &Cluster, browser: &Browser) -> Result<()> {
         .await?;
     browser.click("[data-testid=attention] a[href='/ui/jobs/shop/migrate']").await?;
     browser.text(&hook("log-lines"), |text| text.contains("to broken")).await?;
+    browser.text(&hook("table-jobs"), |text| text.contains("With deployments")).await?;
     browser.keep_screenshot("jobs").await?;
     axe::check(browser).await
 }
@@ -103,25 +104,26 @@ async fn find_the_failure(cluster: &Cluster, browser: &Browser) -> Result<()> {
 async fn create_and_run(browser: &Browser) -> Result<()> {
     browser.click(&hook("nav-jobs")).await?;
     browser.click(&hook("btn-new-job")).await?;
+    let (cron, timezone) = (hook("field-schedules.0.cron"), hook("field-schedules.0.timezone"));
     for (field, text) in
-        [("job", "slow"), ("command", "echo '<b>'; exec sleep 600"), ("cron", "0 25 29 2 *")]
+        [("#appId", "slow"), ("#cmd", "echo '<b>'; exec sleep 600"), (&cron, "0 25 29 2 *")]
     {
-        browser.type_into(&format!("#job-{field}"), text).await?;
+        browser.type_into(field, text).await?;
     }
-    browser.click(&hook("dialog-confirm")).await?;
-    browser.attribute("#job-cron", "aria-invalid", "true", TIMEOUT).await?;
+    browser.click(&hook("btn-submit-app")).await?;
+    browser.attribute(&cron, "aria-invalid", "true", TIMEOUT).await?;
     axe::check(browser).await?;
-    browser.type_into("#job-cron", "* 9 * * *").await?;
-    browser.type_into("#job-timezone", "Etc/GMT+8").await?;
+    browser.type_into(&cron, "* 9 * * *").await?;
+    browser.type_into(&timezone, "Etc/GMT+8").await?;
     let has_both = |text: &str| text.contains("60 times") && text.contains("means UTC-8");
     browser.text(&hook("job-outlook"), has_both).await?;
-    browser.type_into("#job-cron", "0 2 29 2 *").await?;
+    browser.type_into(&cron, "0 2 29 2 *").await?;
     let is_told = |text: &str| {
         text.contains("at 02:00, in February")
             && text.replace('\u{a0}', " ").matches("29 02:00").count() == 3
     };
     browser.text(&hook("job-outlook"), is_told).await?;
-    browser.click(&hook("dialog-confirm")).await?;
+    browser.click(&hook("btn-submit-app")).await?;
     browser.text(&hook("job"), |text| text.contains("Pause")).await?;
     browser.click(&hook("run-job")).await?;
     browser.text(&hook("log-lines"), |text| text.contains("<b>")).await.map(drop)

@@ -1,6 +1,7 @@
 //! End-to-end tests. Each test has its own cluster.
 
 mod accounts;
+mod adding;
 mod additions;
 mod agents;
 mod alerts;

@@ -63,6 +63,8 @@ async fn create(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.click(&hook("btn-review")).await?;
     browser.long_text(&hook("diff"), "executorResources").await?;
     browser.click(&hook("btn-submit-app")).await?;
+    browser.text("h1", |name| name == "pair").await?;
+    browser.click(&hook("nav-apps")).await?;
     browser.find(&format!("{} {}", row("/pair"), hook("pod"))).await?;
     browser.click(&format!("{} a.name", row("/pair"))).await?;
     browser

@@ -58,6 +58,7 @@ async fn addresses_are_shown(cluster: &Cluster, browser: &Browser, picture: &str
 async fn a_canary_is_typed(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.text(&hook("live-dot"), |text| text == "Live").await?;
     browser.click(&hook("tab-configuration")).await?;
+    browser.click(&field("link")).await?;
     browser.click(&field("blue_green")).await?;
     fill(browser, &[("wait", "15"), ("keep", "20")]).await?;
     browser.click(&field("canary")).await?;

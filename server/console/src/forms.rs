@@ -7,6 +7,7 @@
 mod accounts;
 mod alerts;
 mod batch;
+mod database;
 mod jobs;
 mod machines;
 pub(super) mod secrets;
@@ -270,7 +271,10 @@ async fn post_to_marathon(
             Err((status, refused)) => refuse(site, boot, head, status, refused).await,
         };
     }
-    if job_pages::job_form::FORMS.contains(&action.as_str()) {
+    if action == editor_pages::database::FORM {
+        return Box::pin(database::post(marathon, site, boot, head, &fields)).await;
+    }
+    if job_pages::forms::FORMS.contains(&action.as_str()) {
         return Box::pin(jobs::post(marathon, site, boot, head, &action, &fields)).await;
     }
     if matches!(action.as_str(), SET | DELETE) {

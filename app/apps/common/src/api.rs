@@ -16,7 +16,7 @@ use kit::api::{FailedChange, Pending};
 #[cfg(not(feature = "hydrate"))]
 use kit::backend::AppsBackend;
 
-pub use actions::{Change, Control, Outcome, VolumeStep, curl, send};
+pub use actions::{Change, Control, Outcome, VolumeStep, curl, curl_of, send};
 pub use review::review;
 
 /// Lists the apps in the query's group, or in the root group by default.
@@ -91,11 +91,20 @@ pub async fn dry_run<T: serde::de::DeserializeOwned>(
     serde_json::from_str(&text).map_err(|_| FailedChange::from_body(200, &text))
 }
 
+/// Reads a route of the public API. Only the browser does.
+pub async fn read(path: &str) -> Result<serde_json::Value, FailedChange> {
+    Ok(request("GET", path, None).await?.parse().unwrap_or_default())
+}
+
 /// Returns the body of a successful answer.
 pub async fn exchange(method: &str, path: &str, body: &str) -> Result<String, FailedChange> {
+    request(method, path, Some(body)).await
+}
+
+async fn request(method: &str, path: &str, body: Option<&str>) -> Result<String, FailedChange> {
     #[cfg(feature = "hydrate")]
     {
-        let response = kit::api::fetch::send(method, path, Some(body)).await;
+        let response = kit::api::fetch::send(method, path, body).await;
         let (status, text) =
             response.map_err(|message| FailedChange { message, ..FailedChange::default() })?;
         if (200..300).contains(&status) {

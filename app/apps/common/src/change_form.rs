@@ -1,5 +1,7 @@
 //! A small dialog whose form sends changes to Marathon, and shows why one was refused.
 
+use std::pin::Pin;
+
 use kit::boot::Boot;
 use kit::components::{Dialog, FormFields, Icon, Modal, Toasts};
 use leptos::ev::SubmitEvent;
@@ -12,6 +14,9 @@ use crate::api::secrets;
 use crate::api::send;
 use crate::i18n::AppWords;
 
+/// Sends files, and ends with what has been done, or with why it has not.
+pub type Upload = Pin<Box<dyn Future<Output = Result<String, String>>>>;
+
 #[component]
 pub fn ChangeForm(
     action: &'static str,
@@ -19,12 +24,33 @@ pub fn ChangeForm(
     /// Reads the form and returns the changes to make, in order, or a validation error.
     read: Callback<(), Result<Vec<Change>, &'static str>>,
     #[prop(optional)] is_dangerous: bool,
+    /// Takes the place of `read` if it returns something.
+    #[prop(optional)]
+    upload: Option<Callback<(), Option<Upload>>>,
     children: Children,
 ) -> impl IntoView {
     let (lang, toasts, close) = (Boot::here().lang, Toasts::here(), Modal::here().closing());
     let (problem, is_busy) = (RwSignal::new(None::<String>), RwSignal::new(false));
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
+        if let Some(upload) = upload.and_then(|it| it.run(())) {
+            if !std::mem::replace(&mut *is_busy.write(), true) {
+                problem.set(None);
+                leptos::task::spawn_local(async move {
+                    match upload.await {
+                        Ok(done) => {
+                            toasts.show(done, None);
+                            close.try_run(());
+                        }
+                        Err(why) => {
+                            is_busy.try_set(false);
+                            problem.try_set(Some(why));
+                        }
+                    }
+                });
+            }
+            return;
+        }
         let changes = match read.run(()) {
             Ok(_) if is_busy.get_untracked() => return,
             Ok(changes) => changes,

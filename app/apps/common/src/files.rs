@@ -3,6 +3,8 @@
 mod chosen;
 pub mod js;
 mod listing;
+mod sending;
+pub mod tar;
 
 use kit::boot::Boot;
 use kit::components::Icon;
@@ -10,8 +12,9 @@ use leptos::ev::{DragEvent, Event};
 use leptos::prelude::*;
 use leptos::task::spawn_local;
 
-pub use self::chosen::{Chosen, decoded};
+pub use self::chosen::{Chosen, decoded, is_program};
 use self::listing::{Failure, MAX_FILES};
+pub use self::sending::{blob, send};
 use crate::i18n::files::{self as say, FileWords};
 
 /// What a [`DropZone`] accepts.

@@ -55,16 +55,9 @@ words! {
         staged: "Staged", "启动中";
         over_capacity: "Over-capacity", "超出数量";
         why_waiting: "Why is it waiting?", "为什么在等待？";
-        none_created: "No Applications Created", "尚未创建应用";
-        none_created_text: "Create your first application to see it here.", "创建第一个应用后，它会显示在这里。";
         none_found: "No Applications Found", "未找到应用";
         none_found_text: "No applications match your criteria.", "没有符合条件的应用。";
         show_all: "Show all Applications", "显示全部应用";
-        paste_json: "Paste JSON", "粘贴 JSON";
-        examples: "Start from an example", "从示例开始";
-        example_nginx: "A container on any free host port, at most one per host", "使用空闲主机端口的容器，每台主机一个";
-        example_tomcat: "A Java web server on a bridged network", "使用桥接网络的 Java Web 服务器";
-        from_terminal: "Or from a terminal", "或在终端中执行";
         not_connected: "Marathon has no connection to a Mesos master. No new instances can start until it reconnects.", "Marathon 未连接到 Mesos 主节点（Master）。恢复连接之前不会启动新实例。";
 
         scale: "Scale", "扩缩容 Scale";

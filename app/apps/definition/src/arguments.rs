@@ -9,6 +9,11 @@ pub fn line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
     shlex::Quoter::new().allow_nul(true).join(words).unwrap_or_default()
 }
 
+/// The words of such a line; `None` while a quote is open.
+pub fn words(line: &str) -> Option<Vec<String>> {
+    shlex::split(line)
+}
+
 /// `None` unless the definition has `args` in place of `cmd`.
 pub(super) fn read(text: &str) -> Option<String> {
     let has_command = value_at(text, &["cmd"]).is_some_and(|it| it.is_string());

@@ -170,11 +170,19 @@ pub enum Field {
     MinimumHealthCapacity,
     /// Fraction of additional instances that may run during an update.
     MaximumOverCapacity,
+    /// The jobs that a job follows.
+    After,
+    /// What becomes of a job's run while another is active.
+    Overlap,
+    /// How many attempts may follow a failed one.
+    Retries,
+    /// How long a run may take, in seconds.
+    Deadline,
 }
 
 impl Field {
     /// All fields, in the order of the enum.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 23] = [
         Self::Id,
         Self::Cpus,
         Self::Mem,
@@ -194,6 +202,10 @@ impl Field {
         Self::Executor,
         Self::MinimumHealthCapacity,
         Self::MaximumOverCapacity,
+        Self::After,
+        Self::Overlap,
+        Self::Retries,
+        Self::Deadline,
     ];
 
     /// HTML id of the field.
@@ -218,6 +230,10 @@ impl Field {
             Self::Executor => "executor",
             Self::MinimumHealthCapacity => "minimumHealthCapacity",
             Self::MaximumOverCapacity => "maximumOverCapacity",
+            Self::After => "after",
+            Self::Overlap => "overlap",
+            Self::Retries => "retries",
+            Self::Deadline => "deadlineSeconds",
         }
     }
 
@@ -243,6 +259,10 @@ impl Field {
             Self::Executor => &["executor"],
             Self::MinimumHealthCapacity => &["upgradeStrategy", "minimumHealthCapacity"],
             Self::MaximumOverCapacity => &["upgradeStrategy", "maximumOverCapacity"],
+            Self::After => &["after"],
+            Self::Overlap => &["overlap"],
+            Self::Retries => &["retries"],
+            Self::Deadline => &["deadlineSeconds"],
         }
     }
 
@@ -259,7 +279,10 @@ impl Field {
             }
             Self::Constraints => Kind::Constraints,
             Self::Executor => Kind::Executor,
-            Self::Roles => Kind::Words,
+            Self::Roles | Self::After => Kind::Words,
+            Self::Overlap => Kind::Choice(&["skip", "queue", "replace", "allow"]),
+            Self::Retries => Kind::Number { min: -1.0, max: MAX_COUNT as f64, is_whole: true },
+            Self::Deadline => whole(1, MAX_COUNT),
             Self::MinimumHealthCapacity | Self::MaximumOverCapacity => FRACTION,
             Self::Cmd | Self::Image | Self::NetworkName | Self::User => Kind::Text,
         }
@@ -273,7 +296,8 @@ impl Field {
             | Self::MinimumHealthCapacity
             | Self::MaximumOverCapacity => "1",
             Self::Mem => "128",
-            Self::Disk => "0",
+            Self::Disk | Self::Retries => "0",
+            Self::Overlap => "skip",
             Self::Network => "host",
             Self::Executor => EXECUTOR,
             Self::ForcePull | Self::Privileged | Self::OnEveryAgent | Self::RequirePorts => "false",
@@ -283,6 +307,8 @@ impl Field {
             | Self::NetworkName
             | Self::Constraints
             | Self::Roles
+            | Self::After
+            | Self::Deadline
             | Self::User => "",
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::arguments;
 use super::fields::{Field, Kind};
+use super::job;
 use super::lists::List;
 use super::network;
 use super::permissions;
@@ -69,6 +70,8 @@ pub struct Form {
     values: Vec<String>,
     lists: Vec<Vec<Row>>,
     next_key: u32,
+    /// Whether it was read from a job.
+    pub is_job: bool,
     /// Whether the field for the command stands for `args`.
     pub has_arguments: bool,
     /// The fields that were lowered for an app on every agent: to what, and from what.
@@ -82,6 +85,13 @@ pub struct Form {
 impl Form {
     /// Reads a definition; `None` if it is not a JSON object.
     pub fn read(text: &str) -> Option<Self> {
+        match job::flattened(text) {
+            Some(flat) => Self::read_flat(&flat, true),
+            None => Self::read_flat(text, false),
+        }
+    }
+
+    fn read_flat(text: &str, is_job: bool) -> Option<Self> {
         let root = parse(text).filter(crate::json::Node::is_object)?;
         let (mode, name) = network::read(text);
         let arguments = arguments::read(text);
@@ -99,6 +109,7 @@ impl Form {
             values,
             lists: Vec::new(),
             next_key: 0,
+            is_job,
             has_arguments: arguments.is_some(),
             lowered: Vec::new(),
             file_flags: secrets::file_flags(text),
@@ -197,6 +208,15 @@ impl Form {
         key
     }
 
+    /// Sets the value of a variable, a label or a config file, in a new row unless one has this name. Returns the row's key.
+    pub fn assign(&mut self, list: List, name: String, value: String) -> u32 {
+        let known = self.list(list).iter().find(|row| row.cells[0] == name).map(|row| row.key);
+        let key = known.unwrap_or_else(|| self.add(list));
+        self.put(Place::Cell(list, key, 0), name);
+        self.put(Place::Cell(list, key, 1), value);
+        key
+    }
+
     /// Removes a row.
     pub fn take(&mut self, list: List, key: u32) {
         self.lists[list as usize].retain(|row| row.key != key);
@@ -207,7 +227,7 @@ impl Form {
         match place {
             Place::Field(Field::NetworkName) => self.value(Field::Network) == "user",
             Place::Field(Field::RequirePorts) => self.value(Field::Network) == "host",
-            Place::Field(_) => true,
+            Place::Field(field) => job::has_field(self.is_job, field),
             Place::Cell(list, key, column) => {
                 self.row(list, key).is_some_and(|row| list.is_shown(&row.cells, column))
             }
@@ -219,6 +239,8 @@ impl Form {
         match list {
             List::Mappings => self.value(Field::Network) != "host",
             List::Definitions => self.value(Field::Network) == "host",
+            List::Schedules => self.is_job,
+            List::Checks | List::Persistent => !self.is_job,
             _ => true,
         }
     }
@@ -226,8 +248,9 @@ impl Form {
     /// The rows that become part of the definition. New rows that were never filled in are left out.
     fn included_rows(&self, list: List) -> Vec<&Row> {
         let blank = list.cells("{}");
-        let has_required_column = list.columns().iter().any(|column| column.is_required);
-        let is_blank = |row: &&Row| has_required_column && row.raw.is_none() && row.cells == blank;
+        let needs_input =
+            list == List::Schedules || list.columns().iter().any(|column| column.is_required);
+        let is_blank = |row: &&Row| needs_input && row.raw.is_none() && row.cells == blank;
         self.list(list).iter().filter(|row| !is_blank(row)).collect()
     }
 
@@ -238,7 +261,14 @@ impl Form {
 
     /// Writes the form's changed values into `text`, leaving the rest untouched.
     pub fn write(&self, text: &str) -> String {
-        let Some(read) = Self::read(text) else { return text.to_owned() };
+        match job::flattened(text) {
+            Some(flat) => job::nested(text, &self.write_flat(&flat)),
+            None => self.write_flat(text),
+        }
+    }
+
+    fn write_flat(&self, text: &str) -> String {
+        let Some(read) = Self::read_flat(text, self.is_job) else { return text.to_owned() };
         let mut out = text.to_owned();
         let differs = |field: Field| self.value(field) != read.value(field);
         for field in Field::ALL.into_iter().filter(|field| differs(*field)) {
@@ -297,6 +327,11 @@ impl Form {
 
     /// The path that Marathon uses in errors about this field.
     pub fn path(&self, place: Place) -> String {
+        let path = self.flat_path(place);
+        if self.is_job { job::nested_path(path) } else { path }
+    }
+
+    fn flat_path(&self, place: Place) -> String {
         match place {
             Place::Field(field) => format!("/{}", field.keys().join("/")),
             Place::Cell(List::Secrets, key, SOURCE) => {
@@ -381,6 +416,10 @@ impl Form {
     pub fn place_of(&self, path: &str) -> Option<Place> {
         // For an old-format definition, Marathon may report errors under the old JSON paths.
         let path = path.replace("/container/docker/portMappings", "/container/portMappings");
+        // What a job's task lacks as a whole is its command.
+        if self.is_job && path == "/task" {
+            return Some(Place::Field(Field::Cmd));
+        }
         let unmatched_len = |place: &Place| {
             let rest = path.strip_prefix(&self.path(*place))?;
             (rest.is_empty() || rest.starts_with(['/', '('])).then_some(rest.len())

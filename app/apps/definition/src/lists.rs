@@ -95,6 +95,12 @@ const SECRET: &[Column] = &[
     column("kind", &["kind"], Kind::Choice(&[VARIABLE, FILE]), VARIABLE),
     required("target", &["target"], Kind::Text),
 ];
+const SCHEDULE: &[Column] = &[
+    column("cron", &["cron"], Kind::Text, ""),
+    column("every", &["every"], Kind::Text, ""),
+    column("at", &["at"], Kind::Text, ""),
+    column("timezone", &["timezone"], Kind::Text, "UTC"),
+];
 const FETCH: &[Column] = &[
     required("uri", &["uri"], Kind::Text),
     column("extract", &["extract"], Kind::Flag, "true"),
@@ -130,11 +136,13 @@ pub enum List {
     Fetch,
     /// Environment variables and files whose value comes from a secret.
     Secrets,
+    /// When the runs of a job are due.
+    Schedules,
 }
 
 impl List {
     /// All lists, in the order of the enum.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Parameters,
         Self::Mappings,
         Self::Definitions,
@@ -148,6 +156,7 @@ impl List {
         Self::Files,
         Self::Fetch,
         Self::Secrets,
+        Self::Schedules,
     ];
 
     /// Name of the list in HTML ids.
@@ -166,6 +175,7 @@ impl List {
             Self::Files => "configFiles",
             Self::Fetch => "fetch",
             Self::Secrets => "secrets",
+            Self::Schedules => "schedules",
         }
     }
 
@@ -182,6 +192,7 @@ impl List {
             Self::Files => CONFIG_FILE,
             Self::Fetch => FETCH,
             Self::Secrets => SECRET,
+            Self::Schedules => SCHEDULE,
         }
     }
 
@@ -200,6 +211,7 @@ impl List {
             Self::Files => &["configFiles"],
             Self::Fetch => &["fetch"],
             Self::Secrets => &["secrets"],
+            Self::Schedules => &["schedules"],
         }
     }
 
@@ -219,7 +231,8 @@ impl List {
             | Self::Volumes
             | Self::External
             | Self::Files
-            | Self::Secrets => None,
+            | Self::Secrets
+            | Self::Schedules => None,
         }
     }
 

@@ -37,6 +37,9 @@ const TOMCAT: &str = r#"{
 }
 "#;
 
+const JOB: &str =
+    "{\n  \"id\": \"\",\n  \"task\": {\n    \"cpus\": 0.1,\n    \"mem\": 128\n  }\n}\n";
+
 const POD: &str = r#"{
   "id": "site",
   "scaling": { "kind": "fixed", "instances": 1 },
@@ -67,6 +70,7 @@ pub fn template(name: &str) -> &'static str {
         "nginx" => NGINX,
         "tomcat" => TOMCAT,
         "pod" => POD,
+        "job" => JOB,
         _ => BLANK,
     }
 }

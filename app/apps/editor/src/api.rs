@@ -8,7 +8,7 @@ use serde_json::Value;
 ///
 /// # Errors
 /// When Marathon cannot be reached.
-pub async fn plan(pasted: &Pasted) -> Result<Plan, FailedChange> {
+pub(crate) async fn plan(pasted: &Pasted) -> Result<Plan, FailedChange> {
     apps_common::api::dry_run(PATH, &serde_json::to_string(pasted).unwrap_or_default()).await
 }
 
@@ -16,7 +16,7 @@ pub async fn plan(pasted: &Pasted) -> Result<Plan, FailedChange> {
 ///
 /// # Errors
 /// Those of the first request that fails.
-pub async fn create(plan: &Plan) -> Result<Option<String>, FailedChange> {
+pub(crate) async fn create(plan: &Plan) -> Result<Option<String>, FailedChange> {
     let mut last = String::new();
     for (path, body) in &plan.requests {
         last = apps_common::api::exchange("PUT", path, body).await?;
@@ -24,4 +24,18 @@ pub async fn create(plan: &Plan) -> Result<Option<String>, FailedChange> {
     Ok(serde_json::from_str::<Value>(&last)
         .ok()
         .and_then(|it| Some(it["deploymentId"].as_str()?.to_owned())))
+}
+
+/// The project that exists where a compose file would go: in its own group, or else in the one that is being viewed.
+pub(crate) async fn project(pasted: &Pasted, plan: Option<&Plan>) -> Option<String> {
+    let own = plan.map(|it| it.group.as_str());
+    let viewed = pasted.group.trim().is_empty().then_some(pasted.parent.as_str());
+    let is_file = wire::compose::run_arguments(&pasted.text).is_none();
+    for group in own.into_iter().chain(viewed).filter(|it| is_file && it.len() > 1) {
+        let found = apps_common::api::read(&format!("{}{group}", wire::projects::PATH)).await;
+        if found.is_ok_and(|it| it["source"].is_object()) {
+            return Some(group.to_owned());
+        }
+    }
+    None
 }

@@ -1,7 +1,7 @@
 //! The dialog for editing an app definition, as a form or as JSON. Changes to existing apps, and new pods, are
 //! reviewed before they are sent.
 //!
-//! The same component creates and edits apps, and takes pasted compose files. It sends only requests of the public API.
+//! The same component creates and edits apps and jobs, and takes compose files.
 
 mod draft;
 mod editing;
@@ -14,27 +14,26 @@ mod summary_panel;
 
 use console_data::{Definition, Review};
 use kit::boot::Boot;
-use kit::components::{CopyButton, Dialog, Icon, Toasts, focus_on, keep_unsaved};
+use kit::components::{CopyButton, Dialog, Icon, focus_on, keep_unsaved};
 use leptos::prelude::*;
+use leptos_router::NavigateOptions;
+use leptos_router::hooks::use_navigate;
 
 use crate::form::{AppForm, FormState, Issue};
-use crate::i18n::ComposeWords;
-use app_definition::json;
-use apps_common::announce::announce;
-use apps_common::api::Change;
-use apps_common::api::Outcome;
-use apps_common::api::curl;
+use crate::i18n::{ComposeWords, EditorWords};
+use crate::{SAVE_JOB, strategy};
+use app_definition::{job, json};
 use apps_common::definition_text::text;
 use apps_common::fit::WhereItFits;
 use apps_common::i18n::AppWords;
 use apps_common::i18n::FormWords;
 use apps_common::i18n::PodWords;
 use apps_common::i18n::definition::phrases;
-use apps_common::i18n::phrases::Done;
+use apps_common::i18n::traffic::TrafficWords;
 use apps_common::json_editor::{JsonEditor, Note};
 use apps_common::review::ReviewPanel;
 use draft::Draft;
-use editing::{Editing, ExistingApp};
+use editing::{Editing, ExistingApp, Finish, Target};
 use import::Import;
 use import_panel::{ImportFoot, ImportPanel};
 use no_script::NoScriptFallback;
@@ -51,6 +50,8 @@ pub(super) struct Running {
     pub(super) instances: u32,
     /// The app's current definition, including any changes that other users have made since the dialog was opened.
     pub(super) latest: Memo<Option<String>>,
+    /// `None` for a pod, which has no form.
+    pub(super) strategy: Option<strategy::Draft>,
 }
 
 /// How the dialog for an existing app opens.
@@ -64,13 +65,17 @@ pub(super) enum Start {
     Fixing(Definition),
 }
 
-/// The app that is being edited.
+/// What is being edited.
 #[derive(Debug, Clone)]
 pub(super) enum Subject {
     /// A new app, by default in this group.
     New(String),
     /// An existing app.
     Running(Box<Running>),
+    /// A compose file, for this group.
+    Compose(String),
+    /// A job, with its id and its version if it exists.
+    Job(Option<(String, String)>),
 }
 
 /// The purpose of the dialog, which determines its title and buttons.
@@ -79,93 +84,110 @@ enum Purpose {
     Create,
     Edit,
     Apply,
+    Compose,
+    CreateJob,
+    EditJob,
 }
 
 impl Purpose {
-    fn title(self, words: &FormWords) -> &'static str {
+    fn title(self) -> &'static str {
+        let words = FormWords::here();
         match self {
             Self::Create => words.new_app,
             Self::Edit => words.edit_app,
             Self::Apply => words.apply_version,
+            Self::Compose => ComposeWords::here().title,
+            Self::CreateJob => EditorWords::here().new_job,
+            Self::EditJob => EditorWords::here().edit_job,
         }
+    }
+
+    fn is_job(self) -> bool {
+        matches!(self, Self::CreateJob | Self::EditJob)
     }
 }
 
-/// The app editor dialog.
+impl Subject {
+    fn begin(self, draft: Draft) -> (Purpose, Editing) {
+        let plain = |target| Editing::new(draft, target, None, None);
+        let Running { now, start, latest, strategy, .. } = match self {
+            Self::New(_) => return (Purpose::Create, plain(Target::NewApp)),
+            Self::Compose(_) => return (Purpose::Compose, plain(Target::NewApp)),
+            Self::Job(None) => return (Purpose::CreateJob, plain(Target::Job(None))),
+            Self::Job(Some((id, _))) => return (Purpose::EditJob, plain(Target::Job(Some(id)))),
+            Self::Running(running) => *running,
+        };
+        let existing =
+            ExistingApp { id: now.id().to_owned(), is_pod: now.is_pod(), text: text(&now), latest };
+        let (purpose, after) = match start {
+            Start::Editing => (Purpose::Edit, None),
+            Start::Restoring(after) => (Purpose::Apply, Some(after)),
+            Start::Fixing(after) => (Purpose::Edit, Some(after)),
+        };
+        let reviewed = after.map(|after| Review { before: Some(now), after, ..Review::default() });
+        (purpose, Editing::new(draft, Target::App(existing), strategy, reviewed))
+    }
+}
+
+/// Closes the dialog, or goes on to the page that is in the stored value by then.
+fn closing(close: Callback<()>) -> (StoredValue<Option<String>>, Callback<()>) {
+    let (landing, navigate) = (StoredValue::new(None::<String>), use_navigate());
+    let close = Callback::new(move |()| match landing.get_value() {
+        Some(page) => {
+            navigate(&page, NavigateOptions { replace: true, ..NavigateOptions::default() })
+        }
+        None => close.run(()),
+    });
+    (landing, close)
+}
+
+/// The editor dialog.
 #[component]
 pub(super) fn Editor(
-    /// The app that is being edited.
     subject: Subject,
-    /// The JSON definition that the editor starts with.
+    /// The text that the editor starts with.
     initial: String,
     /// Whether to start in JSON mode.
     is_json: bool,
     close: Callback<()>,
 ) -> impl IntoView {
-    let words = FormWords::here();
-    let (lang, toasts) = (Boot::here().lang, Toasts::here());
-    let draft = Draft::new(&initial, is_json);
-    let import = Import::new(
-        draft,
-        if let Subject::New(group) = &subject { Some(group.clone()) } else { None },
-    );
-    let (purpose, existing, reviewed, instances) = match subject {
-        Subject::New(_) => (Purpose::Create, None, None, 0),
-        Subject::Running(running) => {
-            let Running { now, start, instances, latest } = *running;
-            let existing = ExistingApp {
-                id: now.id().to_owned(),
-                is_pod: now.is_pod(),
-                text: text(&now),
-                latest,
-            };
-            let (purpose, after) = match start {
-                Start::Editing => (Purpose::Edit, None),
-                Start::Restoring(after) => (Purpose::Apply, Some(after)),
-                Start::Fixing(after) => (Purpose::Edit, Some(after)),
-            };
-            let reviewed =
-                after.map(|after| Review { before: Some(now), after, ..Review::default() });
-            (purpose, Some(existing), reviewed, instances)
-        }
+    let (lang, draft) = (Boot::here().lang, Draft::new(&initial, is_json));
+    let (parent, instances, stored_job) = match &subject {
+        Subject::New(group) | Subject::Compose(group) => (Some(group.clone()), 0, None),
+        Subject::Running(running) => (None, running.instances, None),
+        Subject::Job(stored) => (None, 0, stored.clone()),
     };
-    let opens_on_review = reviewed.is_some();
-    let editing = Editing::new(draft, existing, reviewed);
+    let (purpose, editing) = subject.begin(draft);
+    let import = Import::new(draft, parent, purpose == Purpose::Compose);
+    let opens_on_review = editing.reviewed.with_untracked(Option::is_some);
     if opens_on_review {
         Effect::new(move |_| untrack(|| editing.review_immediately()));
     }
     let is_asking = RwSignal::new(false);
-    let offer = (purpose == Purpose::Create)
-        .then(|| view! { <ImportOffer import=import editing=editing initial=initial.clone()/> });
-    let is_unsaved = Memo::new(move |_| draft.definition.with(|definition| *definition != initial));
-    let ask = Callback::new(move |()| is_asking.set(true));
+    let is_unsaved = Memo::new(move |_| {
+        draft.definition.with(|it| *it != initial)
+            || editing.strategy.is_some_and(|it| !it.is_in_effect())
+    });
+    let (ask, (landing, close)) = (Callback::new(move |()| is_asking.set(true)), closing(close));
     let leave = keep_unsaved(is_unsaved, ask, close);
     let request_close = Callback::new(move |()| {
         let next = if is_unsaved.get_untracked() { ask } else { leave };
         next.run(());
     });
-    let on_sent = Callback::new(move |(change, outcome): (Change, Outcome)| {
-        let notification = match &change {
-            Change::Apply { app, .. } => Done::Applied(app.clone()),
-            _ => Done::Created(outcome.app.clone().unwrap_or_default()),
-        };
-        announce(lang, toasts, &notification, &outcome);
-        leave.run(());
-    });
-    let on_created = Callback::new(move |outcome: Outcome| {
-        announce(lang, toasts, &Done::Created(outcome.app.clone().unwrap_or_default()), &outcome);
+    let finish: Finish = Callback::new(move |page| {
+        landing.set_value(page);
         leave.run(());
     });
     let submit = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
         if import.is_active.get_untracked() {
-            import.submit(on_created)
+            import.submit(finish)
         } else {
-            editing.submit(lang, on_sent)
+            editing.submit(event, finish)
         }
     };
-    let form_state =
-        FormState::new(draft.form, draft.flagged, Memo::new(move |_| editing.issues(lang)));
+    let issues = Memo::new(move |_| editing.issues(lang));
+    let form_state = FormState::new(draft.form, draft.flagged, issues, editing.new_secrets);
     let is_reviewing = Memo::new(move |_| editing.reviewed.with(Option::is_some));
     let body = move || {
         if is_reviewing.get() {
@@ -177,20 +199,19 @@ pub(super) fn Editor(
         } else if draft.is_json.get() {
             view! { <JsonMode draft=draft import=import issues=form_state.issues/> }.into_any()
         } else {
-            let is_running = purpose != Purpose::Create;
-            view! { <AppForm form_state=form_state definition=draft.definition is_running=is_running/> }
+            let is_running = !matches!(purpose, Purpose::Create | Purpose::CreateJob);
+            view! { <AppForm form_state=form_state definition=draft.definition is_running=is_running strategy=editing.strategy/> }
                 .into_any()
         }
     };
     let origin = Boot::here().origin;
-    let command = Signal::derive(move || {
-        editing.change().map(|change| curl(&origin, &change)).unwrap_or_default()
-    });
+    let command = Signal::derive(move || editing.curl(&origin));
     let changes = Signal::derive(move || {
-        editing.change().filter(|_| !draft.is_broken()).into_iter().collect()
+        editing.demand().filter(|_| !draft.is_broken()).into_iter().collect()
     });
     let has_no_form = Memo::new(move |_| is_reviewing.get() || import.is_active.get());
-    let switch = move || view! { <Switch draft=draft is_hidden=has_no_form/> };
+    let switch =
+        move || view! { <Switch draft=draft is_job=purpose.is_job() is_hidden=has_no_form/> };
     let only_json = move || {
         (draft.is_pod.get() && !is_reviewing.get()).then(|| view! { <p class="strip" data-testid="only-json"><Icon name="info"/><span>{PodWords::here().only_json}</span></p> })
     };
@@ -198,16 +219,15 @@ pub(super) fn Editor(
     let takes_input = !opens_on_review;
     let is_single = move || !import.is_active.get();
     view! {
-        <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
-            <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
+        <Dialog title=purpose.title().to_owned() size="wide" on_close=request_close head=switch>
+            <form class="dialog-form" method="post" action=format!("/ui/do/{}", if purpose.is_job() { SAVE_JOB } else { "create" }) novalidate on:submit=submit>
                 {apps_common::deployer::limits()}
-                {offer}
                 <Show when=is_single>
                     {only_json}
                     <Problems editing=editing issues=form_state.issues/>
-                    <UnknownMembers definition=draft.definition/>
+                    {(!purpose.is_job()).then(|| view! { <UnknownMembers definition=draft.definition/> })}
                 </Show>
-                <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
+                <NoScriptFallback purpose=purpose stored_job=stored_job definition=draft.definition command=command/>
                 <div class="fill" class:scripted=takes_input>{body}</div>
                 <Show when=is_single><WhereItFits changes=changes/></Show>
                 <Discard is_asking=is_asking leave=leave/>
@@ -216,19 +236,6 @@ pub(super) fn Editor(
                 </Show>
             </form>
         </Dialog>
-    }
-}
-
-/// The way to a compose file, and back.
-#[component]
-fn ImportOffer(import: Import, editing: Editing, initial: String) -> impl IntoView {
-    let words = ComposeWords::here();
-    view! {
-        <p class="import-offer scripted" hidden=move || editing.reviewed.with(Option::is_some)>
-            <button type="button" class="btn quiet sm" data-testid="compose-toggle" on:click=move |_| import.toggle(&initial)>
-                <Icon name="file"/>{move || if import.is_active.get() { words.back } else { words.offer }}
-            </button>
-        </p>
     }
 }
 
@@ -245,6 +252,10 @@ fn Foot(
     let is_reviewing = Memo::new(move |_| editing.reviewed.with(Option::is_some));
     let label = move || match (purpose, is_reviewing.get()) {
         _ if editing.is_locked() => words.deploy_forced,
+        (Purpose::CreateJob, _) => EditorWords::here().create_job,
+        (Purpose::EditJob, _) => EditorWords::here().save_job,
+        (Purpose::Compose, _) => ComposeWords::here().create,
+        _ if editing.is_only_strategy() => TrafficWords::here().save,
         (Purpose::Create, true) => PodWords::here().create,
         (Purpose::Create, false) if editing.draft.is_pod.get() => PodWords::here().review,
         (Purpose::Create, false) => words.create_app,
@@ -252,8 +263,10 @@ fn Foot(
         (Purpose::Edit | Purpose::Apply, false) => words.review,
     };
     let test_id = move || {
-        let sends =
-            (purpose == Purpose::Create && !editing.draft.is_pod.get()) || is_reviewing.get();
+        let sends = (purpose == Purpose::Create && !editing.draft.is_pod.get())
+            || purpose.is_job()
+            || editing.is_only_strategy()
+            || is_reviewing.get();
         if sends { "btn-submit-app" } else { "btn-review" }
     };
     let back = move || {
@@ -284,9 +297,10 @@ fn Foot(
     }
 }
 
-/// The switch between form mode and JSON mode. The user cannot leave JSON mode while the JSON is invalid, or a pod.
+/// The switch between form mode and JSON mode. The user cannot leave JSON mode while the JSON is invalid, or of
+/// another kind than the form.
 #[component]
-fn Switch(draft: Draft, is_hidden: Memo<bool>) -> impl IntoView {
+fn Switch(draft: Draft, is_job: bool, is_hidden: Memo<bool>) -> impl IntoView {
     let words = FormWords::here();
     view! {
         <label class="toggle scripted" hidden=is_hidden>
@@ -295,7 +309,7 @@ fn Switch(draft: Draft, is_hidden: Memo<bool>) -> impl IntoView {
                 type="checkbox"
                 role="switch"
                 data-testid="json-toggle"
-                disabled=move || draft.is_broken() || draft.is_pod.get()
+                disabled=move || draft.is_broken() || draft.is_pod.get() || draft.definition.with(|it| job::is_job(it)) != is_job
                 prop:checked=draft.is_json
                 checked=draft.is_json.get_untracked()
                 on:change=move |event| draft.switch(event_target_checked(&event))

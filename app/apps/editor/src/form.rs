@@ -1,7 +1,9 @@
-//! The form for an app definition.
+//! The form for the definition of an app or a job.
 
 mod blur;
+mod files;
 mod input;
+mod outlook;
 mod rows;
 mod secrets;
 
@@ -10,10 +12,14 @@ use leptos::prelude::*;
 
 use app_definition::{Field, Form, List, Place};
 use apps_common::i18n::FormWords;
+use apps_common::i18n::traffic::TrafficWords;
 use apps_common::json_editor::JsonLines;
 use blur::Click;
 use input::Input;
 use rows::Rows;
+pub(super) use secrets::NewSecrets;
+
+use crate::strategy;
 
 /// An error in the definition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,6 +41,7 @@ pub(super) struct FormState {
     pub(super) flagged: RwSignal<Vec<Place>>,
     /// The errors to show.
     pub(super) issues: Memo<Vec<Issue>>,
+    new_secrets: NewSecrets,
     click: StoredValue<Option<Click>>,
 }
 
@@ -43,8 +50,9 @@ impl FormState {
         form: RwSignal<Form>,
         flagged: RwSignal<Vec<Place>>,
         issues: Memo<Vec<Issue>>,
+        new_secrets: NewSecrets,
     ) -> Self {
-        Self { form, flagged, issues, click: StoredValue::new(None) }
+        Self { form, flagged, issues, new_secrets, click: StoredValue::new(None) }
     }
 
     /// Sets a field's value. If the new value fixes the field's error, the field is treated as untouched again. This
@@ -90,25 +98,27 @@ impl Section {
     }
 }
 
-/// The form's sections. They match the sections of the original Marathon form, in the same order. There are two extra
-/// sections, for config files and secrets.
-fn sections(words: &FormWords) -> [Section; 10] {
+const GENERAL: &[(Field, u8)] = &[
+    (Field::Id, 12),
+    (Field::Cpus, 3),
+    (Field::Mem, 3),
+    (Field::Disk, 3),
+    (Field::Instances, 3),
+    (Field::OnEveryAgent, 12),
+    (Field::Cmd, 12),
+];
+const GENERAL_OF_JOB: &[(Field, u8)] =
+    &[(Field::Id, 12), (Field::Cpus, 4), (Field::Mem, 4), (Field::Disk, 4), (Field::Cmd, 12)];
+const RUNS: &[(Field, u8)] =
+    &[(Field::After, 6), (Field::Overlap, 6), (Field::Retries, 6), (Field::Deadline, 6)];
+
+/// The form's sections. They match the sections of the original Marathon form, in the same order. There are extra
+/// sections for config files, secrets, and the schedule of a job.
+fn sections(words: &FormWords, is_job: bool) -> Vec<Section> {
     let section = |name, title, fields, lists| Section { name, title, fields, lists };
-    [
-        section(
-            "general",
-            words.general,
-            &[
-                (Field::Id, 12),
-                (Field::Cpus, 3),
-                (Field::Mem, 3),
-                (Field::Disk, 3),
-                (Field::Instances, 3),
-                (Field::OnEveryAgent, 12),
-                (Field::Cmd, 12),
-            ],
-            &[],
-        ),
+    let mut all = vec![
+        section("general", words.general, if is_job { GENERAL_OF_JOB } else { GENERAL }, &[]),
+        section("schedule", words.schedule, RUNS, &[List::Schedules]),
         section(
             "container",
             words.docker,
@@ -151,7 +161,9 @@ fn sections(words: &FormWords) -> [Section; 10] {
             ],
             &[List::Fetch],
         ),
-    ]
+    ];
+    all.retain(|it| it.name != if is_job { "health" } else { "schedule" });
+    all
 }
 
 /// The form, with links to its sections on the left and the JSON on the right.
@@ -162,10 +174,22 @@ pub(super) fn AppForm(
     definition: Memo<String>,
     /// Whether the app exists, in which case its id cannot be changed.
     is_running: bool,
+    /// That of an app which exists.
+    strategy: Option<strategy::Draft>,
 ) -> impl IntoView {
     #[cfg(feature = "hydrate")]
     form_state.follow_clicks();
     let words = FormWords::here();
+    let is_job = form_state.form.with_untracked(|it| it.is_job);
+    let strategy_section = strategy.map(|draft| {
+        let title = TrafficWords::here().strategy;
+        view! {
+            <fieldset class="form-sec" id="section-strategy" data-testid="form-section-strategy">
+                <legend class="sr">{title}</legend><h3>{title}</h3><div class="strategy">{strategy::fields(draft)}</div>
+            </fieldset>
+        }
+    });
+    let shown = Memo::new(move |_| definition.with(|it| app_definition::masked(it)));
     let section = move |section: Section| {
         let fields = section.fields.iter().map(|(field, width)| {
             let is_read_only = is_running && *field == Field::Id;
@@ -177,31 +201,36 @@ pub(super) fn AppForm(
         });
         let lists =
             section.lists.iter().map(|list| view! { <Rows form_state=form_state list=*list/> });
+        let (fields, lists) = (
+            view! { <div class="grid">{fields.collect_view()}</div> }.into_any(),
+            lists.collect_view().into_any(),
+        );
+        let content = if section.name == "schedule" { [lists, fields] } else { [fields, lists] };
         view! {
             <fieldset class="form-sec" id=format!("section-{}", section.name) data-testid=format!("form-section-{}", section.name)>
                 <legend class="sr">{section.title}</legend>
                 <h3>{section.title}</h3>
-                <div class="grid">{fields.collect_view()}</div>
-                {lists.collect_view()}
+                {content}
             </fieldset>
         }
     };
     view! {
         <div class="cols edit">
-            <Sections form_state=form_state/>
+            <Sections form_state=form_state is_job=is_job has_strategy=strategy.is_some()/>
             <div class="form">
-                {sections(words).map(section).into_iter().collect_view()}
+                {sections(words, is_job).into_iter().map(section).collect_view()}
+                {strategy_section}
                 {apps_common::images::choices()}
                 <p class="fitline"><Icon name="info"/>{words.json_only}</p>
             </div>
-            <aside class="aside" aria-label="JSON"><h3>"JSON"</h3><div class="code" tabindex="0" role="group" aria-label="JSON"><JsonLines text=definition/></div></aside>
+            <aside class="aside" aria-label="JSON"><h3>"JSON"</h3><div class="code" tabindex="0" role="group" aria-label="JSON"><JsonLines text=shown/></div></aside>
         </div>
     }
 }
 
 /// Links to the sections. Each link shows the section's row count, and is marked if the section has errors.
 #[component]
-fn Sections(form_state: FormState) -> impl IntoView {
+fn Sections(form_state: FormState, is_job: bool, has_strategy: bool) -> impl IntoView {
     let FormState { form, issues, .. } = form_state;
     let words = FormWords::here();
     let link = move |section: Section| {
@@ -226,7 +255,8 @@ fn Sections(form_state: FormState) -> impl IntoView {
     };
     view! {
         <nav class="sec-nav" aria-label=words.sections>
-            {sections(words).map(link).into_iter().collect_view()}
+            {sections(words, is_job).into_iter().map(link).collect_view()}
+            {has_strategy.then(|| view! { <button type="button" on:click=|_| show("strategy")>{TrafficWords::here().strategy}</button> })}
         </nav>
     }
 }
@@ -261,10 +291,11 @@ mod tests {
                 RwSignal::new(form),
                 RwSignal::new(Vec::new()),
                 Memo::new(|_| Vec::new()),
+                NewSecrets::default(),
             );
             let definition = definition.to_owned();
             let definition = Memo::new(move |_| definition.clone());
-            view! { <AppForm form_state=form_state definition=definition is_running=false/> }
+            view! { <AppForm form_state=form_state definition=definition is_running=false strategy=None/> }
                 .to_html()
         })
     }
@@ -285,6 +316,21 @@ mod tests {
             }
             assert!(form.contains("Add Port"), "{mode}");
         }
+    }
+
+    #[test]
+    fn a_job_has_a_schedule_and_nothing_that_only_apps_have() {
+        let parts = ["section-schedule", "section-secrets", "section-health", "field-instances"];
+        let has = |text| parts.map(|it| render(text).contains(it));
+        assert_eq!(has(r#"{"task": {}}"#), [true, true, false, false]);
+        assert_eq!(has("{}"), [false, true, true, true]);
+    }
+
+    #[test]
+    fn a_password_is_veiled_in_its_field_and_hidden_in_the_json_beside_it() {
+        let form = render(r#"{"env": {"STAGE": "test", "URL": "postgres://a:tiger@db"}}"#);
+        assert_eq!(form.matches("data-veiled").count(), 1);
+        assert!(!form.split_once("<aside").unwrap().1.contains("tiger"));
     }
 
     #[test]

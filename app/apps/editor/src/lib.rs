@@ -1,4 +1,4 @@
-//! Dialogs that create an app, edit one, or restore an earlier version.
+//! The ways to add something, and the one editor for apps, jobs and compose files.
 #![forbid(unsafe_code)]
 #![recursion_limit = "512"]
 #![expect(
@@ -7,44 +7,97 @@
 )]
 
 mod api;
+pub mod database;
 mod editor;
+mod folder;
 mod form;
 mod i18n;
+mod strategy;
 
 use console_data::AppDetail;
-use kit::components::Modal;
-use kit::{lazy_dialog, viewer};
+use kit::components::{Icon, Modal};
+use kit::{lazy_dialog, lazy_view, viewer};
 use leptos::prelude::*;
+use wire::jobs::Job;
 
 use crate::editor::{Editor, Running, Start, Subject};
-use app_definition::{fixed, template};
+use crate::i18n::AddWords;
+use app_definition::{fixed, json, template};
 use apps_common::api::batch::is_id;
 use apps_common::definition_text::text;
 
-/// Renders the "New Application" dialog if the URL's `modal` parameter asks for it.
+/// The form below `/ui/do` that stores a job.
+pub const SAVE_JOB: &str = "save-job";
+
+/// What can be added beside an app. They open the dialogs of [`NewApp`].
+#[component]
+pub fn AddButtons() -> impl IntoView {
+    let (words, modal) = (AddWords::here(), Modal::here());
+    let button = |(kind, icon, text): (&'static str, &'static str, &'static str)| {
+        view! { <a class="btn" href=move || modal.href(kind, "") data-noscroll="" data-testid=kind><Icon name=icon/>{text}</a> }.into_any()
+    };
+    let all = [
+        ("new-compose", "file", words.compose),
+        ("new-job", "clock", words.job),
+        ("new-database", "volume", words.database),
+    ];
+    view! { <div class="row add" role="group" aria-label=words.add>{Vec::from(all.map(button))}</div> }.into_any()
+}
+
+/// Renders the dialog for a new app, project, job or database if the URL's `modal` parameter asks for it.
 #[component]
 pub fn NewApp(
     /// Id of the group being viewed; empty for the root.
     group: Memo<String>,
 ) -> impl IntoView {
     let modal = Modal::here();
-    let kind = modal.value("modal");
-    let name = modal.value("template");
-    let is_open = Memo::new(move |_| kind.with(|kind| kind == "new-app"));
+    let (kind, name) = (modal.value("modal"), modal.value("template"));
     move || {
-        is_open.get().then(|| {
+        let kind = kind.get();
+        // The last is the name that older links have.
+        matches!(&*kind, "new-app" | "new-compose" | "new-job" | "new-database" | "create-job").then(|| {
             let (group, name, close) =
                 (group.get_untracked(), name.get_untracked(), modal.closing());
-            lazy_dialog!(editor, new_app(group: String, name: String, close: Callback<()>))
+            lazy_dialog!(editor, new_app(kind: String, group: String, name: String, close: Callback<()>))
         })
     }
 }
 
-/// The editor with the template `name`.
-fn new_app(group: String, name: String, close: Callback<()>) -> impl IntoView {
-    let group = viewer::group_for_new(&group);
-    let initial = prefix_id_with_group(&group, template(&name));
-    view! { <Editor subject=Subject::New(group) initial=initial is_json=name == "json" close=close/> }
+/// The dialog `kind`, with the template `name`.
+fn new_app(kind: String, group: String, name: String, close: Callback<()>) -> AnyView {
+    let group = viewer::group_for_new(group.trim_end_matches('/'));
+    let from = |name| prefix_id_with_group(&group, template(name));
+    let (initial, is_json, subject) = match &*kind {
+        "new-database" => return database::dialog(&group, close),
+        "new-compose" => (String::new(), true, Subject::Compose(group)),
+        "new-app" if name != "job" => (from(&name), name == "json", Subject::New(group)),
+        _ => (from("job"), false, Subject::Job(None)),
+    };
+    view! { <Editor subject=subject initial=initial is_json=is_json close=close/> }.into_any()
+}
+
+/// The editor for a job that exists. It keeps the job as it was when it opened.
+pub fn edit_job(job: Job) -> AnyView {
+    lazy_dialog!(editor, job_editor(job: Job))
+}
+
+fn job_editor(job: Job) -> impl IntoView {
+    let initial = serde_json::to_string(&job.definition).ok().and_then(|it| json::pretty(&it));
+    let subject = Subject::Job(Some((job.id, job.version)));
+    view! { <Editor subject=subject initial=initial.unwrap_or_default() is_json=false close=Modal::here().closing()/> }
+}
+
+/// The editor's section Strategy as a page, which also serves pods and needs no JavaScript.
+pub fn strategy_page(detail: Memo<AppDetail>) -> AnyView {
+    lazy_view!(Page, editor, strategy_alone(detail: Memo<AppDetail>))
+}
+
+fn strategy_alone(detail: Memo<AppDetail>) -> impl IntoView {
+    // The editor has fields with the same ids.
+    let (id, modal) =
+        (Memo::new(move |_| detail.with(|it| it.row.id.clone())), Modal::here().value("modal"));
+    let is_covered = Memo::new(move |_| matches!(&*modal.get(), "edit" | "apply"));
+    move || (!is_covered.get()).then(|| view! { <strategy::Sheet detail=detail app=id.get()/> })
 }
 
 /// Prefixes the template's app id with `group`, and returns the resulting definition.
@@ -90,6 +143,7 @@ fn edit_app(
     });
     let running = untrack(|| detail.with(|detail| running(detail, latest, &version, is_applied)));
     let (mut initial, mut running) = running?;
+    running.strategy = (!running.now.is_pod()).then(|| strategy::Draft::of(detail));
     let proposed = serde_json::from_str(&fix).ok().and_then(|fix| fixed(&running.now, &fix));
     if let Some(proposed) = proposed.filter(|proposed| *proposed != running.now) {
         initial = text(&proposed);
@@ -114,6 +168,7 @@ fn running(
         start: if is_applied { Start::Restoring(initial.clone()) } else { Start::Editing },
         instances: detail.row.tally.running,
         latest,
+        strategy: None,
     };
     Some((text(initial), running))
 }

@@ -40,11 +40,8 @@ words! {
         edit: "Edit", "编辑";
         remove: "Remove", "删除";
         create: "Create Job", "创建作业";
-        save: "Save Job", "保存作业";
         remove_title: "Remove Job", "删除作业";
         remove_help: "Its active runs are stopped, and the record of all its runs is lost.", "进行中的运行将被停止，全部运行记录也将丢失。";
-        json_mode: "JSON mode, for variables, secrets, volumes and all else", "JSON 模式，可设置环境变量、密钥、存储卷等全部内容";
-        bad_json: "This is not the JSON of a job.", "这不是有效的作业 JSON。";
         changed: "Somebody has changed this job meanwhile. Close this dialog and open it again.", "此作业已被他人更改。请关闭此对话框后重新打开。";
         taken: "A job or an application has this ID. Choose another.", "已有作业或应用使用此 ID，请换一个。";
     }

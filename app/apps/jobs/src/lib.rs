@@ -3,15 +3,16 @@
 #![recursion_limit = "512"]
 
 mod dialogs;
+pub mod forms;
 pub mod i18n;
-pub mod job_form;
-mod outlook;
 mod row;
 mod runs;
 
 use console_data::{Page, Topic, escape, unescape};
 use kit::boot::Boot;
-use kit::components::{Find, Icon, ListLinks, Modal, PageTitle, Pager, StateChips, zone_or_utc};
+use kit::components::{
+    Crumb, Crumbs, Find, Icon, ListLinks, Modal, PageTitle, Pager, StateChips, zone_or_utc,
+};
 use kit::i18n::ShellWords;
 use kit::live::{Live, Rows, live_page};
 use kit::viewer::ForDeployers;
@@ -21,8 +22,9 @@ use leptos_router::location::Location;
 use wire::jobs::{Job, State};
 
 use crate::i18n::{self as say, JobWords};
-use apps_common::api;
 use apps_common::i18n::AppWords;
+use apps_common::{api, urls};
+use editor_pages::NewApp;
 use log_pages::i18n as logs;
 
 /// The list of jobs, or one of them.
@@ -51,14 +53,14 @@ fn content(live: Live<Page<Job>>, id: Memo<String>) -> AnyView {
     let is_list = Memo::new(move |_| id.with(String::is_empty));
     let head = move || {
         if !is_list.get() {
-            return view! { <h1><a href="/ui/jobs">{title}</a>" "{id}</h1> }.into_any();
+            return view! { <h1>{move || id.with(|it| name(it).to_owned())}</h1> }.into_any();
         }
         view! {
             <h1>{title}</h1>
             <span class="grow"></span>
             <Find links=ListLinks::here("")/>
             <ForDeployers>
-                <a class="btn primary" href=move || modal.href(dialogs::CREATE, "") data-noscroll="" data-testid="btn-new-job"><Icon name="plus"/>{words.create}</a>
+                <a class="btn primary" href=move || modal.href("new-job", "") data-noscroll="" data-testid="btn-new-job"><Icon name="plus"/>{words.create}</a>
             </ForDeployers>
         }
         .into_any()
@@ -67,14 +69,27 @@ fn content(live: Live<Page<Job>>, id: Memo<String>) -> AnyView {
         <PageTitle text=Signal::derive(move || if is_list.get() { title.to_owned() } else { id.get() })/>
         <div class="shell solo">
             <main class="main jobs" id="main">
+                {move || (!is_list.get()).then(|| id.with(|it| crumbs(it)))}
                 <div class="page-head">{head}</div>
                 {table(live, is_list)}
                 {move || Some(chosen_id.get()).filter(|it| !it.is_empty()).map(|id| runs::panel(id, chosen))}
             </main>
         </div>
-        <ForDeployers>{dialogs::all(chosen, chosen_id)}</ForDeployers>
+        <ForDeployers>{dialogs::all(chosen, chosen_id)}<NewApp group=Memo::new(|_| String::new())/></ForDeployers>
     }
     .into_any()
+}
+
+fn name(id: &str) -> &str {
+    id.rsplit('/').next().unwrap_or(id)
+}
+
+/// The list of jobs, the groups that have this one, and its name.
+fn crumbs(id: &str) -> AnyView {
+    let groups =
+        urls::groups_above(id).into_iter().map(|(name, it)| Crumb::link(name, urls::group(it)));
+    let all = [Crumb::link(ShellWords::here().jobs, "/ui/jobs")].into_iter().chain(groups);
+    view! { <Crumbs steps=all.chain([Crumb::here(name(id))]).collect()/> }.into_any()
 }
 
 fn table(live: Live<Page<Job>>, is_list: Memo<bool>) -> AnyView {

@@ -8,8 +8,8 @@ use leptos::prelude::*;
 use wire::jobs::{Job, Run, State};
 
 use super::dialogs::button;
+use crate::forms::{RUN, STOP};
 use crate::i18n::{self as say, JobWords};
-use crate::job_form::{RUN, STOP};
 use apps_common::urls;
 
 const BARS: usize = 20;

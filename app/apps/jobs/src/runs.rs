@@ -11,8 +11,8 @@ use wire::jobs::{Attempt, Job, Run};
 
 use super::dialogs::{EDIT, button, pretty};
 use super::row::{status, time};
+use crate::forms::{PAUSE, REMOVE, RESUME, STOP};
 use crate::i18n::{self as say, JobWords};
-use crate::job_form::{PAUSE, REMOVE, RESUME, STOP};
 use apps_common::events::Event;
 use apps_common::urls;
 use log_pages as logs;

@@ -1,16 +1,19 @@
 //! The dialogs that set and delete a secret, or move a variable into one. The secret's value is held only in the text area and in the request.
 
-use kit::boot::Boot;
+use kit::boot::{Boot, Lang};
 use kit::components::Modal;
 use kit::viewer;
 use leptos::html;
 use leptos::prelude::*;
 use wire::marathon::App;
-use wire::secrets::Summary;
+use wire::secrets::{MAX_BYTES, PATH, Summary};
 
 use apps_common::api::secrets::{self, DELETE, MOVE, SET};
-use apps_common::change_form::ChangeForm;
+use apps_common::change_form::{ChangeForm, Upload};
+use apps_common::files::{self, Chosen, DropZone, Progress, ProgressBar, Takes};
 use apps_common::i18n::SecretWords;
+use apps_common::i18n::files::{self as say, FileWords};
+use apps_common::i18n::phrases::{self, Done};
 
 /// Renders the dialog that the URL names, if any.
 #[component]
@@ -43,28 +46,67 @@ fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
         )
         .map(|change| vec![change])
     });
+    let (file, progress) = (RwSignal::new(None::<Chosen>), RwSignal::new(None));
+    let upload = Callback::new(move |()| {
+        let path = name.get_untracked().map(|field| field.value()).unwrap_or_default();
+        let restarts = restart.get_untracked().is_some_and(|checkbox| checkbox.checked());
+        Some(Box::pin(store_file(lang, path, file.get_untracked()?, restarts, progress)) as Upload)
+    });
+    let chosen = move || {
+        let text =
+            file.with(|it| it.as_ref().map(|it| format!("{} · {}", it.path, say::bytes(it.size))))?;
+        Some(
+            view! { <p class="row chosen-files" data-testid="chosen"><span class="grow">{text}</span><button type="button" class="btn sm" on:click=move |_| file.set(None)>{FileWords::of(lang).type_instead}</button></p> },
+        )
+    };
+    let has_file = move || file.with(Option::is_some);
     let help = move || {
         let exists = secrets::parse_path(lang, &path.get())
             .is_ok_and(|path| all.with(|all| all.iter().any(|secret| secret.path == path)));
         if exists { words.exists } else { words.path_help }
     };
     view! {
-        <ChangeForm action=SET title=words.set read=read>
+        <ChangeForm action=SET title=words.set read=read upload=upload>
             <div class="field">
                 <label for="secret-path">{words.path}</label>
                 <input node_ref=name class="in" id="secret-path" name="path" data-path=true value=path.get_untracked() readonly=!is_new autofocus=is_new required=true
                     autocomplete="off" autocapitalize="off" spellcheck="false" aria-describedby="path-help" on:input=move |event| path.set(event_target_value(&event))/>
                 <span class="help" id="path-help" aria-live="polite">{help}</span>
             </div>
-            <div class="field">
+            <div class="field" hidden=has_file>
                 <label for="secret-value">{words.value}</label>
-                <textarea node_ref=value class="in code" id="secret-value" name="value" rows="5" autofocus=!is_new required=true
+                <textarea node_ref=value class="in code" id="secret-value" name="value" rows="5" autofocus=!is_new required=move || !has_file()
                     autocomplete="off" autocapitalize="off" spellcheck="false" aria-describedby="value-help"></textarea>
                 <span class="help" id="value-help">{words.value_help}</span>
             </div>
+            {chosen}
+            <DropZone name="secret" takes=Takes::File hint=FileWords::of(lang).drop_secret on_chosen=Callback::new(move |mut all: Vec<Chosen>| file.set(all.pop()))/>
+            <ProgressBar progress=progress/>
             <label class="check"><input node_ref=restart type="checkbox" id="secret-restart" name="restart" value="true"/>{words.restart}</label>
         </ChangeForm>
     }
+}
+
+/// A key may be binary, so it is sent as it is, and never becomes the text of a field.
+async fn store_file(
+    lang: Lang,
+    path: String,
+    file: Chosen,
+    restarts: bool,
+    progress: RwSignal<Option<Progress>>,
+) -> Result<String, String> {
+    let (path, total) = (secrets::parse_path(lang, &path)?, file.size);
+    if total == 0 {
+        return Err(SecretWords::of(lang).bad_value.to_owned());
+    }
+    file.bytes(lang, MAX_BYTES).await?;
+    let url = format!("{PATH}{path}{}", if restarts { "?restart=true" } else { "" });
+    let doing = FileWords::of(lang).uploading;
+    let report = |done| progress.try_set(Some(Progress { doing, done, total })).is_none();
+    let sent = files::send(lang, ("PUT", &url), file.blob(), report).await;
+    progress.try_set(None);
+    sent.map(|_| phrases::done(lang, &Done::SecretSet(path)))
+        .map_err(|it| secrets::explain(lang, &it))
 }
 
 /// Renders the dialog that moves a variable of `app` into a secret, if the URL asks for it.

@@ -66,6 +66,12 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
             view! { <a href=move || modal.href("suspend", "") data-noscroll="" data-testid="btn-suspend"><Icon name="pause"/>{words.suspend}</a> }
         })
     };
+    let has_container = Memo::new(move |_| row.with(|it| it.image.is_some() && !it.is_pod));
+    let run = move || {
+        has_container.get().then(|| {
+            view! { <a class="scripted" href=move || modal.href("run", "") data-noscroll="" data-testid="btn-run"><Icon name="terminal"/>{FormWords::of(lang).run_command}</a> }
+        })
+    };
     view! {
         <div class="page-head ah">
             <span class="hex"><Icon name="app"/></span>
@@ -87,6 +93,7 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
                     <Icon name="more"/>
                 </button>
                 <div class="menu" popover="auto" id="app-menu" style="position-anchor:--app-menu">
+                    {run}
                     {suspend}
                     <a class="danger" href=move || modal.href("destroy", "") data-noscroll="" data-testid="btn-destroy"><Icon name="trash"/>{words.destroy}</a>
                 </div>

@@ -11,7 +11,6 @@ use crate::configuration::Configuration;
 use crate::debug::Debug;
 use crate::instances::Instances;
 use crate::overview::Overview;
-use crate::strategy::StrategyPanel;
 
 pub(super) fn content(
     part: &AppPart,
@@ -30,9 +29,9 @@ pub(super) fn content(
         AppPart::History | AppPart::Timeline => {
             lazy_view!(Inline, app_tabs, history_tab(detail: Memo<AppDetail>))
         }
-        AppPart::Strategy | AppPart::Configuration => {
-            let is_strategy = *part == AppPart::Strategy;
-            lazy_view!(Inline, app_tabs, configuration_tab(detail: Memo<AppDetail>, is_strategy: bool))
+        AppPart::Strategy => editor_pages::strategy_page(detail),
+        AppPart::Configuration => {
+            lazy_view!(Inline, app_tabs, configuration_tab(detail: Memo<AppDetail>))
         }
         AppPart::Debug => lazy_view!(Inline, app_tabs, debug_tab(detail: Memo<AppDetail>)),
     }
@@ -54,14 +53,8 @@ fn debug_tab(detail: Memo<AppDetail>) -> impl IntoView {
     view! { <Debug detail=detail/> }
 }
 
-fn configuration_tab(detail: Memo<AppDetail>, is_strategy: bool) -> AnyView {
-    let id = id_of(detail);
-    // A link to the strategy, or its form without JavaScript, must not end below the definition.
-    if is_strategy {
-        view! { <StrategyPanel detail=detail id=id/><Configuration detail=detail/> }.into_any()
-    } else {
-        view! { <Configuration detail=detail/><StrategyPanel detail=detail id=id/> }.into_any()
-    }
+fn configuration_tab(detail: Memo<AppDetail>) -> impl IntoView {
+    view! { <Configuration detail=detail/> }
 }
 
 fn history_tab(detail: Memo<AppDetail>) -> AnyView {

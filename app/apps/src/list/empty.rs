@@ -1,15 +1,47 @@
 //! The start page that is shown when there are no apps yet.
 
 use kit::boot::Boot;
-use kit::components::Command;
+use kit::components::{Command, Icon};
+use kit::{lazy_view, words};
 use leptos::prelude::*;
 
-use apps_common::i18n::AppWords;
+words! {
+    /// Strings for a cluster without apps.
+    FirstWords {
+        none_created: "No Applications Created", "尚未创建应用";
+        examples: "Start from an example", "从示例开始";
+        example_nginx: "A container on any free host port, at most one per host", "使用空闲主机端口的容器，每台主机一个";
+        example_tomcat: "A Java web server on a bridged network", "使用桥接网络的 Java Web 服务器";
+        from_terminal: "Or from a terminal", "或在终端中执行";
+        begin: "Begin with what you have.", "从你手头已有的东西开始。";
+        image: "Image", "镜像";
+        image_help: "Name a Docker image or a command in a form", "在表单中填写 Docker 镜像或命令";
+        compose: "Compose file", "Compose 文件";
+        compose_help: "Drop a project's folder, or paste its file or a docker run line", "拖入项目文件夹，或粘贴其文件或 docker run 命令";
+        database: "Database", "数据库";
+        database_help: "PostgreSQL, MySQL or Redis, with a volume and daily snapshots", "PostgreSQL、MySQL 或 Redis，带有卷和每日快照";
+        json: "JSON", "JSON";
+        json_help: "Paste the definition of a Marathon application or pod", "粘贴 Marathon 应用或 Pod 的定义";
+    }
+}
 
 /// Explains how to create the first app.
 #[component]
 pub(super) fn Empty() -> impl IntoView {
-    let words = AppWords::here();
+    lazy_view!(Page, first, first_steps())
+}
+
+fn first_steps() -> impl IntoView {
+    let words = FirstWords::here();
+    let way = |(modal, icon, title, help): (&str, &'static str, &'static str, &'static str)| {
+        view! { <a class="card" href=format!("/ui/apps?modal={modal}") data-noscroll=""><b><Icon name=icon/>{title}</b><span>{help}</span></a> }
+    };
+    let ways = [
+        ("new-app", "box", words.image, words.image_help),
+        ("new-compose", "file", words.compose, words.compose_help),
+        ("new-database", "volume", words.database, words.database_help),
+        ("new-app&template=json", "edit", words.json, words.json_help),
+    ];
     let origin = Boot::here().origin;
     let command =
         format!("curl -X POST {origin}/v2/apps -H 'Content-Type: application/json' -d @nginx.json");
@@ -26,12 +58,10 @@ pub(super) fn Empty() -> impl IntoView {
                     </g>
                 </svg>
                 <h2>{words.none_created}</h2>
-                <p>{words.none_created_text}</p>
-                <div class="row">
-                    <a class="btn" href="/ui/apps?modal=new-app&template=json" data-noscroll="">{words.paste_json}</a>
-                </div>
+                <p>{words.begin}</p>
             </div>
         </section>
+        <div class="tpl ways" data-testid="ways">{ways.map(way)}</div>
         <h2>{words.examples}</h2>
         <div class="tpl">
             <a class="card" href="/ui/apps?modal=new-app&template=nginx" data-noscroll="">

@@ -8,7 +8,7 @@ use wire::terminal::{End, Event, Open, Reason};
 
 #[wasm_bindgen]
 extern "C" {
-    pub(super) type Terminal;
+    pub(crate) type Terminal;
 
     /// The document defines it, and loads the program on the first call.
     #[wasm_bindgen(catch, js_name = newTerminal)]
@@ -21,10 +21,10 @@ extern "C" {
     fn disconnect(this: &Terminal);
 
     #[wasm_bindgen(method)]
-    pub(super) fn press(this: &Terminal, key: &str, control: bool);
+    pub(crate) fn press(this: &Terminal, key: &str, control: bool);
 
     #[wasm_bindgen(method)]
-    pub(super) fn focus(this: &Terminal);
+    pub(crate) fn focus(this: &Terminal);
 
     #[wasm_bindgen(method)]
     fn free(this: &Terminal);
@@ -32,7 +32,7 @@ extern "C" {
 
 /// How the terminal is.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum State {
+pub(crate) enum State {
     Connecting,
     Connected,
     Ended(End),
@@ -44,7 +44,7 @@ pub(super) enum State {
 }
 
 impl State {
-    pub(super) fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         matches!(self, Self::Connecting | Self::Connected)
     }
 
@@ -71,20 +71,20 @@ impl Drop for Owned {
 
 /// A terminal that is loaded in the browser only.
 #[derive(Clone, Copy)]
-pub(super) struct Program {
-    pub(super) state: RwSignal<State>,
-    pub(super) target: RwSignal<Open>,
+pub(crate) struct Program {
+    pub(crate) state: RwSignal<State>,
+    pub(crate) target: RwSignal<Open>,
     terminal: StoredValue<Option<SendWrapper<Owned>>>,
 }
 
 impl Program {
-    pub(super) fn new(target: Open) -> Self {
+    pub(crate) fn new(target: Open) -> Self {
         let (state, target) = (RwSignal::new(State::Connecting), RwSignal::new(target));
         Self { state, target, terminal: StoredValue::new(None) }
     }
 
     /// Loads the terminal into `viewport`, and connects unless the user has left meanwhile.
-    pub(super) async fn load(self, viewport: HtmlElement, label: &str) {
+    pub(crate) async fn load(self, viewport: HtmlElement, label: &str) {
         let Ok(terminal) = new_terminal(&viewport, label).await else {
             return drop(self.state.try_set(State::NotLoaded));
         };
@@ -94,7 +94,7 @@ impl Program {
         }
     }
 
-    pub(super) fn connect(self) {
+    pub(crate) fn connect(self) {
         let (state, open) = (self.state, self.target.with_untracked(serde_json::to_string));
         let open = open.unwrap_or_default();
         let report = Closure::<dyn Fn(Option<String>)>::new(move |message: Option<String>| {
@@ -106,12 +106,12 @@ impl Program {
         });
     }
 
-    pub(super) fn disconnect(self) {
+    pub(crate) fn disconnect(self) {
         self.with(Terminal::disconnect);
         self.state.set(State::Left);
     }
 
-    pub(super) fn with(self, act: impl FnOnce(&Terminal)) {
+    pub(crate) fn with(self, act: impl FnOnce(&Terminal)) {
         self.terminal.with_value(|terminal| terminal.as_ref().map(|it| act(&it.0)));
     }
 }

@@ -2,7 +2,7 @@
 
 use console_data::{VolumeChoice, escape};
 use kit::boot::{Boot, ConsoleKind, Now};
-use kit::components::{FormFields, Icon, Modal, Status, TimeAgo, Toasts, Tone, exact_and_ago};
+use kit::components::{FormFields, Icon, Modal, Status, TimeAgo, Toasts, Tone, zone_or_utc};
 use kit::format;
 use kit::i18n::attention::volumes::{after_loss, doubted};
 use kit::link::Link;
@@ -14,6 +14,7 @@ use wire::volumes::{Copies, Doubt, Problem, Snapshot, State, Volume};
 
 use crate::api::{self as volumes, ACCEPT, CANCEL, MOVE, PROTECT, RESTORE, SNAPSHOT, VERIFY, tag};
 use crate::i18n::copies::{self as say, CopyWords};
+use crate::upload;
 use apps_common::api::Change;
 use apps_common::api::send;
 use apps_common::i18n::AppWords;
@@ -151,8 +152,8 @@ pub(super) fn summary(volume: &Volume) -> AnyView {
     } else {
         words.set_schedule
     };
-    let all =
-        actions(volume).into_iter().chain(volume.state.is_held().then_some((PROTECT, schedule)));
+    let all = upload::action(volume).into_iter().chain(actions(volume));
+    let all = all.chain(volume.state.is_held().then_some((PROTECT, schedule)));
     let links =
         all.filter(|it| it.0 != CANCEL && viewer::may_deploy(&volume.app)).map(|(kind, text)| {
             let href = format!("{}&modal={kind}&subject={}", address(volume), volume.id);
@@ -212,6 +213,11 @@ pub(super) fn panel(chosen: Memo<Option<VolumeChoice>>) -> AnyView {
     });
     let take = move || readable.get().map(|id| at_once((SNAPSHOT, words.take), id));
     let edit = move || own.get().map(|id| opener((PROTECT, words.edit_schedule), "btn sm", id));
+    let fillable =
+        Memo::new(move |_| volume.get().and_then(|it| Some((upload::action(&it)?, it.id))));
+    let fill = move || {
+        own.get().and(fillable.get()).map(|(action, id)| opener(action, "btn sm scripted", id))
+    };
     let saved = id_if(|it| it.copies.snapshots > 0);
     let verify =
         move || saved.get().and(readable.get()).map(|id| at_once((VERIFY, words.verify), id));
@@ -226,7 +232,7 @@ pub(super) fn panel(chosen: Memo<Option<VolumeChoice>>) -> AnyView {
     };
     view! {
         <section class="panel snapshots" id="volume" data-testid="volume-panel" hidden=move || any.get().is_none()>
-            <div class="panel-head">{title}<span class="grow"></span><span class="muted" role="status">{taking}</span><div class="row">{take}{verify}{edit}</div></div>
+            <div class="panel-head">{title}<span class="grow"></span><span class="muted" role="status">{taking}</span><div class="row">{fill}{take}{verify}{edit}</div></div>
             {doubt}
             {move || problems.get().into_iter().map(problem).collect_view()}
             <div class="scroll">
@@ -282,7 +288,7 @@ fn problem(Problem { of, at_ms, message }: Problem) -> AnyView {
 
 fn cells(row: Memo<Snapshot>, restorable: Memo<Option<String>>) -> AnyView {
     let (lang, words, modal) = (Boot::here().lang, CopyWords::here(), Modal::here());
-    let at = row.with_untracked(|it| it.id.unsigned_abs());
+    let (at, zone) = (row.with_untracked(|it| it.id.unsigned_abs()), zone_or_utc());
     let restore = move || {
         let href =
             format!("{}&version={at}", modal.href_with(RESTORE, "subject", &restorable.get()?));
@@ -292,7 +298,7 @@ fn cells(row: Memo<Snapshot>, restorable: Memo<Option<String>>) -> AnyView {
         )
     };
     view! {
-        <td class="head">{exact_and_ago(at)}</td>
+        <td class="head"><span class="nowrap" title=format::iso(at)>{move || say::moment(lang, zone.get(), at)}</span>" "<span class="nowrap">"("<TimeAgo at=Some(at)/>")"</span></td>
         <td data-l=words.taken_by>{move || row.with(|it| say::taken_by(lang, it))}</td>
         <td class="num" data-l=words.added>{move || format::bytes(row.get().added_bytes as f64)}</td>
         <td data-l=words.copies_on>{move || row.with(|it| places(Some(it)))}</td>

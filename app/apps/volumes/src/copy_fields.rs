@@ -2,7 +2,7 @@
 
 use console_data::VolumeChoice;
 use kit::boot::{Boot, Now};
-use kit::components::{Modal, zone};
+use kit::components::{Modal, zone_or_utc};
 use kit::format;
 use kit::i18n::phrases::duration;
 use leptos::prelude::*;
@@ -13,18 +13,18 @@ use crate::i18n::copies::{self as say, CopyWords};
 use apps_common::i18n::AppWords;
 
 /// The times between snapshots that the form offers, in seconds. The API takes others too.
-const SCHEDULES: [u32; 8] = [30, 60, 300, 900, 3_600, 6 * 3_600, 86_400, 7 * 86_400];
+const SCHEDULES: [u32; 8] = [30, 60, 300, 900, 3_600, 6 * 3_600, DAILY, 7 * DAILY];
+const DAILY: u32 = 86_400;
 
 pub(super) fn restore(choice: &VolumeChoice, volume: &Volume) -> AnyView {
     let (lang, words, copies) = (Boot::here().lang, CopyWords::here(), &volume.copies);
     let asked = Modal::here().value("version").get_untracked().parse().ok();
     let chosen = asked.or(copies.latest.as_ref().map(|it| it.id));
-    let (zone, now) = (zone(), Now::here());
+    let (zone, now) = (zone_or_utc(), Now::here());
     let option = |&Snapshot { id, .. }: &Snapshot| {
         let at = id.unsigned_abs();
         let text = move || {
-            let exact = format::local_iso(at, zone.get().unwrap_or(0));
-            format!("{} ({exact})", format::ago(lang, now.get(), at))
+            format!("{} ({})", say::moment(lang, zone.get(), at), format::ago(lang, now.get(), at))
         };
         view! { <option value=id.to_string() selected=chosen == Some(id)>{text}</option> }
     };
@@ -83,7 +83,9 @@ pub(super) fn move_(choice: &VolumeChoice) -> AnyView {
 
 pub(super) fn protection(volume: &Volume) -> AnyView {
     let (lang, words, now) = (Boot::here().lang, CopyWords::here(), volume.copies.protection);
-    let every = times("every", now.every_seconds, words.by_hand_only, &|it| say::every(lang, it));
+    // Whoever opens this without a schedule has come to set one.
+    let every = now.every_seconds.or(Some(DAILY));
+    let every = times("every", every, words.by_hand_only, &|it| say::every(lang, it));
     let length = |it| duration(lang, u64::from(it) * 1_000);
     let after = times("restore_after", now.restore_after_seconds, words.at_once, &length);
     let loss = times("max_loss", now.max_loss_seconds, words.no_limit, &length);

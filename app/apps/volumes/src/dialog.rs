@@ -11,6 +11,7 @@ use crate::api::{
 };
 use crate::i18n::copies::CopyWords;
 use crate::i18n::{self as say, VolumeWords};
+use crate::upload::{self, UPLOAD};
 use apps_common::change_form::ChangeForm;
 use apps_common::i18n::phrases;
 
@@ -24,7 +25,7 @@ pub(super) fn VolumeDialogs(
     let (kind, id) = (modal.value("modal"), modal.value("subject"));
     // Live updates must neither rebuild an open dialog nor close it.
     let open = Memo::new(move |last: Option<&Option<(&str, VolumeChoice)>>| {
-        let action = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, ACCEPT, CREATE, REMOVE]
+        let action = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT, ACCEPT, CREATE, REMOVE, UPLOAD]
             .into_iter()
             .find(|it| *it == kind.get())?;
         let shown = last.and_then(|it| Some(it.as_ref()?.1.clone()));
@@ -49,6 +50,9 @@ fn creation() -> AnyView {
 fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<AnyView> {
     let (words, copy, lang) = (VolumeWords::here(), CopyWords::here(), Boot::here().lang);
     let (volume, id) = (choice.volume()?, choice.id.clone());
+    if action == UPLOAD {
+        return Some(upload::dialog(volume));
+    }
     let help = |text: &str| view! { <p>{text.to_owned()}</p> }.into_any();
     let asking = |text, label: String, input: AnyView| {
         view! { {help(text)}<div class="field"><label for="dialog-input">{label}</label>{input}</div> }.into_any()

@@ -11,6 +11,7 @@ mod copies;
 mod copy_fields;
 mod dialog;
 mod i18n;
+mod upload;
 
 use console_data::{AppDetail, Topic, VolumeList, VolumesQuery, escape, has_panel, volume_key};
 use kit::boot::{Boot, Now};
@@ -166,7 +167,7 @@ fn cells(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
         }
         let href = move || modal.href_with(kind, "subject", volume_key(&row.get()));
         let label = move || row.with(|it| format!("{text} {} {} {}", it.app, it.name, tag(&it.id)));
-        view! { <a class="btn sm" class:danger=kind == DELETE href=href aria-label=label data-noscroll="" data-testid=kind>{text}</a> }.into_any()
+        view! { <a class="btn sm" class:danger=matches!(kind, DELETE | REMOVE | WIPE) href=href aria-label=label data-noscroll="" data-testid=kind>{text}</a> }.into_any()
     };
     view! {
         <td class="head">{name(row, chosen)}<span class="sub mono" title=move || row.get().id>{move || tag(&row.get().id).to_owned()}</span></td>

@@ -41,6 +41,8 @@ async fn a_followers_console_stays_live_and_keeps_form_input_during_a_failover()
         fs::write(&gate, "")?;
         browser.type_into(&hook("field-cmd"), "sleep 1000").await?;
         browser.press(Key::Control + Key::Enter).await?;
+        browser.text("h1", |name| name == "typed").await?;
+        browser.click(&hook("nav-apps")).await?;
         for app in ["/web", "/typed"] {
             browser.attribute(&status(app), "data-status", "running", TIMEOUT).await?;
         }

@@ -110,14 +110,22 @@ impl Planner<'_> {
                 .clone()
                 .unwrap_or_default()
                 .or(wire::compose::run_arguments(&text).map(|_| parent.clone())),
+            name: name.or_else(|| Some(parent.name().unwrap_or("project").to_owned())),
             parent,
-            name: name.or_else(|| Some("project".to_owned())),
             ..Input::new(
                 [(String::new(), text)].into_iter().chain(overrides.clone()).collect(),
                 &files,
             )
         };
         let mut translation = translate(&input);
+        // Inside a group that has the project's name already, a second one of that name is never meant.
+        if let Ok(Project { group, .. }) = &translation.project
+            && input.group.is_none()
+            && group.name() == input.parent.name()
+        {
+            input.group = Some(input.parent.clone());
+            translation = translate(&input);
+        }
         // A project has one behaviour and one name, so what joins it has to know them. It may have volumes too.
         if let Ok(Project { group, .. }) = &translation.project {
             let apps = self.state.apps.iter().map(|(id, it)| (id, &it.definition.spec));

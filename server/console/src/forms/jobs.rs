@@ -1,13 +1,16 @@
 //! Turns the forms of the Jobs page into requests to the public API.
 
+mod inputs;
+
+use apps_common::i18n::definition::phrases::coded;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::{Json, Router};
 use console_data::escape;
 use console_data::forms::{Accepted, Rejected};
+use job_pages::forms::{PAUSE, REMOVE, RESUME, RUN, SAVE, STOP};
 use job_pages::i18n::JobWords;
-use job_pages::job_form::{self, Input, PAUSE, REMOVE, RESUME, RUN, SAVE, STOP};
 use jobs_core::dialect;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};
@@ -45,6 +48,11 @@ pub(super) async fn post(
         Err(refusal) => {
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
             let why = explain(boot.lang, action, fields, &refusal);
+            // A page has no field beside which the message could stand.
+            let why = match why.field {
+                Some(path) if !is_scripted(&head) => format!("{path}: {}", why.message).into(),
+                _ => why,
+            };
             reject(site, boot, head, status, why).await
         }
     }
@@ -55,7 +63,7 @@ fn request(action: &str, fields: &Fields) -> (&'static str, String, Option<Strin
         ["subject", "version", "run"].map(|it| escape(fields.get(it)).replace("%2F", "/"));
     let id = id.trim_start_matches('/');
     let definition = || match fields.get("before").parse() {
-        Ok(before) => job_form::apply(&before, &|name| fields.get(name).to_owned()).to_string(),
+        Ok(before) => inputs::apply(&before, &|name| fields.get(name).to_owned()).to_string(),
         Err(_) => fields.get("json").to_owned(),
     };
     match action {
@@ -82,29 +90,23 @@ fn notice(lang: Lang, action: &str, id: &str) -> String {
     }
 }
 
-/// The API speaks only English, so in Chinese an input's own help says what it wants.
+/// The `field` of a mistake in a definition is its path.
 fn explain(lang: Lang, action: &str, fields: &Fields, refusal: &FailedChange) -> Rejected {
-    let (words, id, has_inputs) =
-        (JobWords::of(lang), fields.get("subject"), !fields.get("before").is_empty());
-    let mut mistakes = refusal
-        .violations
-        .iter()
-        .filter_map(|it| Some((&it.path, it.explanations.first().or(it.errors.first())?)));
-    let at_input = mistakes
-        .clone()
-        .find_map(|(path, text)| Some((Input::at(path).filter(|_| has_inputs)?, text)));
-    match (action, refusal.status, at_input) {
-        (_, _, Some((input, text))) => {
-            let help = input.help(lang);
-            Rejected {
-                message: say!(lang, "{text}", "输入有误。{help}"),
-                field: Some(input.name.to_owned()),
-            }
+    let (words, id) = (JobWords::of(lang), fields.get("subject"));
+    let mistake = refusal.violations.iter().find_map(|it| {
+        let text = it.explanations.first().or(it.errors.first())?;
+        let text = it
+            .codes
+            .first()
+            .and_then(|it| coded(lang, it))
+            .unwrap_or_else(|| worded(lang, &it.path, text));
+        Some(Rejected { message: text, field: Some(it.path.clone()) })
+    });
+    match (action, refusal.status, mistake) {
+        (_, _, Some(mistake)) => mistake,
+        (SAVE, 409, _) if id.is_empty() => {
+            Rejected { message: words.taken.to_owned(), field: Some("/id".to_owned()) }
         }
-        (SAVE, 409, _) if id.is_empty() => Rejected {
-            message: words.taken.to_owned(),
-            field: has_inputs.then(|| "job".to_owned()),
-        },
         (SAVE, 409, _) => words.changed.to_owned().into(),
         (RUN, 409, _) => say!(
             lang,
@@ -112,9 +114,20 @@ fn explain(lang: Lang, action: &str, fields: &Fields, refusal: &FailedChange) ->
             "{id} 还有未结束的运行。请等待其结束，或先停止它。"
         )
         .into(),
-        _ => mistakes
-            .next()
-            .map_or_else(|| refusal.reason(), |(path, text)| format!("{path}: {text}"))
-            .into(),
+        _ => refusal.reason().into(),
+    }
+}
+
+/// The API speaks only English, so in Chinese this says what the member wants.
+fn worded(lang: Lang, path: &str, text: &str) -> String {
+    match path.rsplit('/').next().and_then(|it| it.split('(').next()) {
+        Some("id") => say!(lang, "{text}", "请使用小写字母、数字和连字符，例如 /shop/export。"),
+        Some("task") => say!(lang, "{text}", "请填写命令或容器镜像。"),
+        Some("cron") => say!(lang, "{text}", "请填写分、时、日、月、星期，例如 30 2 * * *。"),
+        Some("every") => say!(lang, "{text}", "请填写周期，例如 90m 或 P1D。"),
+        Some("at") => say!(lang, "{text}", "请填写将来的时刻，例如 2030-01-01T09:00。"),
+        Some("timezone") => say!(lang, "{text}", "请填写时区，例如 Asia/Shanghai。"),
+        Some("after") => say!(lang, "{text}", "请填写已有作业的 ID，且不能构成循环。"),
+        _ => text.to_owned(),
     }
 }

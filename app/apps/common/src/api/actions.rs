@@ -208,7 +208,11 @@ impl Control {
 
 /// The change as a `curl` command. `base` is the console's address in the browser, such as `http://host:8080`.
 pub fn curl(base: &str, change: &Change) -> String {
-    let (method, path, body) = change.request(false);
+    curl_of(base, change.request(false))
+}
+
+/// The same for any method, path and body.
+pub fn curl_of(base: &str, (method, path, body): (&str, String, Option<String>)) -> String {
     // Without quotes, a shell would treat `?` as a wildcard.
     let quote = if path.contains('?') { "'" } else { "" };
     let mut command = format!("curl -X {method} {quote}{base}{path}{quote}");

@@ -30,6 +30,11 @@ impl Chosen {
         &self.file
     }
 
+    /// When it was last changed, in seconds since 1970.
+    pub fn modified(&self) -> u64 {
+        js::size(&self.file, "lastModified") / 1_000
+    }
+
     /// A part of it.
     pub async fn read(&self, lang: Lang, part: Range<u64>) -> Result<Vec<u8>, String> {
         let read = async {
@@ -53,6 +58,11 @@ impl Chosen {
     pub async fn text(&self, lang: Lang, most: usize) -> Result<String, String> {
         decoded(&self.bytes(lang, most).await?).ok_or_else(|| say::not_text(lang, &self.path))
     }
+}
+
+/// Whether a file that begins so is meant to be run. Browsers do not tell its mode.
+pub fn is_program(start: &[u8]) -> bool {
+    start.starts_with(b"#!") || start.starts_with(b"\x7fELF")
 }
 
 /// UTF-8, or what a byte-order mark says. `None` if it is not text.

@@ -30,7 +30,11 @@ pub fn items(list: &JsValue) -> impl Iterator<Item = JsValue> {
 }
 
 pub fn call(object: &JsValue, method: &str, arguments: &[JsValue]) -> Result<JsValue, JsValue> {
-    Reflect::apply(get(object, method).unchecked_ref::<Function>(), object, &Array::from_iter(arguments))
+    Reflect::apply(
+        get(object, method).unchecked_ref::<Function>(),
+        object,
+        &Array::from_iter(arguments),
+    )
 }
 
 /// Makes an object of one of the window's classes.

@@ -37,6 +37,24 @@ words! {
         will_run: "What will run", "将要运行";
         apply: "Apply…", "应用此版本…";
 
+        schedule: "Schedule", "计划";
+        cron: "Cron Line", "Cron 表达式";
+        every: "Or Every", "或每隔";
+        at: "Or Once At", "或在某一时刻";
+        timezone: "Time Zone", "时区";
+        add_schedule: "Add Schedule", "添加计划";
+        schedules_help: "Write a cron line such as 30 2 * * *, a period such as 90m, or a time such as 2030-01-01T09:00. Without a schedule, the job runs when you start it.", "可填写 30 2 * * * 这样的 cron 表达式、90m 这样的周期，或 2030-01-01T09:00 这样的时刻。没有计划时，作业只在手动启动后运行。";
+        after_jobs: "After These Jobs", "在这些作业之后";
+        after_help: "IDs of existing jobs, with commas between them", "已有作业的 ID，用逗号分隔";
+        overlap: "While Another Run Is Active", "上一次运行尚未结束时";
+        skip: "Skip the new run", "跳过新的运行";
+        queue: "Let the new run wait", "让新的运行排队";
+        replace: "Stop the old run", "停止旧的运行";
+        allow: "Run both", "同时运行";
+        retries: "Retries", "重试次数";
+        retries_help: "-1 for no limit", "-1 表示不限";
+        deadline: "Deadline (s)", "时限（秒）";
+
         general: "General", "常规";
         docker: "Docker Container", "Docker 容器";
         ports: "Ports", "端口";
@@ -73,6 +91,8 @@ words! {
         require_ports: "Use exactly these host ports", "必须使用这些主机端口";
         constraints: "Constraints", "约束";
         constraints_help: "For example hostname:UNIQUE; separate several with commas", "例如 hostname:UNIQUE；多个约束用逗号分隔";
+        dependencies: "Dependencies", "依赖";
+        run_command: "Run a command…", "运行命令…";
         roles: "Accepted Resource Roles", "接受的资源角色";
         roles_help: "Separate values with commas", "多个角色用逗号分隔";
         user: "User", "用户";
@@ -147,7 +167,7 @@ words! {
         content: "Content", "内容";
         files_help: "Mounted read-only at a path such as /etc/app.conf. A relative path starts from the sandbox; without an image, an absolute one must exist on the agent. Put passwords into secrets.", "以只读方式挂载到 /etc/app.conf 这样的路径。相对路径从沙箱算起；没有镜像时，绝对路径须已存在于节点上。密码请放入密钥。";
         add_secret: "Add Secret", "添加密钥";
-        secrets_help: "Set the value on the Secrets page first, and enter its path here, such as /shop/db", "请先在“密钥”页面设置值，再在此填写其路径，例如 /shop/db";
+        secrets_help: "Enter a path such as /shop/db. If there is no such secret yet, you are asked for its value.", "请填写路径，例如 /shop/db。如果该密钥尚不存在，会请你填写它的值。";
         add_uri: "Add URI", "添加 URI";
         json_only: "Everything else can be edited in JSON Mode and stays as it is.", "其余内容可在 JSON 模式中编辑，否则保持不变。";
     }
@@ -184,6 +204,10 @@ impl FormWords {
             Field::Executor => self.executor,
             Field::MinimumHealthCapacity => self.minimum_health,
             Field::MaximumOverCapacity => self.maximum_over,
+            Field::After => self.after_jobs,
+            Field::Overlap => self.overlap,
+            Field::Retries => self.retries,
+            Field::Deadline => self.deadline,
         }
     }
 
@@ -216,6 +240,10 @@ impl FormWords {
             "extract" => self.extract,
             "executable" => self.executable,
             "cache" => self.cache,
+            "cron" => self.cron,
+            "every" => self.every,
+            "at" => self.at,
+            "timezone" => self.timezone,
             "source" => self.secret_source,
             "kind" => self.secret_kind,
             "target" => self.secret_target,
@@ -229,6 +257,8 @@ impl FormWords {
             Place::Field(Field::Cmd) => self.command_help,
             Place::Field(Field::Constraints) => self.constraints_help,
             Place::Field(Field::NetworkName) => self.network_name_help,
+            Place::Field(Field::After) => self.after_help,
+            Place::Field(Field::Retries) => self.retries_help,
             Place::Field(Field::Roles) => self.roles_help,
             Place::Field(Field::Executor) => self.executor_help,
             Place::Field(Field::MinimumHealthCapacity) => self.minimum_health_help,
@@ -248,6 +278,10 @@ impl FormWords {
             "RO" => self.read_only,
             "variable" => self.variable,
             "file" => self.file,
+            "skip" => self.skip,
+            "queue" => self.queue,
+            "replace" => self.replace,
+            "allow" => self.allow,
             other => other,
         }
     }
@@ -268,6 +302,7 @@ impl FormWords {
             List::External => (self.external_volumes, self.external_help, self.add_external),
             List::Files => ("", self.files_help, self.add_file),
             List::Fetch => (self.fetch, "", self.add_uri),
+            List::Schedules => ("", self.schedules_help, self.add_schedule),
             List::Secrets => ("", self.secrets_help, self.add_secret),
         }
     }

@@ -12,6 +12,8 @@ words! {
         choose_folder: "Choose a folder", "选择文件夹";
         no_files: "There is no file in what you have chosen.", "所选内容中没有文件。";
         only_one: "Choose one file, and no folder.", "请只选择一个文件，不要选择文件夹。";
+        drop_secret: "Or drop a file. It is stored byte for byte.", "也可以拖入文件，它将被原样保存。";
+        type_instead: "Type instead", "改为输入";
         reading: "Reading", "正在读取";
         uploading: "Uploading", "正在上传";
     }

@@ -7,7 +7,7 @@ use wire::json_text::{self, Mistake};
 
 use crate::form::Issue;
 use app_definition::json;
-use app_definition::{Form, Place, Problem};
+use app_definition::{Form, List, Place, Problem};
 use apps_common::i18n::definition::phrases;
 
 /// A definition that is being edited.
@@ -125,7 +125,11 @@ impl Draft {
 
 /// Reads a definition into a form; an invalid one gives an empty form.
 fn read(text: &str) -> Form {
-    Form::read(text).or_else(|| Form::read("{}")).expect("`{}` is an object")
+    let mut form = Form::read(text).or_else(|| Form::read("{}")).expect("`{}` is an object");
+    if form.is_job && form.keys(List::Schedules).is_empty() {
+        form.add(List::Schedules);
+    }
+    form
 }
 
 #[cfg(test)]

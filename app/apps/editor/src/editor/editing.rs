@@ -3,20 +3,30 @@
 
 use console_data::Review;
 use kit::api::FailedChange;
-use kit::boot::Lang;
-use kit::components::focus_on;
+use kit::boot::{Boot, Lang};
+use kit::components::{Toasts, focus_on};
+use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
 
 use super::draft::Draft;
 use super::rejection::Refused;
-use crate::form::Issue;
-use app_definition::{Update, is_other_app, update};
-use apps_common::api::Change;
-use apps_common::api::Outcome;
-use apps_common::api::review;
-use apps_common::api::send;
-use apps_common::i18n::FormWords;
-use apps_common::i18n::PodWords;
+use crate::form::{Issue, NewSecrets};
+use crate::strategy;
+use app_definition::{Update, is_other_app, job, update};
+use apps_common::announce::announce;
+use apps_common::api::{Change, curl_of, review, send};
+use apps_common::i18n::phrases::Done;
+use apps_common::i18n::{FormWords, PodWords};
+use apps_common::urls;
+
+/// What the definition is stored as.
+#[derive(Debug, Clone)]
+pub(super) enum Target {
+    NewApp,
+    App(ExistingApp),
+    /// With its id, if it exists.
+    Job(Option<String>),
+}
 
 /// The existing app that is being changed.
 #[derive(Debug, Clone)]
@@ -28,6 +38,9 @@ pub(super) struct ExistingApp {
     /// The current definition, including changes by others.
     pub(super) latest: Memo<Option<String>>,
 }
+
+/// Ends the dialog. It gets the address of what has been created.
+pub(super) type Finish = Callback<Option<String>>;
 
 /// The state of editing and submitting a definition.
 #[derive(Clone, Copy)]
@@ -41,14 +54,20 @@ pub(super) struct Editing {
     pub(super) is_busy: RwSignal<bool>,
     /// Whether the user has tried to submit. From then on, all errors are also listed above the form.
     was_tried: RwSignal<bool>,
-    existing: StoredValue<Option<ExistingApp>>,
+    /// It is no part of the definition, but is saved with it.
+    pub(super) strategy: Option<strategy::Draft>,
+    pub(super) new_secrets: NewSecrets,
+    target: StoredValue<Target>,
+    lang: Lang,
+    toasts: Toasts,
 }
 
 impl Editing {
     /// Starts editing a draft. If `reviewed` is set, the dialog opens on the review instead of the editor.
     pub(super) fn new(
         draft: Draft,
-        existing: Option<ExistingApp>,
+        target: Target,
+        strategy: Option<strategy::Draft>,
         reviewed: Option<Review>,
     ) -> Self {
         Self {
@@ -57,20 +76,56 @@ impl Editing {
             refused: RwSignal::new(None),
             is_busy: RwSignal::new(false),
             was_tried: RwSignal::new(false),
-            existing: StoredValue::new(existing),
+            strategy,
+            new_secrets: NewSecrets::default(),
+            target: StoredValue::new(target),
+            lang: Boot::here().lang,
+            toasts: Toasts::here(),
         }
     }
 
-    /// Builds the API request that saves the draft; `None` if the draft changes nothing in an existing app.
+    /// Builds the API request that saves the draft; `None` if the draft changes nothing in an existing app, and for a job.
     pub(super) fn change(self) -> Option<Change> {
         let definition = self.draft.definition.get();
-        self.existing.with_value(|existing| {
-            let Some(existing) = existing else { return Some(Change::Create { definition }) };
+        self.target.with_value(|target| {
+            let existing = match target {
+                Target::NewApp => return Some(Change::Create { definition }),
+                Target::App(existing) => existing,
+                Target::Job(_) => return None,
+            };
             let latest = existing.latest.get();
             let latest = latest.as_ref().unwrap_or(&existing.text);
             let update = update(&existing.text, latest, &definition)?;
             Some(Change::Apply { app: existing.id.clone(), is_pod: existing.is_pod, update })
         })
+    }
+
+    /// What needs room once the draft is saved. For a job, that is one run.
+    pub(super) fn demand(self) -> Option<Change> {
+        if self.target.with_value(|it| matches!(it, Target::Job(_))) {
+            return Some(Change::Create {
+                definition: self.draft.definition.with(|it| job::as_app(it))?,
+            });
+        }
+        self.change()
+    }
+
+    /// The request as a `curl` command.
+    pub(super) fn curl(self, origin: &str) -> String {
+        let request = match self.target.get_value() {
+            Target::Job(id) => {
+                let method = if id.is_some() { "PUT" } else { "POST" };
+                let path = format!("{}{}", wire::jobs::PATH, id.unwrap_or_default());
+                Some((method, path, Some(self.draft.definition.get())))
+            }
+            Target::NewApp | Target::App(_) => self.change().map(|it| it.request(false)),
+        };
+        request.map(|it| curl_of(origin, it)).unwrap_or_default()
+    }
+
+    /// Whether only the strategy has been changed. That restarts nothing, and so needs no review.
+    pub(super) fn is_only_strategy(self) -> bool {
+        self.strategy.is_some_and(|it| !it.is_in_effect()) && self.change().is_none()
     }
 
     /// Whether a running deployment blocked the last attempt to submit the form. If so, submitting again forces the
@@ -103,9 +158,8 @@ impl Editing {
         self.was_tried.get() || self.refused.with(Option::is_some)
     }
 
-    /// Advances to the review, or sends the request. Calls `on_sent` on success.
-    pub(super) fn submit(self, lang: Lang, on_sent: Callback<(Change, Outcome)>) {
-        let words = FormWords::of(lang);
+    /// Advances to the review, or sends the request.
+    pub(super) fn submit(self, event: SubmitEvent, finish: Finish) {
         if self.is_busy.get_untracked() || untrack(|| self.draft.is_broken()) {
             return;
         }
@@ -113,28 +167,46 @@ impl Editing {
         if self.draft.show_all_errors() {
             return focus_on(SUMMARY);
         }
-        let definition = self.draft.definition.get_untracked();
-        let is_other = self.existing.with_value(|existing| {
-            existing.as_ref().is_some_and(|existing| is_other_app(&existing.id, &definition))
-        });
-        if is_other {
-            return self.refuse(definition, Refused::at("/id", words.other_id));
+        if self.strategy.is_some_and(|it| !it.check()) {
+            // The fields that are wrong are only in the form.
+            if self.draft.is_json.get_untracked() {
+                self.draft.switch(false);
+            }
+            return;
         }
-        let (is_pod, is_reviewed) =
-            (self.draft.is_pod.get_untracked(), self.reviewed.with_untracked(Option::is_some));
-        match untrack(|| self.change()) {
+        match untrack(|| self.next_step(event)) {
+            Ok(step) => self.take(step, Some(finish)),
+            Err(refusal) => self.refuse(self.draft.definition.get_untracked(), refusal),
+        }
+    }
+
+    fn next_step(self, event: SubmitEvent) -> Result<Step, FailedChange> {
+        let (words, definition) = (FormWords::of(self.lang), self.draft.definition.get());
+        let app = match self.target.get_value() {
+            Target::Job(_) => return Ok(Step::SaveJob(event)),
+            Target::NewApp => String::new(),
+            Target::App(existing) if is_other_app(&existing.id, &definition) => {
+                return Err(Refused::at("/id", words.other_id));
+            }
+            Target::App(existing) => existing.id,
+        };
+        let (is_pod, is_reviewed) = (self.draft.is_pod.get(), self.reviewed.with(Option::is_some));
+        let has_strategy = self.strategy.is_some_and(|it| !it.is_in_effect());
+        match self.change() {
             Some(Change::Apply { is_pod: false, .. }) if is_pod => {
-                self.refuse(definition, Refused::at("/containers", PodWords::of(lang).other_kind))
+                Err(Refused::at("/containers", PodWords::of(self.lang).other_kind))
             }
             // A pod has no form that would show what its defaults are.
             Some(Change::Create { definition: body }) if is_pod && !is_reviewed => {
-                self.request_review(definition, String::new(), Update { body, is_whole: true });
+                Ok(Step::Review(app, Update { body, is_whole: true }))
             }
-            None => self.refuse(definition, Refused::at("/", words.nothing_differs)),
-            Some(Change::Apply { app, update, .. }) if !is_reviewed => {
-                self.request_review(definition, app, update);
-            }
-            Some(change) => self.send(definition, change, on_sent),
+            None if !has_strategy => Err(Refused::at("/", words.nothing_differs)),
+            Some(Change::Apply { update, .. }) if !is_reviewed => Ok(Step::Review(app, update)),
+            change => Ok(Step::Send {
+                strategy_of: has_strategy.then_some(app),
+                change,
+                force: self.is_locked(),
+            }),
         }
     }
 
@@ -142,56 +214,102 @@ impl Editing {
     /// being restored. The browser cannot compute the review, because only Marathon knows which instances will restart.
     pub(super) fn review_immediately(self) {
         if let Some(Change::Apply { app, update, .. }) = self.change() {
-            self.request_review(self.draft.definition.get_untracked(), app, update);
+            self.take(Step::Review(app, update), None);
         }
     }
 
     /// Shows why the definition was rejected, and moves the focus to the error list.
     fn refuse(self, definition: String, refusal: FailedChange) {
+        // If a deployment blocks the change, the review stays open, and its button offers to force the change.
+        let is_locked = !refusal.locked_by.is_empty();
         self.refused.try_set(Some(Refused::new(definition, refusal)));
-        self.reviewed.try_set(None);
-        focus_on(SUMMARY);
+        if !is_locked {
+            self.reviewed.try_set(None);
+        }
+        focus_on(if is_locked { SUBMIT } else { SUMMARY });
     }
 
-    fn request_review(self, definition: String, app: String, update: Update) {
+    /// The user may leave the page during a request, which disposes of all signals and callbacks.
+    fn take(self, step: Step, finish: Option<Finish>) {
+        let (definition, form) =
+            (self.draft.definition.get_untracked(), self.draft.form.get_untracked());
+        let strategy = untrack(|| self.strategy?.wanted());
         self.is_busy.set(true);
         leptos::task::spawn_local(async move {
-            let result = review(&app, &update).await;
+            let result = async {
+                self.new_secrets.store(self.lang, form).await?;
+                let landing = match step {
+                    Step::Review(app, update) => {
+                        let review = review(&app, &update).await?;
+                        self.refused.try_set(None);
+                        let strategy = strategy.unwrap_or_else(|| review.strategy.clone());
+                        self.reviewed.try_set(Some(Review { strategy, ..review }));
+                        focus_on(SUBMIT);
+                        return Ok(());
+                    }
+                    Step::Send { strategy_of, change, force } => {
+                        self.send(strategy_of, change, force).await?
+                    }
+                    Step::SaveJob(event) => self.save_job(event).await?,
+                };
+                finish.and_then(|it| it.try_run(landing));
+                Ok(())
+            };
+            let result = result.await;
             self.is_busy.try_set(false);
-            match result {
-                Ok(review) => {
-                    self.refused.try_set(None);
-                    self.reviewed.try_set(Some(review));
-                    focus_on(SUBMIT);
-                }
-                Err(refusal) => self.refuse(definition, refusal),
+            if let Err(refusal) = result {
+                self.refuse(definition, refusal);
             }
         });
     }
 
-    fn send(self, definition: String, change: Change, on_sent: Callback<(Change, Outcome)>) {
-        let force = untrack(|| self.is_locked());
-        self.is_busy.set(true);
-        leptos::task::spawn_local(async move {
-            let result = send(change.clone(), force).await;
-            self.is_busy.try_set(false);
-            match result {
-                Ok(outcome) => {
-                    // Use `try_run`, because the user may have left the page during the request. Leaving the page
-                    // disposes of the callback.
-                    on_sent.try_run((change, outcome));
-                }
-                // A deployment blocks the change. Keep the review open; the submit button now offers to force the
-                // change.
-                Err(refusal) if !refusal.locked_by.is_empty() => {
-                    self.refused.try_set(Some(Refused::new(definition, refusal)));
-                    // Refocus the submit button, which lost the focus while it was disabled.
-                    focus_on(SUBMIT);
-                }
-                Err(refusal) => self.refuse(definition, refusal),
-            }
-        });
+    /// The strategy goes first, so that the change follows it. Returns the page of a new app.
+    async fn send(
+        self,
+        strategy_of: Option<String>,
+        change: Option<Change>,
+        force: bool,
+    ) -> Result<Option<String>, FailedChange> {
+        if let Some((app, strategy)) = strategy_of.zip(self.strategy) {
+            strategy.save(app, self.lang, self.toasts).await?;
+        }
+        let Some(change) = change else { return Ok(None) };
+        let outcome = send(change.clone(), force).await?;
+        let (done, landing) = match change {
+            Change::Apply { app, .. } => (Done::Applied(app), None),
+            _ => (
+                Done::Created(outcome.app.clone().unwrap_or_default()),
+                outcome.app.as_deref().map(urls::app),
+            ),
+        };
+        announce(self.lang, self.toasts, &done, &outcome);
+        Ok(landing)
     }
+
+    /// Through the server's form, which also says what it leaves out of a file for Metronome or Chronos.
+    async fn save_job(self, event: SubmitEvent) -> Result<Option<String>, FailedChange> {
+        let saved =
+            kit::api::form::submit(event, self.lang).await.map_err(|why| match why.field {
+                Some(path) => Refused::at(&path, &why.message),
+                None => {
+                    FailedChange { status: 422, message: why.message, ..FailedChange::default() }
+                }
+            })?;
+        self.toasts.show(saved.notice.unwrap_or_default(), None);
+        Ok(saved.next)
+    }
+}
+
+/// What the dialog's button leads to.
+enum Step {
+    /// Of this app, or without an id of a new one.
+    Review(String, Update),
+    Send {
+        strategy_of: Option<String>,
+        change: Option<Change>,
+        force: bool,
+    },
+    SaveJob(SubmitEvent),
 }
 
 /// CSS selector of the list of errors.

@@ -2,17 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use console_data::compose::{Pasted, Plan, Remark};
-use kit::api::FailedChange;
+use console_data::compose::{Item, Pasted, Plan, Remark, Role};
 use kit::boot::{Boot, Lang};
-use kit::components::focus_on;
+use kit::components::{Toasts, focus_on};
 use leptos::prelude::*;
 use leptos::task::spawn_local;
 
 use super::draft::Draft;
+use super::editing::Finish;
 use crate::api as compose;
+use crate::folder::{self, Folder, MAX_TEXT};
+use apps_common::announce::announce;
 use apps_common::api::Outcome;
+use apps_common::files::{Chosen, Progress, js};
 use apps_common::fit::PAUSE;
+use apps_common::i18n::phrases::Done;
+use apps_common::urls;
 
 /// What the user has typed, by the names of variables or the paths of files.
 pub(super) type Answers = RwSignal<BTreeMap<String, String>>;
@@ -20,31 +25,37 @@ pub(super) type Answers = RwSignal<BTreeMap<String, String>>;
 #[derive(Clone, Copy)]
 pub(super) struct Import {
     draft: Draft,
-    /// While the user has asked for this mode: the definition before that, and whether it was in JSON mode.
-    left: RwSignal<Option<(String, bool)>>,
     pub(super) is_active: Memo<bool>,
     pub(super) group: RwSignal<String>,
     pub(super) variables: Answers,
     pub(super) files: Answers,
+    pub(super) folder: RwSignal<Option<Folder>>,
+    pub(super) progress: RwSignal<Option<Progress>>,
+    /// Why what was chosen last could not be taken.
+    pub(super) file_problem: RwSignal<Option<String>>,
     /// The latest answer, which stays until the next one.
     pub(super) plan: RwSignal<Option<Plan>>,
+    /// The group that the text is meant for, if that is a project already. Its own page then takes the text.
+    pub(super) project: RwSignal<Option<String>>,
     pub(super) is_busy: RwSignal<bool>,
     question: Memo<Option<Pasted>>,
+    lang: Lang,
+    toasts: Toasts,
 }
 
 impl Import {
-    /// `parent` is the group that is being viewed; `None` if the dialog edits an app.
-    pub(super) fn new(draft: Draft, parent: Option<String>) -> Self {
-        let (left, group) = (RwSignal::new(None), RwSignal::new(String::new()));
+    /// `parent` is the group that is being viewed; `None` if the dialog takes no compose file. With `is_meant`, it takes
+    /// nothing else.
+    pub(super) fn new(draft: Draft, parent: Option<String>, is_meant: bool) -> Self {
+        let (group, folder) = (RwSignal::new(String::new()), RwSignal::new(None::<Folder>));
         let (variables, files, lang): (Answers, Answers, Lang) =
             (RwSignal::default(), RwSignal::default(), Boot::here().lang);
         let is_new = parent.is_some();
         let is_active = Memo::new(move |_| {
-            let is_meant = |text: &String| {
-                wire::compose::is_meant(text)
-                    || (left.with(Option::is_some) && !text.trim_start().starts_with('{'))
-            };
-            is_new && draft.is_json.get() && draft.text.with(is_meant)
+            is_meant
+                || (is_new
+                    && draft.is_json.get()
+                    && draft.text.with(|it| wire::compose::is_meant(it)))
         });
         let question = Memo::new(move |_| {
             let text =
@@ -56,82 +67,168 @@ impl Import {
                 variables: variables.get(),
                 files: files.get(),
                 lang: lang.tag().to_owned(),
-                folder: None,
+                folder: folder.with(|it| Some(it.as_ref()?.listed.clone())),
             })
         });
         let import = Self {
             draft,
-            left,
             is_active,
             group,
             variables,
             files,
+            folder,
+            progress: RwSignal::new(None),
+            file_problem: RwSignal::new(None),
             plan: RwSignal::new(None),
+            project: RwSignal::new(None),
             is_busy: RwSignal::new(false),
             question,
+            lang,
+            toasts: Toasts::here(),
         };
         Effect::new(move |_| match question.get() {
             Some(asked) => set_timeout(
                 move || spawn_local(async move { drop(import.ask(&asked).await) }),
                 PAUSE,
             ),
-            None => import.plan.set(None),
+            None => {
+                import.plan.set(None);
+                import.project.set(None);
+            }
         });
         import
     }
 
-    /// Enters this mode with an empty editor, or returns to what was there before, or else to `initial`.
-    pub(super) fn toggle(self, initial: &str) {
-        let draft = self.draft;
-        if self.is_active.get_untracked() {
-            let (text, is_json) = self.left.write().take().unwrap_or((initial.to_owned(), true));
-            draft.text.set(text);
-            return draft.switch(is_json);
-        }
-        self.left.set(Some((draft.definition.get_untracked(), draft.is_json.get_untracked())));
-        draft.switch(true);
-        draft.text.set(String::new());
-        focus_on(EDITOR);
+    /// Takes a project's folder, a compose file, or single files that it needs.
+    pub(super) fn choose(self, chosen: Vec<Chosen>) {
+        spawn_local(async move {
+            self.file_problem.try_set(self.take(chosen).await.err());
+            self.progress.try_set(None);
+        });
     }
 
-    /// `None` if the user has typed on, or the server has not answered.
+    async fn take(self, mut chosen: Vec<Chosen>) -> Result<(), String> {
+        let asked = self
+            .plan
+            .try_with_untracked(|it| Some(it.as_ref()?.files.clone()))
+            .flatten()
+            .unwrap_or_default();
+        let place =
+            |name: &str| asked.iter().find(|it| it.rsplit('/').next() == Some(name)).cloned();
+        if let [only] = &chosen[..]
+            && !only.path.contains('/')
+            && place(&only.path).is_none()
+            && [".yaml", ".yml"].iter().any(|it| only.path.ends_with(it))
+        {
+            self.draft.text.try_set(only.text(self.lang, MAX_TEXT).await?);
+        } else if let Some((name, main)) = folder::locate(&mut chosen) {
+            let text = main.text(self.lang, MAX_TEXT).await?;
+            self.folder.try_set(Some(Folder::list(self.lang, name, chosen, self.progress).await?));
+            self.draft.text.try_set(text);
+        } else if chosen.iter().any(|it| it.path.contains('/')) {
+            return Err(crate::i18n::ComposeWords::of(self.lang).no_file.to_owned());
+        } else {
+            for file in chosen {
+                let text = file.text(self.lang, MAX_TEXT).await?;
+                self.files
+                    .try_update(|all| all.insert(place(&file.path).unwrap_or(file.path), text));
+            }
+        }
+        Ok(())
+    }
+
+    /// `None` if the user has typed on, the server has not answered, or it needs more of the folder.
     async fn ask(self, asked: &Pasted) -> Option<Plan> {
         let if_wanted =
             || self.question.try_with_untracked(|it| it.as_ref() == Some(asked)).filter(|it| *it);
         if_wanted()?;
-        let answer = compose::plan(asked).await;
+        let answer = compose::plan(asked).await.map_err(|it| it.reason());
+        let project = compose::project(asked, answer.as_ref().ok()).await;
         if_wanted()?;
-        answer.inspect(|it| self.plan.set(Some(it.clone()))).inspect_err(|it| self.fail(it)).ok()
+        self.project.set(project);
+        let plan = answer.map_err(|it| self.fail(it)).ok()?;
+        if let Some(folder) = self.folder.get_untracked().filter(|_| !plan.unread.is_empty()) {
+            let folder = folder
+                .with_contents(self.lang, &plan.unread)
+                .await
+                .map_err(|it| self.fail(it))
+                .ok()?;
+            if_wanted()?;
+            // That is a new question.
+            self.folder.set(Some(folder));
+            return None;
+        }
+        self.plan.set(Some(plan.clone()));
+        Some(plan)
     }
 
-    fn fail(self, failure: &FailedChange) {
-        let refusal = Remark { text: failure.reason(), ..Remark::default() };
+    fn fail(self, text: String) {
+        let refusal = Remark { text, ..Remark::default() };
         self.plan.try_update(|it| it.get_or_insert_default().refusal = Some(refusal));
     }
 
     /// Plans once more, since the text or the cluster may have changed, and creates the result.
-    pub(super) fn submit(self, on_created: Callback<Outcome>) {
-        let Some(asked) = self.question.get_untracked() else { return focus_on(EDITOR) };
+    pub(super) fn submit(self, finish: Finish) {
+        if self.question.with_untracked(Option::is_none) {
+            return focus_on(EDITOR);
+        }
         if std::mem::replace(&mut *self.is_busy.write(), true) {
             return;
         }
         spawn_local(async move {
-            if let Some(plan) = self.ask(&asked).await.filter(|it| !it.requests.is_empty()) {
-                let app = Some(if let [only] = &plan.items[..] {
-                    only.id.clone()
-                } else {
-                    plan.group.clone()
-                });
-                match compose::create(&plan).await {
-                    Ok(deployment) => {
-                        return on_created.try_run(Outcome { app, deployment }).unwrap_or(());
-                    }
-                    Err(failure) => self.fail(&failure),
-                }
+            match self.create().await {
+                Ok(Some(page)) => return finish.try_run(Some(page)).unwrap_or(()),
+                Ok(None) => {}
+                Err(why) => self.fail(why),
             }
             self.is_busy.try_set(false);
+            self.progress.try_set(None);
             focus_on("[data-testid=compose-refusal], [data-testid=compose-fit]");
         });
+    }
+
+    /// Returns the page that comes next; `None` if the plan says why there is none.
+    async fn create(self) -> Result<Option<String>, String> {
+        let (asked, plan) = loop {
+            let Some(asked) = self.question.try_get_untracked().flatten() else { return Ok(None) };
+            match self.ask(&asked).await {
+                Some(plan) => break (asked, plan),
+                None if self.question.try_with_untracked(|it| it.as_ref() == Some(&asked))
+                    == Some(true) =>
+                {
+                    return Ok(None);
+                }
+                None => {}
+            }
+        };
+        if let Some(group) = self.project.get_untracked() {
+            let storage = js::get(&window(), "sessionStorage");
+            let _ = js::call(
+                &storage,
+                "setItem",
+                &[format!("ekiden-pasted:{group}").into(), asked.text.into()],
+            );
+            return Ok(Some(format!("{}&tab=file&modal=review-file", urls::group(&group))));
+        }
+        if plan.requests.is_empty() {
+            return Ok(None);
+        }
+        if let Some(folder) = self.folder.get_untracked() {
+            folder.upload(self.lang, &plan.uploads, &asked.files, self.progress).await?;
+        }
+        let deployment = compose::create(&plan).await.map_err(|it| it.reason())?;
+        let (id, page) = match &plan.items[..] {
+            [Item { id, role: Role::App, .. }] => (id, urls::app(id)),
+            [Item { id, .. }] => (id, urls::job(id)),
+            _ => (&plan.group, urls::group(&plan.group)),
+        };
+        announce(
+            self.lang,
+            self.toasts,
+            &Done::Created(id.clone()),
+            &Outcome { app: None, deployment },
+        );
+        Ok(Some(page))
     }
 }
 

@@ -7,10 +7,14 @@ use leptos::prelude::*;
 use wording::format::{mebibytes, precise};
 
 use super::import::{Answers, Import};
-use crate::i18n::{self as compose, ComposeWords};
+use crate::i18n::{self as compose, ComposeWords, EditorWords};
+use apps_common::files::{DropZone, ProgressBar, Takes};
 use apps_common::fit;
 use apps_common::i18n::AppWords;
+use apps_common::i18n::files::amount;
 use apps_common::i18n::phrases;
+
+const DOTENV: &str = ".env";
 
 /// Inputs are keyed, so that they keep the focus when an answer arrives. The group's comes first, so that no answer moves it
 /// away from under a click.
@@ -19,8 +23,29 @@ pub(super) fn ImportPanel(import: Import) -> impl IntoView {
     let words = ComposeWords::here();
     let plan = Memo::new(move |_| import.plan.get().unwrap_or_default());
     let refusal = move || {
-        plan.read().refusal.as_ref().map(|it| view! { <div class="banner danger" role="alert" tabindex="-1" data-testid="compose-refusal">{remark(it)}</div> })
+        if let Some(group) = import.project.get() {
+            let text = compose::has_project(Boot::here().lang, &group);
+            return Some(view! { <div class="banner info" role="status" data-testid="compose-project"><Icon name="info"/><p class="grow">{text}</p></div> }.into_any());
+        }
+        plan.read().refusal.as_ref().map(|it| view! { <div class="banner danger" role="alert" tabindex="-1" data-testid="compose-refusal">{remark(it)}</div> }.into_any())
     };
+    let is_new = move || import.project.with(Option::is_none);
+    // What the folder has is not missing, and a `.env` has a field of its own.
+    let missing = Memo::new(move |_| {
+        let has = |path: &String| {
+            import
+                .folder
+                .with(|it| it.as_ref().is_some_and(|it| it.listed.files.contains_key(path)))
+        };
+        Vec::from_iter(plan.read().files.iter().filter(|it| *it != DOTENV && !has(it)).cloned())
+    });
+    let (dotenv, set_dotenv) = answer(import.files, DOTENV);
+    let needs_dotenv = Memo::new(move |_| {
+        let is_lacking =
+            plan.with(|it| it.refusal.is_some() && it.files.iter().any(|it| it == DOTENV));
+        is_lacking || import.files.with(|it| it.contains_key(DOTENV))
+    });
+    let open = Memo::new(move |was: Option<&bool>| needs_dotenv.get() || was == Some(&true));
     let variable = move |name: String| {
         let kind = if wire::hidden::is_secret(&name) { "password" } else { "text" };
         let (value, set) = answer(import.variables, &name);
@@ -37,22 +62,53 @@ pub(super) fn ImportPanel(import: Import) -> impl IntoView {
                 <input class="in code" data-testid="compose-group" spellcheck="false" placeholder=move || plan.read().group.clone()
                     prop:value=import.group on:input=move |event| import.group.set(event_target_value(&event))/>
             </label>
+            {chooser(import)}
             <p class="muted" hidden=move || import.plan.with(Option::is_some)>{words.empty}</p>
             {refusal}
-            <section hidden=move || plan.with(|it| it.variables.is_empty() && it.files.is_empty())>
+            <section hidden=move || !is_new() || (plan.with(|it| it.variables.is_empty()) && missing.with(Vec::is_empty))>
                 <h3>{words.asked}</h3>
                 <For each=move || plan.read().variables.clone() key=String::clone children=variable/>
-                <For each=move || plan.read().files.clone() key=String::clone children=file/>
+                <For each=move || missing.get() key=String::clone children=file/>
             </section>
-            {move || plan.with(outcome)}
+            <details class="dotenv" open=open hidden=move || !is_new()>
+                <summary data-testid="paste-env">{EditorWords::here().paste_env}</summary>
+                <textarea class="in code" rows="3" data-file=DOTENV aria-label=DOTENV placeholder="NAME=value" spellcheck="false" prop:value=dotenv on:input=set_dotenv></textarea>
+            </details>
+            {move || is_new().then(|| plan.with(outcome))}
         </div>
     }
 }
 
-/// What has been typed for `name`, and the handler that keeps it. An empty field is no answer.
-fn answer(all: Answers, name: &str) -> (String, impl Fn(leptos::ev::Event) + use<>) {
-    let (value, name) = (all.read_untracked().get(name).cloned(), name.to_owned());
-    (value.unwrap_or_default(), move |event| {
+/// Where files are dropped, and the folder that has been.
+fn chooser(import: Import) -> AnyView {
+    let (words, lang) = (ComposeWords::here(), Boot::here().lang);
+    let folder = move || {
+        let (name, size) = import.folder.with(|it| {
+            let listed = &it.as_ref()?.listed;
+            Some((
+                listed.name.clone(),
+                amount(lang, listed.files.len(), listed.files.values().map(|it| it.size).sum()),
+            ))
+        })?;
+        Some(view! {
+            <p class="row chosen-files" data-testid="chosen">
+                <Icon name="group"/><b>{name}</b><span class="grow">{size}</span>
+                <button type="button" class="btn sm quiet" on:click=move |_| import.folder.set(None)>{words.forget}</button>
+            </p>
+        })
+    };
+    view! {
+        <DropZone name="project" takes=Takes::Folder hint=words.drop on_chosen=Callback::new(move |all| import.choose(all))/>
+        {move || import.file_problem.get().map(|it| view! { <p class="file-error" role="alert" data-testid="file-error">{it}</p> })}
+        {folder}
+    }
+    .into_any()
+}
+
+/// What has been given for `name`, and the handler that keeps it. An empty field is no answer.
+fn answer(all: Answers, name: &str) -> (Memo<String>, impl Fn(leptos::ev::Event) + use<>) {
+    let (key, name) = (name.to_owned(), name.to_owned());
+    (Memo::new(move |_| all.with(|it| it.get(&key).cloned().unwrap_or_default())), move |event| {
         match event_target_value(&event) {
             text if text.is_empty() => all.write().remove(&name),
             text => all.write().insert(name.clone(), text),
@@ -127,16 +183,18 @@ fn remark(Remark { line, key, text }: &Remark) -> AnyView {
 
 #[component]
 pub(super) fn ImportFoot(import: Import, cancel: Callback<()>) -> impl IntoView {
-    let lang = Boot::here().lang;
+    let (words, lang) = (ComposeWords::here(), Boot::here().lang);
     let count = move || import.plan.read().as_ref().map_or(0, |it| it.warnings.len());
     view! {
-        <footer>
+        <footer class="scripted">
             <button type="button" class="btn quiet is-warn" hidden=move || count() == 0 on:click=|_| focus_on("[data-testid=compose-warnings]")>
                 <Icon name="warn"/>{move || compose::warnings(lang, count())}
             </button>
-            <span class="grow"></span>
+            <div class="grow"><ProgressBar progress=import.progress/></div>
             <button type="button" class="btn" data-testid="dialog-cancel" on:click=move |_| cancel.run(())>{AppWords::here().cancel}</button>
-            <button type="submit" class="btn primary" data-testid="btn-submit-app" disabled=import.is_busy>{ComposeWords::here().create}</button>
+            <button type="submit" class="btn primary" data-testid="btn-submit-app" disabled=move || import.is_busy.get() || import.progress.with(Option::is_some)>
+                {move || if import.project.with(Option::is_some) { words.review } else { words.create }}
+            </button>
         </footer>
     }
 }

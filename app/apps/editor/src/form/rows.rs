@@ -12,7 +12,8 @@ use apps_common::i18n::FormWords;
 fn widths(list: List) -> &'static [u8] {
     match list {
         List::Parameters | List::Env | List::Labels => &[4, 7],
-        List::Mappings => &[2, 2, 2, 2, 3],
+        List::Mappings => &[3, 2, 2, 2, 2],
+        List::Schedules => &[3, 2, 3, 3],
         List::Definitions => &[4, 3, 4],
         List::Checks => &[4, 7, 7, 3, 3, 3, 3, 3, 3, 6, 6],
         List::Persistent => &[3, 3, 5],
@@ -44,6 +45,11 @@ pub(super) fn Rows(form_state: FormState, list: List) -> impl IntoView {
             let place = Place::Cell(list, key, column);
             view! { <Input form_state=form_state place=place width=*width/> }
         });
+        let below = match list {
+            List::Schedules => Some(super::outlook::outlook(form, key)),
+            List::Secrets => Some(super::secrets::value(form_state, key)),
+            _ => None,
+        };
         let remove = move |_| {
             form.update(|form| form.take(list, key));
             focus_on(format!("#add-{}", list.name()));
@@ -54,6 +60,7 @@ pub(super) fn Rows(form_state: FormState, list: List) -> impl IntoView {
                 <button type="button" class="btn icon take" aria-label=words.remove title=words.remove on:click=remove>
                     <Icon name="minus"/>
                 </button>
+                {below}
             </div>
         }
     };
@@ -72,6 +79,8 @@ pub(super) fn Rows(form_state: FormState, list: List) -> impl IntoView {
                             {add}
                         </button>
                     </div>
+                    {(list == List::Env).then(|| super::files::dotenv(form))}
+                    {(list == List::Files).then(|| super::files::config_files(form))}
                     {help}
                     {move || has_secrets.get().then(|| super::secrets::choices(form_state))}
                 </div>

@@ -171,3 +171,9 @@ pub fn lease_warning(lang: Lang) -> String {
         "节点与主节点失去联系 {LEASE_SECONDS} 秒后，此类实例即被终止，因此主节点失去法定人数时应用也会停止。最近一次快照之后写入的数据会丢失。"
     )
 }
+
+/// The name of a snapshot: "2 Jan 04:43:54".
+pub fn moment(lang: Lang, zone: console_data::Zone, at_ms: u64) -> String {
+    let local = zone.local(at_ms);
+    format!("{} {}", kit::format::day(lang, local), kit::format::clock_time(local, true))
+}

@@ -63,6 +63,6 @@ async fn the_search_finds_a_job_and_its_editor_shows_a_period() {
     );
     assert_has(
         &get(core.router(), "/ui/jobs/bank/close?modal=edit", &[]).await,
-        &[r#"name="json""#],
+        &[r#"name="json""#, r#"value="90m""#],
     );
 }

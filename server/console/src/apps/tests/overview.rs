@@ -167,11 +167,15 @@ async fn the_list_and_the_head_say_what_a_deployment_is_doing() {
 }
 
 #[tokio::test]
-async fn the_strategy_is_part_of_the_configuration_and_comes_first_at_its_own_address() {
-    for (tab, is_first) in [("configuration", false), ("strategy", true)] {
+async fn the_strategy_is_in_the_editor_and_at_its_own_address_and_never_twice() {
+    for (tab, forms) in [
+        ("configuration", 0),
+        ("configuration?modal=edit", 1),
+        ("strategy", 1),
+        ("strategy?modal=edit", 1),
+    ] {
         let page = get(shop().router(), &format!("{PAGE}/-/{tab}"), &[]).await;
-        let at = |hook: &str| page.body.find(&format!("data-testid=\"{hook}\"")).unwrap();
-        assert_eq!(at("strategy") < at("configuration"), is_first, "{tab}");
+        assert_eq!(page.body.matches(" id=\"strategy-drain\"").count(), forms, "{tab}");
         assert!(!page.body.contains("http-equiv=\"refresh\""), "a reload would empty the form");
     }
 }

@@ -113,3 +113,30 @@ async fn a_pasted_project_is_one_change_with_its_file_unless_its_group_has_other
     assert_eq!(body["source"]["files"]["compose.yaml"], "services: {a: {image: i, user: $WHO}}");
     assert_eq!(plan(&router, "/bank", "").await.requests[0].0, "/v2/apps");
 }
+
+#[tokio::test]
+async fn a_file_goes_into_the_viewed_group_unless_it_has_another_name() {
+    let router = Core::new().router();
+    for (name, group) in
+        [("", "/team/shop"), ("name: shop", "/team/shop"), ("name: blog", "/team/shop/blog")]
+    {
+        let text = format!("{name}\nservices: {{a: {{image: i}}}}");
+        assert_eq!(ask(&router, json!({"text": text, "parent": "/team/shop"})).await.group, group);
+    }
+}
+
+#[tokio::test]
+async fn of_a_folder_only_the_files_that_are_used_are_asked_for() {
+    let router = Core::new().router();
+    let file = json!({"size": 1, "digest": "0".repeat(64)});
+    let mut files = json!({".env": file, "compose.override.yaml": file, "notes.txt": file});
+    let asked = |files: &Value| json!({"text": "services: {a: {image: 'i:$TAG'}}", "folder": {"name": "My Shop", "files": files}});
+    let Plan { unread, requests, .. } = ask(&router, asked(&files)).await;
+    assert!(unread == [".env", "compose.override.yaml"] && requests.is_empty(), "{unread:?}");
+    // "TAG=1", and "services: {a: {scale: 2}}".
+    files[".env"]["content"] = "VEFHPTE=".into();
+    files["compose.override.yaml"]["content"] = "c2VydmljZXM6IHthOiB7c2NhbGU6IDJ9fQ==".into();
+    let Plan { items, requests, .. } = ask(&router, asked(&files)).await;
+    assert_eq!((&*items[0].id, &*items[0].image, items[0].instances), ("/my-shop/a", "i:1", 2));
+    assert!(requests[0].1.contains("compose.override.yaml") && !requests[0].1.contains("TAG=1"));
+}

@@ -65,6 +65,8 @@ async fn a_viewer_sees_no_controls_that_change_anything() {
     for path in [
         "/ui/apps",
         "/ui/apps?modal=new-app",
+        "/ui/apps?modal=new-database",
+        "/ui/apps/nginx?modal=run",
         "/ui/apps/nginx?modal=scale",
         "/ui/apps/nginx/-/configuration",
         "/ui/apps/nginx/-/strategy",
@@ -100,6 +102,8 @@ async fn a_deployers_forms_are_prefilled_with_their_group() {
         ("/ui/apps?modal=new-app", "/shop/"),
         ("/ui/apps?modal=new-app&group=/team", "/team/a/"),
         ("/ui/apps?modal=new-app&group=/shop/eu", "/shop/eu/"),
+        ("/ui/jobs?modal=create-job", "/shop/"),
+        ("/ui/apps?modal=new-database", "/shop/db"),
         ("/ui/secrets?modal=set-secret", "/shop/"),
     ] {
         assert_has(&get(router.clone(), path, &[]).await, &[&format!("value=\"{group}\"")]);

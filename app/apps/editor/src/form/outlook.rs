@@ -1,22 +1,27 @@
 //! What the schedule in the form means, while it is being typed.
 
+use app_definition::{Form, List, Place};
 use kit::boot::Boot;
-use kit::components::dialog_field;
 use leptos::prelude::*;
 use wire::jobs::Schedule;
 use wording::schedules::{doubt, doubt_of_zone, upcoming, words};
 
-/// `typed` fires after each change to an input.
-pub(super) fn outlook(typed: Trigger) -> AnyView {
+/// Columns of a row.
+const CRON: usize = 0;
+const TIME_ZONE: usize = 3;
+
+/// Follows the row `key` of the schedules.
+pub(super) fn outlook(form: RwSignal<Form>, key: u32) -> AnyView {
     let (lang, lines) = (Boot::here().lang, RwSignal::new(<[String; 3]>::default()));
-    let asked = StoredValue::new(<[String; 2]>::default());
+    let text = move |column| {
+        form.with(|it| it.text(Place::Cell(List::Schedules, key, column)).trim().to_owned())
+    };
+    let asked = Memo::new(move |_| [CRON, TIME_ZONE].map(text));
     Effect::new(move |_| {
-        typed.track();
-        let now = ["cron", "timezone"].map(|it| dialog_field(it).trim().to_owned());
-        if asked.get_value() == now {
-            return;
+        let now = asked.get();
+        if now[0].is_empty() {
+            return lines.set(Default::default());
         }
-        asked.set_value(now.clone());
         leptos::task::spawn_local(async move {
             let [cron, timezone] = &now;
             let times = apps_common::api::upcoming_runs(cron, timezone).await.ok().flatten();
@@ -30,7 +35,7 @@ pub(super) fn outlook(typed: Trigger) -> AnyView {
                 [meaning, upcoming(lang, &runs), doubt.replace('`', "\"")]
             });
             // Answers may overtake each other.
-            if asked.try_get_value() == Some(now) {
+            if asked.try_get_untracked() == Some(now) {
                 lines.set(said.unwrap_or_default());
             }
         });

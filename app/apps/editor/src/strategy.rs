@@ -1,4 +1,4 @@
-//! The strategy of an app, on its "Configuration" tab: its upgrade, rebalancing and drain settings.
+//! The strategy of an app: its upgrade, rebalancing and drain settings.
 //!
 //! All fields are always rendered, and the style sheet hides those that do not apply. This lets the form adapt to the
 //! user's choices without JavaScript, and avoids recreating fields while the user types.
@@ -13,53 +13,57 @@ use kit::viewer::{self, ForDeployers};
 use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
 
-use self::draft::Draft;
+pub(crate) use self::draft::Draft;
 use self::fields::{Kinds, Number, Rebalance, Steps};
 use apps_common::i18n::FormWords;
 use apps_common::i18n::traffic::TrafficWords;
 use apps_common::strategy_form::Field;
 
-/// The form. Unsaved input is discarded when the user switches to another app.
+/// The fields in a form of their own.
 #[component]
-pub(super) fn StrategyPanel(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
-    move || {
-        let app = id.get();
-        view! { <Sheet detail=detail app=app/> }
-    }
-}
-
-#[component]
-fn Sheet(detail: Memo<AppDetail>, app: String) -> impl IntoView {
+pub(crate) fn Sheet(detail: Memo<AppDetail>, app: String) -> impl IntoView {
     let words = TrafficWords::here();
     let (lang, toasts) = (Boot::here().lang, Toasts::here());
-    let draft = Draft::new(Memo::new(move |_| detail.with(|detail| detail.strategy.clone())));
+    let draft = Draft::of(detail);
     let is_read_only = !viewer::may_deploy(&app);
     let hidden = vec![("subject".to_owned(), app.clone())];
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
-        draft.save(app.clone(), lang, toasts);
+        let app = app.clone();
+        if draft.check() {
+            leptos::task::spawn_local(async move { drop(draft.save(app, lang, toasts).await) });
+        }
     };
     view! {
         <form class="panel strategy" method="post" action="/ui/do/strategy" data-testid="strategy" on:submit=submit>
             <h2>{words.strategy}</h2>
-            {move || detail.with(|it| it.row.per_agent).map(|_| view! { <p class="fitline"><Icon name="info"/>{FormWords::of(lang).always_rolling}</p> })}
             <FormFields fields=hidden/>
             <fieldset class="all-fields" disabled=is_read_only>
-                <Kinds draft=draft/>
-                <Steps draft=draft/>
-                <div class="pair for-blue-green">
-                    <Number draft=draft field=Field::SwitchWait label=words.switch_wait help=words.switch_wait_help placeholder=words.manual/>
-                    <Number draft=draft field=Field::Keep label=words.keep help=words.keep_help/>
-                </div>
-                <div class="pair">
-                    <div class="for-stages"><Number draft=draft field=Field::Timeout label=words.timeout help=words.timeout_help/></div>
-                    <Number draft=draft field=Field::Drain label=words.drain help=words.drain_help/>
-                </div>
-                <Rebalance draft=draft/>
+                {fields(draft)}
             </fieldset>
             <ForDeployers><Buttons draft=draft/></ForDeployers>
         </form>
     }
+}
+
+pub(crate) fn fields(draft: Draft) -> AnyView {
+    let words = TrafficWords::here();
+    let is_on_every_agent = move || draft.is_on_every_agent.get();
+    view! {
+        {move || is_on_every_agent().then(|| view! { <p class="fitline"><Icon name="info"/>{FormWords::here().always_rolling}</p> })}
+        <Kinds draft=draft/>
+        <Steps draft=draft/>
+        <div class="pair for-blue-green">
+            <Number draft=draft field=Field::SwitchWait label=words.switch_wait help=words.switch_wait_help placeholder=words.manual/>
+            <Number draft=draft field=Field::Keep label=words.keep help=words.keep_help/>
+        </div>
+        <div class="pair">
+            <div class="for-stages"><Number draft=draft field=Field::Timeout label=words.timeout help=words.timeout_help/></div>
+            <Number draft=draft field=Field::Drain label=words.drain help=words.drain_help/>
+        </div>
+        <Rebalance draft=draft/>
+    }
+    .into_any()
 }
 
 #[component]

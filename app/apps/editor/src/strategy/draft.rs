@@ -2,7 +2,8 @@
 //!
 //! Invariant: when the stored strategy changes, the form is updated only if it has no unsaved input.
 
-use console_data::query_pairs;
+use console_data::{AppDetail, query_pairs};
+use kit::api::FailedChange;
 use kit::boot::Lang;
 use kit::components::{Toasts, focus_on};
 use leptos::prelude::*;
@@ -15,8 +16,9 @@ use apps_common::i18n::traffic;
 use apps_common::strategy_form::{Expected, Field, Problems, StrategyForm};
 
 /// State shared by all parts of the form.
-#[derive(Clone, Copy)]
-pub(super) struct Draft {
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Draft {
+    pub(super) is_on_every_agent: Memo<bool>,
     stored: Memo<Strategy>,
     typed: RwSignal<Option<StrategyForm>>,
     shown: Memo<StrategyForm>,
@@ -30,7 +32,9 @@ pub(super) struct Draft {
 }
 
 impl Draft {
-    pub(super) fn new(stored: Memo<Strategy>) -> Self {
+    pub(crate) fn of(detail: Memo<AppDetail>) -> Self {
+        let stored = Memo::new(move |_| detail.with(|it| it.strategy.clone()));
+        let is_on_every_agent = Memo::new(move |_| detail.with(|it| it.row.per_agent.is_some()));
         // If the server rejects a form that was submitted without JavaScript, the entered values come back in the query
         // string.
         let search = use_location().search.get_untracked();
@@ -42,7 +46,8 @@ impl Draft {
             Memo::new(move |_| typed.get().unwrap_or_else(|| stored.with(StrategyForm::of)));
         let parsed = Memo::new(move |_| shown.with(StrategyForm::parse));
         let (saved, refusal) = (RwSignal::new(None), RwSignal::new(None));
-        let draft = Self { stored, typed, shown, parsed, saved, shows_errors, refusal };
+        let draft =
+            Self { is_on_every_agent, stored, typed, shown, parsed, saved, shows_errors, refusal };
         // After a save, discard the draft only once the page's data includes the saved values. Otherwise the old values
         // would briefly reappear.
         Effect::new(move |_| {
@@ -66,7 +71,7 @@ impl Draft {
             .map(|(_, expected)| expected)
     }
 
-    pub(super) fn is_in_effect(self) -> bool {
+    pub(crate) fn is_in_effect(self) -> bool {
         self.shown.get() == self.stored.with(StrategyForm::of)
             || self.parsed.get() == Ok(self.stored.get())
     }
@@ -85,22 +90,37 @@ impl Draft {
         self.refusal.set(None);
     }
 
-    /// Sends the strategy, or focuses the first invalid field.
-    pub(super) fn save(self, app: String, lang: Lang, toasts: Toasts) {
-        let form = self.shown.get_untracked();
-        let Ok(strategy) = form.parse() else {
+    /// What has been typed, if that is valid and not in effect.
+    pub(crate) fn wanted(self) -> Option<Strategy> {
+        self.parsed.get().ok().filter(|_| !self.is_in_effect())
+    }
+
+    /// Whether all fields are valid. Otherwise this focuses the first that is not.
+    pub(crate) fn check(self) -> bool {
+        let is_valid = self.parsed.with_untracked(Result::is_ok);
+        if !is_valid {
             self.shows_errors.set(true);
             focus_on(".strategy [aria-invalid]");
-            return;
-        };
-        leptos::task::spawn_local(async move {
-            let message = traffic::saved(lang, &app);
-            let result = send(Change::set_strategy(app, &strategy), false).await;
-            if result.is_ok() {
-                toasts.show(message, None);
-                self.saved.try_set(Some(form));
-            }
-            self.refusal.try_set(result.err().map(|refusal| refusal.reason()));
-        });
+        }
+        is_valid
+    }
+
+    /// Sends the strategy, if it is valid.
+    pub(crate) async fn save(
+        self,
+        app: String,
+        lang: Lang,
+        toasts: Toasts,
+    ) -> Result<(), FailedChange> {
+        let form = self.shown.try_get_untracked();
+        let Some(Ok(strategy)) = form.as_ref().map(StrategyForm::parse) else { return Ok(()) };
+        let message = traffic::saved(lang, &app);
+        let result = send(Change::set_strategy(app, &strategy), false).await.map(drop);
+        if result.is_ok() {
+            toasts.show(message, None);
+            self.saved.try_set(form);
+        }
+        self.refusal.try_set(result.as_ref().err().map(FailedChange::reason));
+        result
     }
 }
