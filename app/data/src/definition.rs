@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 use wire::hidden::masked;
 use wire::marathon::App;
-use wire::marathon::additions::{AUTOSCALE, ON_EVERY_AGENT};
+use wire::marathon::additions::{AUTOSCALE, DOMAINS, ON_EVERY_AGENT};
 
 /// A whole definition, without runtime fields.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -72,7 +72,9 @@ impl Definition {
     /// The number of instances, and everything whose change replaces them.
     pub(crate) fn without_instances(&self) -> (u32, Value) {
         let mut rest = self.json();
-        rest.as_object_mut().and_then(|it| it.remove(AUTOSCALE));
+        for member in [AUTOSCALE, DOMAINS] {
+            rest.as_object_mut().and_then(|it| it.remove(member));
+        }
         let count =
             rest.pointer_mut(if self.is_pod() { "/scaling/instances" } else { "/instances" });
         let count = count.and_then(|it| u32::try_from(it.take().as_u64()?).ok());

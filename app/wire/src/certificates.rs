@@ -120,6 +120,9 @@ pub struct State {
     pub orders: BTreeMap<String, Order>,
     /// The ACME accounts.
     pub accounts: BTreeMap<String, Confidential>,
+    /// The authority of the balancers that have none in their flags.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authority: Option<crate::domains::Authority>,
 }
 
 /// A request to set or delete one record.

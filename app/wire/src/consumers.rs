@@ -93,12 +93,64 @@ pub struct Balancer {
     /// that [is counted](crate::routes::App::is_counted). `None` if it cannot tell.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_flight: Option<BTreeMap<String, u64>>,
+    /// What it can do for domains. Versions before 0.30.0 serve only those in labels.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub abilities: Option<Abilities>,
+    /// What has passed through it since it began to serve each app.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub totals: BTreeMap<String, Totals>,
+}
+
+/// What a balancer can do for domains.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Abilities {
+    /// Whether it has the secret that opens the stored certificates.
+    pub reads_certificates: bool,
+    /// Its `--acme_directory`.
+    pub own_authority: Option<String>,
+    /// Whether it listens on its port for HTTP.
+    pub has_http: bool,
+    /// Whether it ends TLS on its port for HTTPS.
+    pub has_https: bool,
+    /// Whether something else has that port.
+    pub is_https_taken: bool,
+}
+
+/// Running totals for one app, in this order: its HTTP requests, how many of those got a 5xx, the sum of their response
+/// times in milliseconds, and the same first two for the connections to its other ports.
+///
+/// They have no names, since a heartbeat has them for every app.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Totals(pub Option<[u64; 3]>, pub [u64; 2]);
+
+impl Totals {
+    /// The sum of both.
+    #[must_use]
+    pub fn plus(self, more: Self) -> Self {
+        self.combined(more, u64::saturating_add)
+    }
+
+    /// What has been counted after `before`. If a count has fallen, the balancer has started again.
+    #[must_use]
+    pub fn since(self, before: Self) -> Self {
+        let has_fallen = self.0.unwrap_or_default()[0] < before.0.unwrap_or_default()[0]
+            || self.1[0] < before.1[0];
+        if has_fallen { self } else { self.combined(before, u64::saturating_sub) }
+    }
+
+    fn combined(self, other: Self, by: fn(u64, u64) -> u64) -> Self {
+        let (own, others) = (self.0.unwrap_or_default(), other.0.unwrap_or_default());
+        let requests =
+            self.0.or(other.0).map(|_| std::array::from_fn(|at| by(own[at], others[at])));
+        Self(requests, std::array::from_fn(|at| by(self.1[at], other.1[at])))
+    }
 }
 
 impl Balancer {
     /// The most entries in each of its lists.
     pub const MAX_ENTRIES: usize = 1_000;
-    /// The most entries in [`Self::in_flight`], which has a limit of its own.
+    /// The most entries in [`Self::in_flight`] and in [`Self::totals`], which have a limit of their own.
     pub const MAX_COUNTED: usize = 20_000;
 
     /// Whether its lists keep to [`Self::MAX_ENTRIES`].
@@ -114,6 +166,7 @@ impl Balancer {
         .iter()
         .all(|length| *length <= Self::MAX_ENTRIES)
             && self.in_flight.as_ref().is_none_or(|it| it.len() <= Self::MAX_COUNTED)
+            && self.totals.len() <= Self::MAX_COUNTED
     }
 }
 

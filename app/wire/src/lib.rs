@@ -31,6 +31,7 @@ pub mod compose;
 pub mod consumers;
 pub mod content;
 pub mod directory;
+pub mod domains;
 pub mod hidden;
 pub mod history;
 pub mod jobs;

@@ -6,6 +6,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::domains::Https;
+
 /// `GET` returns [`Routes`]. With `?after=REVISION` it waits until the revision changes, and returns 204 on timeout.
 pub const ROUTES_PATH: &str = "/ekiden/v1/routes";
 /// A balancer sends its [`Report`] with a `PUT` to this path followed by `/NAME`. It deletes the report when it shuts
@@ -38,6 +40,22 @@ pub struct App {
     /// Whether it scales itself by its requests in flight, so that balancers count them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_counted: bool,
+    /// Its domains, apart from those in its labels. Balancers before 0.30.0 pass over them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub domains: Vec<Domain>,
+}
+
+/// A domain that leads to a port of an app.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Domain {
+    /// A [`Name`](crate::domains::Name). It is text here, so that one of a later version does not spoil all routes.
+    pub name: String,
+    /// Which of the app's ports it is.
+    pub port_index: usize,
+    /// Where its certificate comes from.
+    pub https: Https,
+    /// Whether HTTP is redirected once there is a certificate.
+    pub redirect: bool,
 }
 
 /// An upgrade during which balancers count the requests to the old and the new tasks apart.

@@ -18,6 +18,7 @@ pub mod alerts;
 pub mod attention;
 pub mod changes;
 pub mod diff;
+pub mod domains;
 pub mod format;
 pub mod jobs;
 mod lang;

@@ -440,7 +440,7 @@ fn an_addition_that_is_deleted_from_the_json_is_sent_empty() {
     let text = r#"{"cmd": "a", "configFiles": {"/a": "1"}, "onEveryAgent": true}"#;
     let body: Value =
         serde_json::from_str(&update(text, text, r#"{"cmd": "a"}"#).unwrap().body).unwrap();
-    let wanted = json!({"cmd": "a", "configFiles": {}, "filePermissions": {}, "onEveryAgent": false, "service": {}, "autoscale": {}});
+    let wanted = json!({"cmd": "a", "configFiles": {}, "filePermissions": {}, "onEveryAgent": false, "service": {}, "autoscale": {}, "domains": []});
     assert_eq!(body, wanted);
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use wire::marathon::additions::{
-    AUTOSCALE, CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT, SERVICE, spell_out,
+    AUTOSCALE, CONFIG_FILES, DOMAINS, FILE_PERMISSIONS, ON_EVERY_AGENT, SERVICE, spell_out,
 };
 
 use super::compare::is_same;
@@ -58,7 +58,7 @@ pub fn update(original: &str, latest: &str, edited: &str) -> Option<Update> {
     // Marathon keeps an addition that even a whole definition leaves out.
     if is_whole
         && ([CONFIG_FILES, FILE_PERMISSIONS, ON_EVERY_AGENT].iter().any(|it| latest.contains(it))
-            || now.member(SERVICE).or(now.member(AUTOSCALE)).is_some())
+            || [SERVICE, AUTOSCALE, DOMAINS].iter().any(|it| now.member(it).is_some()))
     {
         let mut whole = serde_json::from_str(&body).ok()?;
         spell_out(&mut whole);

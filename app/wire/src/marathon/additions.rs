@@ -19,6 +19,8 @@ pub const FILE_PERMISSIONS: &str = "filePermissions";
 pub const SERVICE: &str = "service";
 /// A member of an app.
 pub const AUTOSCALE: &str = "autoscale";
+/// A member of an app.
+pub const DOMAINS: &str = "domains";
 /// A member of an app or a pod.
 pub const ON_EVERY_AGENT: &str = "onEveryAgent";
 
@@ -29,6 +31,7 @@ impl App {
         Self {
             autoscale: None,
             config_files: BTreeMap::new(),
+            domains: None,
             file_permissions: None,
             on_every_agent: false,
             service: None,
@@ -71,6 +74,7 @@ pub fn spell_out(definition: &mut Value) {
             fill(members, FILE_PERMISSIONS, Map::new().into());
             fill(members, SERVICE, Map::new().into());
             fill(members, AUTOSCALE, Map::new().into());
+            fill(members, DOMAINS, Value::Array(Vec::new()));
         }
     }
 }

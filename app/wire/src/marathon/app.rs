@@ -129,6 +129,9 @@ pub struct App {
     /// The bounds and the target with which it scales itself. One of the additions too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub autoscale: Option<Value>,
+    /// The names under which load balancers serve it. One of the additions too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub domains: Option<Value>,
     /// Number of instances whose task has been launched but is not running yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tasks_staged: Option<u32>,

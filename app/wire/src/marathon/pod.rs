@@ -47,6 +47,9 @@ pub struct Pod {
     /// Refused, since only apps scale themselves.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub autoscale: Option<Value>,
+    /// Refused, since the domains of a pod are added to it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub domains: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scheduling: Option<PodScheduling>,
     /// Apps, pods or groups that must be running first. The original Marathon has this only for apps.

@@ -98,6 +98,9 @@ pub struct PostedApp {
     /// The bounds and the target with which it scales itself. One of the [`additions`](super::additions).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub autoscale: Option<Value>,
+    /// The names under which load balancers serve it. One of the [`additions`](super::additions).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub domains: Option<Value>,
     /// Deprecated form of `fetch`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uris: Option<Vec<String>>,

@@ -157,8 +157,13 @@ pub const WATCHING: Format = Format {
     data_folder: "0.29.0",
 };
 
+/// Domains, and the authority for their certificates. Masters of earlier versions cannot read their records, and would
+/// leave them out of the routes.
+pub const DOMAINS: Format =
+    Format { level: 21, since: "0.30.0", feature: "`domains`", data_folder: "0.30.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 20] = [
+pub const ALL: [Format; 21] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -179,6 +184,7 @@ pub const ALL: [Format; 20] = [
     CONTENT,
     PROJECTS,
     WATCHING,
+    DOMAINS,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -16,6 +16,7 @@ mod container;
 mod content;
 mod default_network;
 pub mod difference;
+mod domains;
 mod every_agent;
 mod executor;
 mod fetch;
@@ -58,6 +59,7 @@ pub use container::{
 };
 pub use content::{OwnCopy, Root, Tree, spell_out_relative_paths};
 pub use default_network::{name_networks, name_pod_networks};
+pub use domains::VirtualHost;
 pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};
 pub use fetch::Fetch;
 pub use file_permissions::FilePermissions;
@@ -88,6 +90,7 @@ pub struct RunSpec {
     instances: u32,
     is_on_every_agent: bool,
     autoscale: Option<Autoscale>,
+    domains: Vec<wire::domains::Domain>,
     constraints: Vec<Constraint>,
     networking: Networking,
     health_checks: Vec<HealthCheck>,
@@ -318,11 +321,12 @@ impl RunSpec {
     }
 
     /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances`,
-    /// `autoscale` and `service.network` differs.
+    /// `autoscale`, `domains` and `service.network` differs.
     ///
     /// Source: d2iq-archive/marathon: AppDefinition.isUpgrade.
     pub fn is_upgrade_from(&self, old: &Self) -> bool {
-        Self { instances: old.instances, autoscale: old.autoscale, ..self.clone() }
+        let domains = old.domains.clone();
+        Self { instances: old.instances, autoscale: old.autoscale, domains, ..self.clone() }
             .with_zones_of(old)
             != *old
     }

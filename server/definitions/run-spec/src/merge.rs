@@ -10,7 +10,7 @@ use super::{Autoscale, Executor, InvalidDefinition, RunSpec, Violations, limits,
 use crate::render;
 
 impl RunSpec {
-    /// This definition under another id and role, without instances, and with service ports of its own.
+    /// This definition under another id and role, without instances or domains, and with service ports of its own.
     ///
     /// # Errors
     /// If it is not valid there, for example because of its secrets.
@@ -19,7 +19,7 @@ impl RunSpec {
         let (id, role) = (Some(id.to_string()), Some(role.to_string()));
         match render::pod_definition(&copy) {
             Some(pod) => Self::parse_pod(Pod { id, role, ..pod }),
-            None => Self::parse(PostedApp { id, role, ..render::posted(&copy) }),
+            None => Self::parse(PostedApp { id, role, domains: None, ..render::posted(&copy) }),
         }
     }
 
@@ -29,6 +29,7 @@ impl RunSpec {
         app.config_files.get_or_insert_with(|| self.workload().config_files.to_map());
         app.service = app.service.take().or_else(|| self.service().map(Service::to_json));
         app.autoscale = app.autoscale.take().or_else(|| self.autoscale.map(Autoscale::to_json));
+        app.domains = app.domains.take().or_else(|| self.domains_json());
         self.keep_permissions(app);
     }
 
@@ -129,6 +130,7 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         on_every_agent: update.on_every_agent.or(old.on_every_agent),
         service: update.service.or(old.service),
         autoscale: update.autoscale.or(old.autoscale),
+        domains: update.domains.or(old.domains),
         env: update.env.or(old.env),
         secrets: update.secrets.or(old.secrets),
         labels: update.labels.or(old.labels),

@@ -28,7 +28,7 @@ use super::service::{self, Service};
 use super::{
     Autoscale, Backoff, Body, Command, ConfigFiles, FilePermissions, InvalidDefinition,
     KillSelection, Message, RunSpec, UnreachableStrategy, UpgradeStrategy, Violations, Workload,
-    autoscale, config_files, every_agent, limits, migrate, schema,
+    autoscale, config_files, domains, every_agent, limits, migrate, schema,
 };
 
 pub(super) use check::command as exec_command;
@@ -138,6 +138,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
         body: Body::App { workload, executor, readiness_check },
         instances,
         autoscale,
+        domains: domains::parse(posted, errors),
         is_on_every_agent: posted.on_every_agent == Some(true),
         constraints: constraints::parse(posted.constraints.as_deref().unwrap_or_default(), errors),
         health_checks,
@@ -163,6 +164,7 @@ fn check_whole(spec: &RunSpec, posted: &PostedApp, errors: &mut Violations) {
     config_files::check(spec.workloads(), errors);
     every_agent::check(spec, errors);
     autoscale::check(spec, errors);
+    domains::check(spec, errors);
     volumes::check(spec, posted, errors);
     content::check_own_copies(spec, errors);
 }

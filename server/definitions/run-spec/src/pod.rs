@@ -66,6 +66,11 @@ impl RunSpec {
             "/autoscale",
             "is only for apps; scale a pod with `scaling.instances`",
         );
+        errors.forbid(
+            posted.domains.as_ref().is_some_and(|it| !parse::is_blank(it)),
+            "/domains",
+            "is only for apps; give a pod its domains with `ekiden domain add`",
+        );
         let linux = parse::linux(posted.linux_info.as_ref(), "/linuxInfo", &mut errors);
         errors.forbid(
             linux.seccomp.is_some(),

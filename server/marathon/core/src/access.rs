@@ -5,6 +5,7 @@
 //! change happen in one step, so no other request can run between them.
 
 mod content;
+mod domains;
 mod host;
 mod ports;
 mod view;
@@ -80,6 +81,10 @@ pub enum Forbidden {
         "'{0}' would join, change or take a name in the network `{1}`, which belongs to a group outside yours ({2}); give it a name that begins with your group and `_`, or ask an operator"
     )]
     ForeignZone(AppId, String, Scope),
+    #[error(
+        "the domain {0} belongs to an app outside your groups ({1}), also with another path or as a wildcard; choose another, or ask an operator"
+    )]
+    ForeignDomain(String, Scope),
     #[error("only operators may do this")]
     OperatorsOnly,
 }
@@ -129,7 +134,8 @@ impl Scope {
         match command {
             Command::ChangeApps(request) => {
                 request.changes.iter().try_for_each(|change| self.check_id(change.app()))?;
-                let planned = Edit::of_apps(request.changes.clone()).dry_run(state)?;
+                let planned = Edit::of_apps(request.changes.clone()).dry_run(state);
+                let planned = planned.map_err(|it| self.discreet(it))?;
                 self.check_plan(state, &planned, request.force)?;
                 self.check_roots(state, planned.plan.targets())
             }
@@ -150,6 +156,7 @@ impl Scope {
             Command::SetStrategy { app, .. }
             | Command::SetProtection { app, .. }
             | Command::ResetDelay { app, .. } => self.check_id(app),
+            Command::ChangeDomain { change, .. } => self.check_domain_change(state, change),
             Command::Job { change, .. } => {
                 self.check_job(state, change)?;
                 let Request::Put { definition, .. } = change else { return Ok(()) };
@@ -192,7 +199,7 @@ impl Scope {
         require(self.overlaps(id), || Forbidden::Outside(id.clone(), self.clone()))?;
         match Edit::of_group(state, id, change.clone()).and_then(|edit| edit.dry_run(state)) {
             Ok(planned) => self.check_plan(state, &planned, force).map(|()| planned),
-            Err(refusal) if self.contains(id) => Err(refusal),
+            Err(refusal) if self.contains(id) => Err(self.discreet(refusal)),
             // Hide the real reason, which might name an app outside the scope.
             Err(_) => Err(Forbidden::ScopeTooWide(self.clone()).into()),
         }
@@ -204,6 +211,7 @@ impl Scope {
     /// If the app is outside the scope, or only operators may define it.
     pub fn check_definition(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
         self.check_id(spec.id())?;
+        self.check_domains(state, [spec].into_iter())?;
         self.check_confinement(state, spec)
     }
 
@@ -308,6 +316,7 @@ impl Scope {
         for target in planned.plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
             self.check_confinement(state, &target.spec)?;
         }
+        self.check_domains(state, planned.plan.targets())?;
         let jobs = planned
             .tree
             .jobs_before(planned.plan.intents.iter().filter(|_| planned.kind != Kind::Rollback));

@@ -36,6 +36,8 @@ pub enum Command {
     ControlDeployment { request: RequestId, deployment: DeploymentId, control: Control },
     /// A client sets an app's strategy. Answered by `Reply::Done` or `Reply::Refused`.
     SetStrategy { request: RequestId, app: AppId, strategy: Strategy },
+    /// A client adds, changes or removes a domain. Answered by `Reply::Done` or `Reply::Refused`.
+    ChangeDomain { request: RequestId, change: crate::domains::DomainChange },
     /// The watcher of the load scales apps that scale themselves. Answered by `Reply::Done`.
     Autoscale { request: RequestId, orders: Vec<crate::scaling::Order> },
     /// A client sets an app's protection, or for the root group the default. Answered by `Reply::Done` or `Reply::Refused`.

@@ -27,6 +27,10 @@ pub enum Collection {
     Secrets,
     /// The source of each project and what belongs to it, by its group. It needs [`model::formats::PROJECTS`].
     Projects,
+    /// The domains that were added to each app, by its id. This and the next need [`model::formats::DOMAINS`].
+    Domains,
+    /// What holds for all domains.
+    DomainSettings,
 }
 
 /// Identifies a document.

@@ -4,6 +4,7 @@
 //! disagree with the real run.
 
 mod claims;
+mod domains;
 mod planning;
 mod preview;
 mod volumes;

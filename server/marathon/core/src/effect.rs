@@ -173,6 +173,9 @@ pub enum Refusal {
     /// The same.
     #[error(transparent)]
     Content(#[from] content_core::Refusal),
+    /// The same.
+    #[error(transparent)]
+    Domain(#[from] crate::domains::DomainRefusal),
     /// HTTP 422.
     #[error("'{0}' may have the role {2}, got `{1}`")]
     Role(AppId, Role, String),
@@ -360,6 +363,7 @@ impl Refusal {
             | Self::Volume(_)
             | Self::Copy(_) | Self::Job(_)
             | Self::Content(_)
+            | Self::Domain(_)
             | Self::Forbidden(_)
             | Self::GroupCreated(_)
             | Self::GroupUnknown(_)

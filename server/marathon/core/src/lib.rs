@@ -11,6 +11,7 @@ pub mod command;
 mod content_rules;
 pub mod deployment;
 pub mod document;
+pub mod domains;
 pub mod edit;
 pub mod effect;
 mod endpoint;

@@ -11,6 +11,7 @@ mod content;
 mod conversion;
 mod deployments;
 mod documents;
+mod domains;
 mod draining;
 mod endings;
 mod every_agent;
@@ -165,6 +166,9 @@ impl Marathon {
             }
             Command::SetStrategy { request, app, strategy } => {
                 self.confirm(request, |core| core.set_strategy(&app, strategy));
+            }
+            Command::ChangeDomain { request, change } => {
+                self.confirm(request, |core| core.change_domain(change));
             }
             Command::Autoscale { request, orders } => {
                 orders.into_iter().for_each(|it| self.autoscale(it));

@@ -6,6 +6,7 @@ use marathon_core::command::{
     AppChange, Control, CopyChange, GroupChange, KillTasks, TaskSelection, VolumeChange,
 };
 use marathon_core::document::Collection;
+use marathon_core::domains::DomainChange;
 use marathon_core::effect::Reply;
 use marathon_core::run_spec::RunSpec;
 use marathon_core::{Command, Snapshot};
@@ -42,6 +43,10 @@ fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
         Command::KillTasks(KillTasks { tasks: TaskSelection::Named(tasks), .. }) => {
             tasks.iter().filter_map(|task| app_of(&instance_of(task)?.0)).collect()
         }
+        Command::ChangeDomain { change: DomainChange::Put { app, .. }, .. } => [app.clone()].into(),
+        Command::ChangeDomain { change: DomainChange::Remove(name), .. } => {
+            state.holder_of(name).into_iter().collect()
+        }
         Command::ChangeVolume { volume, .. } => state
             .volumes
             .with_uuid(volume)
@@ -55,7 +60,9 @@ fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
 /// Clients scale an app by updating its definition.
 fn only_scales(spec: &RunSpec, state: &Snapshot) -> bool {
     let current = state.apps.get(spec.id()).map(|app| &app.definition.spec);
-    current.is_some_and(|current| spec != current && !spec.is_upgrade_from(current))
+    current.is_some_and(|current| {
+        spec != current && !spec.is_upgrade_from(current) && spec.domains() == current.domains()
+    })
 }
 
 fn command_note(command: &Command, state: &Snapshot) -> Note {
@@ -98,6 +105,14 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         Command::ChangeVolume { volume, change, .. } => volume_note(change).with_subject(volume),
         Command::Job { change, .. } => job_note(change).with_subject(change.job()),
         Command::Content { change, .. } => content_note(change, state),
+        Command::ChangeDomain { change, .. } => match change {
+            DomainChange::Put { domain, .. } => {
+                Note::new("SET_DOMAIN").with_subject(format!("domain={}", domain.name))
+            }
+            DomainChange::Remove(name) => {
+                Note::new("REMOVE_DOMAIN").with_subject(format!("domain={name}"))
+            }
+        },
         Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
         Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
         Command::Isolate { is_isolated: true, .. } => Note::new("ISOLATE_NETWORK"),
@@ -115,7 +130,11 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
                 }
                 // Omit the webhook's name: it is a URL, any part of which may be secret.
                 Collection::Subscriptions => Note::new(format!("{verb}_WEBHOOK")),
-                Collection::Acme | Collection::Balancers | Collection::Projects => Note::default(),
+                Collection::DomainSettings => Note::new("SET_DOMAIN_SETTINGS"),
+                Collection::Acme
+                | Collection::Balancers
+                | Collection::Domains
+                | Collection::Projects => Note::default(),
             }
         }
         _ => Note::default(),

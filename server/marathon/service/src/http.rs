@@ -20,6 +20,7 @@ mod copies;
 mod definitions;
 mod deployments;
 mod description;
+mod domains;
 mod error;
 mod events;
 mod groups;
@@ -218,6 +219,8 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route(wire::certificates::PATH, any(certificates::collection))
         .route("/ekiden/v1/certificates/{name}", any(certificates::member))
         .route(wire::certificates::STORE_PATH, any(certificates::store))
+        .route(domains::ROUTE, any(domains::member))
+        .route(wire::domains::SETTINGS_PATH, any(domains::settings))
         .route(wire::secrets::PATH, any(secrets::collection))
         .route("/ekiden/v1/secrets/{*path}", any(secrets::member))
         .route("/v2/eventSubscriptions", any(subscriptions::dispatch))

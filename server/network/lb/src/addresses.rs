@@ -1,6 +1,7 @@
 //! Computes the addresses at which load balancers serve an app, so that the console can show them. Does no I/O.
 
 mod published;
+mod serving;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -9,6 +10,7 @@ use wire::consumers::Balancer;
 use wire::routes::{App, Target};
 
 use self::published::State;
+pub use self::serving::{Unserved, serving};
 use super::labels::Options;
 use super::plan::{self, Plan, Service, Settings};
 
@@ -78,7 +80,7 @@ fn add_served(
     balancer: &Balancer,
 ) -> Option<String> {
     let settings = settings(balancer);
-    if !settings.serves(app, index) {
+    if !settings.reaches(app, index) {
         return None;
     }
     let service = match Plan::default().service(&settings, app, index) {
@@ -100,7 +102,7 @@ fn add_served(
         || (matches!(state, Some((_, State::Taken))) && !service.is_on_machine);
     if let Some((published, State::Open)) = state {
         port.served_ports.push(published::address(&service, published, &settings, &host));
-    } else if service.is_on_machine {
+    } else if service.is_on_machine || service.is_unlisted {
         return None;
     } else if service.binds.is_empty() || balancer.closed.contains(&service.backend) {
         port.is_blocked = true;
@@ -172,7 +174,14 @@ mod tests {
             labels.iter().map(|&(name, value)| (format!("HAPROXY_{name}"), value.to_owned()));
         let (id, labels) = ("/web".to_owned(), labels.collect());
         addresses(
-            &App { id, labels, ports: vec![port], upgrade: None, is_counted: false },
+            &App {
+                id,
+                labels,
+                ports: vec![port],
+                upgrade: None,
+                is_counted: false,
+                domains: Vec::new(),
+            },
             balancers,
         )
     }

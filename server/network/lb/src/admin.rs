@@ -112,14 +112,9 @@ async fn configuration(State(admin): State<Admin>) -> String {
 async fn vhost_map(State(admin): State<Admin>) -> String {
     let plan = admin.plan();
     let mut lines = Vec::new();
-    for (path, service) in plan.rules() {
-        lines.extend(
-            service
-                .options
-                .vhosts
-                .iter()
-                .map(|host| (host, format!("{host}{path} {}\n", service.backend))),
-        );
+    for rule in plan.rules() {
+        let line = |host| (host, format!("{host}{} {}\n", rule.path, rule.service.backend));
+        lines.extend(rule.hosts().map(line));
     }
     lines.sort_by_key(|(host, _)| *host);
     lines.into_iter().map(|(_, line)| line).collect()

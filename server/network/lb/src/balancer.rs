@@ -9,6 +9,7 @@ use host::trouble::Trouble;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use tracing::{debug, error, info, warn};
+use wire::domains::Https;
 use wire::routes::{Report, Routes};
 
 use super::admin::Status;
@@ -17,7 +18,7 @@ use super::control::Control;
 use super::feed::Latest;
 use super::haproxy::{Haproxy, Refused};
 use super::machine::{self, Machine};
-use super::plan::{Plan, Settings, identifier};
+use super::plan::{Plan, Service, Settings, identifier};
 use super::refusals::Refusals;
 use super::servers::Loaded;
 
@@ -78,6 +79,7 @@ impl Balancer {
                 self.refusals.refresh();
                 refreshed = Instant::now();
             }
+            let other_authority = self.certificates.other_authority();
             let latest = routes.borrow_and_update().clone();
             let revision = latest.as_ref().map(|routes| routes.revision);
             let (latest, certificates) =
@@ -124,6 +126,7 @@ impl Balancer {
                             () = wait => {}
                             Ok(()) = routes.changed() => {}
                             Ok(()) = files.changed() => {}
+                            () = other_authority => {}
                             () = reload.notified() => {
                                 self.machine.refresh();
             (self.refusals, self.must_reload) = (Refusals::default(), true);
@@ -147,6 +150,7 @@ impl Balancer {
         let mut plan =
             Plan::new(&self.settings, routes, self.machine.resolve(&self.settings, routes).await);
         plan.certificates = certificates.iter().map(|it| self.haproxy.relative(it)).collect();
+        plan.lacks_authority = !self.certificates.has_authority();
         self.refusals.review(&plan).await?;
         self.refusals.remove_from(&mut plan);
         let running = self.haproxy.is_running().then_some(&self.loaded.plan);
@@ -203,9 +207,17 @@ impl Balancer {
         for warning in plan.warnings.difference(&before.plan.warnings) {
             warn!("{}: {}", warning.subject, warning.message);
         }
-        if revision != before.revision || plan.services != before.plan.services {
-            let vhosts = plan.services.iter().flat_map(|service| &service.options.vhosts);
-            self.certificates.routes_changed(vhosts.cloned().collect());
+        if revision != before.revision
+            || (&plan.services, plan.lacks_authority)
+                != (&before.plan.services, before.plan.lacks_authority)
+        {
+            // An order fails unless HAProxy passes its challenge on.
+            let ordering = plan.services.iter().filter(|_| !plan.lacks_authority);
+            let hosts = ordering.flat_map(|Service { options, .. }| {
+                let ordered = options.domains.iter().filter(|it| it.https == Https::Auto);
+                options.vhosts.iter().cloned().chain(ordered.map(|it| it.name.host().to_owned()))
+            });
+            self.certificates.routes_changed(hosts.collect());
         }
         let plan = Arc::new(plan.clone());
         status.send_modify(|status| {

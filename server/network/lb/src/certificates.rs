@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::ensure;
 use axum::Router;
 use axum::extract::{self, Path};
 use axum::routing::get;
@@ -30,7 +30,7 @@ use tokio_util::task::TaskTracker;
 use tracing::info;
 use wire::certificates::State;
 
-use self::acme::{Authority, Orderer};
+use self::acme::{Authority, Choice};
 use self::follower::Follower;
 use self::store::Store;
 use super::client::Client;
@@ -44,7 +44,7 @@ const CHALLENGE_WAIT: Duration = Duration::from_secs(4);
 pub struct Config {
     /// `--ssl_certs`.
     pub files: Vec<PathBuf>,
-    /// `--acme_directory`; ACME is off without it.
+    /// `--acme_directory`; without it, the authority in the cluster's settings counts.
     pub acme_directory: Option<String>,
     /// `--acme_email`.
     pub acme_email: Option<String>,
@@ -88,6 +88,7 @@ pub(crate) struct Certificates {
     files: watch::Receiver<Vec<Served>>,
     state: watch::Receiver<Arc<State>>,
     vhosts: watch::Sender<BTreeSet<String>>,
+    has_own_authority: bool,
 }
 
 impl Certificates {
@@ -108,24 +109,43 @@ impl Certificates {
         let follower = Follower::load(&config, store.clone()).await?;
         let (files, state) = follower.subscribe();
         let vhosts = watch::Sender::default();
-        if let Some(authority) = authority {
-            let store = store.context(
-                "--acme_directory needs --cluster_secret_file with a copy of the masters' secret, which protects the shared keys",
-            )?;
-            let orders = Orderer { authority, store }.run(state.clone(), vhosts.subscribe());
+        let has_own_authority = authority.is_some();
+        ensure!(
+            store.is_some() || !has_own_authority,
+            "--acme_directory needs --cluster_secret_file with a copy of the masters' secret, which protects the shared keys"
+        );
+        if let Some(store) = store {
+            let choice = Choice::new(authority, config.folder);
+            let orders = acme::run(choice, store, state.clone(), vhosts.subscribe());
             tracker.spawn(stop.clone().run_until_cancelled_owned(Box::pin(orders)));
-        } else if store.is_none() {
+        } else {
             info!(
                 "without --cluster_secret_file, this balancer neither shares its certificates nor serves those stored in the cluster"
             );
         }
         tracker.spawn(stop.run_until_cancelled_owned(Box::pin(follower.run(vhosts.subscribe()))));
-        Ok(Self { files, state, vhosts })
+        Ok(Self { files, state, vhosts, has_own_authority })
     }
 
     /// The certificates for HAProxy. The first is the default.
     pub(crate) fn files(&self) -> watch::Receiver<Vec<Served>> {
         self.files.clone()
+    }
+
+    /// Whether this balancer orders certificates.
+    pub(crate) fn has_authority(&self) -> bool {
+        self.has_own_authority || self.state.borrow().authority.is_some()
+    }
+
+    /// Resolves once the cluster has got an authority, or no longer has one.
+    pub(crate) fn other_authority(&self) -> impl Future<Output = ()> + use<> {
+        let mut state = self.state.clone();
+        let has_one = state.borrow().authority.is_some();
+        async move {
+            if state.wait_for(|it| it.authority.is_some() != has_one).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
     }
 
     /// Sets the hosts that need a certificate, and triggers a check for changes in the replicated state.

@@ -66,6 +66,8 @@ fn started_at(app: &App) -> Option<Timestamp> {
 }
 
 fn take_over(old: &mut App, new: &App) {
+    let further = new.domains.iter().filter(|it| old.domains.iter().all(|own| own.name != it.name));
+    old.domains.extend(Vec::from_iter(further.cloned()));
     let wanted = new.labels.get(TARGET).and_then(|count| count.trim().parse().ok()).unwrap_or(1);
     for (old, new) in old.ports.iter_mut().zip(&new.ports) {
         let (serving, ready) = (old.targets.len(), new.targets.len());

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Formatter};
 use std::net::SocketAddr;
 
+use super::domains::{Domain, Rule};
 use super::plan::{Plan, Server, Service, Settings};
 use super::published::Door;
 
@@ -164,7 +165,8 @@ fn acl(f: &mut Formatter<'_>, head: &str, patterns: &[String]) -> fmt::Result {
 }
 
 fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result {
-    if let Some(address) = settings.challenges {
+    let challenges = settings.challenges.filter(|_| !plan.lacks_authority);
+    if let Some(address) = challenges {
         writeln!(
             f,
             "\nbackend acme_challenges\n  http-request set-header Host {address}\n  server ekiden {address}"
@@ -173,7 +175,7 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
     http_frontend(f, settings, "marathon_http_in", &settings.addresses(settings.http_port), "")?;
     site(f, plan)?;
     let publisher = plan.behind(&Door::Http).map(|at| &plan.services[at].backend);
-    if settings.challenges.is_some() {
+    if challenges.is_some() {
         let is_ours = if publisher.is_some() { published::own_challenges(f, plan)? } else { "" };
         writeln!(
             f,
@@ -191,12 +193,21 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
         f,
         "  http-request set-var(txn.secure) bool(1) if trusted {{ req.hdr(x-forwarded-proto) -i https }}"
     )?;
-    for Service { backend, .. } in
+    for Service { backend, options, .. } in
         plan.services.iter().filter(|service| service.options.redirects_to_https)
     {
+        // A domain has its own say.
+        let of_label =
+            if options.domains.is_empty() { "" } else { " !{ var(txn.redirects) -m found }" };
         writeln!(
             f,
-            "  http-request redirect prefix https://%[var(txn.host)]{port} code 301 if {{ var(txn.backend) -m str {backend} }} !{{ var(txn.secure) -m found }}"
+            "  http-request redirect prefix https://%[var(txn.host)]{port} code 301 if {{ var(txn.backend) -m str {backend} }} !{{ var(txn.secure) -m found }}{of_label}"
+        )?;
+    }
+    if plan.services.iter().any(|it| !it.options.domains.is_empty()) {
+        writeln!(
+            f,
+            "  http-request redirect prefix https://%[var(txn.host)]{port} code 308 if {{ var(txn.redirects) -m bool }} !{{ var(txn.secure) -m found }}"
         )?;
     }
     if let Some(backend) = publisher {
@@ -229,7 +240,11 @@ fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
     for Service { backend, options, .. } in &plan.services {
         acl(f, &format!("{backend} var(txn.site) -m str"), &options.vhosts)?;
     }
-    for (path, Service { backend, options, .. }) in plan.rules() {
+    for Rule { path, service: Service { backend, options, .. }, domain } in plan.rules() {
+        if let Some(domain) = domain {
+            domain_rule(f, plan, backend, domain)?;
+            continue;
+        }
         write!(f, "{CHOOSE} str({backend}) if {UNDECIDED} {backend}")?;
         if !path.is_empty() {
             let case = if options.paths.ignores_case { " -i" } else { "" };
@@ -241,12 +256,25 @@ fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
     Ok(())
 }
 
+/// Also sets `txn.redirects`. Nobody is sent to HTTPS before there is a certificate.
+fn domain_rule(f: &mut Formatter<'_>, plan: &Plan, backend: &str, domain: &Domain) -> fmt::Result {
+    let (host, path) = (domain.name.host(), domain.name.path());
+    let mut fits = format!("{UNDECIDED} {{ var(txn.site) -m str {host} }}");
+    if !path.is_empty() {
+        // `/api` has `/api/orders`, but not `/apis`.
+        fits += &format!(" {{ path,concat(/) -m beg {path}/ }}");
+    }
+    let redirects = u8::from(domain.redirects && plan.has_certificate(host));
+    writeln!(f, "  http-request set-var(txn.redirects) bool({redirects}) if {fits}")?;
+    writeln!(f, "{CHOOSE} str({backend}) if {fits}")
+}
+
 /// Sets `txn.site` to the virtual host that fits a request best: one with its port, one without, or the longest wildcard.
 fn site(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
     writeln!(f, "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.)")?;
     writeln!(f, "  http-request set-var(txn.site) var(txn.host)")?;
     let hosts = Vec::from_iter(BTreeSet::from_iter(
-        plan.services.iter().flat_map(|it| it.options.vhosts.clone()),
+        plan.services.iter().flat_map(|it| it.options.hosts()).map(str::to_owned),
     ));
     let with_port: Vec<_> = hosts.iter().filter(|host| host.contains(':')).cloned().collect();
     if !with_port.is_empty() {
@@ -329,7 +357,8 @@ fn rewrites(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     }
     if let Some(path) = &options.location_path {
         let prefix = literal(path.trim_end_matches('/'));
-        let hosts = options.vhosts.join("|").replace('.', "[.]").replace('*', "[^/]+");
+        let hosts =
+            Vec::from_iter(options.hosts()).join("|").replace('.', "[.]").replace('*', "[^/]+");
         writeln!(
             f,
             r"  http-response replace-header Location '^(https?://({hosts})(:[0-9]+)?)?(/([^/].*)?)$' '{prefix}\4'"

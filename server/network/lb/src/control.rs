@@ -139,6 +139,16 @@ impl Control {
         Ok(tables)
     }
 
+    /// The current worker's id, and its counters for all backends, as CSV.
+    pub(super) async fn current_backends(&self) -> Result<(u32, String)> {
+        let answer = self.exchange("worker.sock", "show info;show stat -1 2 -1\n", false).await?;
+        let worker = answer.lines().find_map(|line| line.strip_prefix("Pid: ")?.parse().ok());
+        let table = answer.find("# pxname,").filter(|_| answer.ends_with("\n\n"));
+        worker
+            .zip(table.map(|at| answer[at..].to_owned()))
+            .context("HAProxy did not list its backends")
+    }
+
     /// The current worker's counters for the servers of one backend, as CSV.
     pub(super) async fn servers_of(&self, backend: &str) -> Result<String> {
         // A name that begins with a digit is still looked up as a name first.

@@ -1,5 +1,5 @@
-//! Tells Marathon how this balancer is, where it listens, how the apps that are being upgraded answer, and how many
-//! requests those have that scale themselves.
+//! Tells Marathon how this balancer is, where it listens, how many requests each app has had, how the apps that are
+//! being upgraded answer, and how many requests those have in flight that scale themselves.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,13 +10,14 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::debug;
 use web::consumers::HEARTBEAT;
-use wire::consumers::{Balancer, Heartbeat, UpgradeTraffic};
+use wire::consumers::{Abilities, Balancer, Heartbeat, UpgradeTraffic};
 
 use super::admin::Status;
 use super::control::Control;
 use super::feed::Latest;
 use super::in_flight::Gauge;
 use super::plan::{Plan, Settings};
+use super::totals::Tally;
 use super::traffic::Meter;
 
 /// The shortest pause between two counts of the requests in flight.
@@ -24,9 +25,15 @@ const COUNT_PAUSE: Duration = Duration::from_millis(200);
 /// The longest, after which the last count would be too old for a heartbeat.
 const LONGEST_COUNT_PAUSE: Duration = Duration::from_millis(1_500);
 
+/// The shortest pause between two readings of the totals. A reload loses what has come since the last.
+const TOTALS_PAUSE: Duration = Duration::from_secs(1);
+
 /// The source of the heartbeats.
 pub(super) struct Pulse {
     settings: Arc<Settings>,
+    /// As far as they follow from the flags.
+    abilities: Abilities,
+    tally: watch::Sender<Tally>,
     control: Control,
     status: watch::Receiver<Status>,
     upgrades: watch::Sender<Vec<UpgradeTraffic>>,
@@ -36,11 +43,14 @@ pub(super) struct Pulse {
 impl Pulse {
     pub(super) fn new(
         settings: Arc<Settings>,
+        abilities: Abilities,
         control: Control,
         status: watch::Receiver<Status>,
     ) -> Self {
         Self {
             settings,
+            abilities,
+            tally: watch::Sender::default(),
             control,
             status,
             upgrades: watch::Sender::default(),
@@ -50,8 +60,11 @@ impl Pulse {
 
     pub(super) fn heartbeat(&self, own_ip: Option<std::net::IpAddr>) -> Heartbeat {
         let (status, settings) = (self.status.borrow(), &self.settings);
-        let closed =
-            status.plan.services.iter().filter(|it| it.binds.is_empty() && !it.is_on_machine);
+        let closed = status
+            .plan
+            .services
+            .iter()
+            .filter(|it| it.binds.is_empty() && !it.is_on_machine && !it.is_unlisted);
         let balancer = Balancer {
             ips: settings.ips.iter().copied().take(Balancer::MAX_ENTRIES).collect(),
             own_ip,
@@ -66,16 +79,24 @@ impl Pulse {
             refused: status.plan.refused.iter().take(Balancer::MAX_ENTRIES).cloned().collect(),
             upgrades: self.upgrades.borrow().clone(),
             in_flight: self.gauge.borrow().figures(Clock.now()),
+            abilities: Some(Abilities {
+                has_http: !status.plan.lacks_http,
+                has_https: !status.plan.certificates.is_empty(),
+                is_https_taken: status.plan.warnings.iter().any(|it| it.subject == "https"),
+                ..self.abilities.clone()
+            }),
+            totals: self.tally.borrow().totals(),
         };
         Heartbeat { problem: status.problem(), balancer: Some(balancer) }
     }
 
-    /// Resolves once the published ports are no longer as they are now. `ekiden deploy` waits to hear of that.
+    /// Resolves once the published ports or the one for HTTPS are no longer as they are now. Users wait to hear of that.
     pub(super) fn news(&self) -> impl Future<Output = ()> + use<> {
         let mut status = self.status.clone();
-        let known = status.borrow().plan.published_ports();
+        let ports = |it: &Status| (it.plan.published_ports(), it.plan.certificates.is_empty());
+        let known = ports(&status.borrow());
         async move {
-            if status.wait_for(|it| it.plan.published_ports() != known).await.is_err() {
+            if status.wait_for(|it| ports(it) != known).await.is_err() {
                 std::future::pending::<()>().await;
             }
         }
@@ -83,7 +104,18 @@ impl Pulse {
 
     /// Never returns. It runs beside the heartbeats, so that a slow HAProxy does not make the balancer look dead.
     pub(super) async fn keep_measuring(&self, routes: watch::Receiver<Latest>) {
-        tokio::join!(self.keep_counting(&routes), self.keep_comparing(&routes));
+        tokio::join!(self.keep_counting(&routes), self.keep_comparing(&routes), self.keep_adding());
+    }
+
+    async fn keep_adding(&self) {
+        loop {
+            let (started, plan) = (Clock.now(), Arc::clone(&self.status.borrow().plan));
+            match self.control.current_backends().await {
+                Ok((worker, table)) => self.tally.send_modify(|it| it.read(worker, &table, &plan)),
+                Err(error) => debug!("could not count the requests: {error:#}"),
+            }
+            sleep((Clock.now().duration_since(started) * 20).max(TOTALS_PAUSE)).await;
+        }
     }
 
     async fn keep_counting(&self, routes: &watch::Receiver<Latest>) {

@@ -11,13 +11,14 @@ use std::net::IpAddr;
 pub use self::values::is_network;
 pub(crate) use self::values::{Paths, encoded};
 use self::values::{expected, needs_raw};
+use crate::domains::Domain;
 
 /// Labels whose value is HAProxy configuration.
 const RAW: [&str; 4] =
     ["BACKEND_HEAD", "BACKEND_HTTP_OPTIONS", "BACKEND_STICKY_OPTIONS", "BIND_OPTIONS"];
 const NOT_SUPPORTED: &str = "has no effect: this label is not supported";
 
-/// The options set by the labels of one port.
+/// The options of one port: its domains, and what its labels set.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Options {
     pub(super) is_disabled: bool,
@@ -28,6 +29,7 @@ pub(super) struct Options {
     /// Each is `NAME`, `NAME:PORT` or `*.NAME`.
     pub(super) vhosts: Vec<String>,
     pub(super) paths: Paths,
+    pub(super) domains: Vec<Domain>,
     /// Rules with a higher weight are tried first.
     pub(super) weight: Option<i32>,
     pub(super) is_sticky: bool,
@@ -166,7 +168,7 @@ impl Options {
 
     /// Whether a label is set that works only in HTTP mode.
     pub(super) fn needs_http(&self) -> bool {
-        self.auth.is_some() || !self.clone().remove_http().is_empty()
+        self.auth.is_some() || !self.domains.is_empty() || !self.clone().remove_http().is_empty()
     }
 
     /// Removes the labels that work only in HTTP mode and restrict nothing. Returns their names.
@@ -202,6 +204,17 @@ impl Options {
         labels
             .into_iter()
             .filter_map(|(name, other, is_missing)| is_missing.then_some((name, other)))
+    }
+
+    /// The same without the virtual hosts, and without what only concerns those.
+    pub(super) fn without_virtual_hosts(self) -> Self {
+        let (vhosts, paths, weight) = Default::default();
+        Self { vhosts, paths, weight, redirects_to_https: false, ..self }
+    }
+
+    /// The virtual hosts and the hosts of the domains.
+    pub(super) fn hosts(&self) -> impl Iterator<Item = &str> {
+        self.vhosts.iter().map(String::as_str).chain(self.domains.iter().map(|it| it.name.host()))
     }
 
     /// The paths of the virtual hosts; a single empty one stands for all.

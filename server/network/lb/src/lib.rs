@@ -15,6 +15,7 @@ pub mod client;
 mod colours;
 mod config;
 mod control;
+mod domains;
 mod feed;
 mod haproxy;
 mod heartbeat;
@@ -27,6 +28,7 @@ mod refusals;
 mod servers;
 #[cfg(test)]
 mod tests;
+mod totals;
 mod traffic;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -39,9 +41,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::info;
 use web::AllowedHost;
+use wire::consumers::Abilities;
 use wire::routes::ROUTES_PATH;
 
-pub use self::addresses::addresses;
+pub use self::addresses::{Unserved, addresses, serving};
 use self::admin::{Admin, Status};
 use self::balancer::{Balancer, Channels};
 use self::certificates::Certificates;
@@ -86,13 +89,17 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let (client, lookout) =
         Client::new(&config.marathon)?.with_login(login).learning(config.masters_file);
     tracker.spawn(stop.clone().run_until_cancelled_owned(lookout));
-    let uses_acme = config.certificates.acme_directory.is_some();
+    let abilities = Abilities {
+        reads_certificates: config.certificates.cluster_secret_file.is_some(),
+        own_authority: config.certificates.acme_directory.clone(),
+        ..Abilities::default()
+    };
     let certificates =
         Box::pin(Certificates::start(config.certificates, client.clone(), &tracker, stop.clone()))
             .await?;
     let mut settings =
         Settings { ips: plan::without_overlap(&config.settings.ips), ..config.settings };
-    if uses_acme {
+    if abilities.reads_certificates {
         // Serve ACME challenges on their own listener, so that requests forwarded from the public port cannot reach the
         // admin paths.
         let listener = listen::bind((Ipv4Addr::LOCALHOST, 0).into()).await?;
@@ -134,7 +141,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         settings.ips[0],
         settings.admin_port,
     );
-    let pulse = Pulse::new(Arc::clone(&settings), control.clone(), status.subscribe());
+    let pulse = Pulse::new(Arc::clone(&settings), abilities, control.clone(), status.subscribe());
     let (routes, drained) =
         Feed::new(client, &folder, listed_at, status.clone()).start(pulse, &tracker, &stop);
     let haproxy = Haproxy::new(std::path::absolute(&config.haproxy)?, folder, control);

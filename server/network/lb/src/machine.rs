@@ -42,7 +42,7 @@ impl Machine {
         let mut names = BTreeSet::new();
         for app in &routes.apps {
             let served =
-                app.ports.iter().enumerate().filter(|(index, _)| settings.serves(app, *index));
+                app.ports.iter().enumerate().filter(|(index, _)| settings.reaches(app, *index));
             names.extend(
                 served.flat_map(|(_, port)| &port.targets).map(|target| target.host.clone()),
             );

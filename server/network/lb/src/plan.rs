@@ -2,15 +2,16 @@
 //!
 //! A port with an invalid label is not served at all, because that label may have been meant to restrict access.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::Serialize;
+use wire::domains::{DEFAULT_GROUP, covers as certifies};
 use wire::routes::{App, Routes};
 
 use super::certificates::Served;
 use super::colours;
+use super::domains::{self, Rule, rules};
 use super::labels::{self, Options};
 use super::published::Published;
 
@@ -41,6 +42,19 @@ impl Settings {
         self.groups
             .iter()
             .any(|ours| ours == "*" || groups.split(',').any(|group| group.trim() == ours))
+    }
+
+    /// Whether the port has no group, and this balancer serves its domains all the same.
+    pub(super) fn serves_only_domains(&self, app: &App, index: usize) -> bool {
+        app.domains.iter().any(|it| it.port_index == index)
+            && groups(app, index).is_empty()
+            && self.groups.iter().any(|it| it == DEFAULT_GROUP)
+            && !self.serves(app, index)
+    }
+
+    /// Whether this balancer sends any request to the port.
+    pub(super) fn reaches(&self, app: &App, index: usize) -> bool {
+        self.serves(app, index) || self.serves_only_domains(app, index)
     }
 }
 
@@ -78,6 +92,8 @@ pub(super) struct Service {
     pub(super) published: Option<Published>,
     /// Whether its tasks' machines have the service port, so that only its virtual hosts are served.
     pub(super) is_on_machine: bool,
+    /// Whether it is reached by nothing but its domains.
+    pub(super) is_unlisted: bool,
     /// Whether slow answers and quiet connections are awaited as without a balancer.
     pub(super) is_patient: bool,
     pub(super) is_http: bool,
@@ -116,6 +132,8 @@ pub(super) struct Plan {
     pub(super) refused: BTreeSet<String>,
     /// Whether something else has the port for HTTP.
     pub(super) lacks_http: bool,
+    /// Whether nobody orders certificates, so that challenges belong to the apps.
+    pub(super) lacks_authority: bool,
 }
 
 impl Plan {
@@ -128,7 +146,7 @@ impl Plan {
         let mut plan = Self::default();
         for app in &colours::merged(&routes.apps) {
             let served: Vec<_> =
-                (0..app.ports.len()).filter(|index| settings.serves(app, *index)).collect();
+                (0..app.ports.len()).filter(|index| settings.reaches(app, *index)).collect();
             if !served.is_empty() {
                 plan.warn_about_stray_labels(app);
             }
@@ -159,16 +177,20 @@ impl Plan {
         self.warnings.insert(Warning { subject: service.app.clone(), message });
     }
 
-    /// The rules for virtual hosts, in the order in which they are tried. Each is a path, and the service to whose hosts
-    /// it applies.
-    pub(super) fn rules(&self) -> Vec<(&str, &Service)> {
-        rules(self.services.iter().filter(|service| !service.options.vhosts.is_empty()))
+    /// The rules for virtual hosts and domains, in the order in which they are tried.
+    pub(super) fn rules(&self) -> Vec<Rule<'_>> {
+        rules(self.services.iter())
+    }
+
+    /// Whether one of the certificates is for `host`.
+    pub(super) fn has_certificate(&self, host: &str) -> bool {
+        self.certificates.iter().flat_map(|it| &it.filters).any(|it| certifies(it, host))
     }
 
     /// The backend of each app's first HTTP port.
     pub(super) fn by_app_id(&self) -> BTreeMap<&str, &str> {
         let mut backends = BTreeMap::new();
-        for service in self.services.iter().filter(|service| service.is_http) {
+        for service in self.services.iter().filter(|it| it.is_http && !it.is_unlisted) {
             backends.entry(service.app.as_str()).or_insert(service.backend.as_str());
         }
         backends
@@ -202,6 +224,14 @@ impl Plan {
                 self.warn(&app.id, format!("{} {warning}", label.escape_debug()));
             }
         }
+        for domain in domains::of_port(app, index) {
+            match domain {
+                Ok(domain) => options.domains.push(domain),
+                Err(reason) => {
+                    self.warn(&app.id, format!("a domain is not served: {}", reason.escape_debug()))
+                }
+            }
+        }
         Ok(options)
     }
 
@@ -212,10 +242,15 @@ impl Plan {
         index: usize,
     ) -> Result<Option<Service>, String> {
         let (declared, mut options) = (&app.ports[index], self.options(settings, app, index)?);
-        let published = Published::of(settings, declared, options.bind_address);
+        let is_unlisted = settings.serves_only_domains(app, index);
+        let published =
+            Published::of(settings, declared, options.bind_address).filter(|_| !is_unlisted);
+        if is_unlisted {
+            options = options.without_virtual_hosts();
+        }
         let is_on_machine = declared.claim.is_some_and(|it| it.is_on_machine);
         if options.is_disabled
-            || (is_on_machine && published.is_none() && options.vhosts.is_empty())
+            || (is_on_machine && published.is_none() && options.hosts().next().is_none())
         {
             return Ok(None);
         }
@@ -249,9 +284,15 @@ impl Plan {
         for name in if is_http { Vec::new() } else { options.remove_http() } {
             self.warn(&app.id, format!("{prefix}{name} has no effect while {prefix}MODE is tcp"));
         }
+        if !is_http && !std::mem::take(&mut options.domains).is_empty() {
+            self.warn(
+                &app.id,
+                format!("the domains of port {index} are not served while {prefix}MODE is tcp"),
+            );
+        }
         let port = options.port.unwrap_or(declared.service_port);
         let binds = match options.bind_address {
-            _ if is_on_machine => Vec::new(),
+            _ if is_on_machine || is_unlisted => Vec::new(),
             None => settings.addresses(port),
             Some(ip) if settings.ips.iter().any(|ours| covers(*ours, ip)) => {
                 vec![SocketAddr::new(ip, port)]
@@ -277,6 +318,7 @@ impl Plan {
             binds,
             published,
             is_on_machine,
+            is_unlisted,
             is_patient: declared.is_of_service,
             is_http,
             is_checked,
@@ -316,7 +358,7 @@ impl Plan {
             [settings.http_port, settings.https_port, settings.admin_port, settings.app_id_port];
         let published = self.assign_published(&own);
         let mut order = Vec::from_iter(0..self.services.len());
-        order.retain(|at| !self.services[*at].is_on_machine);
+        order.retain(|at| !self.services[*at].is_on_machine && !self.services[*at].is_unlisted);
         order.sort_by_key(|at| self.services[*at].options.port.is_some());
         let mut owners: BTreeMap<u16, Vec<(IpAddr, usize)>> = BTreeMap::new();
         for at in order {
@@ -340,7 +382,7 @@ impl Plan {
     fn warn_about_shadowed_rules(&mut self) {
         let mut claims = BTreeMap::<_, BTreeSet<_>>::new();
         for (at, service) in self.services.iter().enumerate() {
-            for host in &service.options.vhosts {
+            for host in service.options.hosts() {
                 claims.entry(host).or_default().insert(at);
             }
         }
@@ -350,7 +392,8 @@ impl Plan {
         let mut warnings = BTreeMap::new();
         for (rivals, host) in contested.into_iter().filter(|(rivals, _)| rivals.len() > 1) {
             let mut owners = BTreeMap::new();
-            for (path, service) in rules(rivals.into_iter().map(|at| &self.services[at])) {
+            let rules = rules(rivals.iter().map(|at| &self.services[*at])).into_iter();
+            for Rule { path, service, .. } in rules.filter(|it| it.hosts().any(|it| it == host)) {
                 let owner = *owners.entry(path).or_insert(service);
                 if owner.backend != service.backend {
                     warnings.entry((&service.backend, &owner.backend)).or_insert_with(|| Warning {
@@ -365,18 +408,6 @@ impl Plan {
         }
         self.warnings.extend(warnings.into_values());
     }
-}
-
-fn rules<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<(&'a str, &'a Service)> {
-    let mut rules: Vec<_> = services
-        .flat_map(|service| service.options.patterns().map(move |path| (path, service)))
-        .collect();
-    rules.sort_by_key(|&(path, service)| {
-        // Compat: in marathon-lb, the default weight is 1 for a rule that has a path, and 0 otherwise.
-        let weight = service.options.weight.unwrap_or(i32::from(!path.is_empty()));
-        (Reverse(weight), Reverse(path.len()))
-    });
-    rules
 }
 
 /// An id that is the same on all balancers and after every reload. HAProxy's ring uses only its lowest 20 bits.

@@ -168,6 +168,7 @@ fn sample(settings: &Settings) -> Plan {
             ports: vec![port],
             upgrade: None,
             is_counted: false,
+            domains: Vec::new(),
         }
     };
     let routes = Routes { apps: vec![app(1, "HTTP"), app(2, "TCP")], ..Routes::default() };

@@ -38,9 +38,9 @@ impl Loaded {
 
     /// Returns the runtime commands that apply `plan`, and the resulting state; `None` if a reload is required.
     pub(super) fn change_to(&self, plan: &Plan) -> Option<(Vec<String>, Self)> {
-        let Plan { services, certificates, lacks_http, .. } = &self.plan;
-        if (services, certificates, *lacks_http)
-            != (&plan.services, &plan.certificates, plan.lacks_http)
+        let Plan { services, certificates, lacks_http, lacks_authority, .. } = &self.plan;
+        if (services, certificates, *lacks_http, *lacks_authority)
+            != (&plan.services, &plan.certificates, plan.lacks_http, plan.lacks_authority)
         {
             return None;
         }

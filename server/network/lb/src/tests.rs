@@ -1,5 +1,6 @@
 //! Tests how routes are turned into plans, HAProxy configurations and runtime commands.
 
+mod domains;
 mod haproxy;
 mod published;
 
@@ -42,6 +43,7 @@ fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
         id: id.to_owned(),
         upgrade: None,
         is_counted: false,
+        domains: Vec::new(),
         labels: labels
             .map(|(name, value)| (format!("HAPROXY_{name}"), (*value).to_owned()))
             .collect(),
@@ -149,7 +151,7 @@ fn rules_are_tried_by_weight_and_then_by_the_length_of_the_path() {
         app("/c", 3, &[host, ("0_PATH", "/api/v2")]),
         app("/d", 4, &[host, ("0_PATH", "/api"), ("0_BACKEND_WEIGHT", "5")]),
     ]);
-    assert_eq!(plan.rules().iter().map(|rule| rule.1.port).collect::<Vec<_>>(), [4, 3, 2, 1]);
+    assert_eq!(plan.rules().iter().map(|rule| rule.service.port).collect::<Vec<_>>(), [4, 3, 2, 1]);
     assert_eq!(
         warnings(&plan),
         ["/b: requests for shop.example/api go to /d, which claims the same route"]

@@ -1,6 +1,7 @@
 //! Certificate code that is shared by Marathon's API and the balancers: the PEM format, the names of the stored
 //! records, and the use of the cluster secret to encrypt private keys.
 
+pub mod authority;
 pub(crate) mod key;
 pub mod names;
 pub mod pem;

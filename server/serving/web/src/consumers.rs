@@ -270,7 +270,7 @@ async fn heartbeat(
         if let Some(balancer) = balancer {
             if kind != Kind::Balancer || !balancer.is_within_limits() {
                 let message = format!(
-                    "only a balancer may send `balancer`, with at most {} entries in each list, and {} in `in_flight`",
+                    "only a balancer may send `balancer`, with at most {} entries in each list, and {} in `in_flight` and `totals`",
                     Balancer::MAX_ENTRIES,
                     Balancer::MAX_COUNTED
                 );

@@ -84,6 +84,8 @@ pub fn request(lang: Lang, entry: &Entry) -> String {
         "COPY_TO_CONTAINER" => ("Copy to an instance", "向实例复制文件"),
         "KILL_NESTED_CONTAINER" | "KILL_CONTAINER" => ("Signal to a command", "向命令发送信号"),
         "SET_STRATEGY" => ("Change of strategy", "更改策略"),
+        "SET_DOMAIN" => ("New or changed domain", "添加或更改域名"),
+        "REMOVE_DOMAIN" => ("Removal of a domain", "移除域名"),
         "CREATE_JOB" => ("New job", "新建作业"),
         "UPDATE_JOB" => ("Change of a job", "更改作业"),
         "DELETE_JOB" => ("Removal of a job", "删除作业"),

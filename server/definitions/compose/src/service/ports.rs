@@ -1,9 +1,10 @@
-//! `ports`, and the virtual host.
+//! `ports`, and the virtual host. Domains are in `domains`.
 //!
 //! `claims` has the present behaviour. With the former one, a published port becomes a service port of the load
 //! balancers, and what they cannot serve is opened on the instance's own agent: UDP, ranges, and ports with an address.
 
 mod claims;
+mod domains;
 
 use std::net::IpAddr;
 
@@ -100,13 +101,14 @@ impl Reader<'_, '_> {
         }
         let (direct, mut mapped): (Vec<_>, Vec<_>) = all.into_iter().partition(Port::is_direct);
         self.virtual_host(&mut mapped, |_| true)?;
+        self.domains(&mut mapped, |_| true)?;
         let mut mappings = Vec::new();
         for (index, Port { outer, inner: (inner, _), protocol, .. }) in
             mapped.into_iter().enumerate()
         {
             let outer = outer.map(|it| it.0);
             if let Some(port) = outer.filter(|it| OF_BALANCERS.contains(it))
-                && self.node.at("x-ekiden.vhost")?.is_none()
+                && !self.has_host()?
             {
                 self.cx.warn(
                     self.node.at("ports")?.unwrap_or(self.node),
@@ -138,28 +140,45 @@ impl Reader<'_, '_> {
         }
     }
 
-    /// A port that is meant but not `is_usable` gets a second mapping for the virtual host.
+    fn has_host(&self) -> Result<bool> {
+        Ok(self.node.at("x-ekiden.vhost")?.or(self.node.at("x-ekiden.domains")?).is_some())
+    }
+
     fn virtual_host(&mut self, mapped: &mut Vec<Port>, is_usable: fn(&Port) -> bool) -> Result<()> {
         let Some(hosts) = self.node.at("x-ekiden.vhost")? else { return Ok(()) };
+        let index = self.web_port(None, mapped, is_usable)?;
+        let index = index
+            .ok_or_else(|| hosts.expected("x-ekiden: {vhost: shop.example.com, port: 8080}"))?;
+        self.service.own["labels"][format!("HAPROXY_{index}_VHOST")] =
+            hosts.words()?.join(",").into();
+        Ok(())
+    }
+
+    /// The index of the port to which a host leads, which may name its `own`. A port that is meant but not `is_usable`
+    /// gets a second mapping.
+    fn web_port(
+        &self,
+        own: Option<&Node>,
+        mapped: &mut Vec<Port>,
+        is_usable: fn(&Port) -> bool,
+    ) -> Result<Option<usize>> {
         let exposed = self.node.list("expose")?.first().filter(|_| mapped.is_empty());
-        let chosen = self.node.at("x-ekiden.port")?.or(exposed);
+        let chosen = own.or(self.node.at("x-ekiden.port")?).or(exposed);
         let chosen = chosen
             .map(|it| it.parsed("8080", |it| Port::parse(it).filter(|it| !it.is_direct())))
             .transpose()?;
         let is_meant = |it: &Port| {
             it.protocol == "tcp" && chosen.as_ref().is_none_or(|own| own.inner == it.inner)
         };
-        let index =
-            mapped.iter().position(|it| is_meant(it) && is_usable(it)).unwrap_or(mapped.len());
-        if index == mapped.len() {
-            let again = mapped.iter().find(|it| is_meant(it));
-            let again = again.map(|it| Port { address: None, outer: None, ..*it });
-            mapped.push(again.or(chosen).ok_or_else(|| {
-                hosts.expected("x-ekiden: {vhost: shop.example.com, port: 8080}")
-            })?);
+        if let Some(index) = mapped.iter().position(|it| is_meant(it) && is_usable(it)) {
+            return Ok(Some(index));
         }
-        self.service.own["labels"][format!("HAPROXY_{index}_VHOST")] =
-            hosts.words()?.join(",").into();
-        Ok(())
+        let again = mapped.iter().find(|it| is_meant(it));
+        let Some(new) = again.map(|it| Port { address: None, outer: None, ..*it }).or(chosen)
+        else {
+            return Ok(None);
+        };
+        mapped.push(new);
+        Ok(Some(mapped.len() - 1))
     }
 }

@@ -91,3 +91,28 @@ fn a_former_project_keeps_its_ports_and_is_told_the_difference() {
     assert_eq!(after.json("a")["container"]["portMappings"][0]["servicePort"], 8080);
     assert!(after.member("a").differences.contains(&Difference::Ports));
 }
+
+#[test]
+fn domains_find_their_ports_and_leave_the_rest_of_a_service_alone() {
+    let plain = like_docker("ports: ['8000:80']").json("a").clone();
+    let mut named =
+        like_docker("ports: ['8000:80'], x-ekiden: {domains: A.test}").json("a").clone();
+    let domains = named.as_object_mut().unwrap().remove("domains").unwrap();
+    assert_eq!(domains, json!([{"name": "a.test", "port": 80, "https": "auto", "redirect": true}]));
+    assert_eq!(named, plain);
+
+    let two = like_docker(
+        "expose: [81], x-ekiden: {domains: [a.test, {name: a.test/api, port: 82, https: none}]}",
+    );
+    let app = two.json("a");
+    assert_eq!([&app["domains"][0]["port"], &app["domains"][1]["port"]], [81, 82]);
+    assert_eq!(inner_ports(app), [81, 82]);
+    assert_eq!(two.problems(), []);
+    for (flawed, words) in [
+        ("x-ekiden: {domains: a.test}", "port: 8080"),
+        ("expose: [80], x-ekiden: {domains: 'a b'}", "shop.example.com"),
+        ("expose: [80], x-ekiden: {domains: {name: a.test, https: yes}}", "own"),
+    ] {
+        assert!(like_docker(flawed).error().contains(words), "{flawed}");
+    }
+}

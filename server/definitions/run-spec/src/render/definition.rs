@@ -24,6 +24,7 @@ pub fn whole_definition(spec: &RunSpec) -> App {
         on_every_agent: spec.is_on_every_agent(),
         service: spec.service().map(Service::to_json),
         autoscale: spec.autoscale().map(crate::Autoscale::to_json),
+        domains: spec.domains_json(),
         ..definition(spec)
     }
 }

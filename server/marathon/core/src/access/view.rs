@@ -10,6 +10,7 @@ use wire::marathon::Event;
 use super::{Scope, app_of_task, secret_of};
 use crate::change::Change;
 use crate::deployment::{Deployment, DeploymentPlan};
+use crate::document::Collection;
 use crate::identity::task_of_custom_executor;
 use crate::project::ProjectChange;
 use crate::snapshot::Snapshot;
@@ -26,7 +27,8 @@ impl Scope {
         // Apps can also use the secrets of the groups above them.
         let secrets = state.documents.iter().filter(|(key, _)| {
             // A preview needs to know whether there are balancers, which decides where ports are opened.
-            key.collection == crate::document::Collection::Balancers
+            key.collection == Collection::Balancers
+                || (key.collection == Collection::Domains && self.shows(&key.name))
                 || secret_of(key).is_some_and(|secret| self.overlaps(secret.scope()))
         });
         let arriving =

@@ -143,6 +143,7 @@ impl Edit {
         if !self.is_rollback {
             intents.iter().try_for_each(check_kind)?;
             intents.iter().try_for_each(|intent| tree.check_role(intent))?;
+            super::domains::check(state, intents, tree)?;
         }
         if let Some(taken) = intents.iter().find(is_taken) {
             return Err(jobs_core::Refusal::Exists(taken.app.clone()).into());
@@ -461,7 +462,8 @@ fn kind_of(intents: &[Intent], groups: &OrdMap<PathId, Transition<Group>>) -> Ki
         (_, None) => Kind::Delete,
         (Some(old), Some(new)) if old.spec == new.spec => Kind::Restart,
         (Some(old), Some(new))
-            if old.info.last_config_change_at == new.info.last_config_change_at =>
+            if old.info.last_config_change_at == new.info.last_config_change_at
+                && old.spec.domains() == new.spec.domains() =>
         {
             Kind::Scale
         }

@@ -128,7 +128,12 @@ fn app_preview(app: &AppPreview) -> json::AppPreview {
         kind: match (before, after) {
             (None, _) => json::Kind::Create,
             (_, None) => json::Kind::Delete,
-            (Some(old), Some(new)) if new.spec.is_upgrade_from(&old.spec) => json::Kind::Update,
+            (Some(old), Some(new))
+                if new.spec.is_upgrade_from(&old.spec)
+                    || new.spec.domains() != old.spec.domains() =>
+            {
+                json::Kind::Update
+            }
             (Some(_), Some(_)) => json::Kind::Scale,
         },
         kept: app.kept,

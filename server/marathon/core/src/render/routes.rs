@@ -1,7 +1,7 @@
 //! Renders the routes for load balancers: each app's service ports, and the task addresses behind them.
 
 use model::AppId;
-use wire::routes::{App, Claim, Port, Routes, Target, Upgrade};
+use wire::routes::{App, Claim, Domain, Port, Routes, Target, Upgrade};
 use wire::scaling::Metric;
 
 use crate::endpoint;
@@ -38,6 +38,7 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
         labels: labels.map(|(name, value)| (name.clone(), value.clone())).collect(),
         ports: ports.collect(),
         upgrade: upgrade(snapshot, app),
+        domains: domains(snapshot, spec),
         is_counted: snapshot
             .tree
             .get(app)?
@@ -45,6 +46,17 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
             .autoscale()
             .is_some_and(|it| it.metric == Metric::RequestsInFlight),
     })
+}
+
+fn domains(snapshot: &Snapshot, spec: &RunSpec) -> Vec<Domain> {
+    let mut all = snapshot.added_domains(spec.id());
+    let declared = spec.domains().iter().filter(|it| all.iter().all(|added| added.name != it.name));
+    all.extend(Vec::from_iter(declared.cloned()));
+    let routed = all.iter().filter_map(|it| {
+        let (name, port_index) = (it.name.to_string(), spec.port_of(it)?.0);
+        Some(Domain { name, port_index, https: it.https, redirect: it.redirects() })
+    });
+    routed.collect()
 }
 
 fn claim(spec: &RunSpec, index: usize) -> Option<Claim> {

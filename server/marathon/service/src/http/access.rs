@@ -41,6 +41,7 @@ const DEPLOYABLE: &[&str] = &[
     "/ekiden/v1/deployments/{id}/resume",
     "/ekiden/v1/deployments/{id}/promote",
     super::one_offs::ROUTE,
+    super::domains::ROUTE,
     "/ekiden/v1/secrets/{*path}",
     "/ekiden/v1/strategies/{*rest}",
     "/ekiden/v1/volumes/{id}",

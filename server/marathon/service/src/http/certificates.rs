@@ -106,6 +106,14 @@ async fn upload(api: &Api, name: &str, request: Request) -> Result<(), ApiError>
     write(api, Write { name: name.to_owned(), record, condition: Condition::Any }).await
 }
 
+/// Ends the waits after failed orders, which say nothing about another authority.
+pub(super) async fn forget_failures(api: &Api) -> Result<(), ApiError> {
+    for (name, _) in read(api).await?.orders.into_iter().filter(|it| it.1.error.is_some()) {
+        write(api, Write { name, record: None, condition: Condition::Any }).await?;
+    }
+    Ok(())
+}
+
 async fn write(api: &Api, Write { name, record, condition }: Write) -> Result<(), ApiError> {
     let value = match record {
         Some(record) => Some(api.seal()?.close(Purpose::Record(&name), &record).into()),
@@ -132,17 +140,20 @@ fn documents(snapshot: &Snapshot) -> impl Iterator<Item = (&str, &Document)> {
     snapshot.documents_in(Collection::Certificates).chain(snapshot.documents_in(Collection::Acme))
 }
 
-/// Computes a version tag for the certificate store by hashing the random nonces of all its encrypted values. A
+/// Computes a version tag for the certificate store by hashing the random nonces of all its encrypted values, and the settings. A
 /// revision number would not work: after a backup is restored, the same number could be reused for different content.
 fn tag(snapshot: &Snapshot) -> String {
     let nonces = documents(snapshot).flat_map(|(_, document)| document.value.iter().take(16));
-    digest(&nonces.copied().collect::<Vec<_>>())
+    let settings =
+        snapshot.documents_in(Collection::DomainSettings).flat_map(|(_, it)| &it.value[..]);
+    digest(&nonces.chain(settings).copied().collect::<Vec<_>>())
 }
 
 async fn read(api: &Api) -> Result<certificates::State, ApiError> {
     let snapshot = api.snapshot().await?;
     let seal = api.backend.config().seal.as_ref();
-    let mut state = certificates::State { tag: tag(&snapshot), ..Default::default() };
+    let (tag, authority) = (tag(&snapshot), snapshot.domain_settings().authority);
+    let mut state = certificates::State { tag, authority, ..Default::default() };
     for (name, document) in documents(&snapshot) {
         state.revisions.insert(name.to_owned(), document.revision);
         match seal.and_then(|seal| seal.open(Purpose::Record(name), &document.value)) {

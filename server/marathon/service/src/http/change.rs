@@ -103,7 +103,9 @@ impl Api {
         {
             return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
         }
-        let format = if app.autoscale().is_some() {
+        let format = if !app.domains().is_empty() {
+            formats::DOMAINS
+        } else if app.autoscale().is_some() {
             Format { feature: "`autoscale`", ..formats::WATCHING }
         } else if app.service().is_some() {
             formats::PROJECTS

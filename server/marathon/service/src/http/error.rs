@@ -149,6 +149,7 @@ impl From<effect::Refusal> for ApiError {
     fn from(refusal: effect::Refusal) -> Self {
         use content_core::Refusal as S;
         use effect::{CopyRefusal as C, Refusal as R, VolumeRefusal as V};
+        use marathon_core::domains::DomainRefusal as D;
         let (message, validation_message) = (refusal.to_string(), refusal.message());
         match refusal {
             R::Copy(C::NoVolumes(_) | C::SameHost(_) | C::SnapshotUnknown(_) | C::NeedsApp) => {
@@ -159,6 +160,7 @@ impl From<effect::Refusal> for ApiError {
             }
             R::OtherKind(_)
             | R::Content(S::InUse(..))
+            | R::Domain(D::Taken(..) | D::Declared(..))
             | R::Copy(_)
             | R::Job(_)
             | R::Outdated(_)
@@ -184,6 +186,7 @@ impl From<effect::Refusal> for ApiError {
             | R::NotQueued(_)
             | R::GroupUnknown(_)
             | R::ChangeUnknown(_)
+            | R::Domain(D::Unknown(_))
             | R::Content(S::Unknown(_) | S::NotPushed(_))
             | R::Volume(V::Unknown(_)) => Self::not_found(message),
             R::TaskUnknown(_) | R::DeploymentUnknown(_) => Self::missing(message),
@@ -200,6 +203,7 @@ impl From<effect::Refusal> for ApiError {
             | R::OnEveryAgent(..)
             | R::OutOfBounds(_)
             | R::NoRoster(_)
+            | R::Domain(D::Invalid(_))
             | R::Content(S::TooManyNames | S::Missing(..) | S::NoImage(_) | S::NoTree(_))
             | R::Volume(
                 V::NotOwn(..)

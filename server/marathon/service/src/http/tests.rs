@@ -10,6 +10,7 @@ mod content;
 mod cost;
 mod definitions;
 mod description;
+mod domains;
 mod groups;
 mod jobs;
 mod network;

@@ -12,11 +12,12 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use host::clock::Clock;
-use http::Uri;
+use host::trouble::Trouble;
 use instant_acme::{
     Account, AccountBuilder, AuthorizationStatus, ChallengeType, Identifier, NewAccount, NewOrder,
     OrderStatus, RetryPolicy,
 };
+use net::certificate::authority::{is_directory, is_email};
 use net::certificate::{names, pem, renewal_ms};
 use tokio::sync::watch;
 use tracing::{info, warn};
@@ -24,7 +25,7 @@ use wire::certificates::{Certificate, Confidential, Order, Record, State};
 
 use super::advice::{self, Advice};
 use super::store::{self, Store};
-use super::{Config, policy};
+use super::{Config, folder, policy};
 
 /// Time limit for the whole exchange with the authority.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(70);
@@ -35,7 +36,7 @@ const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(ORDER_TIMEO
 const UNKNOWN_ACCOUNT: &str = "urn:ietf:params:acme:error:accountDoesNotExist";
 
 /// An ACME certificate authority, and the operator's contact address for the account.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Authority {
     directory: String,
     contact: Option<String>,
@@ -53,12 +54,12 @@ impl Authority {
             return Ok(None);
         };
         ensure!(
-            directory.parse::<Uri>().is_ok_and(|uri| uri.scheme_str() == Some("https")),
+            is_directory(&directory),
             "--acme_directory must be an https:// URL, not `{directory}`"
         );
         if let Some(email) = &config.acme_email {
             ensure!(
-                email.contains('@') && !email.contains([' ', ',', ':']),
+                is_email(email),
                 "--acme_email must be one address such as ops@example.com, not `{email}`"
             );
         }
@@ -83,37 +84,86 @@ impl Authority {
     }
 }
 
-/// The task that orders certificates.
+/// Chooses the authority: that of this balancer's flags, or else that of the cluster's settings.
 #[derive(Debug)]
-pub(super) struct Orderer {
-    pub(super) authority: Authority,
-    pub(super) store: Store,
+pub(super) struct Choice {
+    own: Option<Authority>,
+    /// The ACME library takes a root only from a file.
+    root_file: PathBuf,
+    written: Option<String>,
 }
 
-impl Orderer {
-    /// After each successful read of the shared state from Marathon, checks whether a certificate needs to be ordered.
-    /// While Marathon is down, no read succeeds, so nothing is ordered.
-    pub(super) async fn run(
-        self,
-        mut states: watch::Receiver<Arc<State>>,
-        hosts: watch::Receiver<BTreeSet<String>>,
+impl Choice {
+    pub(super) fn new(own: Option<Authority>, mut folder: PathBuf) -> Self {
+        folder.push("authority.pem");
+        Self { own, root_file: folder, written: None }
+    }
+
+    async fn authority(&mut self, state: &State) -> Result<Option<Authority>> {
+        let Some(stored) = state.authority.as_ref().filter(|_| self.own.is_none()) else {
+            return Ok(self.own.clone());
+        };
+        if let Some(root) = stored.root.as_ref().filter(|_| stored.root != self.written) {
+            folder::write(self.root_file.clone(), root.clone().into_bytes()).await?;
+            self.written = Some(root.clone());
+        }
+        Ok(Some(Authority {
+            directory: stored.directory.clone(),
+            contact: stored.email.as_ref().map(|email| format!("mailto:{email}")),
+            ca_file: stored.root.as_ref().map(|_| self.root_file.clone()),
+        }))
+    }
+}
+
+/// After each successful read of the shared state from Marathon, checks whether a certificate needs to be ordered. While
+/// Marathon is down, no read succeeds, so nothing is ordered.
+pub(super) async fn run(
+    mut choice: Choice,
+    store: Store,
+    mut states: watch::Receiver<Arc<State>>,
+    hosts: watch::Receiver<BTreeSet<String>>,
+) {
+    let (mut advice, mut trouble) = (Advice::default(), Trouble::default());
+    while states.changed().await.is_ok() {
+        let state = Arc::clone(&states.borrow_and_update());
+        match choice.authority(&state).await.map_err(|error| format!("{error:#}")) {
+            Ok(Some(authority)) => {
+                Box::pin(Orderer { authority, store: &store }.step(&state, &hosts, &mut advice))
+                    .await;
+            }
+            Err(problem) if trouble.failed(&problem) => {
+                warn!("cannot order certificates: {problem}")
+            }
+            Ok(None) | Err(_) => {}
+        }
+    }
+}
+
+/// Orders from one authority.
+#[derive(Debug)]
+struct Orderer<'a> {
+    authority: Authority,
+    store: &'a Store,
+}
+
+impl Orderer<'_> {
+    /// Asks for advice on one certificate, and orders one, as far as either is due.
+    async fn step(
+        &self,
+        state: &State,
+        hosts: &watch::Receiver<BTreeSet<String>>,
+        advice: &mut Advice,
     ) {
-        let mut advice = Advice::default();
-        while states.changed().await.is_ok() {
-            let state = Arc::clone(&states.borrow_and_update());
-            if let Some((name, certificate)) = advice.next(&state, Clock.wall()) {
-                let ask =
-                    async { advice::ask(&self.account(&state).await.ok()?, certificate).await };
-                let renew_ms =
-                    tokio::time::timeout(ORDER_TIMEOUT, Box::pin(ask)).await.ok().flatten();
-                advice.record(name, certificate, renew_ms, Clock.wall());
-            }
-            let due = policy::due(&hosts.borrow(), &state, &advice, Clock.wall()).cloned();
-            if let Some(host) = due
-                && let Err(error) = self.attempt(&host, &state).await
-            {
-                warn!(host, "cannot get a certificate for `{host}`: {error:#}");
-            }
+        if let Some((name, certificate)) = advice.next(state, Clock.wall()) {
+            let ask = async { advice::ask(&self.account(state).await.ok()?, certificate).await };
+            let renew_ms = tokio::time::timeout(ORDER_TIMEOUT, Box::pin(ask)).await.ok().flatten();
+            advice.record(name, certificate, renew_ms, Clock.wall());
+        }
+        let due = policy::due(&hosts.borrow(), state, advice, Clock.wall()).cloned();
+        if let Some(host) = due
+            && let Err(error) = self.attempt(&host, state).await
+        {
+            warn!(host, "cannot get a certificate for `{host}`: {error:#}");
         }
     }
 

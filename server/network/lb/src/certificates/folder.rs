@@ -73,7 +73,7 @@ impl Folder {
     }
 }
 
-async fn write(path: PathBuf, content: Vec<u8>) -> Result<()> {
+pub(super) async fn write(path: PathBuf, content: Vec<u8>) -> Result<()> {
     let write = move || {
         durable::replace(&path, &content, durable::PRIVATE)
             .with_context(|| format!("cannot write {}", path.display()))

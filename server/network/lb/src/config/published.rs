@@ -58,7 +58,7 @@ backend own_tls
 
 /// The names of the virtual hosts without their ports, and the endings that their wildcards stand for.
 fn hosts<'a>(services: impl Iterator<Item = &'a Service>) -> (Vec<String>, Vec<String>) {
-    let all = services.flat_map(|it| &it.options.vhosts).filter_map(|it| it.split(':').next());
+    let all = services.flat_map(|it| it.options.hosts()).filter_map(|it| it.split(':').next());
     let (wildcards, names): (BTreeSet<_>, BTreeSet<_>) = all.partition(|it| it.starts_with('*'));
     let suffixes = wildcards.into_iter().map(|it| it.trim_start_matches('*').to_owned());
     (names.into_iter().map(str::to_owned).collect(), suffixes.collect())

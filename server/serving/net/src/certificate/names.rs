@@ -32,6 +32,16 @@ pub fn of_file(certificate: &Certificate) -> String {
     format!("{FILE}{first:.MAX_LENGTH$}:{:.8}", digest(certificate.hosts.join(" ").as_bytes()))
 }
 
+/// A name under which to upload a certificate, so that it replaces an earlier one for the same hosts.
+pub fn of_upload(certificate: &Certificate) -> String {
+    let first = certificate.hosts.first().map_or("", String::as_str).replace('*', "any");
+    let first = first.replace(|c| !is_plain(c), "_");
+    let first = first.trim_start_matches(['.', '-', '_']);
+    format!("{first:.200}-{:.8}", digest(certificate.hosts.join(" ").as_bytes()))
+        .trim_start_matches('-')
+        .to_owned()
+}
+
 /// Record name for the ACME-issued certificate of `host`.
 pub fn of_issued(host: &str) -> String {
     format!("{ACME}{host}")

@@ -60,6 +60,7 @@ impl Reader<'_, '_> {
             self.withhold(&mut mapped)?;
         }
         self.virtual_host(&mut mapped, Port::can_be_http)?;
+        self.domains(&mut mapped, Port::can_be_http)?;
         let claims = Vec::from_iter(mapped.iter().enumerate().filter_map(|(at, it)| it.claim(at)));
         if !claims.is_empty() {
             self.service.task["service"]["ports"]["published"] = claims.into();
@@ -82,8 +83,7 @@ impl Reader<'_, '_> {
         if let Some(ports) = node.at("ports")?.filter(|it| !it.items().is_empty()) {
             self.cx.warn(ports, Problem::NotPublished);
         }
-        let means_first =
-            node.at("x-ekiden.vhost")?.is_some() && node.at("x-ekiden.port")?.is_none();
+        let means_first = self.has_host()? && node.at("x-ekiden.port")?.is_none();
         let first = mapped.iter().find(|it| means_first && it.protocol == "tcp");
         *mapped = Vec::from_iter(first.map(|it| Port { address: None, outer: None, ..*it }));
         Ok(())

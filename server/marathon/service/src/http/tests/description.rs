@@ -37,6 +37,7 @@ pub(super) async fn document() -> Value {
             "/ekiden/v1/whoami",
             "/ui/api/v1/jobs/upcoming",
             wire::attention::PATH,
+            wire::domains::PATH,
             wire::logs::PATH,
             wire::members::LIST_PATH,
             wire::status::APPS_PATH,

@@ -46,7 +46,13 @@ async fn every_described_operation_respects_every_role() {
                 let answer = send(&api, method, &path, body.cloned()).await;
                 let context = format!("{role}: {method} {path}: {} {}", answer.status, answer.text);
 
-                let reserved = ["logging", "eventSubscriptions", "certificate", "balancers"];
+                let reserved = [
+                    "logging",
+                    "eventSubscriptions",
+                    "certificate",
+                    "balancers",
+                    "domain-settings",
+                ];
                 let is_reserved = reserved.iter().any(|word| template.contains(word))
                     || template == "/ekiden/v1/volumes/{volume}/key"
                     || template == "/ekiden/v1/release/{app}"

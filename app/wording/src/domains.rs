@@ -1,0 +1,244 @@
+//! The sentences about the legs of a domain.
+
+use std::net::IpAddr;
+
+use wire::certificates::Source;
+use wire::domains::InvalidName;
+use wire::domains::checks::{AppCheck, BalancerCheck, CertificateCheck, Checks, Leg, NameCheck};
+
+use crate::Lang;
+
+/// The title of a leg.
+pub fn title(lang: Lang, leg: Leg) -> String {
+    match leg {
+        Leg::Name => say!(lang, "Name", "域名解析"),
+        Leg::Balancers => say!(lang, "Balancers", "负载均衡器"),
+        Leg::Certificate => say!(lang, "Certificate", "证书"),
+        Leg::App => say!(lang, "Application", "应用"),
+    }
+}
+
+/// What has been found about a leg.
+pub fn finding(lang: Lang, checks: &Checks, leg: Leg) -> String {
+    match leg {
+        Leg::Name => name(lang, &checks.name),
+        Leg::Balancers => balancers(lang, &checks.balancers),
+        Leg::Certificate => certificate(lang, &checks.certificate),
+        Leg::App => app(lang, &checks.app),
+    }
+}
+
+/// The broken leg in a few words.
+pub fn obstacle(lang: Lang, checks: &Checks) -> Option<String> {
+    Some(match checks.broken()? {
+        Leg::Name if checks.name == NameCheck::Unknown => {
+            say!(lang, "The name has no address", "域名没有解析记录")
+        }
+        Leg::Name => say!(lang, "The name leads elsewhere", "域名指向了别处"),
+        Leg::Balancers => say!(lang, "No balancer serves it", "没有负载均衡器为其服务"),
+        Leg::Certificate => say!(lang, "No valid certificate", "没有有效的证书"),
+        Leg::App => say!(lang, "The application does not answer", "应用无法响应"),
+    })
+}
+
+/// The state of HTTPS in a few words.
+pub fn https(lang: Lang, check: &CertificateCheck) -> String {
+    match *check {
+        CertificateCheck::Off => say!(lang, "Off", "未启用"),
+        CertificateCheck::Ordering => say!(lang, "Being ordered", "正在申请"),
+        CertificateCheck::Present { days_left: ..0, .. } => say!(lang, "Expired", "已过期"),
+        CertificateCheck::Present { days_left, is_due, .. } => {
+            let time = match days_left {
+                0 => say!(lang, "less than a day", "不足 1 天"),
+                1 => say!(lang, "1 day", "1 天"),
+                _ => say!(lang, "{days_left} days", "{days_left} 天"),
+            };
+            if is_due {
+                say!(lang, "Expires in {time}", "即将过期，剩余 {time}")
+            } else {
+                say!(lang, "Valid for {time}", "有效，剩余 {time}")
+            }
+        }
+        _ => say!(lang, "No certificate", "没有证书"),
+    }
+}
+
+/// Where a certificate is from.
+pub fn origin(lang: Lang, source: Source) -> String {
+    match source {
+        Source::Acme => say!(lang, "Renews itself", "自动续期"),
+        Source::Upload => say!(lang, "Uploaded", "手动上传"),
+        Source::File => say!(lang, "From a balancer's file", "来自负载均衡器的文件"),
+    }
+}
+
+/// What to type in place of something that is no name.
+pub fn invalid(lang: Lang, why: InvalidName) -> String {
+    match why {
+        InvalidName::Host => say!(
+            lang,
+            "Enter a name such as shop.example.com or *.example.com.",
+            "请输入 shop.example.com 或 *.example.com 这样的域名。"
+        ),
+        InvalidName::NotAscii => say!(
+            lang,
+            "Enter it as your registrar shows it, beginning with xn--.",
+            "请按注册商显示的形式输入，即以 xn-- 开头的编码。"
+        ),
+        InvalidName::Port => say!(
+            lang,
+            "Leave out the port. The balancers use their own.",
+            "请去掉端口。负载均衡器使用自己的端口。"
+        ),
+        InvalidName::Address => {
+            say!(lang, "Enter a name, not an IP address.", "请输入域名，而不是 IP 地址。")
+        }
+        InvalidName::Path => say!(
+            lang,
+            "A path is like /api, with at most 200 letters, digits and -._~/",
+            "路径形如 /api，最多 200 个字母、数字或 -._~/"
+        ),
+    }
+}
+
+fn listed(lang: Lang, addresses: &[IpAddr]) -> String {
+    let all = Vec::from_iter(addresses.iter().map(IpAddr::to_string));
+    all.join(if lang == Lang::En { ", " } else { "、" })
+}
+
+fn name(lang: Lang, check: &NameCheck) -> String {
+    match check {
+        NameCheck::Asking => say!(lang, "Is being looked up.", "正在解析。"),
+        NameCheck::Skipped => say!(
+            lang,
+            "Is not checked for a wildcard, or behind a proxy.",
+            "通配域名和经过代理的域名不作检查。"
+        ),
+        NameCheck::Unknown => say!(lang, "Has no address.", "没有解析记录。"),
+        NameCheck::Found { addresses } | NameCheck::Right { addresses } => {
+            let all = listed(lang, addresses);
+            say!(lang, "Leads to {all}.", "指向 {all}。")
+        }
+        NameCheck::Elsewhere { addresses, is_partly } => {
+            let all = listed(lang, addresses);
+            if *is_partly {
+                say!(
+                    lang,
+                    "Also leads to {all}, where no balancer serves it.",
+                    "还指向 {all}，那里没有为其服务的负载均衡器。"
+                )
+            } else {
+                say!(
+                    lang,
+                    "Leads to {all}, where no balancer serves it.",
+                    "指向 {all}，那里没有为其服务的负载均衡器。"
+                )
+            }
+        }
+    }
+}
+
+fn balancers(lang: Lang, check: &BalancerCheck) -> String {
+    match check {
+        BalancerCheck::Missing => say!(lang, "None runs.", "没有运行中的负载均衡器。"),
+        BalancerCheck::OtherGroup { group } if group.is_empty() => say!(
+            lang,
+            "None serves it, since the application has no label HAPROXY_GROUP.",
+            "应用没有 HAPROXY_GROUP 标签，因此没有负载均衡器为其服务。"
+        ),
+        BalancerCheck::OtherGroup { group } => {
+            say!(lang, "None serves the group {group}.", "没有负载均衡器服务于分组 {group}。")
+        }
+        BalancerCheck::Failing { balancer, reason: None, .. } => say!(
+            lang,
+            "{balancer} knows only labels. Upgrade it to 0.30.0 or later.",
+            "{balancer} 只支持标签。请将其升级到 0.30.0 或更高版本。"
+        ),
+        BalancerCheck::Failing { balancer, reason: Some(reason), .. } => {
+            say!(
+                lang,
+                "{balancer} does not serve it: {reason}.",
+                "{balancer} 未为其提供服务：{reason}。"
+            )
+        }
+        BalancerCheck::Serving { count, http_port, https_port } => {
+            let ports = match https_port {
+                Some(port) => {
+                    say!(lang, "ports {http_port} and {port}", "端口 {http_port} 和 {port}")
+                }
+                None => say!(lang, "port {http_port}", "端口 {http_port}"),
+            };
+            match count {
+                1 => say!(lang, "One serves it, on {ports}.", "1 个正在服务，使用{ports}。"),
+                _ => say!(
+                    lang,
+                    "All {count} serve it, on {ports}.",
+                    "{count} 个正在服务，使用{ports}。"
+                ),
+            }
+        }
+    }
+}
+
+fn certificate(lang: Lang, check: &CertificateCheck) -> String {
+    match check {
+        CertificateCheck::Off => {
+            say!(lang, "None. It is served by HTTP.", "没有证书，通过 HTTP 提供服务。")
+        }
+        CertificateCheck::NotUploaded => {
+            say!(lang, "None has been uploaded for this name.", "尚未为此域名上传证书。")
+        }
+        CertificateCheck::NoAuthority => say!(
+            lang,
+            "None is ordered until an operator has agreed to an authority's terms.",
+            "运维人员同意证书颁发机构的条款后才会申请。"
+        ),
+        CertificateCheck::NoSecret { balancer } => say!(
+            lang,
+            "{balancer} cannot read the cluster's certificates. Start it with --cluster_secret_file.",
+            "{balancer} 无法读取集群的证书。请使用 --cluster_secret_file 启动它。"
+        ),
+        CertificateCheck::Waiting => say!(
+            lang,
+            "Is ordered as soon as a balancer serves the domain.",
+            "有负载均衡器为此域名服务后即会申请。"
+        ),
+        CertificateCheck::Ordering => say!(lang, "Is being ordered.", "正在申请。"),
+        CertificateCheck::Failed { .. } => say!(
+            lang,
+            "The order has failed, and is repeated by itself.",
+            "申请失败，稍后会自动重试。"
+        ),
+        CertificateCheck::Present { source, error, .. } => {
+            let state = https(lang, check);
+            let rest = match error {
+                Some(_) => say!(lang, "Its renewal has failed", "续期失败"),
+                None => origin(lang, *source),
+            };
+            say!(lang, "{state}. {rest}.", "{state}。{rest}。")
+        }
+    }
+}
+
+fn app(lang: Lang, check: &AppCheck) -> String {
+    match check {
+        AppCheck::Missing => say!(
+            lang,
+            "It does not exist. The domain waits for one with this id.",
+            "应用不存在。再次创建同名应用后域名即可恢复。"
+        ),
+        AppCheck::NoPort => say!(
+            lang,
+            "It no longer has this port, or balancers cannot reach it.",
+            "应用已没有此端口，或负载均衡器无法访问该端口。"
+        ),
+        AppCheck::Instances { wanted: 0, ready: 0 } => {
+            say!(lang, "It is suspended.", "应用已暂停。")
+        }
+        AppCheck::Instances { ready, wanted } => say!(
+            lang,
+            "Instances that take requests: {ready} of {wanted}.",
+            "可接收请求的实例：{ready}/{wanted}。"
+        ),
+    }
+}
