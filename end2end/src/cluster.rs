@@ -113,7 +113,13 @@ impl Cluster {
 
     /// Maps a host name to the master in a private hosts file. The mapping takes effect at the cluster's next start.
     pub fn name_master(&mut self, name: &str) -> Result<()> {
-        self.hosts = Some(HostsFile::new(&[(name, self.network.address(1).into())])?);
+        self.name_hosts(&[(name, 1)])
+    }
+
+    /// The same for any addresses of the cluster's network, given by their last octets.
+    pub fn name_hosts(&mut self, names: &[(&str, u8)]) -> Result<()> {
+        let entries = names.iter().map(|(name, last)| (*name, self.network.address(*last).into()));
+        self.hosts = Some(HostsFile::new(&Vec::from_iter(entries))?);
         Ok(())
     }
 

@@ -7,6 +7,7 @@
 mod additions;
 mod alerts;
 mod content;
+mod domains;
 mod groups;
 mod jobs;
 mod machines;
@@ -155,6 +156,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "additions": additions::describe(cluster).await?,
         "alerts": alerts::describe(cluster).await?,
         "content": content::describe(cluster).await?,
+        "domains": domains::describe(cluster).await?,
         "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "projects": projects::describe(cluster).await?,
@@ -208,6 +210,7 @@ pub async fn make(name: &str) -> Result<()> {
     pods::create(&cluster, "in-snapshot").await?;
     names::create(&cluster, "in-snapshot").await?;
     additions::create(&cluster, "in-snapshot").await?;
+    domains::create(&cluster, "in-snapshot").await?;
     content::create(&cluster, "in-snapshot").await?;
     jobs::create(&cluster, "in-snapshot").await?;
     projects::create(&cluster, "in-snapshot").await?;
@@ -227,6 +230,7 @@ pub async fn make(name: &str) -> Result<()> {
     pods::create(&cluster, "in-log").await?;
     names::create(&cluster, "in-log").await?;
     additions::create(&cluster, "in-log").await?;
+    domains::create(&cluster, "in-log").await?;
     additions::create_offsite(&cluster).await?;
     content::create(&cluster, "in-log").await?;
     jobs::create(&cluster, "in-log").await?;

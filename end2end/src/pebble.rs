@@ -74,10 +74,21 @@ impl Pebble {
         Ok(pebble)
     }
 
+    /// The URL of its directory.
+    pub fn directory(&self) -> String {
+        format!("https://{}:14000/dir", self.ip)
+    }
+
+    /// What a client has to trust to connect to it, as PEM without the key.
+    pub fn server_certificate(&self) -> Result<String> {
+        let both = fs::read_to_string(self.folder.path().join("own.pem"))?;
+        Ok(both[both.find("-----BEGIN CERTIFICATE").context("it has no certificate")?..].to_owned())
+    }
+
     /// The flags that make a balancer order its certificates from this CA.
     pub fn flags(&self) -> [String; 3] {
         [
-            format!("--acme_directory=https://{}:14000/dir", self.ip),
+            format!("--acme_directory={}", self.directory()),
             format!("--acme_ca_file={}", self.folder.path().join("own.pem").display()),
             "--acme_email=ops@shop.test".to_owned(),
         ]

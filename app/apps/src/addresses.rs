@@ -1,9 +1,11 @@
-//! The addresses at which an app answers, the most lasting first, and what is missing for the others.
+//! The best address at which an app answers. The others are folded, with what is missing for them.
 
-use console_data::{Addresses, AppDetail, PortAddresses};
+use console_data::{Addresses, AppDetail, PortAddresses, escape};
 use kit::boot::{Boot, Lang};
 use kit::components::{CopyButton, Icon};
+use kit::viewer;
 use leptos::prelude::*;
+use wire::domains::PAGE;
 
 use apps_common::i18n::traffic::{self, TrafficWords};
 
@@ -24,6 +26,8 @@ struct Line {
     /// How many more there are.
     more: usize,
     note: String,
+    /// The domain whose checks it links to.
+    domain: Option<String>,
 }
 
 impl Line {
@@ -58,18 +62,52 @@ pub(super) fn AddressPanel(detail: Memo<AppDetail>) -> impl IntoView {
         });
         banners.collect_view()
     };
-    let shown = move || all.with(|all| lines(lang, all, newest.get()));
+    let words = TrafficWords::of(lang);
+    let parts = Memo::new(move |_| all.with(|all| best_first(lines(lang, all, newest.get()))));
+    let has_rest = Memo::new(move |_| parts.with(|it| !it.1.is_empty()));
+    let rest = move || {
+        has_rest.get().then(|| view! {
+            <details><summary data-testid="other-addresses">{words.other_addresses}</summary><dl><For each=move || parts.get().1 key=Line::clone children=entry/></dl></details>
+        })
+    };
+    let adding = Memo::new(move |_| {
+        let id = detail.with(|it| it.row.id.clone());
+        let may_add =
+            all.with(|it| it.ports.iter().any(|it| !it.lacks_http)) && viewer::may_deploy(&id);
+        may_add.then(|| format!("{PAGE}?app={id}"))
+    });
+    let add = move || {
+        adding
+            .get()
+            .map(|href| view! { <a href=href data-testid="open-add-domain">{words.add_domain}</a> })
+    };
     view! {
         <section class="panel addresses" data-testid="addresses">
-            <div class="panel-head"><h2>{TrafficWords::of(lang).addresses}</h2></div>
+            <div class="panel-head"><h2>{words.addresses}</h2><span class="grow"></span>{add}</div>
             {warnings}
-            <dl class="panel-body"><For each=shown key=Line::clone children=entry/></dl>
+            <dl class="panel-body"><For each=move || parts.get().0 key=Line::clone children=entry/></dl>
+            {rest}
         </section>
     }
 }
 
+/// What is shown, and what is folded. Domains are always shown, and so is the address of a version on trial.
+fn best_first(all: Vec<Line>) -> (Vec<Line>, Vec<Line>) {
+    let rank = |it: &Line| match (it.test_id, it.is_open && !it.values.is_empty()) {
+        ("vhost", true) => 0,
+        ("service", true) => 1,
+        ("endpoint", true) => 2,
+        ("network", _) => 3,
+        ("endpoint", _) => 4,
+        _ => 5,
+    };
+    let best = all.iter().min_by_key(|it| rank(it)).cloned();
+    all.into_iter()
+        .partition(|it| matches!(it.test_id, "vhost" | "new") || Some(it) == best.as_ref())
+}
+
 fn entry(line: Line) -> AnyView {
-    let Line { test_id, title, port, values, is_open, more, note } = line;
+    let Line { test_id, title, port, values, is_open, more, note, domain } = line;
     let (lang, label) = (Boot::here().lang, TrafficWords::here().copy_address);
     let values = values.into_iter().map(|value| {
         let text = value.clone();
@@ -86,10 +124,13 @@ fn entry(line: Line) -> AnyView {
     let port = port.map(|port| view! { " "<span class="label">{port}</span> });
     let notes = (more > 0).then(|| traffic::more_addresses(lang, more)).into_iter().chain([note]);
     let notes = notes.filter(|note| !note.is_empty()).map(|note| view! { <p>{note}</p> });
+    let checks = domain.map(|name| {
+        view! { <p><a href=format!("{PAGE}?domain={}", escape(&name)) data-testid="check-domain">{TrafficWords::here().check_domain}</a></p> }
+    });
     view! {
         <div data-testid=format!("address-{test_id}")>
             <dt>{title}{port}</dt>
-            <dd>{values.collect_view()}{notes.collect_view()}</dd>
+            <dd>{values.collect_view()}{notes.collect_view()}{checks}</dd>
         </div>
     }
     .into_any()
@@ -132,8 +173,8 @@ fn port_lines(lang: Lang, all: &Addresses, port: &PortAddresses) -> Vec<Line> {
         });
     }
     if !port.served_hosts.is_empty() {
-        let note = words.virtual_host_help.to_owned();
-        lines.push(Line { note, ..Line::open("vhost", words.virtual_host, &port.served_hosts) });
+        let domain = port.domains.first().cloned();
+        lines.push(Line { domain, ..Line::open("vhost", words.virtual_host, &port.served_hosts) });
     }
     let endpoints: Vec<String> = port.endpoints.iter().map(|it| direct(port, it)).collect();
     lines.push(Line {
@@ -150,13 +191,10 @@ fn port_lines(lang: Lang, all: &Addresses, port: &PortAddresses) -> Vec<Line> {
         };
         lines.push(Line::closed("service", words.service_port, &[number.to_string()], &note));
     }
-    if port.served_hosts.is_empty() && !port.virtual_hosts.is_empty() {
-        lines.push(Line::closed(
-            "vhost",
-            words.virtual_host,
-            &port.virtual_hosts,
-            words.virtual_host_help,
-        ));
+    if port.served_hosts.is_empty() && !port.domains.is_empty() {
+        let unserved =
+            Line::closed("vhost", words.virtual_host, &port.domains, words.unserved_domain);
+        lines.push(Line { domain: port.domains.first().cloned(), ..unserved });
     }
     lines
 }

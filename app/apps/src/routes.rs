@@ -2,6 +2,7 @@
 
 use account_pages::{UserPage, UsersPage, new_token_page};
 use alert_pages::{alerts_page, returned_form};
+use domain_pages::domains_page;
 use kit::components::{NotFound, RefusedPage};
 use kit::lazy_page;
 use kit::manual::ManualPage;
@@ -37,6 +38,7 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/deployments/:id") view=lazy_page!(pages, DeploymentsPage)/>
             <Route path=path!("/ui/jobs") view=jobs/>
             <Route path=path!("/ui/jobs/*id") view=jobs/>
+            <Route path=path!("/ui/domains") view=lazy_page!(domains, domains_page)/>
             <Route path=path!("/ui/secrets") view=lazy_page!(pages, SecretsPage)/>
             <Route path=path!("/ui/volumes") view=lazy_page!(pages, VolumesPage)/>
             <Route path=path!("/ui/changes") view=lazy_page!(pages, ChangesPage)/>

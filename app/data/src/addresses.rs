@@ -51,6 +51,10 @@ pub struct PortAddresses {
     /// URLs of the virtual hosts on the ports of a balancer that serves them.
     #[serde(default)]
     pub served_hosts: Vec<String>,
+    /// The names of the domains that lead to it, whether or not they are served. The URLs of those that are come first
+    /// in `served_hosts`.
+    #[serde(default)]
+    pub domains: Vec<String>,
     /// The service port on each balancer that serves it: a URL, or `host:port` if its mode is set to TCP.
     #[serde(default)]
     pub served_ports: Vec<String>,

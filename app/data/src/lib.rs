@@ -16,6 +16,7 @@ pub mod compose;
 pub mod definition;
 pub mod deployments;
 mod digests;
+pub mod domains;
 mod error;
 pub mod escapes;
 pub mod events;

@@ -189,6 +189,10 @@ pub struct Charts {
     pub received: Chart,
     /// In bytes per second.
     pub sent: Chart,
+    /// Of an app behind a balancer: requests per second, the percentage of errors among them, and their mean response
+    /// time in milliseconds. If it is served only as TCP, the first two, for its connections.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub traffic: Vec<Chart>,
     /// Oldest first.
     pub marks: Vec<Mark>,
     /// Only for an app.

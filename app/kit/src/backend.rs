@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use console_data::domains::{Domains, DomainsQuery};
 use console_data::{
     AgentDetail, AgentMap, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList,
     ChangesQuery, Charts, DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery,
@@ -93,6 +94,8 @@ pub trait AppsBackend: FilesBackend + UseBackend {
     fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList>;
     /// Lists jobs by a query string. With `job=ID`, the list has only that one, with its definition and all its runs.
     fn jobs(&self, query: String) -> BackendFuture<'_, Page<wire::jobs::Job>>;
+    /// Lists domains, with the state of their legs.
+    fn domains(&self, query: DomainsQuery) -> BackendFuture<'_, Domains>;
     /// Lists persistent volumes.
     fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList>;
     /// Previews an app update without applying it. If Marathon would reject the update, the error carries the HTTP

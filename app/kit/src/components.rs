@@ -56,4 +56,4 @@ pub use status::{Health, Status, TaskStatus, Tone, tone_of_task};
 pub use time::{TimeAgo, Times, exact_and_ago, zone, zone_or_utc};
 pub use title::PageTitle;
 pub use toast::{ToastHost, Toasts};
-pub use usage::{UsePanel, use_cell, use_head};
+pub use usage::{Measure, Traffic, UsePanel, spark, use_cell, use_head};

@@ -30,6 +30,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     // from the app ids.
     for part in [
         "groups",
+        "domains",
         "settings",
         "reservations",
         "residents",

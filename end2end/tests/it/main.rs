@@ -22,6 +22,7 @@ mod data_folders;
 mod dns;
 mod docker_ports;
 mod docker_tasks;
+mod domains;
 mod editing;
 mod executors;
 mod external_zookeeper;

@@ -32,6 +32,8 @@ async fn a_canary_is_judged_by_its_requests_and_controlled_on_the_overview() -> 
         browser.go(&cluster.marathon(PAGE)).await?;
         browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
         browser.mark().await?;
+        browser.find(&format!("{} a[href^=http]", hook("address-vhost"))).await?;
+        browser.click(&hook("other-addresses")).await?;
         let address = browser.text(&format!("{} a", hook("address-service")), |_| true).await?;
         ensure!(address == balancer.url(10_080, "/"), "{address}");
         shows(

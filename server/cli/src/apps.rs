@@ -12,6 +12,7 @@ pub(crate) mod cp;
 mod definition;
 pub(crate) mod deploy;
 mod diff;
+pub(crate) mod domains;
 pub(crate) mod exec;
 mod finding;
 pub(crate) mod jobs;

@@ -62,6 +62,9 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
         DailyCommand::Image { command, target } => {
             Box::pin(apps::content::commands::run(&Api::connect(target).await?, command)).await
         }
+        DailyCommand::Domain { command, target } => {
+            Box::pin(apps::domains::run(&Api::connect(target).await?, command)).await
+        }
         DailyCommand::Network { command, target } => {
             apps::network::run(&Api::connect(target).await?, command).await
         }

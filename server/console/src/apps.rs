@@ -8,6 +8,7 @@ mod changes;
 mod deployments;
 mod detail;
 mod difference;
+mod domains;
 mod find;
 mod forecast;
 mod history;
@@ -36,6 +37,7 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use console_data::compose::{Pasted, Plan};
+use console_data::domains::{Domains, DomainsQuery};
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
     DeploymentsQuery, FileEntry, FilePart, Fit, FitQuery, Folder, Found, ListQuery, LogQuery, Loss,
@@ -48,9 +50,10 @@ use model::formats::Format;
 use model::{AppId, Instant, PathId, TaskId};
 use observe::Observer;
 use observe::attention::Reader;
+use observe::names::Names;
 use observe::output::LastLines;
 use observe::sandboxes::DownloadRequest;
-use observe::usage::Usage;
+use observe::usage::{Traffic, Usage};
 use observe_core::attention::apps::{Diagnosis, cause_of};
 use observe_core::attention::roles::Roles;
 use observe_core::attention::{About, failure};
@@ -74,6 +77,8 @@ pub(super) use volumes::routes as volume_routes;
 pub struct AppsConsole {
     observer: Observer,
     usage: Option<Usage>,
+    traffic: Option<Traffic>,
+    names: Option<Names>,
     offers: Option<PossibleOffers>,
     forecasts: forecast::Worker,
     /// Whether all masters know a format.
@@ -94,6 +99,8 @@ impl AppsConsole {
             offers: observer.mesos.as_ref().map(|it| PossibleOffers::new(it.other.clone())),
             observer,
             usage: None,
+            traffic: None,
+            names: None,
             forecasts: forecast::Worker::default(),
             knows: Arc::new(|_| true),
             live_output: LastLines::live(),
@@ -108,6 +115,11 @@ impl AppsConsole {
     /// Adds the charts of use.
     pub fn with_usage(self, usage: Option<Usage>) -> Self {
         Self { usage, ..self }
+    }
+
+    /// Adds the charts of traffic, and what looks up the names of domains.
+    pub fn with_traffic(self, traffic: Option<Traffic>, names: Names) -> Self {
+        Self { traffic, names: Some(names), ..self }
     }
 
     pub(super) fn observer(&self) -> &Observer {
@@ -308,6 +320,10 @@ impl AppsBackend for AppsConsole {
         Box::pin(
             async move { Ok(jobs::page(&self.state()?.0.jobs, &query, &self.observer.caller)) },
         )
+    }
+
+    fn domains(&self, query: DomainsQuery) -> BackendFuture<'_, Domains> {
+        Box::pin(self.domain_list(query))
     }
 
     fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList> {

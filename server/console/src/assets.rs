@@ -23,7 +23,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 19] = [
+const STYLES: [&str; 20] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -42,6 +42,7 @@ const STYLES: [&str; 19] = [
     include_str!("../../../style/placement.css"),
     include_str!("../../../style/accounts.css"),
     include_str!("../../../style/alerts.css"),
+    include_str!("../../../style/domains.css"),
     include_str!("../../../style/manual.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");

@@ -8,6 +8,7 @@ mod accounts;
 mod alerts;
 mod batch;
 mod database;
+mod domains;
 mod jobs;
 mod machines;
 pub(super) mod secrets;
@@ -244,6 +245,11 @@ pub(super) async fn post(
         site.config.marathon.clone().zip(alert_pages::Form::named(&action))
     {
         return Box::pin(alerts::post(marathon, site, boot, head, form, fields)).await;
+    }
+    if let Some((marathon, form)) =
+        site.config.marathon.clone().zip(domain_pages::Form::named(&action))
+    {
+        return Box::pin(domains::post(marathon, site, boot, head, form, fields)).await;
     }
     audit::note(
         Note::default().with_subjects(fields.app().ok().filter(|id| id == fields.get("subject"))),

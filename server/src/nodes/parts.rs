@@ -28,8 +28,9 @@ use observe::attention::edge::Edge;
 use observe::attention::masters::Masters;
 use observe::bell::Bell;
 use observe::history::{self, Bounds};
+use observe::names::{self, Names};
 use observe::sandboxes::MasterFiles;
-use observe::usage::Usage;
+use observe::usage::{Traffic, Usage};
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -67,6 +68,7 @@ pub(super) struct Parts<'a> {
     process: &'a Process,
     history: History,
     usage: Option<Usage>,
+    traffic: Option<Traffic>,
     /// The key that only masters know.
     key: Arc<ClusterSecret>,
     accounts: Accounts,
@@ -103,9 +105,13 @@ impl<'a> Parts<'a> {
         process.tracker.spawn(writer.run(process.stop.clone().cancelled_owned()));
         let usage =
             bounds.max_use_bytes.map(|bytes| Usage::new(work_dir, bytes, Arc::new(wall_ms)));
-        process.spawn(history::share(node.cluster(), history.clone(), usage.clone()));
-        if let Some(usage) = &usage {
-            process.spawn(usage.clone().keep());
+        let traffic =
+            bounds.max_use_bytes.map(|it| Traffic::new(work_dir, it / 8, Arc::new(wall_ms)));
+        let series = usage.clone().zip(traffic.clone());
+        process.spawn(history::share(node.cluster(), history.clone(), series.clone()));
+        if let Some((usage, traffic)) = series {
+            process.spawn(usage.keep());
+            process.spawn(traffic.keep());
         }
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
         let accounts = Accounts::new(node.session(), Arc::clone(&key));
@@ -125,6 +131,7 @@ impl<'a> Parts<'a> {
             process,
             history,
             usage,
+            traffic,
             key,
             gates,
             exposure,
@@ -396,7 +403,8 @@ impl<'a> Parts<'a> {
         let router = router.merge(alerts.routes());
         let apps = AppsConsole::new(observer)
             .with_formats(move |format| session.require(format).is_ok())
-            .with_usage(self.usage.clone());
+            .with_usage(self.usage.clone())
+            .with_traffic(self.watch_traffic(&handle), self.look_up_names());
         let apps = Arc::new(apps);
         process.spawn(attention::mark_changes(Arc::clone(&apps), feed.clone()));
         process.spawn(board.follow(move || feed.mark(&[Topic::Alert])));
@@ -491,6 +499,20 @@ impl<'a> Parts<'a> {
             address,
             stop: self.process.stop.clone(),
         }
+    }
+
+    /// Records the balancers' figures while `marathon` leads.
+    fn watch_traffic(&self, marathon: &marathon_service::Handle) -> Option<Traffic> {
+        let (traffic, marathon) = (self.traffic.clone()?, marathon.clone());
+        let is_leading = move || marathon.snapshot().is_some();
+        self.process.spawn(traffic.clone().record(self.consumers.clone(), is_leading));
+        Some(traffic)
+    }
+
+    fn look_up_names(&self) -> Names {
+        let (names, lookups) = Names::start(names::system);
+        self.process.spawn(lookups);
+        names
     }
 
     /// Creates a change feed for a console, and starts tasks that notify the feed whenever the use, the free disk space

@@ -77,6 +77,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
             Tab::new("/ui/apps", "nav-apps", words.applications, "app"),
             Tab::new("/ui/jobs", "nav-jobs", words.jobs, "run"),
             Tab::new("/ui/volumes", "nav-volumes", words.volumes, "volume"),
+            Tab::new("/ui/domains", "nav-domains", words.domains, "globe"),
             Tab::new("/ui/secrets", "nav-secrets", words.secrets, "role"),
             Tab {
                 has_badge: true,

@@ -26,6 +26,7 @@ words! {
         jobs: "Jobs", "作业";
         secrets: "Secrets", "密钥";
         volumes: "Volumes", "卷";
+        domains: "Domains", "域名";
         key_home: "Master", "主节点 Master";
         key_agents: "Agents", "节点 Agents";
         key_frameworks: "Frameworks", "框架 Frameworks";

@@ -16,7 +16,7 @@ pub const CLOSED: u32 = 0o700;
 pub const PASSABLE: u32 = 0o711;
 
 /// What the names of a master's or Marathon's entries start with.
-const OF_MASTERS: [&str; 15] = [
+const OF_MASTERS: [&str; 16] = [
     "backups",
     "cluster_secret",
     "history.sqlite",
@@ -31,6 +31,7 @@ const OF_MASTERS: [&str; 15] = [
     "snapshots",
     "successor",
     "timing",
+    "traffic.sqlite",
     "use.sqlite",
 ];
 const OF_AGENTS: [&str; 8] =

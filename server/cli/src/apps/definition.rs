@@ -15,7 +15,7 @@ use wire::hidden::{HIDDEN, first_mask};
 use wire::marathon::additions::{CONFIG_FILES, spell_out, workloads};
 use wording::unknown::{dropped, members, unknown, unknown_in_group};
 
-pub(super) use self::file::Source;
+pub(super) use self::file::{Source, decode};
 use super::jobs::deploy::translated;
 use super::{Api, Kind};
 

@@ -70,6 +70,14 @@ pub enum DailyCommand {
         #[command(flatten)]
         target: MarathonTarget,
     },
+    /// Lists, adds, checks and removes domains, and gives them HTTPS.
+    #[command(alias = "domains")]
+    Domain {
+        #[command(subcommand)]
+        command: super::DomainCommand,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
     /// Shows the cluster's network, and closes projects to each other.
     Network {
         #[command(subcommand)]

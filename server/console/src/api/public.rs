@@ -10,6 +10,7 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
+use console_data::domains::DomainsQuery;
 use console_data::{AppQuery, AppsQuery, FitQuery, escape};
 use kit::backend::{AppsBackend, ConsoleError};
 use observe::sandboxes::DownloadRequest;
@@ -34,6 +35,9 @@ pub(crate) fn routes() -> Router {
     let jobs = |backend: Backend, RawQuery(query): RawQuery| async move {
         reply(backend.jobs(query.unwrap_or_default()).await)
     };
+    let domains = |backend: Backend, RawQuery(query): RawQuery| async move {
+        reply(backend.domains(DomainsQuery::from_query(&query.unwrap_or_default())).await)
+    };
     let review = |backend: Backend, RawQuery(query): RawQuery, body: Bytes| async move {
         review(&**backend, query.as_deref(), body).await.unwrap_or_else(|it| public_refusal(&it))
     };
@@ -47,6 +51,7 @@ pub(crate) fn routes() -> Router {
         .route(status::APPS_PATH, get(apps))
         .route(status::APP_PATH, get(app))
         .route(status::JOBS_PATH, get(jobs))
+        .route(wire::domains::PATH, get(domains))
         .route(status::REVIEW_PATH, post(review))
         .route(status::FIT_PATH, post(fit))
         .route(&format!("{}/{{task}}/download/{{file}}", status::TASKS_PATH), get(locate))

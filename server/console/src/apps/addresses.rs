@@ -8,6 +8,7 @@ use marathon_core::document::Collection;
 use marathon_core::{Snapshot, render};
 use model::AppId;
 use wire::consumers::{Balancer, Kind};
+use wire::domains::checks::{Leg, Verdict};
 
 use super::AppsConsole;
 
@@ -33,6 +34,18 @@ impl AppsConsole {
         let (spec, mut balanced) =
             (&snapshot.apps.get(id)?.definition.spec, lb::addresses(&routes, &balancers));
         balanced.warnings.extend(snapshot.network.problems_of(spec));
+        for row in self.domains_of(snapshot, id).into_iter().rev() {
+            let Some(port) = row.target.and_then(|it| balanced.ports.get_mut(it.port_index)) else {
+                continue;
+            };
+            let is_served = row.checks.verdict(Leg::Balancers) != Verdict::Broken;
+            if let Some(url) = row.url.filter(|_| is_served) {
+                // For a label, this is the better of its two addresses.
+                port.served_hosts.retain(|it| *it != url);
+                port.served_hosts.insert(0, url);
+            }
+            port.domains.insert(0, row.name);
+        }
         let mut mappings = spec.networking().port_mappings().into_iter().flatten();
         if spec.is_attached() && mappings.all(|it| it.host_port.is_none()) {
             balanced.ports.clear();

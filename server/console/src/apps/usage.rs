@@ -78,12 +78,18 @@ impl UseBackend for AppsConsole {
                     (Key::app(framework, spec.id().as_str()), (!spec.is_pod()).then(|| asked(spec)))
                 }
             };
-            let sides = sides(&snapshot, app, framework).filter(|_| task.is_none());
+            let is_whole_app = task.is_none();
+            let sides = sides(&snapshot, app, framework).filter(|_| is_whole_app);
             let mut charts = usage.charts(Request { query, key, events, asked }).await;
             if let Some(sides) = sides {
                 usage
                     .compare(&mut charts, millis(app.definition.info.last_config_change_at), sides)
                     .await;
+            }
+            if let Some(traffic) = self.traffic.as_ref().filter(|_| is_whole_app) {
+                let is_balanced =
+                    self.addresses(&snapshot, spec.id()).is_some_and(|it| it.is_balanced());
+                traffic.add_to(&mut charts, spec.id().as_str(), is_balanced).await;
             }
             Ok(Some(charts))
         })

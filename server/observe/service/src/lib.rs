@@ -12,6 +12,7 @@ pub mod bell;
 mod error;
 pub mod history;
 pub mod logs;
+pub mod names;
 mod observer;
 pub mod other_leader;
 pub mod output;

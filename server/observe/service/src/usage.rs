@@ -10,9 +10,10 @@ mod layout;
 mod point;
 mod recent;
 mod sample;
-pub(crate) mod sharing;
+mod sharing;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,8 +34,17 @@ use self::layout::Points;
 pub use self::point::Key;
 use self::point::Point;
 use self::recent::Recent;
+pub use self::traffic::{Meter, Traffic};
 
-const FILE: &str = "use.sqlite";
+/// Tells one set of series from another.
+#[derive(Clone, Copy)]
+struct Kind {
+    file: &'static str,
+    /// Begins the queries between masters. Earlier versions answer one that they do not know with nothing.
+    prefix: &'static [u8],
+}
+
+const USE: Kind = Kind { file: "use.sqlite", prefix: b"use 1\n" };
 /// How much is read, or sent to another master, at a time.
 const BATCH_BYTES: usize = 1 << 20;
 
@@ -46,6 +56,7 @@ type WallClock = Arc<dyn Fn() -> u64 + Send + Sync>;
 pub struct Usage(Arc<Shared>);
 
 struct Shared {
+    kind: Kind,
     blocks: Blocks,
     max_bytes: u64,
     now_ms: WallClock,
@@ -69,10 +80,14 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Usage {
     /// The series in `folder`, which may take `max_bytes`.
     pub fn new(folder: &Path, max_bytes: u64, now_ms: WallClock) -> Self {
+        Self::of_kind(USE, folder, max_bytes, now_ms)
+    }
+
+    fn of_kind(kind: Kind, folder: &Path, max_bytes: u64, now_ms: WallClock) -> Self {
         let clock = Arc::clone(&now_ms);
-        let blocks = Blocks::new(folder.join(FILE), Arc::new(move || clock().cast_signed()));
+        let blocks = Blocks::new(folder.join(kind.file), Arc::new(move || clock().cast_signed()));
         let (recent, problem, added) = Default::default();
-        Self(Arc::new(Shared { blocks, max_bytes, now_ms, recent, problem, added }))
+        Self(Arc::new(Shared { kind, blocks, max_bytes, now_ms, recent, problem, added }))
     }
 
     /// Keeps the file within its bounds, on every master. Never returns.
@@ -128,7 +143,7 @@ impl Usage {
 
     /// The present use of CPU, in thousandths.
     pub(crate) fn millicpus(&self, key: Key) -> Option<u64> {
-        locked(&self.0.recent).millicpus(key, self.slot(UsePeriod::Hour))
+        locked(&self.0.recent).latest(key, point::Metric::Cpus, self.slot(UsePeriod::Hour))
     }
 
     /// The step of the points that have arrived last.

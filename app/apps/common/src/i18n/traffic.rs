@@ -17,7 +17,10 @@ words! {
         no_endpoint: "No instance is ready for requests.", "尚无可接收请求的实例。";
         service_port: "Service port", "服务端口";
         virtual_host: "By name", "通过域名";
-        virtual_host_help: "The name must lead to a balancer that serves this app.", "域名须指向服务此应用的负载均衡器。";
+        unserved_domain: "No balancer serves it.", "没有负载均衡器为其服务。";
+        check_domain: "Checks and HTTPS", "检查结果和 HTTPS";
+        add_domain: "Add a domain…", "添加域名…";
+        other_addresses: "Other addresses", "其他地址";
         no_balancer: "No balancer runs. Start ekiden lb to get an address that stays the same.", "没有运行中的负载均衡器。启动 ekiden lb 即可获得固定地址。";
         unknown_balancer: "No balancer has said where it listens.", "还没有负载均衡器报告其地址。";
         blocked: "A balancer cannot serve this port. Its log says why.", "有负载均衡器无法提供此端口，原因见其日志。";

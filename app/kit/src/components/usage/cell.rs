@@ -31,26 +31,28 @@ pub fn use_head(sorting: Callback<&'static str, (String, Option<bool>)>) -> AnyV
         .into_any()
 }
 
+/// A small curve and its present value.
+pub fn spark(spark: &Spark, text: fn(f64) -> String) -> AnyView {
+    let curve: Vec<_> = spark.percents.iter().map(|it| it.map(f64::from)).collect();
+    let path = geometry::line(&curve, 100.0);
+    // The curve ends at the right edge, however short it is.
+    let frame = format!(
+        "{} 0 {} 100",
+        curve.len().cast_signed() - Spark::STEPS.cast_signed(),
+        Spark::STEPS - 1
+    );
+    let value = spark.now.map_or_else(|| "-".to_owned(), text);
+    view! { <span><svg class="spark" class:none=curve.is_empty() viewBox=frame preserveAspectRatio="none" aria-hidden="true"><path d=path/></svg>{value}</span> }.into_any()
+}
+
 /// The cell.
 pub fn use_cell(used: Memo<Option<Used>>) -> AnyView {
     let words = UseWords::here();
-    let line = |spark: &Spark, text: fn(f64) -> String| {
-        let curve: Vec<_> = spark.percents.iter().map(|it| it.map(f64::from)).collect();
-        let path = geometry::line(&curve, 100.0);
-        // The curve ends at the right edge, however short it is.
-        let frame = format!(
-            "{} 0 {} 100",
-            curve.len().cast_signed() - Spark::STEPS.cast_signed(),
-            Spark::STEPS - 1
-        );
-        let value = spark.now.map_or_else(|| "-".to_owned(), text);
-        view! { <span><svg class="spark" class:none=curve.is_empty() viewBox=frame preserveAspectRatio="none" aria-hidden="true"><path d=path/></svg>{value}</span> }
-    };
     let lines = move || {
         used.get().map(|it| {
             [
-                line(&it.cpus, |cpus| format!("{} CPU", format::number(cpus))),
-                line(&it.mem, format::mebibytes),
+                spark(&it.cpus, |cpus| format!("{} CPU", format::number(cpus))),
+                spark(&it.mem, format::mebibytes),
             ]
         })
     };

@@ -116,13 +116,46 @@ pub(super) enum Quantity {
     Memory,
     Disk,
     Network,
+    Traffic(Measure),
 }
+
+/// One of the charts of traffic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Measure {
+    /// Its place in [`Charts::traffic`].
+    pub at: usize,
+    pub name: &'static str,
+    /// Its test id.
+    pub hook: &'static str,
+    pub unit: &'static str,
+    /// The least value at the top of its axis.
+    pub least: u8,
+    /// Why there is no curve.
+    pub excuse: &'static str,
+}
+
+/// Stands in for a chart that has just gone.
+static NONE: Chart = Chart {
+    now: None,
+    high: Vec::new(),
+    low: Vec::new(),
+    limit: Vec::new(),
+    allocated: Vec::new(),
+    allocated_now: None,
+    versions: None,
+};
 
 impl Quantity {
     pub(super) const ALL: [Self; 4] = [Self::Cpu, Self::Memory, Self::Disk, Self::Network];
 
     fn of(self, charts: &Charts) -> &Chart {
-        [&charts.cpus, &charts.mem, &charts.disk, &charts.received][self as usize]
+        match self {
+            Self::Cpu => &charts.cpus,
+            Self::Memory => &charts.mem,
+            Self::Disk => &charts.disk,
+            Self::Network => &charts.received,
+            Self::Traffic(it) => charts.traffic.get(it.at).unwrap_or(&NONE),
+        }
     }
 
     fn text(self, value: f64) -> String {
@@ -130,6 +163,7 @@ impl Quantity {
             Self::Cpu => format::precise(value),
             Self::Memory | Self::Disk => format::mebibytes(value),
             Self::Network => format!("{}/s", format::bytes(value)),
+            Self::Traffic(it) => format::number(value) + it.unit,
         }
     }
 }
@@ -157,9 +191,14 @@ fn draw(charts: &Charts, quantity: Quantity, lang: Lang) -> Drawing {
         None if is_network => (&chart.high, &charts.sent.high, &chart.low[..]),
         None => (&chart.high, &chart.allocated, &chart.low[..]),
     };
-    let least = [0.1, 1.0, 1.0, 1_024.0][quantity as usize];
+    let (least, is_size) = match quantity {
+        Quantity::Cpu => (0.1, false),
+        Quantity::Memory | Quantity::Disk => (1.0, true),
+        Quantity::Network => (1_024.0, true),
+        Quantity::Traffic(it) => (it.least.into(), false),
+    };
     let peak = highest(&chart.high).max(highest(second));
-    let top = geometry::top(highest(&chart.limit), peak, least, quantity != Quantity::Cpu);
+    let top = geometry::top(highest(&chart.limit), peak, least, is_size);
     let is_sum = matches!(charts.query.of, UseOf::Cluster | UseOf::Agent(_));
     let bound = match quantity {
         _ if is_sum => Bound::Total,
@@ -167,13 +206,14 @@ fn draw(charts: &Charts, quantity: Quantity, lang: Lang) -> Drawing {
         _ => Bound::Limit,
     };
     let resource = if quantity == Quantity::Cpu { Resource::Cpus } else { Resource::Mem };
-    let excuse = match charts.latest_ms {
+    let excuse = match (quantity, charts.latest_ms) {
         _ if !chart.high.is_empty() || charts.problem.is_some() => None,
+        (Quantity::Traffic(it), _) => Some(it.excuse),
         _ if is_network && !is_sum && !charts.cpus.high.is_empty() => Some(words.shares_network),
-        Some(_) if charts.mem.now.is_none() || !charts.cpus.high.is_empty() => {
+        (_, Some(_)) if charts.mem.now.is_none() || !charts.cpus.high.is_empty() => {
             Some(words.no_figures)
         }
-        Some(_) | None => Some(words.no_figures_yet),
+        _ => Some(words.no_figures_yet),
     };
     Drawing {
         paths: [
@@ -220,18 +260,20 @@ fn readings(
     let allocated = cursor.map_or(chart.allocated_now, |step| value_at(&chart.allocated, step));
     let allocated =
         (!chart.allocated.is_empty()).then(|| ("second", words.allocated, text(allocated)));
-    [("line", words.used, used(chart))].into_iter().chain(allocated).collect()
+    let label = if matches!(quantity, Quantity::Traffic(_)) { "" } else { words.used };
+    [("line", label, used(chart))].into_iter().chain(allocated).collect()
 }
 
 pub(super) fn chart(shared: Shared, quantity: Quantity) -> AnyView {
     let Shared { charts, lang, cursor, .. } = shared;
     let words = UseWords::of(lang);
-    let (name, hook) = [
-        (words.cpu, "use-cpu"),
-        (words.memory, "use-memory"),
-        (words.disk, "use-disk"),
-        (words.network, "use-network"),
-    ][quantity as usize];
+    let (name, hook) = match quantity {
+        Quantity::Cpu => (words.cpu, "use-cpu"),
+        Quantity::Memory => (words.memory, "use-memory"),
+        Quantity::Disk => (words.disk, "use-disk"),
+        Quantity::Network => (words.network, "use-network"),
+        Quantity::Traffic(it) => (it.name, it.hook),
+    };
     let drawing = Memo::new(move |_| charts.with(|charts| draw(charts, quantity, lang)));
     let readings =
         Memo::new(move |_| charts.with(|charts| readings(charts, quantity, shared.step(), lang)));
@@ -257,7 +299,7 @@ pub(super) fn chart(shared: Shared, quantity: Quantity) -> AnyView {
             .map(|step| format!("--x:{}%", geometry::x(shared.edges(), shared.start_of(step))))
     };
     view! {
-        <div class="chart" data-testid=hook class:stale=move || charts.with(|it| it.mem.now.is_none())>
+        <div class="chart" data-testid=hook class:stale=move || charts.with(|it| it.mem.now.or(quantity.of(it).now).is_none())>
             <div class="chart-head"><h3>{name}</h3><div class="readings" data-testid="readings">{keys}</div></div>
             <div class="plot">
                 <svg viewBox=move || format!("{} 0 {} 100", shared.first_step(), shared.width()) preserveAspectRatio="none" aria-hidden="true">

@@ -97,7 +97,8 @@ pub(super) fn last(curve: &Curve) -> Option<f64> {
 pub(super) fn first_step(charts: &Charts) -> usize {
     let is_blank_until = |step: &usize| {
         let end_ms = charts.start_ms + *step as u64 * charts.step_ms;
-        charts.mem.high.iter().take(*step).all(Option::is_none)
+        let mut curves = charts.traffic.first().into_iter().chain([&charts.mem]);
+        curves.all(|it| it.high.iter().take(*step).all(Option::is_none))
             && charts.marks.iter().all(|mark| mark.at_ms >= end_ms)
     };
     match charts.query.period {

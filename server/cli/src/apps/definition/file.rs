@@ -58,7 +58,7 @@ pub(super) fn read_text(path: &Path) -> Result<String> {
     decode(&bytes).map_err(|error| anyhow!("{error}, or {cure}"))
 }
 
-fn decode(bytes: &[u8]) -> Result<String> {
+pub(in crate::apps) fn decode(bytes: &[u8]) -> Result<String> {
     let (text, _, is_malformed) = encoding_rs::UTF_8.decode(bytes);
     ensure!(
         !is_malformed && !text.contains('\0'),

@@ -8,12 +8,12 @@ use wire::status;
 use super::pods::post;
 use super::*;
 
-const DOCUMENT: &str =
+pub(super) const DOCUMENT: &str =
     include_str!("../../../../marathon/service/src/http/description/openapi.json");
 
 /// Checks that `value` has the type of `schema`, and each member that it describes.
 #[track_caller]
-fn assert_conforms(document: &Value, schema: &Value, value: &Value, at: &str) {
+pub(super) fn assert_conforms(document: &Value, schema: &Value, value: &Value, at: &str) {
     if let Some(pointer) = schema["$ref"].as_str() {
         return assert_conforms(document, document.pointer(&pointer[1..]).unwrap(), value, at);
     }

@@ -1,5 +1,6 @@
 //! The concerns about what stands between users and apps: balancers, and the certificates that they serve.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use imbl::OrdMap;
@@ -11,7 +12,7 @@ use net::certificate::seal::{Purpose, Seal};
 use observe_core::attention::millis;
 use web::consumers::Consumers;
 use wire::attention::{Cause, Concern, Fix, Severity, Subject};
-use wire::certificates::{PATH, Record, Source};
+use wire::certificates::{Order, PATH, Record, Source};
 use wire::consumers::{Consumer, Kind, SILENT};
 
 /// The longest time before its end at which a certificate needs attention.
@@ -30,15 +31,34 @@ pub struct Edge {
 #[derive(Default)]
 struct Opened {
     from: OrdMap<DocumentKey, Document>,
-    certificates: Vec<Validity>,
+    certificates: Arc<Certificates>,
 }
 
-pub(super) struct Validity {
-    pub(super) name: String,
-    pub(super) from_ms: i64,
-    pub(super) until_ms: i64,
+/// What is public about the stored certificates.
+#[derive(Debug, Default)]
+pub struct Certificates {
+    pub all: Vec<Validity>,
+    /// By host.
+    pub orders: BTreeMap<String, Order>,
+}
+
+/// One of them.
+#[derive(Debug)]
+pub struct Validity {
+    pub name: String,
+    pub hosts: Vec<String>,
+    pub from_ms: i64,
+    pub until_ms: i64,
     /// Why its renewal has failed.
-    pub(super) error: Option<String>,
+    pub error: Option<String>,
+}
+
+impl Validity {
+    /// From when on it needs attention. ACME renews while a third of the lifetime is left, so a certificate in its last
+    /// quarter has not been renewed.
+    pub fn due_ms(&self) -> i64 {
+        self.until_ms - EXPIRY_NOTICE_MS.min((self.until_ms - self.from_ms) / 4)
+    }
 }
 
 impl std::fmt::Debug for Edge {
@@ -56,24 +76,32 @@ impl Edge {
         &self.consumers
     }
 
-    pub fn concerns(&self, snapshot: &Snapshot, now: Timestamp) -> Vec<Concern> {
+    /// `snapshot` must not be a deployer's view, which has no certificates.
+    pub fn certificates(&self, snapshot: &Snapshot) -> Arc<Certificates> {
         let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(seal) = &self.seal
             && !opened.from.ptr_eq(&snapshot.documents)
         {
-            *opened =
-                Opened { from: snapshot.documents.clone(), certificates: open(seal, snapshot) };
+            *opened = Opened {
+                from: snapshot.documents.clone(),
+                certificates: Arc::new(open(seal, snapshot)),
+            };
         }
-        let expiring = opened.certificates.iter().filter_map(|it| expiring(it, now, &self.origin));
+        Arc::clone(&opened.certificates)
+    }
+
+    pub fn concerns(&self, snapshot: &Snapshot, now: Timestamp) -> Vec<Concern> {
+        let certificates = self.certificates(snapshot);
+        let expiring = certificates.all.iter().filter_map(|it| expiring(it, now, &self.origin));
         self.consumers.failing(Kind::Balancer).into_iter().map(balancer).chain(expiring).collect()
     }
 }
 
-fn open(seal: &Seal, snapshot: &Snapshot) -> Vec<Validity> {
+fn open(seal: &Seal, snapshot: &Snapshot) -> Certificates {
     let documents = snapshot
         .documents_in(Collection::Certificates)
         .chain(snapshot.documents_in(Collection::Acme));
-    let records: std::collections::BTreeMap<&str, Record> = documents
+    let records: BTreeMap<&str, Record> = documents
         .filter_map(|(name, it)| Some((name, seal.open(Purpose::Record(name), &it.value)?)))
         .collect();
     let certificates = records.iter().filter_map(|(name, record)| {
@@ -81,18 +109,21 @@ fn open(seal: &Seal, snapshot: &Snapshot) -> Vec<Validity> {
         let order = names::acme_host(name).and_then(|host| records.get(&*names::of_order(host)));
         Some(Validity {
             name: (*name).to_owned(),
+            hosts: certificate.hosts.clone(),
             from_ms: certificate.not_before_ms,
             until_ms: certificate.not_after_ms,
             error: if let Some(Record::Order(order)) = order { order.error.clone() } else { None },
         })
     });
-    certificates.collect()
+    let orders = records.iter().filter_map(|(name, record)| {
+        let Record::Order(order) = record else { return None };
+        Some((names::acme_host(name)?.to_owned(), order.clone()))
+    });
+    Certificates { all: certificates.collect(), orders: orders.collect() }
 }
 
-/// ACME renews while a third of the lifetime is left, so a certificate in its last quarter has not been renewed.
 pub(super) fn expiring(certificate: &Validity, now: Timestamp, origin: &str) -> Option<Concern> {
-    let Validity { name, from_ms, until_ms, error } = certificate;
-    let since = until_ms - EXPIRY_NOTICE_MS.min((until_ms - from_ms) / 4);
+    let (Validity { name, until_ms, error, .. }, since) = (certificate, certificate.due_ms());
     if now.as_millis() < since {
         return None;
     }

@@ -65,6 +65,7 @@ fn a_certificate_needs_attention_in_its_last_quarter_but_not_for_more_than_two_w
         (90, 0, Some(Severity::Critical)),
     ] {
         let certificate = edge::Validity {
+            hosts: Vec::new(),
             name: "shop".to_owned(),
             from_ms: 0,
             until_ms: lifetime * DAY,

@@ -10,23 +10,26 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordination::{Cluster, NodeId};
+use futures_util::future::join_all;
 use store::{Bookmark, Export, History};
 use tracing::debug;
 
-use crate::usage::{Usage, sharing::PREFIX};
+use crate::usage::{Traffic, Usage};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Serves history records to the other masters and copies their records to this master, until the future is dropped.
-pub async fn share(cluster: Cluster, history: History, usage: Option<Usage>) {
-    let (runtime, sources) = (tokio::runtime::Handle::current(), (history.clone(), usage.clone()));
+pub async fn share(cluster: Cluster, history: History, series: Option<(Usage, Traffic)>) {
+    let series = Vec::from_iter(series.into_iter().flat_map(|(usage, traffic)| [usage, traffic.0]));
+    let (runtime, sources) = (tokio::runtime::Handle::current(), (history.clone(), series.clone()));
     cluster.answer_queries(Arc::new(move |request| {
         let answer = runtime.spawn(export(sources.clone(), request));
         // The other master treats an empty response as an error and retries.
         Box::pin(async move { answer.await.ok().flatten().unwrap_or_default() })
     }));
     // Side by side, because a new master copies the series for minutes.
-    tokio::join!(follow_history(&cluster, &history), follow_use(&cluster, usage));
+    let copies = join_all(series.into_iter().map(|it| follow_use(&cluster, it)));
+    tokio::join!(follow_history(&cluster, &history), copies);
 }
 
 fn others(cluster: &Cluster) -> Vec<NodeId> {
@@ -49,8 +52,7 @@ async fn follow_history(cluster: &Cluster, history: &History) {
     }
 }
 
-async fn follow_use(cluster: &Cluster, usage: Option<Usage>) {
-    let Some(usage) = usage else { return };
+async fn follow_use(cluster: &Cluster, usage: Usage) {
     loop {
         for other in if usage.lacks_present_step() { others(cluster) } else { Vec::new() } {
             if let Err(error) =
@@ -63,9 +65,11 @@ async fn follow_use(cluster: &Cluster, usage: Option<Usage>) {
     }
 }
 
-async fn export((history, usage): (History, Option<Usage>), request: Bytes) -> Option<Bytes> {
-    if let Some(query) = request.strip_prefix(PREFIX) {
-        return usage?.export(query).await;
+async fn export((history, series): (History, Vec<Usage>), request: Bytes) -> Option<Bytes> {
+    for usage in series {
+        if let Some(query) = request.strip_prefix(usage.prefix()) {
+            return usage.export(query).await;
+        }
     }
     let export = history.export(serde_json::from_slice(&request).ok()?).await.ok()?;
     serde_json::to_vec(&export).ok().map(Bytes::from)

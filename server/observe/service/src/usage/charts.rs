@@ -94,6 +94,7 @@ fn charts(request: Request, series: &[BTreeMap<u64, Point>; 3], now_ms: u64) -> 
         disk: chart(Metric::Disk),
         received: chart(Metric::Received),
         sent: chart(Metric::Sent),
+        traffic: Vec::new(),
         marks: marks(request.events, first * period.step_ms(), period),
         advice: request
             .asked

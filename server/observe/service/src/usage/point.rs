@@ -42,6 +42,11 @@ impl Key {
         Self::of(&["app total", framework, app])
     }
 
+    /// The requests to an app.
+    pub(super) fn traffic(app: &str) -> Self {
+        Self::of(&["traffic", app])
+    }
+
     pub(super) fn shard(self) -> u8 {
         self.0[0]
     }

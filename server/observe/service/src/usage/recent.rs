@@ -57,9 +57,9 @@ impl Recent {
         });
     }
 
-    pub(super) fn millicpus(&self, key: Key, now: u64) -> Option<u64> {
+    pub(super) fn latest(&self, key: Key, metric: Metric, now: u64) -> Option<u64> {
         let trail = self.0.get(&key).filter(|it| it.slot + FRESH_SLOTS >= now)?;
-        trail.lines[Metric::Cpus as usize].latest
+        trail.lines.get(metric as usize)?.latest
     }
 
     pub(super) fn used(&self, key: Key, now: u64) -> Option<Used> {

@@ -9,10 +9,12 @@ use store::Block;
 
 use super::{BATCH_BYTES, Usage, layout};
 
-/// Tells these queries from those for the history. Earlier versions answer them with nothing.
-pub(crate) const PREFIX: &[u8] = b"use 1\n";
-
 impl Usage {
+    /// Tells the queries for these series from others.
+    pub(crate) fn prefix(&self) -> &'static [u8] {
+        self.0.kind.prefix
+    }
+
     /// Answers a query of another master, given without its prefix.
     pub(crate) async fn export(&self, query: &[u8]) -> Option<Bytes> {
         let mut blocks = Vec::new();
@@ -41,7 +43,7 @@ impl Usage {
                     ids.start = newest + 1;
                 }
             }
-            let answer = ask(postcard::to_io(&wanted, PREFIX.to_vec())?.into()).await?;
+            let answer = ask(postcard::to_io(&wanted, self.prefix().to_vec())?.into()).await?;
             let blocks: Vec<Block> = postcard::from_bytes(&answer)?;
             if blocks.is_empty() {
                 return Ok(());

@@ -207,7 +207,7 @@ async fn a_new_master_copies_all_tiers_and_goes_on_where_the_leader_stopped() {
     let other = Bench::with(1 << 30, Arc::clone(&leader.clock), tempfile::tempdir().unwrap());
     let source = &leader.usage;
     let ask = |query: Bytes| async move {
-        Ok(source.export(&query[sharing::PREFIX.len()..]).await.unwrap())
+        Ok(source.export(&query[source.prefix().len()..]).await.unwrap())
     };
     other.usage.copy(ask).await.unwrap();
     let key = Key::app_total("F", "/web");

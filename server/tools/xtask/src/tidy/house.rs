@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 65] = [
+const MAY_USE: [(&str, &[&str]); 66] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -19,6 +19,7 @@ const MAY_USE: [(&str, &[&str]); 65] = [
     ("sandbox-pages", &["kit"]),
     ("app-definition", &["console-data", "wording"]),
     ("apps-common", &["app-definition", "kit"]),
+    ("domain-pages", &["apps-common"]),
     ("editor-pages", &["apps-common"]),
     ("log-pages", &["apps-common"]),
     ("job-pages", &["editor-pages", "log-pages"]),
@@ -29,6 +30,7 @@ const MAY_USE: [(&str, &[&str]); 65] = [
         &[
             "account-pages",
             "alert-pages",
+            "domain-pages",
             "job-pages",
             "sandbox-pages",
             "secret-pages",
@@ -94,13 +96,14 @@ const MAY_USE: [(&str, &[&str]); 65] = [
 ];
 
 /// The crates that may name Leptos.
-const CONSOLES: [&str; 15] = [
+const CONSOLES: [&str; 16] = [
     "kit",
     "account-pages",
     "alert-pages",
     "apps-common",
     "apps-pages",
     "cluster-pages",
+    "domain-pages",
     "editor-pages",
     "job-pages",
     "log-pages",

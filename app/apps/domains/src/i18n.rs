@@ -1,0 +1,200 @@
+//! The words of the page and its forms.
+
+use console_data::domains::{DomainRow, Domains, Target};
+use kit::boot::Lang;
+use kit::{format, say, words};
+use wire::domains::checks::{AppCheck, Verdict};
+use wire::domains::{Https, LETS_ENCRYPT};
+pub use wording::domains::invalid;
+
+words! {
+    /// Strings about domains and their certificates.
+    DomainWords {
+        domain: "Domain", "域名";
+        leads_to: "Leads to", "指向";
+        rate: "Requests/s", "请求/秒";
+        errors: "Errors (5xx)", "错误（5xx）";
+        of_app: "Of the whole application", "整个应用的数据";
+        none: "No domains yet", "还没有域名";
+        none_found: "No domain matches", "没有匹配的域名";
+        about: "A domain gives an application an address that stays the same, with HTTPS.", "域名为应用提供固定的访问地址，并可启用 HTTPS。";
+        missing: "There is no such domain, or you may not see it.", "该域名不存在，或你无权查看。";
+        way: "The way of a request", "请求经过的各环节";
+        good: "works", "正常";
+        skipped: "not checked", "未检查";
+        pending: "under way", "进行中";
+        warning: "needs attention", "需要关注";
+        broken: "broken", "故障";
+        check_again: "Check again", "重新检查";
+        set_records: "Set these records where the domain is managed.", "请在域名服务商处添加以下解析记录。";
+        or_proxy: "Behind NAT or a proxy, the name rightly leads there instead.", "如果前面有 NAT 或代理，域名指向那里是正常的。";
+        public_open: "Set the public address…", "设置公网地址…";
+        skip_open: "Skip this check…", "跳过此检查…";
+        record_type: "Type", "类型";
+        record_name: "Name", "名称";
+        record_value: "Value", "记录值";
+        balancer: "Balancer", "负载均衡器";
+        public_address: "Public address", "公网地址";
+        copy_address: "Copy address", "复制地址";
+        no_https: "Requests to this domain are not encrypted.", "发往此域名的请求未加密。";
+        needs_authority: "It is served by HTTP until it has a certificate.", "获得证书之前，此域名通过 HTTP 提供服务。";
+        needs_upload: "It is served by HTTP until an operator uploads its certificate.", "运维人员上传证书之前，此域名通过 HTTP 提供服务。";
+        replace_soon: "An uploaded certificate does not renew itself.", "手动上传的证书不会自动续期。";
+        turn_on_open: "Turn HTTPS on…", "启用 HTTPS…";
+        order_open: "Get certificates automatically…", "自动申请证书…";
+        renew_open: "Renew automatically…", "改为自动续期…";
+        from_definition: "To change this domain, edit the compose file or the definition of", "要更改此域名，请编辑此应用的 Compose 文件或定义：";
+        from_label: "This domain is in a label HAPROXY_n_VHOST, whose change restarts", "此域名来自 HAPROXY_n_VHOST 标签，更改标签会重启：";
+        no_balancer: "No balancer runs.", "没有运行中的负载均衡器。";
+        no_balancer_text: "Domains can be added now, and work as soon as one does.", "现在即可添加域名，负载均衡器启动后便会生效。";
+        ask_for_balancer: "Ask an operator to start one.", "请联系运维人员启动。";
+        on_founder: "Run this as root on the machine that founded the cluster. This page notices it by itself.", "请在创建集群的机器上以 root 身份运行以下命令，本页会自动更新。";
+        other_ways: "On another machine, or in a local cluster", "在其他机器上，或在本地集群中";
+        on_joined: "A machine that has joined: run its line ekiden join again, with --lb.", "已加入的机器：加上 --lb 再次运行它的 ekiden join 命令。";
+        on_local: "A local cluster: start ekiden local again with --lb. Its applications keep running.", "本地集群：加上 --lb 重新启动 ekiden local，应用会继续运行。";
+        by_hand: "A cluster that was set up by hand, with a copy of the masters' secret:", "手动搭建的集群，需要主节点的集群密钥副本：";
+        add_title: "Add a domain", "添加域名";
+        add: "Add domain", "添加";
+        added: "The domain has been added.", "域名已添加。";
+        name_help: "It may have a path, as in example.com/api.", "可以带路径，例如 example.com/api。";
+        no_restart: "No instance restarts.", "不会重启任何实例。";
+        choose: "Choose an application", "请选择应用";
+        no_ports: "There is no port here that balancers reach. Give an application a TCP port with a host port first.", "这里没有负载均衡器可访问的端口。请先为应用添加带主机端口的 TCP 端口。";
+        many_ports: "Only the first 500 are listed. For another, start on the application's page.", "仅列出前 500 个。其他应用请从其页面添加。";
+        https_auto: "Get and renew a certificate", "自动申请并续期证书";
+        https_own: "Use my own", "使用自己的证书";
+        https_none: "None", "不启用";
+        redirect: "Redirect HTTP to HTTPS", "将 HTTP 重定向到 HTTPS";
+        proxied: "The name leads to a proxy, so do not check it", "域名指向代理，不检查其解析";
+        first_order: "Certificates come from Let's Encrypt, for all domains of the cluster. You are asked this once.", "集群中所有域名的证书都将向 Let's Encrypt 申请。只需设置一次。";
+        ask_for_authority: "An operator has yet to choose an authority. Until then the domain is served by HTTP.", "运维人员尚未选择证书颁发机构。在此之前，域名通过 HTTP 提供服务。";
+        ask_for_upload: "An operator uploads the certificate.", "证书需由运维人员上传。";
+        email: "E-mail for the authority (optional)", "提供给颁发机构的邮箱（可选）";
+        other_authority: "Another ACME authority", "使用其他 ACME 颁发机构";
+        directory: "URL of its directory", "目录 URL";
+        root: "Its root certificate", "根证书";
+        root_help: "Only for a private authority that the balancers' machines do not trust yet.", "仅当负载均衡器所在机器尚不信任该私有机构时才需要。";
+        root_drop: "Or drop its file here.", "或将文件拖到此处。";
+        terms: "I agree to the authority's terms of service.", "我同意该颁发机构的服务条款。";
+        terms_link: "Those of Let's Encrypt", "Let's Encrypt 的条款";
+        pem: "Certificate and private key", "证书和私钥";
+        pem_help: "In PEM format, with its issuers. It is used for every domain that it covers, and replaces an upload for the same names.", "PEM 格式，包含证书链。它将用于所覆盖的所有域名，并替换此前为相同域名上传的证书。";
+        pem_optional: "In PEM format, with its issuers. Leave it empty if an earlier upload covers the name.", "PEM 格式，包含证书链。如果已上传的证书覆盖此域名，可留空。";
+        pem_drop: "Or drop their files here.", "或将文件拖到此处。";
+        upload_open: "Upload a certificate…", "上传证书…";
+        upload: "Upload Certificate", "上传证书";
+        uploaded: "The certificate has been stored.", "证书已保存。";
+        change_open: "Change…", "更改…";
+        change: "Change Domain", "更改域名";
+        changed: "The domain has been changed.", "域名已更改。";
+        remove_open: "Remove…", "移除…";
+        remove: "Remove Domain", "移除域名";
+        remove_text: "Requests for this name no longer reach the application, which keeps running. Its certificate stays.", "发往此域名的请求将不再到达应用，应用会继续运行。证书将保留。";
+        removed: "The domain has been removed.", "域名已移除。";
+        again_open: "Order again now…", "立即重新申请…";
+        again: "Order Again", "重新申请";
+        again_text: "Mend the cause first. Let's Encrypt allows five failures an hour for a name.", "请先排除故障原因。Let's Encrypt 对每个域名每小时只允许失败 5 次。";
+        ordered: "The certificate is being ordered.", "正在申请证书。";
+        settings: "Settings", "设置";
+        edit_open: "Edit…", "编辑…";
+        save_settings: "Save Settings", "保存设置";
+        saved: "The settings are in effect.", "设置已生效。";
+        come_from: "Certificates come from", "证书来源";
+        only_uploads: "Uploads only", "仅手动上传";
+        orders: "Get and renew certificates automatically", "自动申请并续期证书";
+        addresses: "Public addresses", "公网地址";
+        own_addresses: "Those of the balancers", "即负载均衡器自身的地址";
+        addresses_help: "Only if clients reach the balancers through NAT or another balancer. Separate them by commas.", "仅当客户端经由 NAT 或其他负载均衡器访问时才需填写，用逗号分隔。";
+        needs_target: "Choose the application and its port.", "请选择应用及其端口。";
+        needs_terms: "No certificate is issued without your agreement.", "不同意条款则无法签发证书。";
+        wildcard_needs_own: "No certificate can be ordered for a wildcard. Use your own, or none.", "无法为通配域名自动申请证书。请使用自己的证书，或不启用 HTTPS。";
+        bad_directory: "Enter a URL that begins with https://.", "请输入以 https:// 开头的 URL。";
+        bad_email: "Enter one address such as ops@example.com.", "请输入一个邮箱地址，例如 ops@example.com。";
+        bad_root: "Enter one certificate in PEM format, without a key.", "请输入一份 PEM 格式的证书，不要包含私钥。";
+        bad_addresses: "Enter at most 100 IP addresses, such as 203.0.113.21.", "请输入不超过 100 个 IP 地址，例如 203.0.113.21。";
+        needs_both: "Enter the certificate and its one private key, both in PEM format.", "请同时提供 PEM 格式的证书及其私钥（仅一个）。";
+        other_key: "The private key does not belong to this certificate.", "私钥与证书不匹配。";
+        expired: "This certificate has expired.", "此证书已过期。";
+        bad_certificate: "This certificate cannot be used:", "无法使用此证书：";
+    }
+}
+
+impl DomainWords {
+    pub(crate) fn https(&self, https: Https) -> &'static str {
+        [self.https_auto, self.https_own, self.https_none][https as usize]
+    }
+
+    pub(crate) fn verdict(&self, verdict: Verdict) -> &'static str {
+        [self.good, self.skipped, self.pending, self.warning, self.broken][verdict as usize]
+    }
+}
+
+/// "4 domains · 2 balancers in service"
+pub(crate) fn counts(lang: Lang, domains: u64, balancers: usize) -> String {
+    let [s, other] = [domains == 1, balancers == 1].map(|is_one| if is_one { "" } else { "s" });
+    let domains = format::count(domains);
+    say!(
+        lang,
+        "{domains} domain{s} · {balancers} balancer{other} in service",
+        "{domains} 个域名 · {balancers} 个负载均衡器在运行"
+    )
+}
+
+fn port(lang: Lang, Target { port, port_index, .. }: &Target) -> String {
+    match port {
+        Some(port) => say!(lang, "port {port}", "端口 {port}"),
+        None => format!("$PORT{port_index}"),
+    }
+}
+
+/// "/shop/web, port 80"
+pub(crate) fn target(lang: Lang, target: &Target) -> String {
+    let (app, port) = (&target.app, port(lang, target));
+    say!(lang, "{app}, {port}", "{app}，{port}")
+}
+
+/// "port 80 · 4 instances"
+pub(crate) fn port_and_instances(lang: Lang, row: &DomainRow) -> String {
+    let (Some(target), &AppCheck::Instances { ready, .. }) = (&row.target, &row.checks.app) else {
+        return String::new();
+    };
+    let (port, s) = (port(lang, target), if ready == 1 { "" } else { "s" });
+    say!(lang, "{port} · {ready} instance{s}", "{port} · {ready} 个实例")
+}
+
+/// Where certificates are ordered: by the settings, and by the flags of balancers.
+pub(crate) fn authorities(lang: Lang, data: &Domains) -> Vec<String> {
+    let named =
+        |it: &str| if it == LETS_ENCRYPT { "Let's Encrypt".to_owned() } else { it.to_owned() };
+    let stored = data.authority.iter().map(|it| match (named(&it.directory), &it.email) {
+        (name, Some(email)) => say!(lang, "{name}, for {email}", "{name}，联系邮箱 {email}"),
+        (name, None) => name,
+    });
+    let own = data.balancers.iter().filter_map(|it| {
+        let (name, balancer) = (named(it.own_authority.as_ref()?), &it.name);
+        Some(say!(
+            lang,
+            "{name}, by the flags of {balancer}",
+            "{name}，由 {balancer} 的启动参数指定"
+        ))
+    });
+    let none = (!data.has_authority()).then(|| DomainWords::of(lang).only_uploads.to_owned());
+    stored.chain(own).chain(none).collect()
+}
+
+/// When a failed order is repeated.
+pub(crate) fn next_order(lang: Lang, at_ms: i64) -> String {
+    let at_ms = at_ms.max(0).cast_unsigned();
+    let (day, time) = (format::day(lang, at_ms), format::clock_time(at_ms, false));
+    say!(lang, "The next attempt is on {day} at {time} UTC.", "将于 {day} {time} UTC 再次尝试。")
+}
+
+/// For a certificate that does not cover the domain for which it is meant.
+pub fn other_hosts(lang: Lang, host: &str, hosts: &[String]) -> String {
+    let hosts = format::clipped(&hosts.join(", "), 200);
+    say!(
+        lang,
+        "This certificate is for {hosts}, not for {host}.",
+        "此证书适用于 {hosts}，不适用于 {host}。"
+    )
+}

@@ -1,0 +1,148 @@
+//! The list of domains, which the console's page and `ekiden domain` both read.
+
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+use wire::domains::checks::{Checks, Leg};
+use wire::domains::{Authority, Https, Source};
+
+use crate::{ListQuery, Page, Spark, escape, query_pairs};
+
+/// A request for the list.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DomainsQuery {
+    pub list: ListQuery,
+    /// Only the domains of this app or group; empty for all.
+    pub scope: String,
+    /// The name of the domain to return as [`Domains::chosen`].
+    pub domain: String,
+    /// Whether its name is looked up again, although the last answer is recent.
+    pub is_fresh: bool,
+    /// Whether to list the ports to which a domain can lead, and of which app or group.
+    pub targets: Option<String>,
+}
+
+impl DomainsQuery {
+    pub fn from_query(query: &str) -> Self {
+        let mut found = Self { list: ListQuery::from_query(query, ""), ..Self::default() };
+        for (name, value) in query_pairs(query) {
+            match name.as_str() {
+                "scope" => found.scope = value,
+                "domain" => found.domain = value,
+                "fresh" => found.is_fresh = value == "true",
+                "targets" => found.targets = Some(value),
+                _ => {}
+            }
+        }
+        found
+    }
+
+    /// The address of the answer.
+    pub fn path(&self) -> String {
+        let given = [("scope", &self.scope), ("domain", &self.domain)];
+        let given = given.into_iter().filter(|it| !it.1.is_empty());
+        let given = given.chain(self.targets.iter().map(|it| ("targets", it)));
+        let given: String = given.map(|(name, it)| format!("&{name}={}", escape(it))).collect();
+        let fresh = if self.is_fresh { "&fresh=true" } else { "" };
+        format!("{}?{}{given}{fresh}", wire::domains::PATH, self.list.to_query(""))
+    }
+}
+
+/// `GET /ekiden/v1/domains`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Domains {
+    /// By name.
+    pub page: Page<DomainRow>,
+    /// The one that was asked for; `None` if there is none of that name.
+    pub chosen: Option<DomainRow>,
+    /// The balancers that are in contact.
+    pub balancers: Vec<Entrance>,
+    /// The stored authority. Only operators get its `email` and `root`.
+    pub authority: Option<Authority>,
+    /// The addresses that stand in for those of the balancers.
+    pub public_addresses: Vec<IpAddr>,
+    /// Only if they were asked for, and at most [`Self::MAX_TARGETS`].
+    pub targets: Vec<Target>,
+}
+
+impl Domains {
+    pub const MAX_TARGETS: usize = 500;
+
+    /// Whether certificates can be ordered, or could be once a balancer runs.
+    pub fn has_authority(&self) -> bool {
+        self.authority.is_some() || self.balancers.iter().any(|it| it.own_authority.is_some())
+    }
+}
+
+/// A domain, and how it works.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DomainRow {
+    pub name: String,
+    pub app: String,
+    pub source: Source,
+    /// `None` if the app lacks the port.
+    pub target: Option<Target>,
+    pub https: Https,
+    pub redirect: bool,
+    pub proxied: bool,
+    /// Where a browser reaches it; `None` for a wildcard.
+    pub url: Option<String>,
+    pub checks: Checks,
+    /// The first leg at which requests end.
+    pub broken: Option<Leg>,
+    /// The addresses that its name should have.
+    pub records: Vec<Record>,
+    /// That of its whole app.
+    pub traffic: Option<RecentTraffic>,
+}
+
+/// A port to which a domain can lead.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target {
+    pub app: String,
+    pub port_index: usize,
+    /// The container's port, if it has one of its own.
+    pub port: Option<u16>,
+}
+
+/// An address for a name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    pub address: IpAddr,
+    /// Whose it is; `None` for a public one.
+    pub balancer: Option<String>,
+}
+
+/// A balancer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entrance {
+    pub name: String,
+    /// The directory in its `--acme_directory`, which it uses in place of the stored one.
+    pub own_authority: Option<String>,
+}
+
+/// The requests to an app through the balancers.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct RecentTraffic {
+    /// Per second.
+    pub requests: Spark,
+    /// Their present share that gets a 5xx, in percent; `None` without requests.
+    pub error_percent: Option<f64>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_query_round_trips() {
+        let query = DomainsQuery {
+            list: ListQuery { q: "a&b".to_owned(), page: 2, ..ListQuery::default() },
+            scope: "/shop".to_owned(),
+            domain: "*.test/a".to_owned(),
+            is_fresh: true,
+            targets: Some(String::new()),
+        };
+        assert_eq!(DomainsQuery::from_query(query.path().split_once('?').unwrap().1), query);
+    }
+}

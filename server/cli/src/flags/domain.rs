@@ -1,0 +1,112 @@
+//! Flags of `ekiden domain`.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use model::PathId;
+use wire::domains::{Https, Name};
+
+use super::Format;
+
+#[derive(Debug, Subcommand)]
+pub enum DomainCommand {
+    /// Lists domains, also those in labels, each with its broken leg.
+    #[command(alias = "ls")]
+    List {
+        /// Only those of this app or group.
+        #[arg(default_value = "/", value_parser = PathId::parse)]
+        id: PathId,
+        #[command(flatten)]
+        format: Format,
+    },
+    /// Gives an app a domain, or changes one that was added. No instance restarts.
+    Add(Box<AddFlags>),
+    /// Checks the name, the balancers, the certificate and the app, and fails if one of them is broken.
+    Check {
+        domain: String,
+        #[command(flatten)]
+        format: Format,
+    },
+    /// Removes a domain that was added.
+    #[command(alias = "rm")]
+    Remove {
+        #[arg(value_parser = Name::parse)]
+        domain: Name,
+    },
+    /// Stores a certificate for the domains that it covers.
+    Upload {
+        /// PEM files with the certificate, its issuers and its key.
+        #[arg(required = true, value_name = "FILE")]
+        files: Vec<PathBuf>,
+    },
+    /// Shows the authority and the public addresses, after changing those that are given.
+    Settings(Box<SettingsFlags>),
+}
+
+#[derive(Debug, Args)]
+pub struct AddFlags {
+    /// Such as shop.example.com, example.com/api or '*.example.com'.
+    #[arg(value_parser = Name::parse)]
+    pub(crate) domain: Name,
+    /// The app or pod.
+    #[arg(value_parser = PathId::parse)]
+    pub(crate) id: PathId,
+    /// The container's port. By default it is the first that balancers reach.
+    #[arg(long)]
+    pub(crate) port: Option<u16>,
+    /// In place of --port: which of the app's ports it is, counted from 0.
+    #[arg(long, alias = "port_index", value_name = "INDEX", conflicts_with = "port")]
+    pub(crate) port_index: Option<usize>,
+    /// `auto` orders and renews a certificate, `own` uses an uploaded one, and `none` needs none.
+    #[arg(long, default_value = "auto", value_parser = https)]
+    pub(crate) https: Https,
+    /// Uploads these PEM files, and means --https own.
+    #[arg(long, value_name = "FILE", value_delimiter = ',', conflicts_with_all = ["https", "agree_to_terms"])]
+    pub(crate) certificate: Vec<PathBuf>,
+    /// Serves HTTP too, rather than redirecting it.
+    #[arg(long, alias = "no_redirect")]
+    pub(crate) no_redirect: bool,
+    /// The name leads to a proxy in front of the balancers, and is not checked.
+    #[arg(long)]
+    pub(crate) proxied: bool,
+    /// Takes it from another app to which it was added.
+    #[arg(long)]
+    pub(crate) force: bool,
+    #[command(flatten)]
+    pub(crate) authority: AuthorityFlags,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct AuthorityFlags {
+    /// Agrees to the authority's terms of service, so that certificates are ordered for all domains.
+    #[arg(long, alias = "agree_to_terms")]
+    pub(crate) agree_to_terms: bool,
+    /// Where the authority sends notices.
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) email: Option<String>,
+    /// The directory of an ACME authority other than Let's Encrypt.
+    #[arg(long, value_name = "URL")]
+    pub(crate) directory: Option<String>,
+    /// The root certificate to trust when connecting to a private authority.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) root: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub struct SettingsFlags {
+    #[command(flatten)]
+    pub(crate) authority: AuthorityFlags,
+    /// Orders and renews no more certificates.
+    #[arg(long, alias = "no_authority", conflicts_with_all = ["agree_to_terms", "email", "directory", "root"])]
+    pub(crate) no_authority: bool,
+    /// Where clients reach the balancers, behind NAT or another balancer. Without a value, at their own addresses.
+    #[arg(long, alias = "public_addresses", value_name = "ADDRESS", value_delimiter = ',', num_args = 0..)]
+    pub(crate) public_addresses: Option<Vec<IpAddr>>,
+    #[command(flatten)]
+    pub(crate) format: Format,
+}
+
+fn https(text: &str) -> Result<Https, &'static str> {
+    Https::named(text).ok_or("expected auto, own or none")
+}

@@ -1,0 +1,208 @@
+//! Handles the forms of the Domains page. Each is checked as a whole, and then becomes requests to the public API.
+//!
+//! Invariant: no answer has a private key that was submitted, so a refused form is never sent back.
+
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::{Json, Router};
+use console_data::escape;
+use console_data::forms::{Accepted, Rejected};
+use domain_pages::Form;
+use domain_pages::i18n::{self, DomainWords};
+use kit::boot::{Boot, Lang};
+use net::certificate::authority::{self, Invalid};
+use net::certificate::{names, pem};
+use serde_json::json;
+use wire::certificates;
+use wire::domains::{
+    Addition, Authority, Https, Name, PAGE, PATH, SETTINGS_PATH, Settings, covers,
+};
+
+use super::{Fields, exchange, is_scripted, reject};
+use crate::Site;
+
+/// Why a form has changed nothing.
+type Failure = (StatusCode, Rejected);
+/// A method, a path and a body.
+type Call = (&'static str, String, Option<String>);
+
+/// Handles a form whose origin has already been checked.
+pub(super) async fn post(
+    marathon: Router,
+    site: Site,
+    boot: Boot,
+    head: Parts,
+    form: Form,
+    fields: Fields,
+) -> Response {
+    let now_ms = (site.config.wall_ms)().cast_signed();
+    let sender = Sender { marathon, head: &head, lang: boot.lang, fields: &fields, now_ms };
+    let next = match Name::parse(fields.get("name")) {
+        Ok(name) if form != Form::Remove => format!("{PAGE}?domain={}", escape(name.as_str())),
+        Ok(_) | Err(_) => PAGE.to_owned(),
+    };
+    match sender.run(form).await {
+        Ok(()) if is_scripted(&head) => {
+            Json(Accepted { next: Some(next), ..Accepted::default() }).into_response()
+        }
+        Ok(()) => Redirect::to(&next).into_response(),
+        Err((status, why)) => {
+            reject(site, Boot { refused_form: Some(PAGE.to_owned()), ..boot }, head, status, why)
+                .await
+        }
+    }
+}
+
+/// An objection to one input.
+fn fault(field: &str, message: impl Into<String>) -> Failure {
+    (
+        StatusCode::UNPROCESSABLE_ENTITY,
+        Rejected { message: message.into(), field: Some(field.to_owned()) },
+    )
+}
+
+/// Calls the API as the user who has submitted a form.
+struct Sender<'a> {
+    marathon: Router,
+    head: &'a Parts,
+    lang: Lang,
+    fields: &'a Fields,
+    now_ms: i64,
+}
+
+impl Sender<'_> {
+    async fn run(&self, form: Form) -> Result<(), Failure> {
+        let calls = match form {
+            Form::Add | Form::Change => self.addition(form == Form::Change).await?,
+            Form::Remove => vec![("DELETE", path_of(&self.name()?), None)],
+            Form::Upload => vec![self.upload(None)?],
+            Form::Order => {
+                let name = names::of_issued(self.name()?.host());
+                vec![("DELETE", format!("{}/{}", certificates::PATH, escape(&name)), None)]
+            }
+            Form::Settings => {
+                let authority = self.is_on("terms").then(|| self.authority());
+                let typed = self
+                    .fields
+                    .get("addresses")
+                    .split([',', ' ', '，'])
+                    .filter(|it| !it.is_empty());
+                let public_addresses = typed.map(str::parse).collect::<Result<_, _>>();
+                let public_addresses =
+                    public_addresses.map_err(|_| fault("addresses", self.words().bad_addresses))?;
+                if authority.is_none() && self.is_on("orders") {
+                    return Err(fault("terms", self.words().needs_terms));
+                }
+                let authority = authority.filter(|_| self.is_on("orders"));
+                vec![self.storing(&Settings { authority, public_addresses })?]
+            }
+        };
+        for call in calls {
+            self.send(call).await?;
+        }
+        Ok(())
+    }
+
+    /// The domain comes first, because only it can still be refused.
+    async fn addition(&self, force: bool) -> Result<Vec<Call>, Failure> {
+        let (name, words) = (self.name()?, self.words());
+        let target = self.fields.get("target").rsplit_once(' ');
+        let target = target.and_then(|(app, index)| Some((app.to_owned(), index.parse().ok()?)));
+        let (app, index) = target.ok_or_else(|| fault("target", words.needs_target))?;
+        let https = Https::named(self.fields.get("https")).unwrap_or_default();
+        if https == Https::Auto && name.is_wildcard() {
+            return Err(fault("name", words.wildcard_needs_own));
+        }
+        let (redirect, proxied) = (self.is_on("redirect"), self.is_on("proxied"));
+        let addition =
+            Addition { app, port: None, port_index: Some(index), https, redirect, proxied };
+        let path = format!("{}?force={force}", path_of(&name));
+        let mut calls = vec![("PUT", path, Some(json!(addition).to_string()))];
+        if https == Https::Auto && self.is_on("orders") {
+            let present = self.send(("GET", SETTINGS_PATH.to_owned(), None)).await?;
+            let present: Settings = serde_json::from_str(&present).unwrap_or_default();
+            // Another operator may have chosen one since the form was shown.
+            if present.authority.is_none() {
+                calls.push(
+                    self.storing(&Settings { authority: Some(self.authority()), ..present })?,
+                );
+            }
+        } else if https == Https::Own && self.given("pem").is_some() {
+            calls.push(self.upload(Some(name.host()))?);
+        }
+        Ok(calls)
+    }
+
+    fn authority(&self) -> Authority {
+        Authority {
+            directory: self.given("directory").unwrap_or_default(),
+            email: self.given("email"),
+            root: self.given("root").map(|it| it.replace("\r\n", "\n") + "\n"),
+            agrees_to_terms: self.is_on("terms"),
+        }
+    }
+
+    fn storing(&self, settings: &Settings) -> Result<Call, Failure> {
+        let words = self.words();
+        authority::check(settings).map_err(|why| match why {
+            Invalid::Directory => fault("directory", words.bad_directory),
+            Invalid::Email => fault("email", words.bad_email),
+            Invalid::Root => fault("root", words.bad_root),
+            Invalid::Terms => fault("terms", words.needs_terms),
+            Invalid::Addresses => fault("addresses", words.bad_addresses),
+        })?;
+        Ok(("PUT", SETTINGS_PATH.to_owned(), Some(json!(settings).to_string())))
+    }
+
+    /// A certificate that is meant for `host` has to cover it.
+    fn upload(&self, host: Option<&str>) -> Result<Call, Failure> {
+        let (text, words) = (self.fields.get("pem"), self.words());
+        let certificate = pem::parse(text.as_bytes()).map_err(|why| match why {
+            pem::Invalid::Keys(_) | pem::Invalid::NoCertificate => fault("pem", words.needs_both),
+            pem::Invalid::Mismatch => fault("pem", words.other_key),
+            other => fault("pem", format!("{} {other}", words.bad_certificate)),
+        })?;
+        if certificate.not_after_ms <= self.now_ms {
+            return Err(fault("pem", words.expired));
+        }
+        if let Some(host) = host.filter(|host| !certificate.hosts.iter().any(|it| covers(it, host)))
+        {
+            return Err(fault("pem", i18n::other_hosts(self.lang, host, &certificate.hosts)));
+        }
+        let path = format!("{}/{}", certificates::PATH, names::of_upload(&certificate));
+        Ok(("PUT", path, Some(text.to_owned())))
+    }
+
+    fn name(&self) -> Result<Name, Failure> {
+        Name::parse(self.fields.get("name"))
+            .map_err(|why| fault("name", i18n::invalid(self.lang, why)))
+    }
+
+    fn given(&self, field: &str) -> Option<String> {
+        let text = self.fields.get(field).trim_start_matches('\u{feff}').trim();
+        (!text.is_empty()).then(|| text.to_owned())
+    }
+
+    fn is_on(&self, field: &str) -> bool {
+        self.fields.get(field) == "true"
+    }
+
+    fn words(&self) -> &'static DomainWords {
+        DomainWords::of(self.lang)
+    }
+
+    async fn send(&self, (method, path, body): Call) -> Result<String, Failure> {
+        let is_domain = method == "PUT" && path.starts_with(PATH);
+        exchange(self.marathon.clone(), method, path, body, self.head).await.map_err(|refusal| {
+            let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
+            let field =
+                (is_domain && matches!(refusal.status, 403 | 409)).then(|| "name".to_owned());
+            (status, Rejected { message: refusal.message, field })
+        })
+    }
+}
+
+fn path_of(name: &Name) -> String {
+    format!("{PATH}/{name}")
+}
