@@ -1,4 +1,4 @@
-//! From an empty cluster to a site behind HTTPS, in the browser alone. Then the command line does the same.
+//! From an empty cluster to a site with a database behind HTTPS, in the browser alone. Then the command line adds a domain.
 //!
 //! Every name is in the cluster's own hosts file, and the authority is `pebble`, so nothing leaves loopback.
 
@@ -46,6 +46,7 @@ async fn a_site_gets_a_domain_with_https_without_a_restart() -> Result<()> {
         axe::install(browser).await?;
         let balancer = Box::pin(site.find_a_balancer(browser)).await?;
         Box::pin(site.create(browser)).await?;
+        Box::pin(site.add_a_database(browser)).await?;
         let before = tasks(&site.cluster, "shop/web").await?;
         Box::pin(site.add_with_acme(browser)).await.with_context(|| balancer.log())?;
         Box::pin(site.add_with_an_upload(browser)).await.with_context(|| balancer.log())?;
@@ -95,6 +96,22 @@ impl Site {
         browser.paste(&hook("json-editor"), &web.to_string()).await?;
         browser.click(&hook("btn-submit-app")).await?;
         self.cluster.settled("shop/web", 1).await.map(drop)
+    }
+
+    /// The site restarts for it, and moves to the cluster's network.
+    async fn add_a_database(&self, browser: &Browser) -> Result<()> {
+        let image = tokio::task::spawn_blocking(xtask::images::make_postgres).await??;
+        browser.go(&self.cluster.marathon("/ui/apps")).await?;
+        browser.click(&hook("new-database")).await?;
+        browser.type_into("#database-subject", "/shop/db").await?;
+        browser.type_into("#database-image", image).await?;
+        browser.choose("#database-app", "/shop/web").await?;
+        browser.click(&hook("dialog-confirm")).await?;
+        browser.text("h1", |it| it == "db").await?;
+        self.cluster.idle().await?;
+        let web = self.cluster.settled("shop/web", 1).await?;
+        ensure!(!web["env"]["DATABASE_URL"].is_null(), "the site has no database: {web}");
+        Ok(())
     }
 
     async fn open_the_form(&self, browser: &Browser, name: &str) -> Result<()> {
