@@ -14,6 +14,41 @@ pub const PATH: &str = "/ekiden/v1/projects";
 /// The most bytes of a [`Source`], as JSON.
 pub const MAX_SOURCE_BYTES: usize = 200 * 1_024;
 
+/// The label with the name that a compose file has for a pinned image. An edit of the image removes it.
+pub const IMAGE_LABEL: &str = "EKIDEN_IMAGE";
+
+/// The body of a PATCH. `Debug` shows nothing of an edit, since variables may be passwords.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Edits {
+    /// By the ids of apps and jobs, which may start from the group.
+    pub members: BTreeMap<String, MemberEdit>,
+}
+
+/// The fields of an app or a job that get other values.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct MemberEdit {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instances: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cpus: Option<f64>,
+    /// In MiB.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mem: Option<f64>,
+    /// `null` removes a variable. Those that are not named stay.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub env: BTreeMap<String, Option<String>>,
+}
+
+impl fmt::Debug for MemberEdit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("MemberEdit").finish_non_exhaustive()
+    }
+}
+
 /// The body of a PUT. `Debug` shows nothing of it, since it has secrets.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -89,6 +124,9 @@ pub struct Plan {
     pub volumes: Vec<String>,
     /// The running deployments that stand in the way, unless the request has `force=true`.
     pub locked_by: Vec<String>,
+    /// That of the group. A request with `revision=` is refused if the group has another by then.
+    #[serde(default)]
+    pub revision: String,
 }
 
 /// A job or a secret that would change.

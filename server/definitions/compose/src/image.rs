@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::{Form, Mount, task_of};
 
 /// The name that the file has for a pinned image.
-pub(crate) const NAME_LABEL: &str = "EKIDEN_IMAGE";
+pub(crate) const NAME_LABEL: &str = wire::projects::IMAGE_LABEL;
 /// The paths of its `VOLUME`s as JSON, if it has any.
 pub(crate) const VOLUMES_LABEL: &str = "EKIDEN_IMAGE_VOLUMES";
 /// Its `HEALTHCHECK` as JSON, if it has one.

@@ -21,7 +21,7 @@ use crate::document::{DocumentKey, Expected};
 use crate::health::{CheckResult, Outcome, ProbeId};
 use crate::identity::DeploymentId;
 use crate::offer::{InverseOffer, Offer};
-use crate::project::Project;
+use crate::project::{Amendment, Project, Revision};
 use crate::run_spec::RunSpec;
 use crate::strategy::Strategy;
 
@@ -213,6 +213,10 @@ pub enum GroupChange {
     Up(Box<Project>),
     /// Removes the group together with its jobs, and perhaps begins the days of grace of its named volumes.
     Down { with_volumes: bool },
+    /// Gives some of its apps and jobs other definitions.
+    Amend(Box<Amendment>),
+    /// The same change, unless the group has changed since it had this revision.
+    IfAt(Revision, Box<Self>),
 }
 
 /// The new contents of a group. A field that is `Some` replaces the old value. A field that is `None` leaves the old

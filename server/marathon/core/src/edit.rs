@@ -86,6 +86,14 @@ impl Edit {
                 edit.merge(tree, id, std::mem::take(&mut project.group));
                 edit.project = ProjectEdit::up(state, id, *project);
             }
+            GroupChange::Amend(amendment) => {
+                edit.apps.extend(amendment.apps.into_iter().map(put));
+                edit.project = ProjectEdit::amending(amendment.jobs, amendment.now);
+            }
+            GroupChange::IfAt(revision, _) if revision != state.revision_of(id) => {
+                return Err(Refusal::ProjectChanged(id.clone()));
+            }
+            GroupChange::IfAt(_, change) => return Self::of_group(state, id, *change),
             GroupChange::Down { .. } if tree.get(id).is_some() => {
                 return Err(Refusal::GroupIsApp(id.clone()));
             }

@@ -219,6 +219,9 @@ pub enum Refusal {
     /// must merge the update into the new definition and retry.
     #[error("App '{0}' has changed in the meantime")]
     Outdated(AppId),
+    /// HTTP 409.
+    #[error("{0} has changed since that revision, so nothing was done; review the change again")]
+    ProjectChanged(AppId),
     /// HTTP 422: the id already belongs to a group that contains apps.
     #[error("Groups and Applications may not have the same identifier.")]
     GroupExists(AppId),
@@ -384,6 +387,7 @@ impl Refusal {
             | Self::Locked(_)
             | Self::TooManyDeployments(_)
             | Self::Outdated(_)
+            | Self::ProjectChanged(_)
             | Self::TooDeep(_)
             | Self::TooLarge { .. }
             | Self::TooManyKills { .. } => return self.to_string().into(),

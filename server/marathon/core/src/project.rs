@@ -1,12 +1,14 @@
 //! Projects: groups whose apps, jobs, secrets and source files change as one.
 //!
-//! `requests` makes an edit of what a client asks for, and `undoing` of a rollback. `planning` checks it beside the apps.
+//! `requests` and `amending` make an edit of what a client asks for, and `undoing` of a rollback. `planning` checks it beside the apps.
 //!
 //! **Invariant:** the record of a change has all that it does beside apps, with what was there before. So a new leader
 //! can complete it, and a rollback needs nothing else.
 
+mod amending;
 mod planning;
 mod requests;
+mod revision;
 mod undoing;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +21,8 @@ use model::{PathId, Timestamp, VolumePath};
 use serde::{Deserialize, Serialize};
 use wire::projects::Source;
 
+pub use self::amending::Amendment;
+pub use self::revision::Revision;
 use crate::change::Transition;
 use crate::command::GroupUpdate;
 use crate::deployment::Deployment;
@@ -80,6 +84,8 @@ pub(crate) struct ProjectEdit {
     pub(crate) now: Timestamp,
     /// Whether it has a whole project, and so may replace a failing deployment of that.
     pub(crate) is_whole: bool,
+    /// Whether it may do so although it has only a part.
+    pub(crate) corrects: bool,
 }
 
 /// What a change does beside apps and groups.
@@ -152,6 +158,13 @@ impl Snapshot {
     /// What the change of a deployment does beside apps.
     pub fn project_of(&self, deployment: &Deployment) -> Option<&ProjectChange> {
         Some(&self.changes.get(&deployment.plan.version)?.project)
+    }
+
+    /// The secrets that the projects at and below `group` have set.
+    pub fn project_secrets(&self, group: &PathId) -> BTreeSet<String> {
+        let all = self.documents_in(Collection::Projects);
+        let own = all.filter(|(name, _)| PathId::parse(name).is_ok_and(|it| it.is_within(group)));
+        own.filter_map(|(_, it)| Record::read(&it.value)).flat_map(|it| it.secrets).collect()
     }
 
     /// The files of `group` as they were just after the change `version`. Without one, the last that it has had.

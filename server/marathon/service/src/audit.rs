@@ -65,6 +65,17 @@ fn only_scales(spec: &RunSpec, state: &Snapshot) -> bool {
     })
 }
 
+fn group_action(change: &GroupChange) -> &'static str {
+    match change {
+        GroupChange::Create(_) => "CREATE_GROUP",
+        GroupChange::Update(_) | GroupChange::Up(_) | GroupChange::Amend(_) => "UPDATE_GROUP",
+        GroupChange::ScaleBy(_) => "SCALE_GROUP",
+        GroupChange::Delete | GroupChange::Down { .. } => "DELETE_GROUP",
+        GroupChange::Version(_) | GroupChange::Rollback(_) => "ROLL_BACK",
+        GroupChange::IfAt(_, change) => group_action(change),
+    }
+}
+
 fn command_note(command: &Command, state: &Snapshot) -> Note {
     match command {
         Command::Within { command, .. } => command_note(command, state),
@@ -78,14 +89,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
             _ => "UPDATE_APPS",
         })
         .with_subjects(it.changes.iter().map(AppChange::app)),
-        Command::ChangeGroup(it) => Note::new(match it.change {
-            GroupChange::Create(_) => "CREATE_GROUP",
-            GroupChange::Update(_) | GroupChange::Up(_) => "UPDATE_GROUP",
-            GroupChange::ScaleBy(_) => "SCALE_GROUP",
-            GroupChange::Delete | GroupChange::Down { .. } => "DELETE_GROUP",
-            GroupChange::Version(_) | GroupChange::Rollback(_) => "ROLL_BACK",
-        })
-        .with_subject(&it.id),
+        Command::ChangeGroup(it) => Note::new(group_action(&it.change)).with_subject(&it.id),
         Command::ControlDeployment { deployment, control, .. } => Note::new(match control {
             Control::Pause => "PAUSE_DEPLOYMENT",
             Control::Resume => "RESUME_DEPLOYMENT",

@@ -123,7 +123,7 @@ impl Edit {
         check_sizes(&plan, &groups)?;
         let plan = if self.project.is_whole { plan::with_ordered_stops(plan, old) } else { plan };
         let plan = if project.has_last_step() { plan.with_last_step() } else { plan };
-        let own = self.group.as_ref().filter(|_| self.project.is_whole);
+        let own = self.group.as_ref().filter(|_| self.project.is_whole || self.project.corrects);
         let stays = |id: &&DeploymentId| {
             own.is_none_or(|it| !state.gives_way(id, it, version.max(self.project.now)))
         };

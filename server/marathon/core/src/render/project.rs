@@ -8,7 +8,7 @@ use wire::projects as json;
 
 use crate::document::Collection;
 use crate::edit::Preview;
-use crate::project::ProjectChange;
+use crate::project::{ProjectChange, Revision};
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
 use crate::tree::within;
@@ -31,7 +31,7 @@ pub fn project(snapshot: &Snapshot, id: &PathId) -> json::Project {
 }
 
 /// The answer to a dry run.
-pub fn project_plan(preview: &Preview) -> json::Plan {
+pub fn project_plan(preview: &Preview, revision: Revision) -> json::Plan {
     let Preview { apps, project, locked_by, is_empty, .. } = preview;
     let destroyed = apps.iter().map(|it| &it.intent).filter(|it| {
         it.target.is_none() && it.original.as_ref().is_some_and(|it| it.spec.is_resident())
@@ -44,6 +44,7 @@ pub fn project_plan(preview: &Preview) -> json::Plan {
         runs: texts(&project.runs),
         volumes: [texts(&project.volumes), texts(destroyed.map(|it| &it.app))].concat(),
         locked_by: texts(locked_by),
+        revision: revision.to_string(),
     }
 }
 

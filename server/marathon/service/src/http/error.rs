@@ -164,6 +164,7 @@ impl From<effect::Refusal> for ApiError {
             | R::Copy(_)
             | R::Job(_)
             | R::Outdated(_)
+            | R::ProjectChanged(_)
             | R::GroupCreated(_)
             | R::NothingToPromote(_)
             | R::SecretInUse(..)

@@ -1,4 +1,4 @@
-//! `/ekiden/v1/projects/{group}`: deploys a whole project, takes it down, and tells what it has beside apps.
+//! `/ekiden/v1/projects/{group}`: deploys a whole project, edits it, takes it down, and tells what it has beside apps.
 //!
 //! Invariant: the values of secrets are encrypted before they reach the core, and no answer has one.
 
@@ -13,7 +13,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use jobs_core::{Defaults, Definition, JobId, dialect};
 use marathon_core::command::GroupChange;
-use marathon_core::project::Project;
+use marathon_core::project::{Amendment, Project, Revision};
 use marathon_core::run_spec::{self, InvalidDefinition};
 use marathon_core::secret::SecretPath;
 use marathon_core::{Snapshot, parse_group, render};
@@ -39,8 +39,8 @@ pub(super) async fn member(
 ) -> Result<Response, ApiError> {
     let known: &[&str] = match *request.method() {
         Method::GET | Method::HEAD => &["version"],
-        Method::PUT => &["force", "dryRun"],
-        Method::DELETE => &["force", "dryRun", "volumes"],
+        Method::PUT | Method::PATCH => &["force", "dryRun", "revision"],
+        Method::DELETE => &["force", "dryRun", "revision", "volumes"],
         _ => return Err(ApiError::method_not_allowed()),
     };
     let query = strict_query(request.uri(), known)?;
@@ -50,13 +50,29 @@ pub(super) async fn member(
     }
     let (force, is_dry_run) = (query.bool("force", false)?, query.bool("dryRun", false)?);
     let caller = caller(request.extensions(), request.uri());
-    let change = if request.method() == Method::PUT {
-        GroupChange::Up(Box::new(read(&api, &id, body::json(request).await?).await?))
-    } else {
-        GroupChange::Down { with_volumes: query.bool("volumes", false)? }
+    let reviewed = query.get("revision").map(str::parse::<Revision>).transpose();
+    let mut reviewed = reviewed.map_err(ApiError::unprocessable)?;
+    let present = api.unfiltered_snapshot().await?.revision_of(&id);
+    let mut change = match *request.method() {
+        Method::PUT => {
+            GroupChange::Up(Box::new(read(&api, &id, body::json(request).await?).await?))
+        }
+        Method::PATCH => {
+            // The edits are applied to definitions that are read here, and must not bring older ones back.
+            reviewed.get_or_insert(present);
+            let (edits, state) = (body::json(request).await?, api.snapshot().await?);
+            let network = api.backend.config().core.default_network_name.as_deref();
+            let amendment = Amendment::of(&state, &id, &edits, (network, api.backend.wall()))?;
+            GroupChange::Amend(Box::new(amendment))
+        }
+        _ => GroupChange::Down { with_volumes: query.bool("volumes", false)? },
     };
+    if let Some(revision) = reviewed {
+        change = GroupChange::IfAt(revision, Box::new(change));
+    }
     if is_dry_run {
-        return Ok(Json(render::project_plan(&api.preview(&id, change).await?)).into_response());
+        let preview = api.preview(&id, change).await?;
+        return Ok(Json(render::project_plan(&preview, present)).into_response());
     }
     Ok(deployment_result(&api.change_group(id, change, force, caller).await?))
 }

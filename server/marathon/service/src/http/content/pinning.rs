@@ -28,7 +28,12 @@ impl Api {
         &self,
         change: &mut GroupChange,
     ) -> Result<(), ApiError> {
+        let change = match change {
+            GroupChange::IfAt(_, inner) => &mut **inner,
+            other => other,
+        };
         let update = match change {
+            GroupChange::Amend(it) => return self.pin(it.apps.iter_mut().collect()).await,
             GroupChange::Create(update) | GroupChange::Update(update) => update,
             GroupChange::Up(project) => &mut project.group,
             _ => return Ok(()),

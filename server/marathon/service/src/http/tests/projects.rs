@@ -122,3 +122,67 @@ async fn projects_wait_until_every_master_knows_them() {
         assert!(expect(&api, &format!("{method} {SHOP}"), body, 422).await.contains("0.28.0"));
     }
 }
+
+#[tokio::test]
+async fn edits_of_several_members_are_one_change_that_leaves_the_rest_alone() {
+    let (cluster, api) = TestMarathon::leading();
+    expect(&api, PUT, shop("a"), 200).await;
+    cluster.recover();
+    let patch = format!("PATCH {SHOP}?force=true");
+    let edits = json!({"members": {"web": {"mem": 256, "instances": 2, "env": {"A": "1", "B": null}},
+        "/shop/report": {"image": "j"}}});
+    expect(&api, &patch, edits, 200).await;
+    let state = cluster.snapshot().unwrap();
+    let last = state.changes.values().next_back().unwrap();
+    assert_eq!([state.changes.len(), last.apps.len(), last.project.jobs.len()], [2, 1, 1]);
+    let web = get(&api, "/ekiden/v1/definitions/shop/web").await.json();
+    assert_eq!(
+        json!([web["mem"], web["instances"], web["env"], web["secrets"]["k"]["source"]]),
+        json!([256.0, 2, {"A": "1"}, "/shop/key"])
+    );
+    assert_eq!(get(&api, SHOP).await.json()["source"], shop("")["source"]);
+
+    for (members, words) in [
+        (json!({"/blog/a": {}}), "must be an app or a job in /shop"),
+        (json!({"web": {}, "/shop/web": {}}), "named once"),
+        (json!({"web": {"mem": 1}, "report": {"instances": 1}}), "/members/report/instances"),
+        (json!({"web": {"cpus": -1}}), "/members/web/cpus"),
+    ] {
+        let text = expect(&api, &patch, json!({"members": members}), 422).await;
+        assert!(text.contains(words), "{words}: {text}");
+    }
+    expect(&with_role(&api, deployer("/blog")), &patch, json!({"members": {}}), 403).await;
+    assert_eq!(cluster.snapshot().unwrap().changes.len(), 2);
+}
+
+#[tokio::test]
+async fn a_request_with_a_revision_is_refused_after_any_change_in_its_group() {
+    let (cluster, api) = TestMarathon::leading();
+    expect(&api, PUT, shop("a"), 200).await;
+    cluster.recover();
+    let revision = async || plan(&api, shop("b")).await["revision"].as_str().unwrap().to_owned();
+    let edits = json!({"members": {"web": {"mem": 1}}});
+    for (request, body) in [
+        ("PUT /v2/apps/shop/web?force=true", json!({"mem": 64})),
+        ("PUT /ekiden/v1/jobs/shop/other", json!({"task": {"cmd": "x"}})),
+        ("PUT /ekiden/v1/secrets/shop/key", json!("by hand")),
+    ] {
+        let reviewed = revision().await;
+        let (method, path) = request.split_once(' ').unwrap();
+        accepted(&api, method, path, Some(body)).await;
+        let present = revision().await;
+        for (method, body) in [("PUT", shop("b")), ("PATCH", edits.clone()), ("DELETE", Null)] {
+            let late = format!("{method} {SHOP}?force=true&revision={reviewed}");
+            assert!(
+                expect(&api, &late, body, 409).await.contains("has changed since"),
+                "{request}"
+            );
+        }
+        assert_eq!(revision().await, present);
+    }
+    let reviewed = revision().await;
+    expect(&api, "PUT /v2/apps/shopping", json!({"cmd": "x", "instances": 0}), 201).await;
+    expect(&api, &format!("{PUT}?revision=soon"), shop("b"), 422).await;
+    let owner = with_role(&api, deployer("/shop"));
+    expect(&owner, &format!("{PUT}?force=true&revision={reviewed}"), shop("b"), 200).await;
+}
