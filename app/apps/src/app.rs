@@ -4,13 +4,14 @@ mod deployment;
 mod head;
 mod tabs;
 
-use console_data::{AppDetail, AppPart, AppQuery, Topic, UseOf};
+use console_data::{AppDetail, AppPart, AppQuery, AppsQuery, Topic, UseOf};
 use kit::components::{Crumb, Crumbs, NeedsAttention, PageTitle};
 use kit::lazy_view;
 use kit::live::{Live, LiveCharts, live_page_with_charts};
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
-use leptos_router::hooks::use_location;
+use leptos_router::NavigateOptions;
+use leptos_router::hooks::{use_location, use_navigate};
 
 use self::deployment::CurrentDeployment;
 use self::head::{Bar, Head};
@@ -104,6 +105,20 @@ fn Gone(id: Memo<String>) -> impl IntoView {
     let words = AppWords::here();
     let texts = Memo::new(move |_| {
         apps_common::deployer::absence(&id.get(), [words.gone, words.gone_text])
+    });
+    // The server redirects the address of a group, but does not see a link that is followed within the page.
+    let (location, navigate) = (use_location(), use_navigate());
+    Effect::new(move |_| {
+        let group = AppsQuery { group: Some(id.get()), ..AppsQuery::default() };
+        let (list, navigate) = (api::apps(group), navigate.clone());
+        leptos::task::spawn_local(async move {
+            let found = list.await.ok().and_then(|it| it.folder);
+            let route = AppRoute::from_path(&location.pathname.get_untracked());
+            if let Some(route) = route.filter(|route| found.is_some_and(|it| it.id == route.id)) {
+                let options = NavigateOptions { replace: true, ..NavigateOptions::default() };
+                navigate(&route.of_group(&location.search.get_untracked()), options);
+            }
+        });
     });
     let [title, text] = [0, 1].map(|at| move || texts.with(|texts| texts[at].clone()));
     view! {

@@ -1,4 +1,4 @@
-//! The list of apps: `/ui/apps`, or `/ui/apps?group=/prod` for one group.
+//! The list of apps: `/ui/apps`, which is also a tab of the page of each group, `/ui/apps?group=/prod`.
 
 mod empty;
 mod filters;
@@ -7,10 +7,12 @@ mod labels;
 mod selection;
 mod table;
 
+use std::time::Duration;
+
 use console_data::{AppList, AppRow, AppsQuery, Topic};
 use kit::boot::Boot;
 use kit::components::{
-    Crumb, Crumbs, Find, Icon, ListLinks, Masters, Modal, NeedsAttention, NoAuthNotice, PageTitle,
+    Find, Icon, ListLinks, Masters, Modal, NeedsAttention, NoAuthNotice, PageTitle,
 };
 use kit::live::{Live, live_page};
 use kit::viewer::{self, ForDeployers};
@@ -27,7 +29,7 @@ use apps_common::urls;
 use editor_pages::{AddButtons, NewApp};
 use empty::Empty;
 use filters::{Facets, StatusChips};
-use folder::FolderButtons;
+use folder::CreateGroup;
 use labels::LabelChips;
 use selection::Selection;
 use table::Table;
@@ -86,8 +88,27 @@ fn menu_id(prefix: &str, id: &str) -> String {
 pub fn AppsPage() -> impl IntoView {
     let query = current_query();
     let group = Memo::new(move |_| query.get().group.unwrap_or_default());
+    let location = use_location();
+    // The page stays for a moment after the address has become that of another.
+    let open = Memo::new(move |last: Option<&Option<String>>| {
+        let path = location.pathname.get();
+        let is_own = matches!(path.trim_end_matches('/'), "/ui" | "/ui/apps")
+            || path.starts_with("/ui/group");
+        let last = last.filter(|_| !is_own).cloned();
+        last.unwrap_or_else(|| urls::group_of(&path, &location.search.get()))
+    });
+    // As between routes, the old page first sees the new address. Otherwise its views would run after their signals are gone.
+    let shown = RwSignal::new(open.get_untracked());
+    Effect::new(move |_| {
+        let next = open.get();
+        set_timeout(move || drop(shown.try_set(next)), Duration::ZERO);
+    });
+    let page = move |group: Option<String>| {
+        let root = || live_page(query, TOPICS, api::apps, list).into_any();
+        untrack(|| group.map_or_else(root, folder::page))
+    };
     view! {
-        {live_page(query, TOPICS, api::apps, list)}
+        <For each=move || [shown.get()] key=Clone::clone children=page/>
         <ForDeployers><NewApp group=group/></ForDeployers>
     }
 }
@@ -97,7 +118,6 @@ fn list(live: Live<AppList>) -> impl IntoView {
     let lang = Boot::here().lang;
     let modal = Modal::here();
     let query = current_query();
-    let group = Memo::new(move |_| query.with(|query| query.group.clone().unwrap_or_default()));
     let found = live.pick(|list| list.found);
     let rows = live.pick(|list| list.page.rows.clone());
     let is_empty = live.pick(|list| {
@@ -131,13 +151,6 @@ fn list(live: Live<AppList>) -> impl IntoView {
         let (is_disk_full, problem) = storage.get();
         kit::components::log_warning(is_disk_full, problem)
     };
-    let crumbs = move || group.with(|group| (group.len() > 1).then(|| crumbs(words, group)));
-    let title = move || {
-        group.with(|group| match group.rsplit('/').next().unwrap_or_default() {
-            "" => words.applications.to_owned(),
-            name => name.to_owned(),
-        })
-    };
     view! {
         <PageTitle text=words.applications/>
         {notice}
@@ -146,13 +159,12 @@ fn list(live: Live<AppList>) -> impl IntoView {
         <div class="shell">
             <Facets live=live/>
             <main class="main" id="main">
-                {crumbs}
                 <div class="page-head apps-head">
-                    <h1>{title}</h1>
+                    <h1>{words.applications}</h1>
                     <span class="muted nowrap">{counted}</span>
                     <span class="grow"></span>
                     <Find links=ListLinks::here("")/>
-                    <FolderButtons folder=live.pick(|list| list.folder.clone())/>
+                    <CreateGroup/>
                     <ForDeployers>
                         <AddButtons/>
                         <a class="btn primary fab" href=move || modal.href("new-app", "") data-noscroll="" data-testid="btn-create-app">
@@ -161,7 +173,6 @@ fn list(live: Live<AppList>) -> impl IntoView {
                         </a>
                     </ForDeployers>
                 </div>
-                {folder::role(live.pick(|list| list.role.clone()))}
                 {attention}
                 {move || (!is_empty.get()).then(|| view! { <StatusChips live=live/> })}
                 <LabelChips labels=live.pick(|list| list.labels.clone())/>
@@ -196,15 +207,6 @@ fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -
         <ActionDialogs app=String::new() facts=facts/>
         <BatchDialogs list=current_query() groups=groups rows=rows on_accepted=deselect/>
     }
-}
-
-/// Breadcrumbs for a group. Only its ancestors are links.
-fn crumbs(words: &AppWords, group: &str) -> AnyView {
-    let ancestors = urls::groups_above(group);
-    let ancestors = ancestors.into_iter().map(|(name, id)| Crumb::link(name, urls::group(id)));
-    let here = Crumb::here(group.rsplit('/').next().unwrap_or_default());
-    let all = [Crumb::link(words.applications, "/ui/apps")];
-    view! { <Crumbs steps=all.into_iter().chain(ancestors).chain([here]).collect()/> }.into_any()
 }
 
 #[cfg(test)]

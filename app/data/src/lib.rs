@@ -29,6 +29,7 @@ pub mod list;
 pub mod logs;
 pub mod manual;
 pub mod map;
+pub mod project;
 pub mod quorum;
 pub mod review;
 pub mod rollout;

@@ -12,6 +12,9 @@ pub const SINCE_DEPLOYMENT: &str = "deployment";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogQuery {
     pub app: String,
+    /// Whether `app` is a group, whose logs have another page.
+    #[serde(default)]
+    pub is_group: bool,
     /// None has an empty value.
     parameters: Vec<(String, String)>,
 }
@@ -27,7 +30,18 @@ impl LogQuery {
         let is_ours = |name: &str| Self::FILTERS.contains(&name) || Self::ANCHORS.contains(&name);
         let all = query_pairs(query.trim_start_matches('?'));
         let set = all.filter(|(name, value)| is_ours(name) && !value.is_empty());
-        Self { app, parameters: set.collect() }
+        Self { app, is_group: false, parameters: set.collect() }
+    }
+
+    /// The same for a group.
+    pub fn of_group(group: String, query: &str) -> Self {
+        Self { is_group: true, ..Self::new(group, query) }
+    }
+
+    /// All lines of the same app or group.
+    #[must_use]
+    pub fn unfiltered(&self) -> Self {
+        Self { app: self.app.clone(), is_group: self.is_group, parameters: Vec::new() }
     }
 
     /// All names and values.

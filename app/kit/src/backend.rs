@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use console_data::domains::{Domains, DomainsQuery};
+use console_data::project::{Draft, Fates, ProjectPage, ProjectQuery, Proposal};
 use console_data::{
     AgentDetail, AgentMap, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList,
     ChangesQuery, Charts, DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery,
@@ -110,6 +111,12 @@ pub trait AppsBackend: FilesBackend + UseBackend {
     fn fit(&self, query: FitQuery, body: Vec<u8>) -> BackendFuture<'_, Fit>;
     /// What a compose file or a `docker run` line would create.
     fn compose(&self, pasted: compose::Pasted) -> BackendFuture<'_, compose::Plan>;
+    /// Returns the page of a group, or `None` if nothing is in it or stands for it.
+    fn project(&self, query: ProjectQuery) -> BackendFuture<'_, Option<ProjectPage>>;
+    /// Makes the request that would deploy a draft.
+    fn proposal(&self, draft: Draft) -> BackendFuture<'_, Proposal>;
+    /// Says what the destruction of a group would do to each of its parts.
+    fn fates(&self, group: String, with_volumes: bool) -> BackendFuture<'_, Fates>;
     /// Says what would become of the apps on agents that go away.
     fn loss(&self, query: LossQuery) -> BackendFuture<'_, Loss>;
     /// Reads one page of an app's logs.

@@ -72,6 +72,17 @@ impl<T: Send + Sync + 'static> Live<T> {
         })
     }
 
+    /// A part of the data, for a view that was written for such data alone. It stays while the part is missing.
+    pub fn narrowed<U>(self, part: fn(&T) -> Option<U>) -> Live<U>
+    where
+        U: Clone + Default + PartialEq + Send + Sync + 'static,
+    {
+        let part = self.pick(part);
+        let data = RwSignal::new(Some(part.get_untracked().unwrap_or_default()));
+        Effect::new(move |_| part.get().map(|it| data.set(Some(it))));
+        Live { data, error: self.error }
+    }
+
     /// The error from the last refresh, if it failed.
     pub fn error(self) -> Signal<Option<ConsoleError>> {
         self.error.into()

@@ -129,6 +129,7 @@ async fn paths_and_names_are_understood(cluster: &Cluster, browser: &Browser) ->
     browser.keys("/shop/db").await?;
     expect_value(browser, "#secret-path", "/shop/db").await?;
     browser.go(&cluster.marathon("/ui/apps?group=/shop")).await?;
+    browser.click(&hook("btn-add")).await?;
     browser.click(&hook("btn-create-app")).await?;
     browser.find("[data-testid=field-appId]:focus").await?;
     browser.keys("basic-0").await?;

@@ -68,12 +68,14 @@ async fn manage_groups(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.gone(&row("/old"), TIMEOUT).await?;
 
     browser.click(&format!("{} .name", row("/shop"))).await?;
+    browser.click(&hook("tab-list")).await?;
     browser.click(&hook("folder-menu")).await?;
     browser.click(&hook("scale-group")).await?;
     submit_dialog(browser, "2").await?;
     cluster.settled("shop/eu/web", 2).await?;
     shows(browser, &row("/shop/eu"), "2 of 2").await?;
 
+    browser.click(&hook("btn-add")).await?;
     browser.click(&hook("btn-create-group")).await?;
     submit_dialog(browser, "asia").await?;
     browser.click(&format!("{} .name", row("/shop/asia"))).await?;
@@ -82,7 +84,9 @@ async fn manage_groups(browser: &Browser, cluster: &Cluster) -> Result<()> {
     let id = browser.value(&hook("field-appId")).await?;
     ensure!(id == "/shop/asia/", "the new app's id starts as `{id}`");
     browser.click(&hook("dialog-cancel")).await?;
-    browser.click(&format!("{} a[href=\"/ui/apps?group=/shop\"]", hook("breadcrumb"))).await
+    browser.click(&format!("{} a[href=\"/ui/apps?group=/shop\"]", hook("breadcrumb"))).await?;
+    shows(browser, "h1", "shop").await?;
+    browser.click(&hook("tab-list")).await
 }
 
 async fn act_on_a_selection(browser: &Browser, cluster: &Cluster) -> Result<()> {
@@ -132,7 +136,7 @@ async fn on_a_phone_in_chinese(cluster: &Cluster) -> Result<()> {
 async fn without_javascript(cluster: &Cluster) -> Result<()> {
     let reader = BrowserProfile { has_scripts: false, ..BrowserProfile::ENGLISH };
     Browser::run("folders-unscripted-failed", reader, async |browser| {
-        browser.go(&cluster.marathon("/ui/apps?group=/blog")).await?;
+        browser.go(&cluster.marathon("/ui/apps?group=/blog&tab=list")).await?;
         browser.find_by_reloading(&in_row("/blog/api", "select")).await?.click().await?;
         browser.click(&in_row("/blog/db", "select")).await?;
         browser.click(&hook("btn-destroy-apps")).await?;

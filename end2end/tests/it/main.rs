@@ -55,6 +55,7 @@ mod packages;
 mod placement;
 mod pods;
 mod pods_console;
+mod project_page;
 mod registries;
 mod release;
 mod reservations;

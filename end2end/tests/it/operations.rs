@@ -52,6 +52,7 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
         is_live(browser).await?;
         browser.mark().await?;
         browser.click(&format!("{} .name", row("/shop"))).await?;
+        browser.click(&hook("tab-list")).await?;
         browser.click(&format!("{} {} a", row("/shop/web"), hook("app-status"))).await?;
         browser.click(&hook("all-instances")).await?;
 

@@ -13,6 +13,7 @@ use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
+use console_data::project::ProjectQuery;
 use console_data::{
     AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ExecutorQuery, FitQuery, FrameworkQuery,
     ListQuery, LossQuery, MaintenanceQuery, MapQuery, PartQuery, SearchQuery, TaskScope, UseQuery,
@@ -237,6 +238,26 @@ pub(super) fn apps_routes() -> Router {
         .route("/compose", post(compose))
         .route("/fit", post(fit))
         .route(LOSS_PATH, post(loss))
+        .merge(project_routes())
+}
+
+/// The page of a group, and what its dialogs ask.
+fn project_routes() -> Router {
+    type Shared = Extension<Arc<dyn AppsBackend>>;
+    let page = |backend: Shared, RawQuery(query): RawQuery| async move {
+        reply(backend.project(ProjectQuery::from_query(&query.unwrap_or_default())).await)
+    };
+    let fates = |backend: Shared, RawQuery(query): RawQuery| async move {
+        let [group, volumes] = ["group", "volumes"].map(|it| value(query.as_deref(), it));
+        reply(backend.fates(group, volumes == "true").await)
+    };
+    let proposal =
+        |backend: Shared, Json(draft)| async move { reply(backend.proposal(draft).await) };
+    Router::new()
+        .route("/project", get(page))
+        .route("/project/fates", get(fates))
+        .layer(middleware::from_fn(etag::tag))
+        .route("/project/proposal", post(proposal))
 }
 
 /// The review of a change, or Marathon's refusal of it.

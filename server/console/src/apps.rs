@@ -19,6 +19,7 @@ mod list;
 mod overview;
 mod pasted;
 mod preview;
+mod project;
 mod records;
 mod review;
 mod roles;
@@ -38,6 +39,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use console_data::compose::{Pasted, Plan};
 use console_data::domains::{Domains, DomainsQuery};
+use console_data::project::{Draft, Fates, ProjectPage, ProjectQuery, Proposal};
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
     DeploymentsQuery, FileEntry, FilePart, Fit, FitQuery, Folder, Found, ListQuery, LogQuery, Loss,
@@ -345,6 +347,18 @@ impl AppsBackend for AppsConsole {
 
     fn compose(&self, pasted: Pasted) -> BackendFuture<'_, Plan> {
         Box::pin(self.plan_for(pasted))
+    }
+
+    fn project(&self, query: ProjectQuery) -> BackendFuture<'_, Option<ProjectPage>> {
+        Box::pin(self.project_page(query))
+    }
+
+    fn proposal(&self, draft: Draft) -> BackendFuture<'_, Proposal> {
+        Box::pin(self.propose(draft))
+    }
+
+    fn fates(&self, group: String, with_volumes: bool) -> BackendFuture<'_, Fates> {
+        Box::pin(async move { self.fates_of(&group, with_volumes) })
     }
 
     fn fit(&self, query: FitQuery, body: Vec<u8>) -> BackendFuture<'_, Fit> {

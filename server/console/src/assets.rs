@@ -23,7 +23,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 20] = [
+const STYLES: [&str; 21] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -36,6 +36,7 @@ const STYLES: [&str; 20] = [
     include_str!("../../../style/use.css"),
     include_str!("../../../style/overview.css"),
     include_str!("../../../style/pods.css"),
+    include_str!("../../../style/project.css"),
     include_str!("../../../style/logs.css"),
     include_str!("../../../style/jobs.css"),
     include_str!("../../../style/terminal.css"),

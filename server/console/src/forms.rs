@@ -188,7 +188,7 @@ fn redirect_target(change: &Change, outcome: &Outcome) -> String {
         Change::SetStrategy { app, .. } => format!("/ui/apps{app}/-/strategy"),
         Change::CreateGroup { group: id }
         | Change::ScaleGroup { group: id, .. }
-        | Change::DestroyGroup { group: id }
+        | Change::DestroyGroup { group: id, .. }
         | Change::Destroy { app: id, .. } => match parent_of(id) {
             "/" => "/ui/apps".to_owned(),
             group => format!("/ui/apps?group={group}"),

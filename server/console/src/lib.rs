@@ -39,10 +39,10 @@ use std::time::Duration;
 
 use app::Bundle;
 use attention::Diagnose;
-use axum::Router;
 use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
+use axum::{Extension, Router};
 use files::Download;
 use find::Find;
 use kit::backend::{AppsBackend, ClusterBackend, FilesBackend, UseBackend};
@@ -170,7 +170,8 @@ pub fn apps_router(
         logs.layer(middleware::map_response(security::harden)).merge(apps::task_file_routes());
     let pages = Router::new()
         .route("/", get(|| async { Redirect::to("/ui/") }))
-        .route("/ui/tasks/{task}/executor", get(pages::task_executor));
+        .route("/ui/tasks/{task}/executor", get(pages::task_executor))
+        .route("/ui/apps/{*id}", get(pages::app_or_group).layer(Extension(Arc::clone(&backend))));
     let router = router(ConsoleKind::Apps, pages, api, changes, config).merge(logs);
     caller::provide(router, backend, |backend| Backend::Apps(backend))
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use app::{Content, Document};
+use apps_common::urls::AppRoute;
 use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::http::{HeaderMap, HeaderValue, Method};
@@ -19,11 +20,29 @@ use web::auth::Caller;
 use super::{
     Backend, Site, accounts, alerts, api, badges, forms, manual, masters, request, security,
 };
+use crate::ForCaller as _;
+use crate::apps::AppsConsole;
 
 /// Serves any page of the console.
 pub(super) async fn page(State(site): State<Site>, request: Request) -> Response {
     let boot = request::boot(&site, request.headers());
     render(site, boot, request).await
+}
+
+/// `/ui/apps/ID`: the page of an app. The id of a group leads to that group.
+pub(super) async fn app_or_group(
+    site: State<Site>,
+    Extension(console): Extension<Arc<AppsConsole>>,
+    request: Request,
+) -> Response {
+    let console = console.for_caller(&Caller::of(request.extensions()));
+    match AppRoute::from_path(request.uri().path()).filter(|it| console.is_group(&it.id)) {
+        Some(route) => {
+            let search = request.uri().query().unwrap_or_default();
+            Redirect::to(&route.of_group(search)).into_response()
+        }
+        None => page(site, request).await,
+    }
 }
 
 /// Renders the page at the request's path.

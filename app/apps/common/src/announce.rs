@@ -36,7 +36,7 @@ pub fn done(change: &Change) -> Done {
         Change::Destroy { app, .. } => Done::Destroyed(app.clone()),
         Change::CreateGroup { group } => Done::Created(group.clone()),
         Change::ScaleGroup { group, .. } => Done::GroupScaled(group.clone()),
-        Change::DestroyGroup { group } => Done::Destroyed(group.clone()),
+        Change::DestroyGroup { group, .. } => Done::Destroyed(group.clone()),
         Change::ResetDelay { app } => Done::DelayReset(app.clone()),
         Change::SetStrategy { app, .. } => Done::StrategySet(app.clone()),
         Change::Apply { app, .. } => Done::Applied(app.clone()),

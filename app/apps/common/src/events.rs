@@ -52,14 +52,22 @@ pub fn panel(detail: Memo<AppDetail>) -> AnyView {
 
 fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
     let in_history = || format!("{}?before={}", urls::tab(app, Tab::History), entry.at_ms() + 1);
-    let (tone, title, href, parts) = match entry {
+    // In the events of a group, the app that each is about.
+    let member = match entry {
+        TimelineEntry::Failure(row) => Some(&*row.app),
+        TimelineEntry::Move(row) => Some(&*row.app),
+        TimelineEntry::Scaling { app, .. } => Some(&**app),
+        _ => None,
+    };
+    let member = member.filter(|it| name_within(app, it).is_some());
+    let (tone, title, href, mut parts) = match entry {
         TimelineEntry::Change(row) => {
             let title = timeline::operation(lang, row.operation).to_owned();
             (
                 state_label(lang, row.state).0,
                 title,
                 urls::change(&row.version, app),
-                change(lang, row),
+                change(lang, app, row),
             )
         }
         TimelineEntry::Failure(row) => {
@@ -71,7 +79,12 @@ fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
             let replaced = row.replaced_on.as_deref().map(|host| history::replaced(lang, host));
             let parts =
                 [cause].into_iter().chain(replaced).chain([format::task_tag(&row.task)]).collect();
-            (Tone::DANGER, failure_title(row).to_owned(), urls::task(app, &row.task), parts)
+            (
+                Tone::DANGER,
+                failure_title(row).to_owned(),
+                urls::task(member.unwrap_or(app), &row.task),
+                parts,
+            )
         }
         TimelineEntry::Move(row) => {
             let text = history::moved(lang, &row.host, row.replaced_on.as_deref());
@@ -79,7 +92,7 @@ fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
             (
                 Tone { icon: "wrench", ..Tone::NEUTRAL },
                 title,
-                urls::task(app, &row.task),
+                urls::task(member.unwrap_or(app), &row.task),
                 vec![text],
             )
         }
@@ -99,6 +112,7 @@ fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
             (Tone::NEUTRAL, history::request(lang, request), in_history(), Vec::new())
         }
     };
+    parts.splice(..0, member.and_then(|it| name_within(app, it)).map(str::to_owned));
     Event {
         sign: (tone.class, tone.icon),
         title,
@@ -108,13 +122,19 @@ fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
     }
 }
 
-fn change(lang: Lang, row: &ChangeRow) -> Vec<String> {
+fn name_within<'a>(group: &str, id: &'a str) -> Option<&'a str> {
+    id.strip_prefix(group)?.strip_prefix('/')
+}
+
+fn change(lang: Lang, scope: &str, row: &ChangeRow) -> Vec<String> {
     let state = state_label(lang, row.state).1.to_owned();
     let by = row.client.as_deref().map(|client| timeline::by(lang, client));
-    let fields = row
-        .apps
-        .iter()
-        .filter(|app| !app.fields.is_empty())
-        .map(|app| deployments::change(lang, app));
+    let fields =
+        row.apps.iter().filter(|app| !app.fields.is_empty()).map(|app| {
+            match name_within(scope, &app.app) {
+                Some(name) => format!("{name}: {}", deployments::change(lang, app)),
+                None => deployments::change(lang, app),
+            }
+        });
     [state].into_iter().chain(fields).chain(by).collect()
 }

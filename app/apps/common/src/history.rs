@@ -94,9 +94,10 @@ pub fn History(
 
 /// The address of another page of the same history.
 fn address(path: &str, search: &str, query: &HistoryQuery) -> String {
-    let scope = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == "scope");
+    let pairs = query_pairs(search.trim_start_matches('?'));
+    let kept = pairs.filter(|(key, _)| ["scope", "group", "tab"].contains(&&**key));
     let scope =
-        scope.map(|(_, id)| format!("&scope={}", console_data::escape(&id))).unwrap_or_default();
+        String::from_iter(kept.map(|(key, it)| format!("&{key}={}", console_data::escape(&it))));
     format!("{path}{}", (scope + &query.to_parameters()).replacen('&', "?", 1))
 }
 

@@ -1,5 +1,6 @@
 //! URLs of the application console.
 
+use console_data::project::ProjectTab;
 use console_data::{AppPart, AppQuery, ListQuery, LogQuery, escape, query_pairs, unescape};
 
 /// What follows the id of a task in the path of its terminal.
@@ -68,6 +69,18 @@ impl AppRoute {
         (!id.is_empty()).then(|| Self { id: id.to_owned(), tab, task })
     }
 
+    /// The same place on the page of a group, for an id that has turned out to be one.
+    pub fn of_group(&self, search: &str) -> String {
+        let page = match self.tab {
+            Tab::Overview | Tab::Debug => group(&self.id),
+            Tab::Instances => ProjectTab::List.address(&self.id),
+            Tab::Logs => ProjectTab::Logs.address(&self.id),
+            Tab::History => ProjectTab::History.address(&self.id),
+            Tab::Configuration | Tab::Strategy => ProjectTab::Variables.address(&self.id),
+        };
+        format!("{page}&{}", search.trim_start_matches('?')).trim_end_matches('&').to_owned()
+    }
+
     /// The query for the page's data. `search` holds the filters of the tab's list, and the open dialog.
     pub fn into_query(self, search: &str) -> AppQuery {
         let search = search.trim_start_matches('?');
@@ -106,7 +119,19 @@ pub fn is_terminal(path: &str) -> Option<bool> {
     AppRoute::from_path(path)?.task.map(|_| path.trim_end_matches('/').ends_with(TERMINAL))
 }
 
-/// URL of a group's app list. For the root group, this is the list of all apps.
+/// The group whose page is at an address; `None` for the root and for any other page. The original Marathon has
+/// `/ui/group/prod`.
+pub fn group_of(path: &str, search: &str) -> Option<String> {
+    let path = path.trim_end_matches('/');
+    let in_path = path.strip_prefix("/ui/group").map(str::to_owned);
+    let is_list = in_path.is_some() || matches!(path, "/ui" | "/ui/apps");
+    let mut pairs = query_pairs(search.trim_start_matches('?'));
+    let named = pairs.find(|(key, id)| key == "group" && id.starts_with('/')).map(|(_, id)| id);
+    let id = named.or(in_path).filter(|_| is_list)?;
+    Some(id.trim_end_matches('/').to_owned()).filter(|it| !it.is_empty())
+}
+
+/// URL of a group's page. For the root group, this is the list of all apps.
 pub fn group(id: &str) -> String {
     if id.is_empty() || id == "/" { "/ui/apps".to_owned() } else { format!("/ui/apps?group={id}") }
 }
@@ -152,6 +177,9 @@ pub fn tab(id: &str, tab: Tab) -> String {
 
 /// URL of the Logs tab, with its filters.
 pub fn logs(query: &LogQuery) -> String {
+    if query.is_group {
+        return ProjectTab::Logs.address(&query.app) + &query.to_parameters();
+    }
     tab(&query.app, Tab::Logs) + &query.to_parameters().replacen('&', "?", 1)
 }
 
@@ -221,6 +249,18 @@ mod tests {
         assert_eq!(query_for("/ui/apps/a").instances.page, 2);
         assert_eq!(query_for("/ui/apps/a"), query_for("/ui/apps/a/-/instances"));
         assert_eq!(query_for("/ui/apps/a/-/debug").instances, ListQuery::default());
+    }
+
+    #[test]
+    fn a_group_has_its_page_under_the_addresses_of_the_list_and_of_an_app() {
+        assert_eq!(group_of("/ui/apps", "?q=a&group=%2Fprod/").as_deref(), Some("/prod"));
+        assert_eq!(group_of("/ui/group/prod/web/", "").as_deref(), Some("/prod/web"));
+        for (path, search) in [("/ui/", "group=/"), ("/ui/group/", ""), ("/ui/domains", "group=/a")]
+        {
+            assert_eq!(group_of(path, search), None, "{path}?{search}");
+        }
+        let logs = AppRoute::from_path("/ui/apps/shop/-/logs").unwrap();
+        assert_eq!(logs.of_group("?q=a"), "/ui/apps?group=/shop&tab=logs&q=a");
     }
 
     #[test]

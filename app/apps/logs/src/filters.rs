@@ -152,7 +152,10 @@ fn period(query: Memo<LogQuery>, zone: Signal<i64>, go: Callback<LogQuery>) -> A
 /// Hidden fields for a form without JavaScript, which sets the filters `own`.
 fn other_filters(query: Memo<LogQuery>, own: &[&str]) -> Vec<AnyView> {
     let others = own.iter().fold(query.get_untracked(), |query, name| query.with(name, ""));
-    let fields = others.parameters().iter().cloned();
+    let page = [("group", &*others.app), ("tab", "logs")]
+        .map(|(name, it)| (name.to_owned(), it.to_owned()));
+    let fields =
+        page.into_iter().filter(|_| others.is_group).chain(others.parameters().iter().cloned());
     fields
         .map(|(name, value)| view! { <input type="hidden" name=name value=value/> }.into_any())
         .collect()

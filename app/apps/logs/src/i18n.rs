@@ -9,6 +9,8 @@ words! {
     LogWords {
         no_lines_of_run: "It has written nothing, or its sandbox has been removed.", "没有输出，或其沙箱已被清理。";
         logs: "Logs", "日志";
+        last_lines: "Last log lines", "最新日志";
+        all_logs: "All logs", "全部日志";
         lines: "Log lines, oldest first", "日志行，按时间先后排列";
         search: "Search all lines", "搜索全部日志";
         stream: "Stream", "输出流";

@@ -5,13 +5,16 @@
 mod filters;
 pub mod i18n;
 mod lines;
+mod member;
 mod place;
 mod reader;
 mod rows;
 mod run;
+mod tail;
 mod tasks;
 mod window;
 
+use console_data::project::{ProjectQuery, ProjectTab};
 use console_data::{AppDetail, AppPart, LogQuery};
 use kit::backend::ConsoleError;
 use kit::boot::Boot;
@@ -24,6 +27,7 @@ use wire::logs::Page;
 
 use self::reader::Reader;
 pub use self::run::{as_text, of_run};
+pub use self::tail::tail;
 use crate::i18n::{self as logs, LogWords};
 use apps_common::api;
 use apps_common::urls::{self, AppRoute, Tab};
@@ -41,15 +45,26 @@ pub struct Logs {
 
 impl Logs {
     pub fn start() -> Self {
+        Self::reading(|path, search| match AppRoute::from_path(path)? {
+            AppRoute { id, tab: Tab::Logs, .. } => Some(LogQuery::new(id, search)),
+            _ => None,
+        })
+    }
+
+    /// The same for the page of a group.
+    pub fn of_group(group: String) -> Self {
+        Self::reading(move |path, search| {
+            let tab = ProjectQuery::from_query(search.trim_start_matches('?')).tab;
+            let own = urls::group_of(path, search).filter(|it| *it == group)?;
+            (tab == Some(ProjectTab::Logs)).then(|| LogQuery::of_group(own, search))
+        })
+    }
+
+    fn reading(read: impl Fn(&str, &str) -> Option<LogQuery> + Send + Sync + 'static) -> Self {
         let Location { pathname, search, .. } = use_location();
         // The tab stays for a moment after the address has become that of another page.
         let query = Memo::new(move |last: Option<&LogQuery>| {
-            match pathname.with(|it| AppRoute::from_path(it)) {
-                Some(AppRoute { id, tab: Tab::Logs, .. }) => {
-                    search.with(|it| LogQuery::new(id, it))
-                }
-                _ => last.cloned().unwrap_or_default(),
-            }
+            read(&pathname.get(), &search.get()).or_else(|| last.cloned()).unwrap_or_default()
         });
         let load = move || {
             let query = query.get_untracked();
@@ -103,7 +118,7 @@ fn notices(reader: Reader) -> AnyView {
     let failure = move || {
         let error = failure.get()?;
         let reset = matches!(error, ConsoleError::Refused { .. }).then(|| {
-            view! { <a href=reader.query.with(|it| urls::logs(&LogQuery::new(it.app.clone(), "")))>{words.show_all}</a> }
+            view! { <a href=reader.query.with(|it| urls::logs(&it.unfiltered()))>{words.show_all}</a> }
         });
         Some(banner(
             "logs-error",

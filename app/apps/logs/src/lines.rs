@@ -1,9 +1,9 @@
 //! The list of lines, with the links to older and newer ones.
 
 use console_data::{AppDetail, LogQuery, LogTaskLife, SINCE_DEPLOYMENT};
+use kit::ansi;
 use kit::boot::Boot;
 use kit::components::Icon;
-use kit::{ansi, format};
 use leptos::ev::MouseEvent;
 use leptos::prelude::*;
 use wire::logs::{Line, LineId};
@@ -110,8 +110,8 @@ fn line(id: LineId, shared: Shared) -> Option<AnyView> {
     let Shared { reader, words, zone, needle, context, linked, newcomers } = shared;
     let Line { task, host, stream, text, partial, .. } = reader.line(id)?;
     let (text, spans) = ansi::read(&text);
-    let (level, tag) = (ansi::level_of(&text).class(), format::task_tag(&task));
-    let page = context.with_untracked(|it| urls::task(&it.app, &task));
+    let level = ansi::level_of(&text).class();
+    let (tag, page) = context.with_untracked(|it| super::member::of_task(it, &task));
     let badge = move || {
         let name = newcomers.with(|all| Some(all.iter().find(|(it, _)| *it == task)?.1))?;
         Some(view! { <small>{name}</small> })
@@ -190,7 +190,7 @@ fn nothing(reader: Reader) -> impl IntoView {
         .pick(|page| page.lines.is_empty() && page.older.is_none() && page.unanswered.is_empty());
     move || {
         let query = is_empty.get().then(|| reader.query.get())?;
-        let all = LogQuery::new(query.app.clone(), "");
+        let all = query.unfiltered();
         let search = all.clone().with("q", query.get("q"));
         let (wider, label) = if search == query || search == all {
             (&all, words.show_all)

@@ -3,7 +3,6 @@
 use console_data::{AppDetail, LogTask, LogTaskLife};
 use kit::boot::Boot;
 use kit::components::TimeAgo;
-use kit::format;
 use kit::i18n::{attention, task_state};
 use leptos::prelude::*;
 
@@ -57,8 +56,8 @@ pub(super) fn list(reader: Reader, detail: Memo<AppDetail>) -> AnyView {
 }
 
 fn item(reader: Reader, LogTask { task, host, life }: LogTask) -> AnyView {
-    let (lang, tag, title) =
-        (Boot::here().lang, format::task_tag(&task), format!("{task} · {host}"));
+    let (lang, title) = (Boot::here().lang, format!("{task} · {host}"));
+    let (tag, _) = reader.query.with_untracked(|it| super::member::of_task(it, &task));
     let task = StoredValue::new(task);
     let href = move || task.with_value(|task| urls::logs(&reader.query.get().toggled(task)));
     let is_on = move || {

@@ -14,7 +14,7 @@ use leptos_router::hooks::{use_location, use_navigate};
 use super::announce;
 use apps_common::announce::done;
 use apps_common::api::Change;
-use apps_common::api::batch::{Batch, Operation, Report};
+use apps_common::api::batch::{Batch, Down, Operation, Report};
 use apps_common::api::send;
 use apps_common::fit::WhereItFits;
 use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
@@ -55,6 +55,10 @@ pub(crate) fn BatchDialogs(
             .get_untracked()
             .is_some_and(|it| it.operation == batch.operation && it.subjects == batch.subjects)
         {
+            // Only these two leave the page or its tab.
+            if !matches!(batch.operation, Operation::NewGroup | Operation::DestroyGroup) {
+                return close.run(());
+            }
             let options =
                 NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
             navigate(&batch.success_url(list.get_untracked()), options);
@@ -80,6 +84,7 @@ struct State {
     operation: Operation,
     batch: StoredValue<Batch>,
     typed: RwSignal<String>,
+    down: RwSignal<Down>,
     report: RwSignal<Report>,
     is_busy: RwSignal<bool>,
     on_accepted: Callback<String>,
@@ -94,6 +99,7 @@ impl State {
             operation: batch.operation,
             batch: StoredValue::new(batch),
             typed: RwSignal::new(String::new()),
+            down: RwSignal::default(),
             report: RwSignal::new(Report::default()),
             is_busy: RwSignal::new(false),
             on_accepted,
@@ -102,7 +108,8 @@ impl State {
     }
 
     fn changes(self) -> Result<Vec<(String, Change)>, String> {
-        self.batch.with_value(|batch| batch.changes(self.lang, &self.typed.get()))
+        let batch = Batch { down: self.down.get(), ..self.batch.get_value() };
+        batch.changes(self.lang, &self.typed.get())
     }
 
     /// Sends the remaining requests one at a time. Sending continues even if the dialog is closed.
@@ -165,7 +172,15 @@ fn BatchDialog(
         event.prevent_default();
         state.submit();
     };
-    let destroys = matches!(state.operation, Operation::DestroyGroup | Operation::DestroyApps);
+    let subjects = Vec::from_iter(state.batch.get_value().subjects);
+    let fates = match state.operation {
+        Operation::DestroyApps => view! { <DataOfDestroyed within=subjects/> }.into_any(),
+        Operation::DestroyGroup => {
+            let attempts = Signal::derive(move || state.report.with(|it| it.refusals().count()));
+            project_pages::fates(subjects.concat(), state.down, attempts)
+        }
+        _ => ().into_any(),
+    };
     let scales = matches!(state.operation, Operation::ScaleGroup | Operation::ScaleApps);
     let changes =
         Signal::derive(move || state.changes().into_iter().flatten().map(|(_, it)| it).collect());
@@ -177,7 +192,7 @@ fn BatchDialog(
                     <Failures state=state/>
                     <p>{question}</p>
                     <Subjects state=state group=group/>
-                    {destroys.then(|| view! { <DataOfDestroyed within=Vec::from_iter(state.batch.get_value().subjects)/> })}
+                    {fates}
                     <Input state=state/>
                     {scales.then(|| view! { <WhereItFits changes=changes/> })}
                     <Commands state=state/>

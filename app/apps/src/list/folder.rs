@@ -1,99 +1,86 @@
-//! Action buttons and menus for groups, the role of a group, and the notice shown when the app list is empty.
+//! Groups in the list: their menus, the page of one with its List tab, and the notice shown when a list is empty.
 
-use console_data::{GroupRole, GroupRow};
+use console_data::{AppList, AppRow, AppsQuery, GroupRow};
 use kit::boot::Boot;
-use kit::components::{Icon, Modal};
-use kit::{lazy_view, viewer};
+use kit::components::{Find, Icon, ListLinks, Modal, NeedsAttention};
+use kit::lazy_view;
+use kit::live::Live;
+use kit::viewer::{self, ForDeployers};
 use leptos::prelude::*;
+use project_pages::Shared;
 
-use super::{current_query, menu_id};
+use super::filters::{Facets, StatusChips};
+use super::labels::LabelChips;
+use super::selection::Selection;
+use super::table::Table;
+use super::{Dialogs, current_query, menu_id};
+use crate::actions::BatchDialogs;
 use apps_common::api::batch::Operation;
 use apps_common::i18n::AppWords;
 use apps_common::i18n::folders::FolderWords;
 use apps_common::i18n::phrases;
-use apps_common::i18n::roles;
 use apps_common::urls;
 
-/// URL of the change history for a group, including its subgroups.
-fn changes(group: &str) -> String {
-    format!("/ui/changes?scope={group}")
+/// The page of a group other than the root.
+pub(super) fn page(group: String) -> AnyView {
+    lazy_view!(Page, project, project_page(group: String))
 }
 
-/// Action buttons for the group being viewed.
-#[component]
-pub(super) fn FolderButtons(folder: Memo<Option<GroupRow>>) -> impl IntoView {
-    let words = FolderWords::here();
-    let modal = Modal::here();
-    let id = Memo::new(move |_| folder.get().map(|folder| folder.id));
-    let wanted = Memo::new(move |_| folder.get().map_or(0, |folder| folder.tally.wanted));
-    let history = move || {
-        // The history of everything is in the top bar.
-        let href = changes(&id.get().filter(|id| id != "/")?);
-        Some(
-            view! { <a class="btn" href=href data-testid="btn-changes"><Icon name="clock"/>{words.history}</a> },
-        )
-    };
-    let query = current_query();
-    let open = Memo::new(move |_| query.get().group.unwrap_or_default());
-    let create = move || {
-        let href = move || modal.href(Operation::NewGroup.name(), "");
-        viewer::may_deploy(&open.get()).then(|| {
-            view! { <a class="btn" href=href data-noscroll="" data-testid="btn-create-group"><Icon name="group"/>{words.create_group}</a> }
-        })
-    };
-    let menu = move || {
-        let id = id.get().filter(|id| id != "/")?;
-        Some(view! { <GroupMenu id=id wanted=wanted is_open_group=true/> })
-    };
+fn project_page(group: String) -> AnyView {
+    project_pages::page(group, Shared { list: list_tab, dialogs })
+}
+
+fn list_tab(live: Live<AppList>) -> AnyView {
+    let (rows, selection) = (live.pick(|list| list.page.rows.clone()), Selection::default());
+    let (query, attention) = (current_query(), live.pick(|list| list.attention.clone()));
+    // Whoever filters wants to see the rows that are found, which name their causes themselves.
+    let is_filtered = Memo::new(move |_| query.with(AppsQuery::is_filtered));
     view! {
-        {history}
-        {create}
-        {menu}
+        <div class="listed">
+            <Facets live=live/>
+            <div>
+                {move || (!is_filtered.get()).then(|| view! { <NeedsAttention attention=attention/> })}
+                <div class="page-head"><Find links=ListLinks::here("")/></div>
+                <StatusChips live=live/>
+                <LabelChips labels=live.pick(|list| list.labels.clone())/>
+                <Table live=live rows=rows selection=selection/>
+            </div>
+        </div>
+        <ForDeployers><Dialogs live=live rows=rows selection=selection/></ForDeployers>
     }
+    .into_any()
 }
 
-/// The role of a top-level group, and its quota.
-pub(super) fn role(role: Memo<Option<GroupRole>>) -> impl IntoView {
-    move || {
-        let role = role.get()?;
-        // Few roles have a quota, so its code stays out of the start page.
-        Some(if role.quota.is_empty() {
-            role_lines(roles::role(Boot::here().lang, &role))
-        } else {
-            lazy_view!(Page, folder, role_with_quota(role: GroupRole))
-        })
-    }
+fn dialogs(groups: Memo<Vec<GroupRow>>, rows: Memo<Vec<AppRow>>) -> AnyView {
+    view! { <BatchDialogs list=current_query() groups=groups rows=rows on_accepted=Callback::new(drop)/> }.into_any()
 }
 
-fn role_with_quota(role: GroupRole) -> AnyView {
-    let lang = Boot::here().lang;
-    let quota = role.quota.iter().map(|row| roles::quota(lang, row));
-    role_lines([roles::role(lang, &role)].into_iter().chain(quota).collect::<Vec<_>>().join("\n"))
+/// The button above the root's list.
+#[component]
+pub(super) fn CreateGroup() -> impl IntoView {
+    let (words, modal) = (FolderWords::here(), Modal::here());
+    let href = move || modal.href(Operation::NewGroup.name(), "");
+    viewer::may_deploy("/").then(|| {
+        view! { <a class="btn" href=href data-noscroll="" data-testid="btn-create-group"><Icon name="group"/>{words.create_group}</a> }
+    })
 }
 
-fn role_lines(text: String) -> AnyView {
-    view! { <p class="group-role lines" data-testid="group-role">{text}</p> }.into_any()
-}
-
-/// A group's action menu, shown in the group's table row or above the list of its contents.
+/// A group's action menu, in its row of the table.
 #[component]
 pub(super) fn GroupMenu(
     id: String,
     /// Total desired instances in the group. If this is 0, scaling the group has no effect.
     wanted: Memo<u32>,
-    #[prop(optional)] is_open_group: bool,
 ) -> impl IntoView {
     if !viewer::may_deploy(&id) {
         return ().into_any();
     }
     let words = FolderWords::here();
     let modal = Modal::here();
-    let (class, test_id) =
-        if is_open_group { ("btn icon", "folder-menu") } else { ("btn quiet icon sm", "row-menu") };
     let name = phrases::actions_for(Boot::here().lang, id.trim_start_matches('/'));
-    let menu = menu_id(test_id, &id);
+    let menu = menu_id("row-menu", &id);
     let (anchor, position) = (format!("anchor-name:--{menu}"), format!("position-anchor:--{menu}"));
-    let (target, history) = (menu.clone(), changes(&id));
+    let (target, history) = (menu.clone(), format!("/ui/changes?scope={id}"));
     let id = StoredValue::new(id);
     let item = move |operation: Operation, icon: &'static str, label: &'static str| {
         let href = move || modal.href(operation.name(), &id.get_value());
@@ -109,7 +96,7 @@ pub(super) fn GroupMenu(
         })
     };
     view! {
-        <button type="button" class=class aria-label=name popovertarget=target style=anchor data-testid=test_id><Icon name="more"/></button>
+        <button type="button" class="btn quiet icon sm" aria-label=name popovertarget=target style=anchor data-testid="row-menu"><Icon name="more"/></button>
         <div class="menu" popover="auto" id=menu style=position>
             {scaling}
             <a href=history><Icon name="clock"/>{words.history}</a>
@@ -130,18 +117,13 @@ fn why_no_rows(folder: Memo<Option<GroupRow>>) -> impl IntoView {
     let query = current_query();
     move || {
         let (title, text, link) = match folder.get() {
-            None => (folder_words.gone, words.gone_text, Some((urls::group("/"), words.show_all))),
             Some(folder) if query.get().is_filtered() => {
                 let label =
                     if folder.id == "/" { words.show_all } else { folder_words.clear_filters };
                 (words.none_found, words.none_found_text, Some((urls::group(&folder.id), label)))
             }
-            Some(_) if !viewer::may_deploy_any() => (folder_words.empty, "", None),
-            Some(_) => (folder_words.empty, folder_words.empty_text, None),
-        };
-        let [title, text] = match query.get().group.filter(|_| folder.with(Option::is_none)) {
-            Some(group) => apps_common::deployer::absence(&group, [title, text]),
-            None => [title, text].map(str::to_owned),
+            _ if !viewer::may_deploy_any() => (folder_words.empty, "", None),
+            _ => (folder_words.empty, folder_words.empty_text, None),
         };
         let link = link.map(|(href, label)| view! { <a class="btn" href=href>{label}</a> });
         view! { <div class="empty" data-testid="empty"><h2>{title}</h2><p>{text}</p>{link}</div> }

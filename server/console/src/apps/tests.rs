@@ -18,6 +18,7 @@ mod overview;
 mod pasted;
 mod placement;
 mod pods;
+mod project;
 mod public;
 mod quotas;
 mod roles;

@@ -1,6 +1,6 @@
 //! Forms that act on a group or on several applications.
 
-use apps_common::api::batch::{Batch, Operation, Report};
+use apps_common::api::batch::{Batch, Down, Operation, Report};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
@@ -20,7 +20,8 @@ pub(super) async fn run(
     let all = |name: &str| {
         fields.0.iter().filter(|(key, _)| key == name).map(|(_, id)| id.clone()).collect()
     };
-    let batch = Batch { operation, subjects: all("subject"), pods: all("pod") };
+    let down = Down { with_volumes: fields.get("volumes") == "true", ..Down::default() };
+    let batch = Batch { operation, subjects: all("subject"), pods: all("pod"), down };
     let changes = batch
         .changes(lang, fields.get("typed"))
         .map_err(|message| (StatusCode::UNPROCESSABLE_ENTITY, Refused { message, again: None }))?;

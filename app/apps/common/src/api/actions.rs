@@ -59,10 +59,12 @@ pub enum Change {
         /// The factor, 0 or more.
         factor: serde_json::Number,
     },
-    /// Destroys a group with everything in it.
+    /// Removes the apps and jobs of a group, as `ekiden down` does.
     DestroyGroup {
         /// Id of the group.
         group: String,
+        /// The query of the request, with its `?`, or empty.
+        query: String,
     },
     /// Resets the app's launch back-off, so that the next instance starts without delay.
     ResetDelay {
@@ -148,7 +150,9 @@ impl Change {
             Self::ScaleGroup { group, factor } => {
                 ("PUT", format!("/v2/groups{group}"), Some(format!("{{\"scaleBy\": {factor}}}")))
             }
-            Self::DestroyGroup { group } => ("DELETE", format!("/v2/groups{group}"), None),
+            Self::DestroyGroup { group, query } => {
+                ("DELETE", format!("{}{group}{query}", wire::projects::PATH), None)
+            }
             Self::ResetDelay { app } => ("DELETE", format!("/v2/queue{app}/delay"), None),
             Self::SetStrategy { app, strategy } => {
                 ("PUT", format!("/ekiden/v1/strategies{app}"), Some(strategy.clone()))

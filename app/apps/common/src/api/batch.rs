@@ -73,6 +73,24 @@ pub struct Batch {
     pub subjects: BTreeSet<String>,
     /// Those of them that are pods.
     pub pods: BTreeSet<String>,
+    pub down: Down,
+}
+
+/// How a group is destroyed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Down {
+    /// Whether its named volumes are deleted.
+    pub with_volumes: bool,
+    /// That of the group whose parts the user has seen; empty if they were not listed.
+    pub revision: String,
+}
+
+impl Down {
+    fn query(&self) -> String {
+        let volumes = if self.with_volumes { "&volumes=true" } else { "" };
+        let revision = if self.revision.is_empty() { "" } else { "&revision=" };
+        format!("{volumes}{revision}{}", self.revision).replacen('&', "?", 1)
+    }
 }
 
 impl Batch {
@@ -88,7 +106,8 @@ impl Batch {
         } else {
             [values("app").next().unwrap_or_else(|| folder.to_owned())].into()
         };
-        (!subjects.is_empty()).then_some(Self { operation, subjects, pods: BTreeSet::new() })
+        let (pods, down) = Default::default();
+        (!subjects.is_empty()).then_some(Self { operation, subjects, pods, down })
     }
 
     /// Id of the target group, for a group operation.
@@ -142,7 +161,7 @@ impl Batch {
                 Change::ScaleGroup { group: id, factor }
             }
             Operation::SuspendGroup => Change::ScaleGroup { group: id, factor: 0.into() },
-            Operation::DestroyGroup => Change::DestroyGroup { group: id },
+            Operation::DestroyGroup => Change::DestroyGroup { group: id, query: self.down.query() },
             Operation::RestartApps => Change::Restart { app: id, is_pod },
             Operation::ScaleApps => {
                 let instances = input.parse().map_err(|_| AppWords::of(lang).scale_invalid)?;
@@ -165,7 +184,10 @@ impl Batch {
             Operation::DestroyGroup => folder(parent_of(self.group())),
             _ => list,
         };
-        format!("/ui/apps?{}", list.to_query()).trim_end_matches('?').to_owned()
+        // Without a filter, the address of a group would open its overview.
+        let is_bare = list.group.as_deref().is_some_and(|it| it != "/" && list == folder(it));
+        let tab = if is_bare { "&tab=list" } else { "" };
+        format!("/ui/apps?{}{tab}", list.to_query()).trim_end_matches('?').to_owned()
     }
 }
 

@@ -16,7 +16,7 @@ words! {
         suspend_group: "Suspend Group", "停用应用组";
         suspend_group_text: "Scale every application in this group to 0 instances?", "要将该应用组中的所有应用缩容到 0 个实例吗？";
         destroy_group: "Destroy Group", "销毁应用组";
-        destroy_group_text: "Destroy this group and everything in it?", "要销毁该应用组及其全部内容吗？";
+        destroy_group_text: "Destroy this group?", "要销毁该应用组吗？";
         factor: "Factor", "倍数";
         factor_invalid: "Enter a number, 0 or more, such as 2 or 0.5", "请输入 0 或更大的数字，例如 2 或 0.5";
         history: "History", "历史";

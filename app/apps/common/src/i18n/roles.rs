@@ -5,22 +5,16 @@ use kit::boot::Lang;
 use kit::i18n::attention::named_amount;
 use kit::{format, say};
 
-/// "Role shop is enforced: whatever is new here runs in it. Applications with this role: 3."
-pub fn role(lang: Lang, GroupRole { name, is_enforced, apps, .. }: &GroupRole) -> String {
+/// "Role shop is enforced: whatever is new here runs in it. Applications with this role: 3." `None` if it is not.
+pub fn role(lang: Lang, GroupRole { name, is_enforced, apps, .. }: &GroupRole) -> Option<String> {
     let apps = format::count(*apps);
-    if *is_enforced {
+    is_enforced.then(|| {
         say!(
             lang,
             "Role {name} is enforced: whatever is new here runs in it. Applications with this role: {apps}.",
             "已强制使用角色 {name}：此处新建的应用都在该角色下运行。使用该角色的应用：{apps} 个。"
         )
-    } else {
-        say!(
-            lang,
-            "Role {name} is not enforced. Applications with this role: {apps}.",
-            "未强制使用角色 {name}。使用该角色的应用：{apps} 个。"
-        )
-    }
+    })
 }
 
 /// "Uses 1 CPU; guarantee 2 CPUs, limit –".

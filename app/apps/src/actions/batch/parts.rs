@@ -6,7 +6,7 @@ use kit::components::{Command, Icon};
 use leptos::prelude::*;
 
 use super::State;
-use apps_common::api::batch::{Operation, Report};
+use apps_common::api::batch::{Batch, Down, Operation, Report};
 use apps_common::api::curl;
 use apps_common::i18n::AppWords;
 use apps_common::i18n::folders::{self, FolderWords};
@@ -102,7 +102,9 @@ pub(super) fn Input(state: State) -> impl IntoView {
 pub(super) fn Commands(state: State) -> impl IntoView {
     let origin = Boot::here().origin;
     let text = Memo::new(move |_| {
-        let (batch, typed) = (state.batch.get_value(), state.typed.get());
+        // A command that is copied must also work later.
+        let down = Down { revision: String::new(), ..state.down.get() };
+        let (batch, typed) = (Batch { down, ..state.batch.get_value() }, state.typed.get());
         let changes = batch.changes(state.lang, batch.confirmation().unwrap_or(&typed));
         let commands = changes.iter().flatten().map(|(_, change)| curl(&origin, change));
         commands.collect::<Vec<_>>().join("\n")

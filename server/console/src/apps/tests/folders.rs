@@ -33,7 +33,7 @@ async fn an_empty_group_is_a_folder_too() {
         ("/ui/apps", "data-key=\"/later\""),
         ("/ui/apps", "Requested: CPU 0,"),
         ("/ui/group/later", "This group is empty"),
-        ("/ui/group/later", "href=\"/ui/changes?scope=/later\""),
+        ("/ui/group/later", "href=\"/ui/apps?group=/later&amp;tab=history\""),
         ("/ui/group/never", "This group does not exist"),
     ] {
         assert_has(&get(core.router(), address, &[]).await, &[expected]);

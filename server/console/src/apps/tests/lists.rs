@@ -56,7 +56,7 @@ async fn a_group_is_one_row_that_leads_to_its_applications() {
         ],
     );
     assert!(!root.body.contains("data-key=\"/prod/db\""), "the app is listed only in its group");
-    for address in ["/ui/apps?group=/prod", "/ui/group/prod"] {
+    for address in ["/ui/apps?group=/prod&tab=list", "/ui/group/prod?sort=name"] {
         let group = get(core.router(), address, &[]).await;
         assert_has(
             &group,

@@ -57,7 +57,7 @@ async fn a_canary_is_called_one_and_is_controlled_where_it_is_watched() {
         &dialog,
         &["/shop/web returns to its previous version.", "2 instances keep running."],
     );
-    assert_shows(&core, "/ui/apps?group=/shop", &["waiting for promotion"]).await;
+    assert_shows(&core, "/ui/apps?group=/shop&tab=list", &["waiting for promotion"]).await;
 }
 
 #[tokio::test]
@@ -161,7 +161,7 @@ async fn the_list_and_the_head_say_what_a_deployment_is_doing() {
     upgrade(&core);
     assert_has(&get(core.router(), PAGE, &[]).await, &["Rolling upgrade", "2 old, 2 new"]);
     core.run_on("S1");
-    assert_shows(&core, "/ui/apps?group=/shop", &["replacing 2 instances"]).await;
+    assert_shows(&core, "/ui/apps?group=/shop&tab=list", &["replacing 2 instances"]).await;
     core.scale("/other", 0);
     assert_shows(&core, "/ui/apps/other", &["stopping 1 instance"]).await;
 }

@@ -23,11 +23,12 @@ use crate::query::Query;
 const SWITCHES: [&str; 5] = ["force", "scale", "wipe", "dryRun", "open_cluster"];
 
 /// The reads that need a body. Like other reads, they are not recorded.
-const DRY_RUNS: [&str; 6] = [
+const DRY_RUNS: [&str; 7] = [
     wire::status::REVIEW_PATH,
     wire::status::FIT_PATH,
     "/ui/api/v1/app/review",
     console_data::compose::PATH,
+    console_data::project::PROPOSAL_PATH,
     "/ui/api/v1/fit",
     "/ui/api/v1/loss",
 ];

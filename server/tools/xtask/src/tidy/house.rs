@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 66] = [
+const MAY_USE: [(&str, &[&str]); 67] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -23,6 +23,7 @@ const MAY_USE: [(&str, &[&str]); 66] = [
     ("editor-pages", &["apps-common"]),
     ("log-pages", &["apps-common"]),
     ("job-pages", &["editor-pages", "log-pages"]),
+    ("project-pages", &["log-pages"]),
     ("secret-pages", &["apps-common"]),
     ("volume-pages", &["apps-common"]),
     (
@@ -32,6 +33,7 @@ const MAY_USE: [(&str, &[&str]); 66] = [
             "alert-pages",
             "domain-pages",
             "job-pages",
+            "project-pages",
             "sandbox-pages",
             "secret-pages",
             "volume-pages",
@@ -96,7 +98,7 @@ const MAY_USE: [(&str, &[&str]); 66] = [
 ];
 
 /// The crates that may name Leptos.
-const CONSOLES: [&str; 16] = [
+const CONSOLES: [&str; 17] = [
     "kit",
     "account-pages",
     "alert-pages",
@@ -107,6 +109,7 @@ const CONSOLES: [&str; 16] = [
     "editor-pages",
     "job-pages",
     "log-pages",
+    "project-pages",
     "secret-pages",
     "volume-pages",
     "sandbox-pages",

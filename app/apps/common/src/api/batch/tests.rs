@@ -13,7 +13,7 @@ fn each_subject_gets_one_request() {
         ("new-group&app=/", "eu", r#"POST /v2/groups {"id":"/eu"}"#),
         ("scale-group", ".5", r#"PUT /v2/groups/shop {"scaleBy": 0.5}"#),
         ("suspend-group", "", r#"PUT /v2/groups/shop {"scaleBy": 0}"#),
-        ("destroy-group&app=/shop/eu", "eu", "DELETE /v2/groups/shop/eu "),
+        ("destroy-group&app=/shop/eu", "eu", "DELETE /ekiden/v1/projects/shop/eu "),
         ("scale-apps&app=/a", "3", r#"PUT /v2/apps/a {"instances": 3}"#),
         ("restart-apps&app=/a&app=/a", "", "POST /v2/apps/a/restart "),
         ("destroy-apps&app=/b&app=/a", "destroy", "DELETE /v2/apps/a DELETE /v2/apps/b "),
@@ -67,6 +67,6 @@ fn a_retry_skips_successes_and_forces_only_blocked_requests() {
 fn list_filters_are_kept_unless_a_group_was_created_or_destroyed() {
     let after = |dialog| batch(dialog).success_url(AppsQuery::from_query("group=/shop&label=a:b"));
     assert_eq!(after("restart-apps&app=/shop/a"), "/ui/apps?group=/shop&label=a:b");
-    assert_eq!(after("new-group"), "/ui/apps?group=/shop");
+    assert_eq!(after("new-group"), "/ui/apps?group=/shop&tab=list");
     assert_eq!(after("destroy-group"), "/ui/apps");
 }
