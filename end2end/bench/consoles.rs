@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use crate::fleet::{Master, messages};
 use crate::journeys::authority;
 use crate::zookeeper::usage::{cpu, cpu_since};
-use crate::{Row, client, first_visit, median};
+use crate::{Row, client, first_visit, median, project_page};
 
 const CONTAINERS: usize = 100;
 const AGENTS: usize = 100;
@@ -41,6 +41,7 @@ db.close()
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let mut rows = Box::pin(first_visit::bytes()).await?;
     rows.extend(Box::pin(first_visit::paint()).await?);
+    rows.extend(Box::pin(project_page::rows()).await?);
     rows.extend(Box::pin(agent_and_tab()).await?);
     rows.extend(Box::pin(full_series()).await?);
     Ok(rows)

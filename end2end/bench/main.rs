@@ -31,6 +31,7 @@ mod network;
 mod open_tab;
 mod placement;
 mod pods;
+mod project_page;
 mod release;
 mod reregister;
 mod restarts;
