@@ -20,6 +20,8 @@ const SMALLEST: usize = 256;
 #[derive(Debug)]
 pub(crate) struct Assets {
     files: BTreeMap<String, File>,
+    /// For each page, the hashed names of the code that it loads.
+    pages: BTreeMap<String, Vec<String>>,
     quick: bool,
 }
 
@@ -31,7 +33,7 @@ struct File {
 
 impl Assets {
     pub(crate) fn new(quick: bool) -> Self {
-        Self { files: BTreeMap::new(), quick }
+        Self { files: BTreeMap::new(), pages: BTreeMap::new(), quick }
     }
 
     /// Adds a file and returns the name under which it is served.
@@ -48,6 +50,27 @@ impl Assets {
     /// Adds a file that keeps its name, because other files refer to it.
     pub(crate) fn add_unhashed(&mut self, name: &str, content: Vec<u8>) {
         self.files.insert(name.to_owned(), File { hashed: name.to_owned(), content });
+    }
+
+    /// Notes which files the page `name` loads.
+    pub(crate) fn add_page(&mut self, name: String, hashed: Vec<String>) {
+        self.pages.insert(name, hashed);
+    }
+
+    /// A line for each page, with its name and the bytes of its code in `folder`, as they are sent with brotli.
+    pub(crate) fn page_sizes(&self, folder: &Path) -> Result<String> {
+        let sent = |name: &String| {
+            let file = folder.join(name);
+            let found =
+                fs::metadata(folder.join(format!("{name}.br"))).or_else(|_| fs::metadata(&file));
+            found
+                .map(|it| it.len())
+                .with_context(|| format!("could not measure {}", file.display()))
+        };
+        let line = |(page, files): (&String, &Vec<String>)| {
+            Ok(format!("{page} {}\n", files.iter().map(sent).sum::<Result<u64>>()?))
+        };
+        self.pages.iter().map(line).collect()
     }
 
     /// Pairs of original and content-hashed file names.

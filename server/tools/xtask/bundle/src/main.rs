@@ -3,6 +3,8 @@
 //! File names contain a content hash, so browsers can cache the files forever. Each file has a brotli and a gzip copy,
 //! so nothing is compressed at run time. `manifest.json` maps plain names to hashed ones. If no input has changed since
 //! the last run, nothing is written. This avoids a rebuild of the server, which embeds the folder.
+//!
+//! Beside the folder, a file that ends in `.sizes` says how much each program and each of its parts makes a browser load.
 
 #![forbid(unsafe_code)]
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
@@ -88,6 +90,9 @@ fn main() -> Result<()> {
     }
     let assets = make(&options, inputs)?;
     replace(&options.out, &assets)?;
+    let sizes = options.out.with_extension("sizes");
+    fs::write(&sizes, assets.page_sizes(&options.out)?)
+        .with_context(|| format!("could not write {}", sizes.display()))?;
     fs::write(&stamp, fingerprint)
         .with_context(|| format!("could not write {}", stamp.display()))?;
     println!("{}", assets.summary(&options.out));
@@ -105,15 +110,21 @@ fn make(options: &Options, inputs: Inputs) -> Result<Assets> {
     for (module, code) in options.wasm.iter().zip(inputs.wasm) {
         let program = module.file_stem().unwrap_or_default().to_string_lossy();
         let (bound, plain) = (wasm::bind(&code, &program, &scratch)?, format!("{program}_bg.wasm"));
-        let mut javascript = bound.javascript.replace(&plain, &assets.add(&plain, bound.wasm));
+        let wasm = assets.add(&plain, bound.wasm);
+        let (mut javascript, mut parts) = (bound.javascript.replace(&plain, &wasm), Vec::new());
         if let Some(split) = bound.split {
-            javascript = split.add_to(&mut assets, &program, &javascript);
+            (javascript, parts) = split.add_to(&mut assets, &program, &javascript);
         }
         for (name, content) in bound.snippets {
             // The JavaScript imports the snippets by their original names.
             assets.add_unhashed(&name, content);
         }
-        assets.add(&format!("{program}.js"), lean(&javascript).into_bytes());
+        let start =
+            vec![wasm, assets.add(&format!("{program}.js"), lean(&javascript).into_bytes())];
+        for (part, packs) in parts {
+            assets.add_page(format!("{program}/{part}"), [start.clone(), packs].concat());
+        }
+        assets.add_page(program.into_owned(), start);
     }
     Ok(assets)
 }

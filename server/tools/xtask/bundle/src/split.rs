@@ -1,6 +1,10 @@
 //! Cuts the parts that are loaded on demand out of a program. `app/kit/src/on_demand.rs` says how they are declared.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
+};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use wasm_split_cli_support::{Options, transform};
@@ -54,8 +58,14 @@ impl Split {
         Ok(Self { parts: parts.into_keys().collect(), chunks })
     }
 
-    /// Adds the packs to `assets`. Returns the program's `bindings` with the code that loads them.
-    pub(crate) fn add_to(self, assets: &mut Assets, program: &str, bindings: &str) -> String {
+    /// Adds the packs to `assets`. Returns the program's `bindings` with the code that loads them, and the names of
+    /// each part's packs.
+    pub(crate) fn add_to(
+        self,
+        assets: &mut Assets,
+        program: &str,
+        bindings: &str,
+    ) -> (String, Vec<(String, Vec<String>)>) {
         let (mut files, mut places) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         for pack in packs::plan(self.chunks.iter().map(|(parts, code)| (*parts, code.len()))) {
             let mut content = Vec::new();
@@ -71,11 +81,16 @@ impl Split {
         }
         let bindings: Vec<_> = bindings.lines().map(with_our_loaders).collect();
         // `Debug` writes these lists and plain names as JavaScript does.
-        format!(
+        let bindings = format!(
             "const PACKS = {files:?}, PARTS = {places:?};\n{}\n{}",
             bindings.join("\n"),
             include_str!("parts.js")
-        )
+        );
+        let packs_of = |(part, chunks): (&String, Vec<[usize; 3]>)| {
+            let packs = BTreeSet::from_iter(chunks.into_iter().map(|[pack, ..]| pack));
+            (part.clone(), packs.into_iter().map(|at| files[at].clone()).collect())
+        };
+        (bindings, places.into_iter().map(packs_of).collect())
     }
 }
 
