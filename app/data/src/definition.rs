@@ -32,7 +32,7 @@ impl Definition {
         if is_pod(&json) {
             Ok(Self::Pod(json))
         } else {
-            serde_json::from_value(json).map(Self::App)
+            wire::lean::from_value(&json).map(Self::App)
         }
     }
 

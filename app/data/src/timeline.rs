@@ -190,7 +190,7 @@ pub struct Timeline {
 
 /// One event in a timeline.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
+#[serde(remote = "Self", rename_all = "snake_case")]
 pub enum TimelineEntry {
     Change(ChangeRow),
     Failure(FailureRow),
@@ -209,6 +209,7 @@ pub enum TimelineEntry {
     /// A request that changed no definition.
     Request(wire::audit::Entry),
 }
+wire::tagged!(TimelineEntry, "type");
 
 impl TimelineEntry {
     /// When it happened.

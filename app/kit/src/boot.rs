@@ -188,7 +188,7 @@ mod browser {
     /// Reads the data that the server wrote into `<html data-boot>`.
     pub fn read() -> Option<Boot> {
         let text = document().document_element()?.get_attribute("data-boot")?;
-        serde_json::from_str(&text).ok()
+        wire::lean::from_str(&text).ok()
     }
 
     /// After the initial render, starts the browser's clock and the event stream, and sets `<html data-hydrated>`.

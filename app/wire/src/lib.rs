@@ -36,6 +36,7 @@ pub mod hidden;
 pub mod history;
 pub mod jobs;
 pub mod json_text;
+pub mod lean;
 pub mod logs;
 pub mod machines;
 pub mod marathon;

@@ -4,14 +4,14 @@
 //! read from a list, and each field from a number or from bytes. The enums of the consoles' start pages have so many
 //! variants that this shows in the time to load them.
 
-use serde::de::value::{MapDeserializer, StringDeserializer};
-use serde::de::{self, DeserializeSeed, EnumAccess, Unexpected, VariantAccess, Visitor};
 use serde::ser::{self, SerializeMap as _};
-use serde::{Deserialize as _, Deserializer, Serializer, forward_to_deserialize_any};
+use serde::{Serializer, de};
 use serde_json::{Error, Map, Value};
 
+use crate::lean::Variant;
+
 /// Implements `Serialize` and `Deserialize` for an enum that derives both with `#[serde(remote = "Self")]`. Its variants
-/// have named fields or none.
+/// have named fields, one struct, or nothing.
 #[macro_export]
 macro_rules! tagged {
     ($type:ident, $tag:literal) => {
@@ -23,8 +23,9 @@ macro_rules! tagged {
 
         impl<'de> serde::Deserialize<'de> for $type {
             fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                let variant = $crate::tagged::read(from, $tag)?;
-                Self::deserialize(variant).map_err(serde::de::Error::custom)
+                let object = serde::Deserialize::deserialize(from)?;
+                let variant = $crate::tagged::read(&object, $tag);
+                variant.and_then(Self::deserialize).map_err(serde::de::Error::custom)
             }
         }
     };
@@ -51,68 +52,14 @@ pub fn write<S: Serializer>(
     object.end()
 }
 
-/// Reads an object, and takes the variant's name out of it.
+/// Finds the variant's name in an object. To the variant, the tag is a member that it does not know.
 #[doc(hidden)]
-pub fn read<'de, D: Deserializer<'de>>(from: D, tag: &'static str) -> Result<Variant, D::Error> {
-    let mut fields = Map::deserialize(from)?;
-    match fields.remove(tag) {
-        Some(Value::String(name)) => Ok(Variant { name, fields: Fields(fields) }),
+pub fn read<'a>(object: &'a Value, tag: &'static str) -> Result<Variant<'a>, Error> {
+    match object.get(tag) {
+        Some(Value::String(name)) => Ok(Variant { name, content: object }),
         Some(_) => Err(de::Error::custom(format!("`{tag}` must be the name of a variant"))),
-        None => Err(de::Error::missing_field(tag)),
-    }
-}
-
-/// What the derived code reads an enum from.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct Variant {
-    name: String,
-    fields: Fields,
-}
-
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct Fields(Map<String, Value>);
-
-impl<'de> Deserializer<'de> for Variant {
-    type Error = Error;
-
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_enum(self)
-    }
-
-    forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct
-        newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
-    }
-}
-
-impl<'de> EnumAccess<'de> for Variant {
-    type Error = Error;
-    type Variant = Fields;
-
-    fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, Fields), Error> {
-        Ok((seed.deserialize(StringDeserializer::<Error>::new(self.name))?, self.fields))
-    }
-}
-
-impl<'de> VariantAccess<'de> for Fields {
-    type Error = Error;
-
-    fn unit_variant(self) -> Result<(), Error> {
-        Ok(())
-    }
-
-    fn struct_variant<V: Visitor<'de>>(self, _: &[&str], visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_map(MapDeserializer::new(self.0.into_iter()))
-    }
-
-    fn newtype_variant_seed<S: DeserializeSeed<'de>>(self, _: S) -> Result<S::Value, Error> {
-        Err(de::Error::invalid_type(Unexpected::NewtypeVariant, &"named fields"))
-    }
-
-    fn tuple_variant<V: Visitor<'de>>(self, _: usize, _: V) -> Result<V::Value, Error> {
-        Err(de::Error::invalid_type(Unexpected::TupleVariant, &"named fields"))
+        None if object.is_object() => Err(de::Error::missing_field(tag)),
+        None => Err(de::Error::custom(format!("expected an object with `{tag}`"))),
     }
 }
 
@@ -121,10 +68,16 @@ mod tests {
     use serde::{Deserialize, Serialize};
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    struct Inner {
+        size: u8,
+    }
+
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
     #[serde(remote = "Self", rename_all = "snake_case")]
     enum Ours {
         NoFields,
         Nested { also: Option<Box<Self>>, size: f64 },
+        Wrapped(Inner),
     }
     tagged!(Ours, "kind");
 
@@ -133,6 +86,7 @@ mod tests {
     enum Serdes {
         NoFields,
         Nested { also: Option<Box<Self>>, size: f64 },
+        Wrapped(Inner),
     }
 
     #[test]
@@ -141,6 +95,7 @@ mod tests {
             r#"{"kind": "no_fields"}"#,
             r#"{"kind": "no_fields", "of_a_later_version": 1}"#,
             r#"{"size": 2, "kind": "nested"}"#,
+            r#"{"size": 2, "kind": "wrapped"}"#,
             r#"{"kind": "nested", "size": 0.1, "also": {"kind": "no_fields"}, "later": [{}]}"#,
         ] {
             let ours: Ours = serde_json::from_str(text).unwrap();
@@ -157,10 +112,10 @@ mod tests {
         for (text, reason) in [
             (r#"{"size": 1}"#, "missing field `kind`"),
             (r#"{"kind": 1}"#, "`kind` must be the name of a variant"),
-            (r#"{"kind": "other"}"#, "unknown variant `other`, expected `no_fields` or `nested`"),
+            (r#"{"kind": "other"}"#, "unknown variant `other`, expected one of `no_fields`, "),
             (r#"{"kind": "nested"}"#, "missing field `size`"),
             (r#"{"kind": "nested", "size": "1"}"#, "invalid type: string \"1\", expected f64"),
-            (r#"["no_fields"]"#, "invalid type: sequence, expected a map"),
+            (r#"["no_fields"]"#, "expected an object with `kind`"),
         ] {
             let error = serde_json::from_str::<Ours>(text).unwrap_err().to_string();
             assert!(error.starts_with(reason), "{text}: {error}");

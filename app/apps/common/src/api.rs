@@ -88,7 +88,7 @@ pub async fn dry_run<T: serde::de::DeserializeOwned>(
     body: &str,
 ) -> Result<T, FailedChange> {
     let text = exchange("POST", path, body).await?;
-    serde_json::from_str(&text).map_err(|_| FailedChange::from_body(200, &text))
+    wire::lean::from_str(&text).map_err(|_| FailedChange::from_body(200, &text))
 }
 
 /// Reads a route of the public API. Only the browser does.

@@ -82,7 +82,7 @@ fn fixed_app(app: &App, fix: &Fix) -> Option<App> {
         }
         _ => return None,
     }
-    serde_json::from_value(json).ok()
+    wire::lean::from_value(&json).ok()
 }
 
 #[cfg(test)]

@@ -22,8 +22,8 @@ pub struct FailedChange {
 impl FailedChange {
     /// Parses an error response.
     pub fn from_body(status: u16, body: &str) -> Self {
-        let Ok(error) = serde_json::from_str::<ErrorBody>(body) else {
-            let console_error = serde_json::from_str::<ConsoleError>(body);
+        let Ok(error) = wire::lean::from_str::<ErrorBody>(body) else {
+            let console_error = wire::lean::from_str::<ConsoleError>(body);
             let message = match console_error {
                 Ok(error) => error.to_string(),
                 // A master sends its 403 message as plain text, which can be shown as is. A body that starts with `<`

@@ -25,11 +25,11 @@ pub fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pending<T> {
     Box::pin(SendWrapper::new(async move {
         let (status, body) = text(&path).await.map_err(|reason| offline(&reason))?;
         if (200..300).contains(&status) {
-            return serde_json::from_str(&body).map_err(|error| ConsoleError::Unavailable {
+            return wire::lean::from_str(&body).map_err(|error| ConsoleError::Unavailable {
                 reason: format!("unexpected reply from {path}: {error}"),
             });
         }
-        Err(serde_json::from_str(&body)
+        Err(wire::lean::from_str(&body)
             .unwrap_or_else(|_| FailedChange::from_body(status, &body).into()))
     }))
 }

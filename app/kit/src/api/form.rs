@@ -11,8 +11,8 @@ pub async fn submit(event: SubmitEvent, lang: Lang) -> Result<Accepted, Rejected
     // An answer that is not JSON is a page, such as the one for an outdated form.
     let stale = || Rejected::from(ShellWords::of(lang).stale_form.to_owned());
     match send(event).await.ok_or_else(stale)?? {
-        (200, body) => serde_json::from_str(&body).map_err(|_| stale()),
-        (_, body) => Err(serde_json::from_str(&body).unwrap_or_else(|_| stale())),
+        (200, body) => wire::lean::from_str(&body).map_err(|_| stale()),
+        (_, body) => Err(wire::lean::from_str(&body).unwrap_or_else(|_| stale())),
     }
 }
 

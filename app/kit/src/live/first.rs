@@ -36,7 +36,7 @@ impl<T: DeserializeOwned> Decoder<T> for Handover {
 
     #[cfg(feature = "hydrate")]
     fn decode(text: &str) -> serde_json::Result<T> {
-        serde_json::from_str(text)
+        wire::lean::from_str(text)
     }
 
     #[cfg(not(feature = "hydrate"))]
