@@ -7,7 +7,7 @@ use kit::viewer;
 use leptos::prelude::*;
 use wire::domains::PAGE;
 
-use apps_common::i18n::traffic::{self, TrafficWords};
+use apps_kit::i18n::traffic::{self, TrafficWords};
 
 /// How many addresses of one kind are listed.
 const LISTED: usize = 2;

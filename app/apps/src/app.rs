@@ -18,11 +18,11 @@ use self::head::{Bar, Head};
 use crate::actions::ActionDialogs;
 use crate::actions::Facts;
 use crate::instances::TaskPage;
-use apps_common::api;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::history::HistoryWords;
-use apps_common::i18n::overview::OverviewWords;
-use apps_common::urls::{self, AppRoute, Tab};
+use apps_kit::api;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::history::HistoryWords;
+use apps_kit::i18n::overview::OverviewWords;
+use apps_kit::urls::{self, AppRoute, Tab};
 use editor_pages::EditApp;
 use log_pages::Logs;
 use log_pages::i18n::LogWords;
@@ -103,9 +103,8 @@ fn task_page(detail: Memo<AppDetail>, charts: LiveCharts) -> impl IntoView {
 #[component]
 fn Gone(id: Memo<String>) -> impl IntoView {
     let words = AppWords::here();
-    let texts = Memo::new(move |_| {
-        apps_common::deployer::absence(&id.get(), [words.gone, words.gone_text])
-    });
+    let texts =
+        Memo::new(move |_| apps_kit::deployer::absence(&id.get(), [words.gone, words.gone_text]));
     // The server redirects the address of a group, but does not see a link that is followed within the page.
     let (location, navigate) = (use_location(), use_navigate());
     Effect::new(move |_| {

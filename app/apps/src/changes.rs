@@ -9,10 +9,10 @@ use kit::live::{Live, live_page};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use apps_common::api;
-use apps_common::history::History;
-use apps_common::i18n::history::HistoryWords;
-use apps_common::urls;
+use apps_kit::api;
+use apps_kit::history::History;
+use apps_kit::i18n::history::HistoryWords;
+use apps_kit::urls;
 
 const PATH: &str = "/ui/changes";
 const TOPICS: &[Topic] = &[Topic::Deployment, Topic::App];

@@ -13,20 +13,20 @@ use wire::marathon::{App, HealthCheck};
 use wire::strategy::Upgrade;
 
 use app_definition::without_files;
-use apps_common::api::secrets::MOVE;
-use apps_common::definition_text::text as json;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::FormWords;
-use apps_common::i18n::InstanceWords;
-use apps_common::i18n::PodWords;
-use apps_common::i18n::SecretWords;
-use apps_common::i18n::history::HistoryWords;
-use apps_common::i18n::phrases;
-use apps_common::i18n::scaling::ScalingWords;
-use apps_common::i18n::traffic::TrafficWords;
-use apps_common::json_editor::JsonLines;
-use apps_common::pod::{self, Facts};
-use apps_common::urls::{self, Tab};
+use apps_kit::api::secrets::MOVE;
+use apps_kit::definition_text::text as json;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::FormWords;
+use apps_kit::i18n::InstanceWords;
+use apps_kit::i18n::PodWords;
+use apps_kit::i18n::SecretWords;
+use apps_kit::i18n::history::HistoryWords;
+use apps_kit::i18n::phrases;
+use apps_kit::i18n::scaling::ScalingWords;
+use apps_kit::i18n::traffic::TrafficWords;
+use apps_kit::json_editor::JsonLines;
+use apps_kit::pod::{self, Facts};
+use apps_kit::urls::{self, Tab};
 use secret_pages::MoveToSecret;
 
 /// Constraints such as "hostname:UNIQUE", one per line.

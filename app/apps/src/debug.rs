@@ -10,9 +10,9 @@ use wire::attention::Subject;
 use wire::marathon::QueueItem;
 
 use crate::waiting::{blocking, offered};
-use apps_common::i18n::AppWords;
-use apps_common::i18n::phrases;
-use apps_common::urls;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::phrases;
+use apps_kit::urls;
 
 /// The "Debug" tab.
 #[component]

@@ -15,10 +15,10 @@ use leptos_router::hooks::use_location;
 use crate::actions::ActionDialogs;
 use crate::actions::Facts;
 use crate::changes;
-use apps_common::api;
-use apps_common::i18n::DeploymentWords;
-use apps_common::i18n::deployments;
-use apps_common::urls;
+use apps_kit::api;
+use apps_kit::i18n::DeploymentWords;
+use apps_kit::i18n::deployments;
+use apps_kit::urls;
 use ended::EndedPage;
 use running::Running;
 

@@ -20,14 +20,14 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use apps_common::i18n::AppWords;
-use apps_common::i18n::InstanceWords;
-use apps_common::i18n::instances;
-use apps_common::i18n::overview::{self, OverviewWords};
-use apps_common::i18n::phrases;
-use apps_common::i18n::terminal::TerminalWords;
-use apps_common::i18n::traffic::TrafficWords;
-use apps_common::urls::{self, Tab};
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::InstanceWords;
+use apps_kit::i18n::instances;
+use apps_kit::i18n::overview::{self, OverviewWords};
+use apps_kit::i18n::phrases;
+use apps_kit::i18n::terminal::TerminalWords;
+use apps_kit::i18n::traffic::TrafficWords;
+use apps_kit::urls::{self, Tab};
 
 pub(super) use task::TaskPage;
 

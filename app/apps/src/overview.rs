@@ -12,8 +12,8 @@ use leptos::prelude::*;
 pub(super) use self::rollout::RolloutPanel;
 use crate::addresses::AddressPanel;
 use crate::instances::NewestInstances;
-use apps_common::events;
-use apps_common::pod;
+use apps_kit::events;
+use apps_kit::pod;
 use volume_pages as volumes;
 
 #[component]

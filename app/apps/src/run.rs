@@ -3,9 +3,9 @@
 //! Invariant: the address never names the command, so following a link runs nothing.
 
 use app_definition::arguments;
-use apps_common::api::{exchange, read};
-use apps_common::files::js::pause;
-use apps_common::i18n::terminal::{self as say, TerminalWords};
+use apps_kit::api::{exchange, read};
+use apps_kit::files::js::pause;
+use apps_kit::i18n::terminal::{self as say, TerminalWords};
 use job_pages::i18n::reason;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};

@@ -15,7 +15,7 @@ use wire::attention::Cause;
 use wire::terminal::{Open, Reason};
 
 use self::program::{Program, State, Terminal};
-use apps_common::i18n::terminal::{self as say, TerminalWords};
+use apps_kit::i18n::terminal::{self as say, TerminalWords};
 
 /// The labels of the keys that phones lack, and their names in key events. `^` stands for Ctrl.
 const PAD: [(&str, &str); 8] = [

@@ -14,10 +14,10 @@ mod machines;
 pub(super) mod secrets;
 mod switches;
 
-use apps_common::api::batch::{Operation, parent_of};
-use apps_common::api::secrets::{DELETE, SET};
-use apps_common::api::{Change, Control, Outcome, scaling};
-use apps_common::strategy_form::StrategyForm;
+use apps_kit::api::batch::{Operation, parent_of};
+use apps_kit::api::secrets::{DELETE, SET};
+use apps_kit::api::{Change, Control, Outcome, scaling};
+use apps_kit::strategy_form::StrategyForm;
 use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path, Request, State};
 use axum::http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, ORIGIN};
@@ -150,7 +150,7 @@ impl Fields {
 
     fn restore(&self, side: Side) -> Result<Change, ConsoleError> {
         let scope = if self.get("subject") == "/" { "/".to_owned() } else { self.app()? };
-        if !apps_common::i18n::timeline::confirms_restore(&scope, self.get("typed")) {
+        if !apps_kit::i18n::timeline::confirms_restore(&scope, self.get("typed")) {
             return Err(refused("type `Everything` to roll back all applications".to_owned()));
         }
         let text = self.get("version");

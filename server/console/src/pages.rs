@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use app::{Content, Document};
-use apps_common::urls::AppRoute;
+use apps_kit::urls::AppRoute;
 use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::http::{HeaderMap, HeaderValue, Method};

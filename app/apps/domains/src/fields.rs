@@ -1,6 +1,6 @@
 //! The inputs of the forms. The server checks them, and its objection appears below the input that it names.
 
-use apps_common::files::{Chosen, DropZone, Takes};
+use apps_kit::files::{Chosen, DropZone, Takes};
 use console_data::forms::Rejected;
 use kit::boot::Boot;
 use kit::components::Icon;

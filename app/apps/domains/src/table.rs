@@ -1,6 +1,6 @@
 //! The list of domains.
 
-use apps_common::urls;
+use apps_kit::urls;
 use console_data::domains::{DomainRow, RecentTraffic};
 use kit::boot::Boot;
 use kit::components::{ListLinks, Pager, Status, Tone, spark};

@@ -1,6 +1,6 @@
 //! The way of a request to one domain, leg by leg, and what mends a broken leg.
 
-use apps_common::urls;
+use apps_kit::urls;
 use console_data::domains::{DomainRow, Record};
 use kit::boot::Boot;
 use kit::components::{Command, CopyButton, Icon, Modal, Tone};

@@ -9,7 +9,7 @@ use serde_json::Value;
 /// # Errors
 /// When Marathon cannot be reached.
 pub(crate) async fn plan(pasted: &Pasted) -> Result<Plan, FailedChange> {
-    apps_common::api::dry_run(PATH, &serde_json::to_string(pasted).unwrap_or_default()).await
+    apps_kit::api::dry_run(PATH, &serde_json::to_string(pasted).unwrap_or_default()).await
 }
 
 /// Returns the id of the deployment. The apps come last, so after a failure all can be sent again.
@@ -19,7 +19,7 @@ pub(crate) async fn plan(pasted: &Pasted) -> Result<Plan, FailedChange> {
 pub(crate) async fn create(plan: &Plan) -> Result<Option<String>, FailedChange> {
     let mut last = String::new();
     for (path, body) in &plan.requests {
-        last = apps_common::api::exchange("PUT", path, body).await?;
+        last = apps_kit::api::exchange("PUT", path, body).await?;
     }
     Ok(serde_json::from_str::<Value>(&last)
         .ok()
@@ -32,7 +32,7 @@ pub(crate) async fn project(pasted: &Pasted, plan: Option<&Plan>) -> Option<Stri
     let viewed = pasted.group.trim().is_empty().then_some(pasted.parent.as_str());
     let is_file = wire::compose::run_arguments(&pasted.text).is_none();
     for group in own.into_iter().chain(viewed).filter(|it| is_file && it.len() > 1) {
-        let found = apps_common::api::read(&format!("{}{group}", wire::projects::PATH)).await;
+        let found = apps_kit::api::read(&format!("{}{group}", wire::projects::PATH)).await;
         if found.is_ok_and(|it| it["source"].is_object()) {
             return Some(group.to_owned());
         }

@@ -1,8 +1,8 @@
 //! The dialog that adds a database. The server carries its form out, so that the password never reaches a browser.
 
-use apps_common::api::batch::{is_id, parent_of};
-use apps_common::i18n::{AppWords, FormWords};
-use apps_common::{api, images};
+use apps_kit::api::batch::{is_id, parent_of};
+use apps_kit::i18n::{AppWords, FormWords};
+use apps_kit::{api, images};
 use console_data::forms::{Accepted, Rejected};
 use console_data::{AppsQuery, MAX_PAGE_SIZE, escape};
 use kit::components::{FormDialog, Icon, Toasts};

@@ -23,15 +23,15 @@ use crate::form::{AppForm, FormState, Issue};
 use crate::i18n::{ComposeWords, EditorWords};
 use crate::{SAVE_JOB, strategy};
 use app_definition::{job, json};
-use apps_common::definition_text::text;
-use apps_common::fit::WhereItFits;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::FormWords;
-use apps_common::i18n::PodWords;
-use apps_common::i18n::definition::phrases;
-use apps_common::i18n::traffic::TrafficWords;
-use apps_common::json_editor::{JsonEditor, Note};
-use apps_common::review::ReviewPanel;
+use apps_kit::definition_text::text;
+use apps_kit::fit::WhereItFits;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::FormWords;
+use apps_kit::i18n::PodWords;
+use apps_kit::i18n::definition::phrases;
+use apps_kit::i18n::traffic::TrafficWords;
+use apps_kit::json_editor::{JsonEditor, Note};
+use apps_kit::review::ReviewPanel;
 use draft::Draft;
 use editing::{Editing, ExistingApp, Finish, Target};
 use import::Import;
@@ -221,7 +221,7 @@ pub(super) fn Editor(
     view! {
         <Dialog title=purpose.title().to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action=format!("/ui/do/{}", if purpose.is_job() { SAVE_JOB } else { "create" }) novalidate on:submit=submit>
-                {apps_common::deployer::limits()}
+                {apps_kit::deployer::limits()}
                 <Show when=is_single>
                     {only_json}
                     <Problems editing=editing issues=form_state.issues/>

@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use apps_common::api::exchange;
-use apps_common::files::tar::{Archive, Member};
-use apps_common::files::{self, Chosen, Progress, blob, is_program, js};
-use apps_common::i18n::files::FileWords;
+use apps_kit::api::exchange;
+use apps_kit::files::tar::{Archive, Member};
+use apps_kit::files::{self, Chosen, Progress, blob, is_program, js};
+use apps_kit::i18n::files::FileWords;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use console_data::compose::{self, Listed, Upload};
 use console_data::escape;

@@ -11,9 +11,9 @@ use kit::components::Icon;
 use leptos::prelude::*;
 
 use app_definition::{Field, Form, List, Place};
-use apps_common::i18n::FormWords;
-use apps_common::i18n::traffic::TrafficWords;
-use apps_common::json_editor::JsonLines;
+use apps_kit::i18n::FormWords;
+use apps_kit::i18n::traffic::TrafficWords;
+use apps_kit::json_editor::JsonLines;
 use blur::Click;
 use input::Input;
 use rows::Rows;
@@ -220,7 +220,7 @@ pub(super) fn AppForm(
             <div class="form">
                 {sections(words, is_job).into_iter().map(section).collect_view()}
                 {strategy_section}
-                {apps_common::images::choices()}
+                {apps_kit::images::choices()}
                 <p class="fitline"><Icon name="info"/>{words.json_only}</p>
             </div>
             <aside class="aside" aria-label="JSON"><h3>"JSON"</h3><div class="code" tabindex="0" role="group" aria-label="JSON"><JsonLines text=shown/></div></aside>

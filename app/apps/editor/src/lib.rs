@@ -23,8 +23,8 @@ use wire::jobs::Job;
 use crate::editor::{Editor, Running, Start, Subject};
 use crate::i18n::AddWords;
 use app_definition::{fixed, json, template};
-use apps_common::api::batch::is_id;
-use apps_common::definition_text::text;
+use apps_kit::api::batch::is_id;
+use apps_kit::definition_text::text;
 
 /// The form below `/ui/do` that stores a job.
 pub const SAVE_JOB: &str = "save-job";

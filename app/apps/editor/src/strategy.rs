@@ -15,9 +15,9 @@ use leptos::prelude::*;
 
 pub(crate) use self::draft::Draft;
 use self::fields::{Kinds, Number, Rebalance, Steps};
-use apps_common::i18n::FormWords;
-use apps_common::i18n::traffic::TrafficWords;
-use apps_common::strategy_form::Field;
+use apps_kit::i18n::FormWords;
+use apps_kit::i18n::traffic::TrafficWords;
+use apps_kit::strategy_form::Field;
 
 /// The fields in a form of their own.
 #[component]

@@ -12,7 +12,7 @@ use wire::jobs::{Definition, Job};
 
 use crate::forms::REMOVE;
 use crate::i18n::JobWords;
-use apps_common::i18n::AppWords;
+use apps_kit::i18n::AppWords;
 
 /// As for apps, so that the fix of a concern leads here.
 pub(super) const EDIT: &str = "edit";

@@ -22,8 +22,8 @@ use leptos_router::location::Location;
 use wire::jobs::{Job, State};
 
 use crate::i18n::{self as say, JobWords};
-use apps_common::i18n::AppWords;
-use apps_common::{api, urls};
+use apps_kit::i18n::AppWords;
+use apps_kit::{api, urls};
 use editor_pages::NewApp;
 use log_pages::i18n as logs;
 

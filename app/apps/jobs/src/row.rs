@@ -10,7 +10,7 @@ use wire::jobs::{Job, Run, State};
 use super::dialogs::button;
 use crate::forms::{RUN, STOP};
 use crate::i18n::{self as say, JobWords};
-use apps_common::urls;
+use apps_kit::urls;
 
 const BARS: usize = 20;
 

@@ -13,8 +13,8 @@ use super::dialogs::{EDIT, button, pretty};
 use super::row::{status, time};
 use crate::forms::{PAUSE, REMOVE, RESUME, STOP};
 use crate::i18n::{self as say, JobWords};
-use apps_common::events::Event;
-use apps_common::urls;
+use apps_kit::events::Event;
+use apps_kit::urls;
 use log_pages as logs;
 
 pub(super) fn panel(id: String, job: Memo<Job>) -> AnyView {

@@ -14,7 +14,7 @@ use super::reader::Reader;
 use super::rows::{local, shifted};
 use super::tasks;
 use crate::i18n::{self as logs, LogWords};
-use apps_common::urls;
+use apps_kit::urls;
 
 /// The server takes 512 bytes, which are this many Chinese characters.
 const MAX_CHARACTERS: &str = "170";

@@ -29,8 +29,8 @@ use self::reader::Reader;
 pub use self::run::{as_text, of_run};
 pub use self::tail::tail;
 use crate::i18n::{self as logs, LogWords};
-use apps_common::api;
-use apps_common::urls::{self, AppRoute, Tab};
+use apps_kit::api;
+use apps_kit::urls::{self, AppRoute, Tab};
 
 type Loaded = Result<Page, ConsoleError>;
 

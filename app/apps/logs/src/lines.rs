@@ -13,9 +13,9 @@ use super::reader::Reader;
 use super::rows::{Row, local, rows};
 use super::window::{self, Load};
 use crate::i18n::{self as logs, LogWords};
-use apps_common::events::{Event, events_of};
-use apps_common::i18n::overview;
-use apps_common::urls;
+use apps_kit::events::{Event, events_of};
+use apps_kit::i18n::overview;
+use apps_kit::urls;
 
 /// Within so many pixels of its end, the list counts as scrolled down.
 const NEAR_END: i32 = 8;

@@ -3,7 +3,7 @@
 use console_data::LogQuery;
 use kit::format;
 
-use apps_common::urls;
+use apps_kit::urls;
 
 /// What to call the writer of `task`, and the address of its page.
 pub(super) fn of_task(query: &LogQuery, task: &str) -> (String, String) {

@@ -13,7 +13,7 @@ use wire::logs::{Line, LineId, Page};
 
 use super::window::{self, Load};
 use super::{Loaded, place};
-use apps_common::api;
+use apps_kit::api;
 
 const TICK: Duration = Duration::from_secs(1);
 /// After so many ticks, agents that did not answer are asked again for all that is shown.

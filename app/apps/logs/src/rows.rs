@@ -3,7 +3,7 @@
 use kit::format;
 use wire::logs::{LineId, Page};
 
-use apps_common::events::Event;
+use apps_kit::events::Event;
 
 const DAY_MS: u64 = 86_400_000;
 

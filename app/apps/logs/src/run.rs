@@ -12,7 +12,7 @@ use super::place::anchor;
 use super::reader::Reader;
 use super::rows::{Row, local, rows};
 use crate::i18n::LogWords;
-use apps_common::events::Event;
+use apps_kit::events::Event;
 
 pub fn of_run(query: Memo<LogQuery>, events: Memo<Vec<Event>>) -> AnyView {
     let (reader, zone, words) = (Reader::start(query, None), zone(), LogWords::here());

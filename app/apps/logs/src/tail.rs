@@ -11,7 +11,7 @@ use wire::logs::Line;
 use super::rows::local;
 use super::{Loaded, member};
 use crate::i18n::LogWords;
-use apps_common::{api, urls};
+use apps_kit::{api, urls};
 
 const LINES: &str = "8";
 /// Each request asks every agent of the group.

@@ -8,8 +8,8 @@ use leptos::prelude::*;
 
 use super::reader::Reader;
 use crate::i18n::LogWords;
-use apps_common::i18n::overview::{self, OverviewWords};
-use apps_common::urls;
+use apps_kit::i18n::overview::{self, OverviewWords};
+use apps_kit::urls;
 
 /// The id of the list, which on narrow screens is a popover.
 pub(super) const ID: &str = "log-tasks";

@@ -1,6 +1,6 @@
 //! The requests of the page.
 
-use apps_common::api::{dry_run, exchange};
+use apps_kit::api::{dry_run, exchange};
 use console_data::escape;
 use console_data::project::{Draft, Fates, PROPOSAL_PATH, ProjectPage, ProjectQuery, Proposal};
 use kit::api::{FailedChange, Pending};

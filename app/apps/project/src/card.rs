@@ -13,8 +13,8 @@ use wire::jobs::{Job, State};
 use crate::Project;
 use crate::graph::CHOSEN;
 use crate::i18n::{self as say, ProjectWords};
-use apps_common::app_status::{app_status_label, tone_of_app};
-use apps_common::i18n::phrases;
+use apps_kit::app_status::{app_status_label, tone_of_app};
+use apps_kit::i18n::phrases;
 
 pub(crate) fn cell_name((column, row): (u32, u32)) -> String {
     format!("{column}-{row}")

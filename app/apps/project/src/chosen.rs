@@ -12,8 +12,8 @@ use wire::attention::Subject;
 use crate::graph::CHOSEN;
 use crate::i18n::{self as say, ProjectWords};
 use crate::{Project, variables};
-use apps_common::i18n::AppWords;
-use apps_common::urls::{self, Tab};
+use apps_kit::i18n::AppWords;
+use apps_kit::urls::{self, Tab};
 
 pub(crate) fn panel(project: Project) -> AnyView {
     let wanted = Modal::here().value(CHOSEN);

@@ -15,7 +15,7 @@ use wire::projects::Source;
 
 use crate::i18n::{self as say, ProjectWords};
 use crate::{Project, review};
-use apps_common::i18n::deployments;
+use apps_kit::i18n::deployments;
 
 /// How many edits the banner names.
 const MAX_NAMED: usize = 4;

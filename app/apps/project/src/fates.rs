@@ -7,7 +7,7 @@ use leptos::prelude::*;
 
 use crate::api;
 use crate::i18n::{self as say, ProjectWords};
-use apps_common::api::batch::Down;
+use apps_kit::api::batch::Down;
 
 /// Keeps in `down` what the user has chosen, and the revision of what is listed. It looks again whenever `attempts` changes.
 pub fn fates(group: String, down: RwSignal<Down>, attempts: Signal<usize>) -> AnyView {

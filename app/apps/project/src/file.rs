@@ -11,7 +11,7 @@ use wire::projects::{MAX_SOURCE_BYTES, Source};
 use crate::draft::{FileEdit, storage};
 use crate::i18n::ProjectWords;
 use crate::{Project, review};
-use apps_common::files::{Chosen, DropZone, Takes};
+use apps_kit::files::{Chosen, DropZone, Takes};
 
 const USUAL_NAME: &str = "compose.yaml";
 

@@ -9,7 +9,7 @@ use leptos::web_sys::Element;
 
 use crate::i18n::{self as say, ProjectWords};
 use crate::{Project, card};
-use apps_common::i18n::folders::FolderWords;
+use apps_kit::i18n::folders::FolderWords;
 
 /// The parameter with the id of the chosen member.
 pub(crate) const CHOSEN: &str = "part";

@@ -10,10 +10,10 @@ use wire::attention::{Severity, Subject};
 
 use crate::Project;
 use crate::i18n::{self as say, ProjectWords};
-use apps_common::api::batch::Operation;
-use apps_common::i18n::folders::FolderWords;
-use apps_common::i18n::{AppWords, phrases, roles};
-use apps_common::urls;
+use apps_kit::api::batch::Operation;
+use apps_kit::i18n::folders::FolderWords;
+use apps_kit::i18n::{AppWords, phrases, roles};
+use apps_kit::urls;
 
 pub(crate) fn head(project: Project) -> AnyView {
     let (lang, words, group) = (Boot::here().lang, ProjectWords::here(), project.group.get_value());

@@ -27,10 +27,10 @@ use log_pages::Logs;
 
 use self::draft::Unsent;
 pub use self::fates::fates;
-use apps_common::history::History;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::folders::FolderWords;
-use apps_common::{deployer, events};
+use apps_kit::history::History;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::folders::FolderWords;
+use apps_kit::{deployer, events};
 
 const TOPICS: &[Topic] = &[
     Topic::App,
@@ -191,7 +191,7 @@ fn as_app(project: Project) -> Memo<AppDetail> {
 fn gone(project: Project) -> AnyView {
     let (words, group) = (AppWords::here(), project.group.get_value());
     let [title, text] = deployer::absence(&group, [FolderWords::here().gone, words.gone_text]);
-    let history = apps_common::urls::changes(&group);
+    let history = apps_kit::urls::changes(&group);
     view! {
         <PageTitle text=title.clone()/>
         <div class="shell solo">

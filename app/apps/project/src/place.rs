@@ -5,7 +5,7 @@ use console_data::{AppsQuery, query_pairs};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use apps_common::urls;
+use apps_kit::urls;
 
 /// In pixels. The style sheets draw the same line.
 const WIDEST_PHONE: f64 = 639.0;

@@ -18,9 +18,9 @@ use wire::projects::Plan;
 
 use crate::i18n::{self as say, ProjectWords};
 use crate::{Project, api};
-use apps_common::fit::PAUSE;
-use apps_common::i18n::{AppWords, phrases};
-use apps_common::urls;
+use apps_kit::fit::PAUSE;
+use apps_kit::i18n::{AppWords, phrases};
+use apps_kit::urls;
 
 /// The names of the two dialogs in addresses.
 pub(crate) const OF_EDITS: &str = "review-edits";

@@ -11,7 +11,7 @@ use leptos::prelude::*;
 
 use crate::Project;
 use crate::i18n::{self as say, ProjectWords};
-use apps_common::i18n::files::dotenv_mistake;
+use apps_kit::i18n::files::dotenv_mistake;
 
 pub(crate) fn tab(project: Project) -> AnyView {
     let (lang, words) = (Boot::here().lang, ProjectWords::here());

@@ -8,12 +8,12 @@ use leptos::prelude::*;
 use wire::marathon::App;
 use wire::secrets::{MAX_BYTES, PATH, Summary};
 
-use apps_common::api::secrets::{self, DELETE, MOVE, SET};
-use apps_common::change_form::{ChangeForm, Upload};
-use apps_common::files::{self, Chosen, DropZone, Progress, ProgressBar, Takes};
-use apps_common::i18n::SecretWords;
-use apps_common::i18n::files::{self as say, FileWords};
-use apps_common::i18n::phrases::{self, Done};
+use apps_kit::api::secrets::{self, DELETE, MOVE, SET};
+use apps_kit::change_form::{ChangeForm, Upload};
+use apps_kit::files::{self, Chosen, DropZone, Progress, ProgressBar, Takes};
+use apps_kit::i18n::SecretWords;
+use apps_kit::i18n::files::{self as say, FileWords};
+use apps_kit::i18n::phrases::{self, Done};
 
 /// Renders the dialog that the URL names, if any.
 #[component]

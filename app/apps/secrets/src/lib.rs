@@ -19,11 +19,11 @@ use leptos_router::hooks::use_location;
 use wire::secrets::{List, Summary};
 
 use self::dialog::SecretDialogs;
-use apps_common::api::batch::parent_of;
-use apps_common::api::secrets::{self, DELETE, SET};
-use apps_common::i18n::AppWords;
-use apps_common::i18n::SecretWords;
-use apps_common::urls;
+use apps_kit::api::batch::parent_of;
+use apps_kit::api::secrets::{self, DELETE, SET};
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::SecretWords;
+use apps_kit::urls;
 
 pub use dialog::MoveToSecret;
 

@@ -3,13 +3,13 @@
 use console_data::{Side, query_pairs};
 use kit::boot::Lang;
 
-use apps_common::api::Change;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::InstanceWords;
-use apps_common::i18n::deployments;
-use apps_common::i18n::instances;
-use apps_common::i18n::phrases;
-use apps_common::i18n::timeline::{self, TimelineWords};
+use apps_kit::api::Change;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::InstanceWords;
+use apps_kit::i18n::deployments;
+use apps_kit::i18n::instances;
+use apps_kit::i18n::phrases;
+use apps_kit::i18n::timeline::{self, TimelineWords};
 
 /// The details of an app or deployment that an action dialog needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use leptos::prelude::*;
 use serde_json::Value;
 use wire::scaling::{DEFAULT_DELAY, DELAY, MAX, MIN, Metric};
 
-use apps_common::api::scaling::{AUTOMATIC, METRIC, TARGET, WAS_AUTOMATIC};
-use apps_common::i18n::scaling::ScalingWords;
+use apps_kit::api::scaling::{AUTOMATIC, METRIC, TARGET, WAS_AUTOMATIC};
+use apps_kit::i18n::scaling::ScalingWords;
 
 /// The texts of the fields, by their names.
 #[derive(Debug, Clone, Copy)]

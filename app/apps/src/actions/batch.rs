@@ -12,11 +12,11 @@ use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
 use super::announce;
-use apps_common::announce::done;
-use apps_common::api::Change;
-use apps_common::api::batch::{Batch, Down, Operation, Report};
-use apps_common::api::send;
-use apps_common::fit::WhereItFits;
+use apps_kit::announce::done;
+use apps_kit::api::Change;
+use apps_kit::api::batch::{Batch, Down, Operation, Report};
+use apps_kit::api::send;
+use apps_kit::fit::WhereItFits;
 use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
 use volume_pages::DataOfDestroyed;
 

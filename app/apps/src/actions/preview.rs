@@ -4,9 +4,9 @@ use console_data::{ChangeKind, InstanceCounts, RollbackPreview};
 use kit::boot::Boot;
 use leptos::prelude::*;
 
-use apps_common::i18n::deployments;
-use apps_common::i18n::timeline::{self, TimelineWords};
-use apps_common::timeline::{deployment_link, named_line};
+use apps_kit::i18n::deployments;
+use apps_kit::i18n::timeline::{self, TimelineWords};
+use apps_kit::timeline::{deployment_link, named_line};
 
 #[component]
 pub(super) fn Preview(preview: Signal<Option<RollbackPreview>>) -> impl IntoView {

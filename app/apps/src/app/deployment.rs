@@ -1,8 +1,8 @@
 //! The deployment that is changing an app, above the content of its tabs.
 
-use apps_common::i18n::phrases;
-use apps_common::step_bar::StepBar;
-use apps_common::urls;
+use apps_kit::i18n::phrases;
+use apps_kit::step_bar::StepBar;
+use apps_kit::urls;
 use console_data::{AppDetail, AppPart, DeploymentRow};
 use kit::boot::Boot;
 use kit::lazy_view;

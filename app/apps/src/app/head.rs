@@ -6,15 +6,15 @@ use kit::components::{Icon, Modal, Toasts};
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 
-use apps_common::announce::act;
-use apps_common::api::Change;
-use apps_common::health_bar::{HealthBar, segment_label, segments};
-use apps_common::i18n::AppWords;
-use apps_common::i18n::FormWords;
-use apps_common::i18n::overview;
-use apps_common::i18n::phrases;
-use apps_common::i18n::scaling::ScalingWords;
-use apps_common::state::AppState;
+use apps_kit::announce::act;
+use apps_kit::api::Change;
+use apps_kit::health_bar::{HealthBar, segment_label, segments};
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::FormWords;
+use apps_kit::i18n::overview;
+use apps_kit::i18n::phrases;
+use apps_kit::i18n::scaling::ScalingWords;
+use apps_kit::state::AppState;
 
 #[component]
 pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {

@@ -1,6 +1,6 @@
 //! What the tabs of an app show. All but the first are loaded on demand.
 
-use apps_common::history::History;
+use apps_kit::history::History;
 use console_data::{AppDetail, AppPart};
 use kit::live::LiveCharts;
 use kit::{lazy_view, viewer};

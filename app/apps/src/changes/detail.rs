@@ -10,12 +10,12 @@ use leptos::prelude::*;
 use super::{PATH, crumbs, enclosing};
 use crate::actions::ActionDialogs;
 use crate::actions::Facts;
-use apps_common::i18n::deployments;
-use apps_common::i18n::history::HistoryWords;
-use apps_common::i18n::timeline::{self, TimelineWords};
-use apps_common::review;
-use apps_common::timeline::{named_line, summary};
-use apps_common::urls;
+use apps_kit::i18n::deployments;
+use apps_kit::i18n::history::HistoryWords;
+use apps_kit::i18n::timeline::{self, TimelineWords};
+use apps_kit::review;
+use apps_kit::timeline::{named_line, summary};
+use apps_kit::urls;
 
 pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> AnyView {
     let scope = live.pick(|list| list.scope.clone());

@@ -6,11 +6,11 @@ use kit::components::{FormFields, Icon, Modal, Toasts};
 use kit::viewer;
 use leptos::prelude::*;
 
-use apps_common::announce::act;
-use apps_common::api::Change;
-use apps_common::api::Control;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::timeline::{self, TimelineWords};
+use apps_kit::announce::act;
+use apps_kit::api::Change;
+use apps_kit::api::Control;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::timeline::{self, TimelineWords};
 
 /// The buttons, for somebody who may deploy all apps of the deployment.
 #[component]

@@ -8,11 +8,11 @@ use kit::components::{Status, Tone, exact_and_ago};
 use kit::i18n::phrases::duration;
 use leptos::prelude::*;
 
-use apps_common::i18n::DeploymentWords;
-use apps_common::i18n::deployments;
-use apps_common::i18n::timeline::{self, TimelineWords};
-use apps_common::timeline::{named_line, state_label};
-use apps_common::urls;
+use apps_kit::i18n::DeploymentWords;
+use apps_kit::i18n::deployments;
+use apps_kit::i18n::timeline::{self, TimelineWords};
+use apps_kit::timeline::{named_line, state_label};
+use apps_kit::urls;
 
 /// Icon, colour and text of a result.
 fn outcome(lang: Lang, deployment: &EndedDeployment) -> (Tone, &'static str) {

@@ -6,12 +6,12 @@ use kit::components::{Concerns, CopyButton, Icon, TimeAgo};
 use leptos::prelude::*;
 
 use super::controls::{Controls, Waits};
-use apps_common::i18n::AppWords;
-use apps_common::i18n::DeploymentWords;
-use apps_common::i18n::deployments;
-use apps_common::i18n::phrases;
-use apps_common::step_bar::{StepBar, StepState, step_states};
-use apps_common::urls;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::DeploymentWords;
+use apps_kit::i18n::deployments;
+use apps_kit::i18n::phrases;
+use apps_kit::step_bar::{StepBar, StepState, step_states};
+use apps_kit::urls;
 
 /// Renders an `article` element for each running deployment.
 #[component]

@@ -17,10 +17,10 @@ use super::endpoints;
 use crate::actions::ActionDialogs;
 use crate::app::{crumbs, facts_of};
 use crate::terminal;
-use apps_common::i18n::InstanceWords;
-use apps_common::i18n::PodWords;
-use apps_common::i18n::terminal::TerminalWords;
-use apps_common::urls::{self, Tab};
+use apps_kit::i18n::InstanceWords;
+use apps_kit::i18n::PodWords;
+use apps_kit::i18n::terminal::TerminalWords;
+use apps_kit::urls::{self, Tab};
 use log_pages::i18n::LogWords;
 
 /// The page of a task.

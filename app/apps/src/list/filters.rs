@@ -8,8 +8,8 @@ use leptos::prelude::*;
 
 use super::labels::LabelFacets;
 use super::{current_query, list_url};
-use apps_common::app_status::{app_status_label, tone_of_app};
-use apps_common::i18n::AppWords;
+use apps_kit::app_status::{app_status_label, tone_of_app};
+use apps_kit::i18n::AppWords;
 
 /// Filter buttons for narrow screens; only one status can be selected.
 #[component]

@@ -15,11 +15,11 @@ use super::selection::Selection;
 use super::table::Table;
 use super::{Dialogs, current_query, menu_id};
 use crate::actions::BatchDialogs;
-use apps_common::api::batch::Operation;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::folders::FolderWords;
-use apps_common::i18n::phrases;
-use apps_common::urls;
+use apps_kit::api::batch::Operation;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::folders::FolderWords;
+use apps_kit::i18n::phrases;
+use apps_kit::urls;
 
 /// The page of a group other than the root.
 pub(super) fn page(group: String) -> AnyView {

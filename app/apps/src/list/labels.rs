@@ -6,7 +6,7 @@ use kit::format;
 use leptos::prelude::*;
 
 use super::{current_query, list_url};
-use apps_common::i18n::AppWords;
+use apps_kit::i18n::AppWords;
 
 /// The label filter in the app list's sidebar.
 #[component]

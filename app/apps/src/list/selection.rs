@@ -13,10 +13,10 @@ use leptos_router::NavigateOptions;
 use leptos_router::hooks::use_navigate;
 
 use super::current_query;
-use apps_common::api::batch::Operation;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::folders::{self, FolderWords};
-use apps_common::i18n::instances;
+use apps_kit::api::batch::Operation;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::folders::{self, FolderWords};
+use apps_kit::i18n::instances;
 
 /// HTML id of the form that the checkboxes belong to. Without JavaScript, submitting the form opens the dialog that
 /// acts on the selected apps.

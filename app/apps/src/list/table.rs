@@ -11,12 +11,12 @@ use leptos::prelude::*;
 use super::folder::{GroupMenu, no_rows};
 use super::selection::{BulkBar, Checkbox, Selection};
 use super::{current_query, list_url, menu_id};
-use apps_common::app_status::{app_status_label, tone_of_app};
-use apps_common::health_bar::HealthBar;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::phrases;
-use apps_common::state::{AppState, Cause};
-use apps_common::urls;
+use apps_kit::app_status::{app_status_label, tone_of_app};
+use apps_kit::health_bar::HealthBar;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::phrases;
+use apps_kit::state::{AppState, Cause};
+use apps_kit::urls;
 
 #[component]
 pub(super) fn Table(

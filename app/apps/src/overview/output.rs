@@ -5,8 +5,8 @@ use kit::boot::Boot;
 use kit::format;
 use leptos::prelude::*;
 
-use apps_common::i18n::overview::{self, OverviewWords};
-use apps_common::urls::{self, Tab};
+use apps_kit::i18n::overview::{self, OverviewWords};
+use apps_kit::urls::{self, Tab};
 use log_pages::i18n::LogWords;
 
 const FILES: [&str; 2] = ["stdout", "stderr"];

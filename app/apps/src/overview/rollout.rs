@@ -7,12 +7,12 @@ use kit::format;
 use leptos::prelude::*;
 
 use crate::deployments::{Controls, Waits};
-use apps_common::i18n::deployments;
-use apps_common::i18n::overview::{self, OverviewWords};
-use apps_common::i18n::timeline;
-use apps_common::step_bar::StepBar;
-use apps_common::timeline::deployment_link;
-use apps_common::urls;
+use apps_kit::i18n::deployments;
+use apps_kit::i18n::overview::{self, OverviewWords};
+use apps_kit::i18n::timeline;
+use apps_kit::step_bar::StepBar;
+use apps_kit::timeline::deployment_link;
+use apps_kit::urls;
 
 #[component]
 pub(crate) fn RolloutPanel(detail: Memo<AppDetail>, row: Memo<DeploymentRow>) -> impl IntoView {

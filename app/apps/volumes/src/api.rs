@@ -7,8 +7,8 @@ use wire::volumes::{Create, Give, Move, PATH, Protection, Restore};
 
 use crate::i18n::copies::CopyWords;
 use crate::i18n::{self as say, VolumeWords};
-use apps_common::api::batch::is_id;
-use apps_common::api::{Change, VolumeStep};
+use apps_kit::api::batch::is_id;
+use apps_kit::api::{Change, VolumeStep};
 
 /// Name of the dialog and form that take a volume from its app.
 pub const WIPE: &str = "wipe-volume";

@@ -15,9 +15,9 @@ use wire::volumes::{Copies, Doubt, Problem, Snapshot, State, Volume};
 use crate::api::{self as volumes, ACCEPT, CANCEL, MOVE, PROTECT, RESTORE, SNAPSHOT, VERIFY, tag};
 use crate::i18n::copies::{self as say, CopyWords};
 use crate::upload;
-use apps_common::api::Change;
-use apps_common::api::send;
-use apps_common::i18n::AppWords;
+use apps_kit::api::Change;
+use apps_kit::api::send;
+use apps_kit::i18n::AppWords;
 
 /// The name of a form, and the label of its button.
 pub(super) type Action = (&'static str, &'static str);

@@ -10,7 +10,7 @@ use wire::volumes::{Protection, Snapshot, Volume};
 
 use crate::i18n::VolumeWords;
 use crate::i18n::copies::{self as say, CopyWords};
-use apps_common::i18n::AppWords;
+use apps_kit::i18n::AppWords;
 
 /// The times between snapshots that the form offers, in seconds. The API takes others too.
 const SCHEDULES: [u32; 8] = [30, 60, 300, 900, 3_600, 6 * 3_600, DAILY, 7 * DAILY];

@@ -12,8 +12,8 @@ use crate::api::{
 use crate::i18n::copies::CopyWords;
 use crate::i18n::{self as say, VolumeWords};
 use crate::upload::{self, UPLOAD};
-use apps_common::change_form::ChangeForm;
-use apps_common::i18n::phrases;
+use apps_kit::change_form::ChangeForm;
+use apps_kit::i18n::phrases;
 
 /// Renders the dialog that the URL names, once its volume has loaded.
 #[component]

@@ -32,8 +32,8 @@ use self::dialog::VolumeDialogs;
 use crate::api::{self as volumes, CANCEL, CREATE, DELETE, GIVE, REMOVE, WIPE, tag};
 use crate::i18n::copies::CopyWords;
 use crate::i18n::{self as say, VolumeWords};
-use apps_common::i18n::AppWords;
-use apps_common::urls;
+use apps_kit::i18n::AppWords;
+use apps_kit::urls;
 
 /// The list of volumes.
 #[component]

@@ -5,10 +5,10 @@ mod socket;
 
 use std::collections::BTreeSet;
 
-use apps_common::change_form::{ChangeForm, Upload};
-use apps_common::files::tar::{Archive, Member};
-use apps_common::files::{Chosen, DropZone, Progress, ProgressBar, Takes, blob, is_program};
-use apps_common::i18n::files::{FileWords, amount};
+use apps_kit::change_form::{ChangeForm, Upload};
+use apps_kit::files::tar::{Archive, Member};
+use apps_kit::files::{Chosen, DropZone, Progress, ProgressBar, Takes, blob, is_program};
+use apps_kit::i18n::files::{FileWords, amount};
 use kit::boot::{Boot, Lang};
 use kit::{format, say, words};
 use leptos::prelude::*;

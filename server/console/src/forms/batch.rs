@@ -1,6 +1,6 @@
 //! Forms that act on a group or on several applications.
 
-use apps_common::api::batch::{Batch, Down, Operation, Report};
+use apps_kit::api::batch::{Batch, Down, Operation, Report};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::http::request::Parts;

@@ -2,7 +2,7 @@
 
 mod inputs;
 
-use apps_common::i18n::definition::phrases::coded;
+use apps_kit::i18n::definition::phrases::coded;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Redirect, Response};

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use apps_common::api::secrets::{self, SET, SecretsBackend};
+use apps_kit::api::secrets::{self, SET, SecretsBackend};
 use axum::Router;
 use axum::extract::Request;
 use axum::http::StatusCode;

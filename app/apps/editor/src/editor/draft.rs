@@ -8,7 +8,7 @@ use wire::json_text::{self, Mistake};
 use crate::form::Issue;
 use app_definition::json;
 use app_definition::{Form, List, Place, Problem};
-use apps_common::i18n::definition::phrases;
+use apps_kit::i18n::definition::phrases;
 
 /// A definition that is being edited.
 #[derive(Clone, Copy)]

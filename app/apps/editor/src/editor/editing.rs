@@ -13,11 +13,11 @@ use super::rejection::Refused;
 use crate::form::{Issue, NewSecrets};
 use crate::strategy;
 use app_definition::{Update, is_other_app, job, update};
-use apps_common::announce::announce;
-use apps_common::api::{Change, curl_of, review, send};
-use apps_common::i18n::phrases::Done;
-use apps_common::i18n::{FormWords, PodWords};
-use apps_common::urls;
+use apps_kit::announce::announce;
+use apps_kit::api::{Change, curl_of, review, send};
+use apps_kit::i18n::phrases::Done;
+use apps_kit::i18n::{FormWords, PodWords};
+use apps_kit::urls;
 
 /// What the definition is stored as.
 #[derive(Debug, Clone)]

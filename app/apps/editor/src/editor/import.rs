@@ -12,12 +12,12 @@ use super::draft::Draft;
 use super::editing::Finish;
 use crate::api as compose;
 use crate::folder::{self, Folder, MAX_TEXT};
-use apps_common::announce::announce;
-use apps_common::api::Outcome;
-use apps_common::files::{Chosen, Progress, js};
-use apps_common::fit::PAUSE;
-use apps_common::i18n::phrases::Done;
-use apps_common::urls;
+use apps_kit::announce::announce;
+use apps_kit::api::Outcome;
+use apps_kit::files::{Chosen, Progress, js};
+use apps_kit::fit::PAUSE;
+use apps_kit::i18n::phrases::Done;
+use apps_kit::urls;
 
 /// What the user has typed, by the names of variables or the paths of files.
 pub(super) type Answers = RwSignal<BTreeMap<String, String>>;

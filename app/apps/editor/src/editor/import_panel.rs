@@ -8,11 +8,11 @@ use wording::format::{mebibytes, precise};
 
 use super::import::{Answers, Import};
 use crate::i18n::{self as compose, ComposeWords, EditorWords};
-use apps_common::files::{DropZone, ProgressBar, Takes};
-use apps_common::fit;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::files::amount;
-use apps_common::i18n::phrases;
+use apps_kit::files::{DropZone, ProgressBar, Takes};
+use apps_kit::fit;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::files::amount;
+use apps_kit::i18n::phrases;
 
 const DOTENV: &str = ".env";
 

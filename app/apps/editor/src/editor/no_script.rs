@@ -5,8 +5,8 @@ use leptos::prelude::*;
 
 use super::Purpose;
 use crate::i18n::EditorWords;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::FormWords;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::FormWords;
 
 /// Shown instead of the form and buttons when JavaScript is disabled. A job is submitted in these fields in any case.
 #[component]

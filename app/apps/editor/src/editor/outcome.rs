@@ -10,10 +10,10 @@ use super::draft::Draft;
 use super::editing::Editing;
 use crate::form::Issue;
 use app_definition::{dropped, unknown};
-use apps_common::i18n::AppWords;
-use apps_common::i18n::FormWords;
-use apps_common::i18n::definition::phrases;
-use apps_common::i18n::phrases::line_column;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::FormWords;
+use apps_kit::i18n::definition::phrases;
+use apps_kit::i18n::phrases::line_column;
 
 /// Lists the errors that prevent the definition from being accepted.
 #[component]

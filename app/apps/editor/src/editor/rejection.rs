@@ -9,7 +9,7 @@ use wire::marathon::Violation;
 use crate::form::Issue;
 use app_definition::Form;
 use app_definition::json;
-use apps_common::i18n::definition::phrases;
+use apps_kit::i18n::definition::phrases;
 
 /// A rejection, together with the definition that was rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]

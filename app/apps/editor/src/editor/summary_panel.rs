@@ -7,9 +7,9 @@ use leptos::prelude::*;
 use serde_json::Value;
 
 use app_definition::summary;
-use apps_common::i18n::FormWords;
-use apps_common::i18n::phrases;
-use apps_common::pod;
+use apps_kit::i18n::FormWords;
+use apps_kit::i18n::phrases;
+use apps_kit::pod;
 
 /// Renders a summary of the app definition. While the definition's JSON is invalid, the panel keeps showing the last
 /// valid summary.

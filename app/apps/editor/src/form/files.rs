@@ -2,8 +2,8 @@
 
 use app_definition::dotenv::{self, MAX_BYTES};
 use app_definition::{Form, List, Place};
-use apps_common::files::{Chosen, DropZone, Progress, ProgressBar, Takes};
-use apps_common::i18n::files::{self as say, FileWords};
+use apps_kit::files::{Chosen, DropZone, Progress, ProgressBar, Takes};
+use apps_kit::i18n::files::{self as say, FileWords};
 use kit::boot::{Boot, Lang};
 use kit::components::focus_on;
 use leptos::prelude::*;

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::FormState;
 use app_definition::{Field, Kind, List, Place};
-use apps_common::i18n::FormWords;
+use apps_kit::i18n::FormWords;
 
 /// A field with its label and, below it, help text or an error.
 ///
@@ -216,7 +216,7 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
 fn choices(place: Place) -> Option<&'static str> {
     match place {
         Place::Cell(List::Secrets, _, 0) => Some(super::secrets::CHOICES),
-        Place::Field(Field::Image) => Some(apps_common::images::CHOICES),
+        Place::Field(Field::Image) => Some(apps_kit::images::CHOICES),
         Place::Field(_) | Place::Cell(..) => None,
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn outlook(form: RwSignal<Form>, key: u32) -> AnyView {
         }
         leptos::task::spawn_local(async move {
             let [cron, timezone] = &now;
-            let times = apps_common::api::upcoming_runs(cron, timezone).await.ok().flatten();
+            let times = apps_kit::api::upcoming_runs(cron, timezone).await.ok().flatten();
             let schedule = Schedule { cron: Some(cron.clone()), ..Schedule::default() };
             let said = times.map(|it| {
                 let runs = Vec::from_iter(it.iter().map(|it| unbroken(it)));

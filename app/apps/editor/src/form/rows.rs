@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::FormState;
 use super::input::Input;
 use app_definition::{List, Place};
-use apps_common::i18n::FormWords;
+use apps_kit::i18n::FormWords;
 
 /// Widths of a row's fields on a 12-column grid. The last column is reserved for the remove button.
 fn widths(list: List) -> &'static [u8] {

@@ -9,8 +9,8 @@ use leptos::prelude::*;
 use super::FormState;
 use crate::i18n::{EditorWords, new_secret};
 use app_definition::{Field, Form, List, Place};
-use apps_common::api::batch::parent_of;
-use apps_common::api::{secrets, send};
+use apps_kit::api::batch::parent_of;
+use apps_kit::api::{secrets, send};
 
 /// The id of the list.
 pub(super) const CHOICES: &str = "secret-choices";

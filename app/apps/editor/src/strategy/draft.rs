@@ -10,10 +10,10 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use wire::strategy::Strategy;
 
-use apps_common::api::Change;
-use apps_common::api::send;
-use apps_common::i18n::traffic;
-use apps_common::strategy_form::{Expected, Field, Problems, StrategyForm};
+use apps_kit::api::Change;
+use apps_kit::api::send;
+use apps_kit::i18n::traffic;
+use apps_kit::strategy_form::{Expected, Field, Problems, StrategyForm};
 
 /// State shared by all parts of the form.
 #[derive(Debug, Clone, Copy)]

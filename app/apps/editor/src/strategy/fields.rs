@@ -6,8 +6,8 @@ use leptos::prelude::*;
 use wire::strategy::MAX_STEPS;
 
 use super::draft::Draft;
-use apps_common::i18n::traffic::{self, TrafficWords};
-use apps_common::strategy_form::Field;
+use apps_kit::i18n::traffic::{self, TrafficWords};
+use apps_kit::strategy_form::Field;
 
 /// The selector for the upgrade type: rolling, canary or blue/green.
 #[component]

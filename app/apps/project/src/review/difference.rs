@@ -13,9 +13,9 @@ use wire::projects::{Plan, Source};
 use super::Answer;
 use crate::Project;
 use crate::i18n::{self as say, ProjectWords};
-use apps_common::i18n::definition::phrases;
-use apps_common::i18n::{FormWords, deployments};
-use apps_common::{fit, review};
+use apps_kit::i18n::definition::phrases;
+use apps_kit::i18n::{FormWords, deployments};
+use apps_kit::{fit, review};
 
 /// One app, job or secret that changes.
 #[derive(Debug, PartialEq)]

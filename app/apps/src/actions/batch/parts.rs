@@ -6,11 +6,11 @@ use kit::components::{Command, Icon};
 use leptos::prelude::*;
 
 use super::State;
-use apps_common::api::batch::{Batch, Down, Operation, Report};
-use apps_common::api::curl;
-use apps_common::i18n::AppWords;
-use apps_common::i18n::folders::{self, FolderWords};
-use apps_common::i18n::phrases;
+use apps_kit::api::batch::{Batch, Down, Operation, Report};
+use apps_kit::api::curl;
+use apps_kit::i18n::AppWords;
+use apps_kit::i18n::folders::{self, FolderWords};
+use apps_kit::i18n::phrases;
 
 pub(super) fn title_and_question(operation: Operation) -> (&'static str, &'static str) {
     let words = FolderWords::here();

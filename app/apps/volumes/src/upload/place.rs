@@ -1,6 +1,6 @@
 //! Finds a running instance through which a volume can be written.
 
-use apps_common::api::read;
+use apps_kit::api::read;
 use kit::api::FailedChange;
 use serde_json::Value;
 use wire::volumes::Volume;

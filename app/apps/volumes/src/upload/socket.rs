@@ -1,6 +1,6 @@
 //! Streams an archive into a container, over the connection that terminals use.
 
-use apps_common::files::js;
+use apps_kit::files::js;
 use js_sys::Array;
 use leptos::prelude::window;
 use leptos::wasm_bindgen::JsValue;

@@ -73,12 +73,12 @@ impl UserFiles {
     /// The name and the text of the file that overrides the main one.
     pub(super) fn overrides(&self) -> Option<(String, String)> {
         let (name, file) = OVERRIDES.iter().find_map(|it| self.files.get_key_value(*it))?;
-        Some((name.clone(), apps_common::files::decoded(&self.content(name, file))?))
+        Some((name.clone(), apps_kit::files::decoded(&self.content(name, file))?))
     }
 
     /// All that have been sent, and are text.
     pub(super) fn texts(&self) -> BTreeMap<String, String> {
-        let text = |it: &File| apps_common::files::decoded(it.content.as_ref()?);
+        let text = |it: &File| apps_kit::files::decoded(it.content.as_ref()?);
         self.files.iter().filter_map(|(path, it)| Some((path.clone(), text(it)?))).collect()
     }
 
