@@ -122,7 +122,7 @@ impl Runner {
         let wishes = serde_json::json!(OneOff { command, tty: true, ..OneOff::default() });
         let job = exchange("POST", &format!("{ONE_OFFS_PATH}{app}"), &wishes.to_string()).await?;
         let job =
-            format!("{}{}", jobs::PATH, serde_json::from_str::<Job>(&job).unwrap_or_default().id);
+            format!("{}{}", jobs::PATH, wire::lean::from_str::<Job>(&job).unwrap_or_default().id);
         let outcome = self.attend(&job).await;
         let _ = exchange("DELETE", &format!("{job}?stopRuns=true"), "").await;
         outcome
@@ -133,8 +133,7 @@ impl Runner {
         let (lang, words) = (self.lang, RunWords::of(self.lang));
         let mut refusal = String::new();
         while !self.status.is_disposed() {
-            let run: Run =
-                serde_json::from_value(read(job).await?["runs"][0].take()).unwrap_or_default();
+            let run: Run = wire::lean::from_value(&read(job).await?["runs"][0]).unwrap_or_default();
             let why = reason(lang, &run);
             if run.ended_ms.is_some() {
                 return Ok(format!("{} {}", words.not_started, run.reason.unwrap_or(refusal)));

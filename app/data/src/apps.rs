@@ -374,6 +374,9 @@ pub struct AppRow {
     pub endpoints: Vec<Endpoint>,
     /// Total number of endpoints.
     pub endpoint_count: u32,
+    /// Where a browser reaches the first of its domains. Only in the list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
     /// Version of the definition, which is the time of its last change.
     pub version: String,
     /// The app's current problem, if it has one.

@@ -205,6 +205,7 @@ impl AppsBackend for AppsConsole {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let mut list = list::apps(&snapshot, now, &query, self.row_use(&snapshot));
+            self.add_sites(&snapshot, &mut list.page.rows);
             let group = query.group.as_deref().filter(|group| *group != "/");
             let group = group.and_then(|id| PathId::parse(id).ok());
             let attention = async {

@@ -132,7 +132,7 @@ async fn send(
         let answer =
             exchange("PUT", &format!("{PATH}/{root}"), &claim).await.map_err(|it| it.reason())?;
         // The other answer is the item, once the store has it.
-        let Ok(lack) = serde_json::from_str::<Lack>(&answer) else { return Ok(()) };
+        let Ok(lack) = wire::lean::from_str::<Lack>(&answer) else { return Ok(()) };
         let repeats = lacks.iter().filter(|it| **it == lack).count();
         if repeats == PATIENCE || meter.is_disposed() {
             return Err(failure);

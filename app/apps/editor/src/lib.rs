@@ -144,7 +144,7 @@ fn edit_app(
     let running = untrack(|| detail.with(|detail| running(detail, latest, &version, is_applied)));
     let (mut initial, mut running) = running?;
     running.strategy = (!running.now.is_pod()).then(|| strategy::Draft::of(detail));
-    let proposed = serde_json::from_str(&fix).ok().and_then(|fix| fixed(&running.now, &fix));
+    let proposed = wire::lean::from_str(&fix).ok().and_then(|fix| fixed(&running.now, &fix));
     if let Some(proposed) = proposed.filter(|proposed| *proposed != running.now) {
         initial = text(&proposed);
         running.start = Start::Fixing(proposed);

@@ -52,5 +52,5 @@ async fn send<T: DeserializeOwned>(
 ) -> Result<T, FailedChange> {
     let (method, body) = request.as_ref().ok_or_else(FailedChange::default)?;
     let text = exchange(method, &format!("{PATH}{group}?revision={revision}&{more}"), body).await?;
-    serde_json::from_str(&text).map_err(|_| FailedChange::from_body(200, &text))
+    wire::lean::from_str(&text).map_err(|_| FailedChange::from_body(200, &text))
 }

@@ -56,7 +56,7 @@ impl Unsent {
             let Some(storage) = storage() else { return };
             if last.is_none() {
                 let text = storage.get_item(&key).ok().flatten().unwrap_or_default();
-                if let Ok((edits, file)) = serde_json::from_str::<(_, Option<_>)>(&text) {
+                if let Ok((edits, file)) = wire::lean::from_str::<(_, Option<_>)>(&text) {
                     this.edits.set(edits);
                     this.file.set(now.1.or(file));
                 }

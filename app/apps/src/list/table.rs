@@ -232,20 +232,23 @@ fn group_statuses(row: &GroupRow) -> Vec<(Tone, String, String)> {
     all
 }
 
-/// A link to the first endpoint, and a count of the rest.
+/// A link to the app's domain, or else to the first endpoint with a count of the rest.
 #[component]
 fn Endpoints(row: Memo<AppRow>) -> impl IntoView {
-    let shown =
-        Memo::new(move |_| row.with(|row| (row.endpoints.first().cloned(), row.endpoint_count)));
+    let shown = Memo::new(move |_| {
+        row.with(|row| match (&row.site, row.endpoints.first()) {
+            (Some(site), _) => Some((site.clone(), 1)),
+            (None, first) => {
+                first.map(|it| (format!("http://{}:{}/", it.host, it.port), row.endpoint_count))
+            }
+        })
+    });
     move || {
-        let (first, count) = shown.get();
-        let first = first?;
-        let address = format!("{}:{}", first.host, first.port);
+        let (url, count) = shown.get()?;
+        let address = url.split_once("//")?.1.trim_end_matches('/').to_owned();
         let more = (count > 1)
             .then(|| view! { " "<span class="muted">{format!("+{}", count - 1)}</span> });
-        Some(
-            view! { <a href=format!("http://{address}/") rel="external noopener">{address.clone()}</a>{more} },
-        )
+        Some(view! { <a href=url rel="external noopener">{address}</a>{more} })
     }
 }
 

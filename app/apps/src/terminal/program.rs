@@ -50,7 +50,7 @@ impl State {
 
     /// Follows a message of the master, or the end of the connection.
     fn hear(&mut self, message: Option<&str>) {
-        *self = match (message.map(serde_json::from_str), &*self) {
+        *self = match (message.map(wire::lean::from_str), &*self) {
             (Some(Ok(Event::Opened {})), _) => Self::Connected,
             (Some(Ok(Event::Ended(end))), _) => Self::Ended(end),
             (None, Self::Connecting) => Self::NoSocket,

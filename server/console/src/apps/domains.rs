@@ -2,12 +2,14 @@
 
 mod checks;
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
+use std::iter;
 use std::sync::Arc;
 use std::time::Duration;
 
-use console_data::Page;
 use console_data::domains::{DomainRow, Domains, DomainsQuery, Entrance, Target};
+use console_data::{AppRow, Page};
 use kit::backend::ConsoleError;
 use marathon_core::domains::Entry;
 use marathon_core::{Snapshot, render};
@@ -75,6 +77,18 @@ impl AppsConsole {
         let own = snapshot.domains_of(app);
         let around = (!own.is_empty()).then(|| self.surroundings().ok()).flatten();
         around.map(|it| self.rows(snapshot, &it, own.iter())).unwrap_or_default()
+    }
+
+    /// Gives each row the address of its app's first domain that a browser can open.
+    pub(super) fn add_sites(&self, snapshot: &Snapshot, rows: &mut [AppRow]) {
+        // The certificates are opened only if some app has a domain.
+        let around = LazyCell::new(|| self.surroundings().ok());
+        for row in rows {
+            let own = AppId::parse(&row.id).map(|it| snapshot.domains_of(&it)).unwrap_or_default();
+            let first = own.iter().find(|it| !it.name.contains('*'));
+            row.site = first
+                .and_then(|it| self.rows(snapshot, around.as_ref()?, iter::once(it)).pop()?.url);
+        }
     }
 
     fn rows<'a>(

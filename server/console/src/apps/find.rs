@@ -25,6 +25,7 @@ impl Find for AppsConsole {
         let secrets = snapshot.documents_in(Collection::Secrets).map(|(path, _)| path);
         (found.secrets, found.more.secrets) = best_ids(query, secrets);
         (found.volumes, found.more.volumes) = volumes(&snapshot, query);
+        (found.domains, found.more.domains) = domains(&snapshot, query);
         Ok(found)
     }
 
@@ -44,6 +45,15 @@ impl Find for AppsConsole {
             Ok(found)
         })
     }
+}
+
+fn domains(snapshot: &Snapshot, query: &FindQuery) -> (Vec<String>, usize) {
+    let is_within = within(query);
+    let visible = snapshot.all_domains().into_iter().filter(|it| is_within(it.app.as_str()));
+    let mut names = Vec::from_iter(visible.map(|it| it.name));
+    // Labels can give two apps the same name.
+    names.dedup();
+    best(query, names.into_iter(), |pattern, name| pattern.of_name(name))
 }
 
 /// A volume is found by its name, and by the beginning of its id.

@@ -103,6 +103,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         tally: tally(app),
         endpoint_count: count(tasks().map(|task| task.host_ports().count()).sum()),
         endpoints: endpoints.take(AppRow::ENDPOINTS).collect(),
+        site: None,
         version: app.definition.version.to_rfc3339_millis(),
         trouble: trouble(snapshot, now, app),
         concern: None,

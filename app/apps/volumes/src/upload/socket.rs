@@ -28,7 +28,7 @@ pub(super) async fn unpack(
     js::set(&socket, "onmessage", &listen.unwrap_or_default());
     let end = || {
         let mut events =
-            heard.iter().filter_map(|it| serde_json::from_str(&js::text(&it, "data")).ok());
+            heard.iter().filter_map(|it| wire::lean::from_str(&js::text(&it, "data")).ok());
         events.find_map(|it| if let Event::Ended(end) = it { Some(end) } else { None })
     };
     let carried =

@@ -23,6 +23,7 @@ fn pages(boot: &Boot, lang: Lang) -> Vec<Entry> {
         (true, Apps, "app", shell.applications, "/apps"),
         (true, Apps, "deploy", shell.deployments, "/deployments"),
         (true, Apps, "clock", shell.history, "/changes"),
+        (true, Apps, "globe", shell.domains, "/domains"),
         (true, Apps, "role", shell.secrets, "/secrets"),
         (true, Apps, "run", shell.jobs, "/jobs"),
         (true, Apps, "volume", shell.volumes, "/volumes"),

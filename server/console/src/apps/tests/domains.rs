@@ -268,3 +268,29 @@ async fn every_dialog_is_rendered_by_the_server() {
         assert_has(&page, &[&format!("action=\"/ui/do/{name}\"")]);
     }
 }
+
+#[tokio::test]
+async fn the_list_shows_a_domain_in_place_of_the_endpoint() {
+    let core = shop(&json!({}));
+    core.add_domain("www.shop.test", "/shop/web");
+    core.upload("www.shop.test", 60);
+    let console = core.behind(&[Balancer { https_port: 8443, ..balancer() }]);
+    let page = get(console, "/ui/apps?q=web", &[]).await;
+    assert_has(&page, &["href=\"https://www.shop.test:8443/\"", ">www.shop.test:8443<"]);
+}
+
+#[tokio::test]
+async fn the_search_finds_a_domain_once_and_only_in_the_groups_asked_for() {
+    let core = shop(&json!({"labels": {"HAPROXY_0_VHOST": "www.shop.test"}}));
+    let bank =
+        json!({"id": "/bank/web", "cmd": "a", "labels": {"HAPROXY_0_VHOST": "www.shop.test"}});
+    core.create(bank.to_string().as_bytes(), 2);
+    core.add_domain("www.bank.test", "/bank/web");
+    for (query, expected) in [
+        ("q=www", &["www.bank.test", "www.shop.test"][..]),
+        ("q=www&within=/shop", &["www.shop.test"]),
+    ] {
+        let answer = get(core.router(), &format!("/ui/api/v1/find?{query}"), &[]).await;
+        assert_eq!(json::<console_data::FindResults>(&answer.body).domains, expected);
+    }
+}
