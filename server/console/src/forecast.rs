@@ -12,7 +12,7 @@ use axum::http::{Request, StatusCode};
 use bytes::Bytes;
 use console_data::{Loss, LossQuery, Unforeseen, escape};
 use marathon_core::offer::Offer;
-use marathon_core::scheduler_api::offer_from_v1;
+use marathon_messages::offer_from_v1;
 use model::{FrameworkId, Role, Scalar};
 use observe::other_leader::OtherLeader;
 use prost::Message as _;

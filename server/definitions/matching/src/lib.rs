@@ -1,9 +1,10 @@
-//! Whether an offer can host one more instance of an app, and on which ports.
+//! Whether an offer can host one more instance of an app and on which ports, and which app may try next.
 //!
 //! It knows definitions and offers, but no instances and no deployments.
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+pub mod backoff;
 mod constraints;
 pub mod disks;
 pub mod entropy;
@@ -12,6 +13,7 @@ pub mod numbers;
 pub mod offer;
 pub mod pass;
 pub mod ports;
+pub mod queue;
 mod reason;
 mod suitability;
 

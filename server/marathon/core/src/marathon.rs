@@ -52,13 +52,13 @@ use runtime::{Core, Now, Output};
 use volumes_core::Volumes;
 use wire::marathon::Event;
 
-use crate::backoff::Backoffs;
 use crate::command::Command;
 use crate::effect::{Call, Effect, Refusal, Reply};
 use crate::entropy::Entropy;
 use crate::settings::Settings;
 use crate::snapshot::Snapshot;
 use crate::timers::{Timer, Timers};
+use matching::backoff::Backoffs;
 
 pub use recovery::Start;
 

@@ -15,10 +15,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use coordination::Lease;
 use marathon_core::effect::Call;
-use marathon_core::scheduler_api::{
+use marathon_core::{Command, Framework, Marathon, Snapshot};
+use marathon_messages::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
-use marathon_core::{Command, Framework, Marathon, Snapshot};
 use model::protocol::{Addressee, OwnLabel};
 use model::{FrameworkId, OfferId, Role};
 use proto::mesos::v1;

@@ -14,7 +14,7 @@ use coordination::Election;
 use marathon_core::Command as MarathonCommand;
 use marathon_core::command::StatusUpdate;
 use marathon_core::effect::Call;
-use marathon_core::scheduler_api::{call_to_v1, offer_from_v1, status_from_v1};
+use marathon_messages::{call_to_v1, offer_from_v1, status_from_v1};
 use master_core::{Command, StreamId};
 use model::v1::resources_to_v1;
 use model::{AgentId, FrameworkId, Instant, RequestId, Resources, Role, TaskId, TaskState};

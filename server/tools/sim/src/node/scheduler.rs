@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use coordination::Election;
 use marathon_core::effect::Call;
-use marathon_core::scheduler_api::{
+use marathon_core::{Command, Framework};
+use marathon_messages::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
-use marathon_core::{Command, Framework};
 use master_core::StreamId;
 use model::protocol::OwnLabel;
 use model::{FrameworkId, OfferId};

@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 67] = [
+const MAY_USE: [(&str, &[&str]); 69] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -60,7 +60,12 @@ const MAY_USE: [(&str, &[&str]); 67] = [
     ("network-core", &["run-spec", "runtime"]),
     ("volumes-core", &["matching"]),
     ("content-core", &["runtime", "wire"]),
-    ("marathon-core", &["content-core", "jobs-core", "network-core", "volumes-core"]),
+    ("marathon-health", &["run-spec"]),
+    (
+        "marathon-core",
+        &["content-core", "jobs-core", "marathon-health", "network-core", "volumes-core"],
+    ),
+    ("marathon-messages", &["marathon-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     ("observe-core", &["console-data", "marathon-core", "master-core"]),
     // What the services share.
@@ -79,7 +84,7 @@ const MAY_USE: [(&str, &[&str]); 67] = [
     // The services. None knows another, except through its port, but Marathon's serves the routes of jobs.
     ("agent-service", &["containerizer", "content-store", "driver", "nameserver"]),
     ("jobs-service", &["jobs-core", "web"]),
-    ("marathon-service", &["driver", "jobs-service", "marathon-core"]),
+    ("marathon-service", &["driver", "jobs-service", "marathon-messages"]),
     ("master-service", &["driver", "master-core"]),
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),
@@ -92,7 +97,7 @@ const MAY_USE: [(&str, &[&str]); 67] = [
     // It runs in other people's processes.
     ("libmesos", &["notation", "proto"]),
     // Tests and tools. Those that are not listed may use none of ours.
-    ("sim", &["agent-core", "coordination", "observe-core"]),
+    ("sim", &["agent-core", "coordination", "marathon-messages", "observe-core"]),
     ("xtask", &[]),
     ("end2end", &["wire", "xtask"]),
 ];

@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 18] = [
+const PURE: [&str; 20] = [
     "server/base/runtime",
     "server/base/model",
     "server/master/allocator",
@@ -17,6 +17,8 @@ const PURE: [&str; 18] = [
     "server/master/core",
     "server/agent/core",
     "server/marathon/core",
+    "server/marathon/health",
+    "server/marathon/messages",
     "server/definitions/matching",
     "server/definitions/run-spec",
     "server/definitions/task-info",
@@ -27,7 +29,7 @@ const PURE: [&str; 18] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 46] = [
+const ALLOWED: [&str; 47] = [
     "agent-core",
     "allocator",
     "console-data",
@@ -35,6 +37,7 @@ const ALLOWED: [&str; 46] = [
     "jobs-core",
     "master-core",
     "marathon-core",
+    "marathon-health",
     "matching",
     "model",
     "network-core",

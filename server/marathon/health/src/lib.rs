@@ -2,13 +2,15 @@
 //!
 //! Given a result and the time, `Health::judge` decides whether the result counts, and whether the task must be killed.
 //! The results are not persisted, so a new leader starts without any.
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
 
 use std::time::Duration;
 
 use model::Timestamp;
 pub use model::probe::{Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse};
 
-use crate::run_spec::{HealthCheck, RunSpec};
+use run_spec::{HealthCheck, RunSpec};
 
 /// Identifies one of the checks in an instance's app definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,7 +23,7 @@ pub enum CheckId {
 
 /// How a health check interprets a probe result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Finding {
+pub enum Finding {
     Good,
     Bad(String),
     /// Counts neither as a success nor as a failure.
@@ -30,7 +32,7 @@ pub(crate) enum Finding {
 
 impl Finding {
     /// Interprets the result for a health check: statuses 200 to 399 are good.
-    pub(crate) fn of(outcome: Outcome, ignores_1xx: bool) -> Self {
+    pub fn of(outcome: Outcome, ignores_1xx: bool) -> Self {
         match outcome {
             Outcome::Connected => Self::Good,
             Outcome::Responded(response) if (200..400).contains(&response.status) => Self::Good,
@@ -69,19 +71,19 @@ pub struct Health {
 }
 
 /// The failure message of a task that was killed because a health check failed.
-pub(crate) fn kill_message(reason: &str) -> String {
+pub fn kill_message(reason: &str) -> String {
     format!("Task was killed since health check failed. Reason: {reason}")
 }
 
 /// The outcome of applying one health check result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Judgement {
+pub struct Judgement {
     /// The updated health.
-    pub(crate) health: Health,
+    pub health: Health,
     /// Whether the result counted as a failure. Ignored failures, such as those during the grace period, do not count.
-    pub(crate) has_failed: bool,
+    pub has_failed: bool,
     /// Whether the check has failed too often, so that the task must be killed.
-    pub(crate) should_kill: bool,
+    pub should_kill: bool,
 }
 
 impl Health {
@@ -93,7 +95,7 @@ impl Health {
     /// failures had already happened **before** that failure.
     ///
     /// Source: d2iq-archive/marathon: HealthCheckActor.
-    pub(crate) fn judge(
+    pub fn judge(
         &self,
         check: &HealthCheck,
         uptime: Option<Duration>,
@@ -182,16 +184,16 @@ pub struct Checks {
     /// or while an agent was being vacated. False for an ordinary relaunch.
     is_gated: bool,
     /// Whether the instance has been ready at least once since its current task was launched.
-    pub(crate) was_ever_ready: bool,
+    pub was_ever_ready: bool,
     /// Whether its service has a `patientCheck`.
-    pub(crate) is_patient: bool,
+    pub is_patient: bool,
     /// The finding for which it is being killed, if that counts only when its agent confirms the kill.
-    pub(crate) condemned_for: Option<String>,
+    pub condemned_for: Option<String>,
 }
 
 impl Checks {
     /// The initial check state for a newly launched task, with no results yet.
-    pub(crate) fn of(spec: &RunSpec) -> Self {
+    pub fn of(spec: &RunSpec) -> Self {
         Self {
             results: vec![None; spec.health_checks().len()],
             readiness: None,
@@ -204,7 +206,7 @@ impl Checks {
     }
 
     /// Clears the check results when the instance's task ends.
-    pub(crate) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         self.results.fill(None);
         self.readiness = None;
         self.was_ever_ready = false;
@@ -212,7 +214,7 @@ impl Checks {
     }
 
     /// Forgets what the loss of the machine has turned out to explain.
-    pub(crate) fn excuse_silence(&mut self) {
+    pub fn excuse_silence(&mut self) {
         for result in &mut self.results {
             result.take_if(|it| it.unanswered_since.is_some());
         }
@@ -220,13 +222,13 @@ impl Checks {
     }
 
     /// What a check has found that fails for want of an answer.
-    pub(crate) fn unanswered(&self) -> Option<&str> {
+    pub fn unanswered(&self) -> Option<&str> {
         let silent = self.results.iter().flatten().find(|it| it.unanswered_since.is_some())?;
         silent.last_failure_cause.as_deref().or(silent.excused_cause.as_deref())
     }
 
     /// Whether the instance's bad health is known from the instance itself or from its agent.
-    pub(crate) fn is_failure_confirmed(&self) -> bool {
+    pub fn is_failure_confirmed(&self) -> bool {
         let mut known = self.results.iter().flatten();
         self.results.is_empty() || known.any(|it| !it.is_alive && it.unanswered_since.is_none())
     }
@@ -242,30 +244,30 @@ impl Checks {
     }
 
     /// Whether a deployment has to wait for the readiness check.
-    pub(crate) fn waits_for_readiness(&self) -> bool {
+    pub fn waits_for_readiness(&self) -> bool {
         self.needs_readiness && !self.readiness.as_ref().is_some_and(|readiness| readiness.is_ready)
     }
 
     /// Withholds traffic until the readiness check, if there is one, has passed.
-    pub(crate) fn gate(&mut self) {
+    pub fn gate(&mut self) {
         self.is_gated = self.needs_readiness;
     }
 
     /// Whether traffic is withheld because the readiness check has not passed. The `is_gated` flag is not stored, so a
     /// new leader does not know after a failover that traffic was being withheld. The new leader withholds traffic only
     /// after one of its own readiness probes has failed.
-    pub(crate) fn blocks_traffic(&self) -> bool {
+    pub fn blocks_traffic(&self) -> bool {
         self.waits_for_readiness() && (self.is_gated || self.readiness.is_some())
     }
 
     /// Treats the instance as ready without a check. Used for instances that became ready before this process started.
-    pub(crate) fn assume_ready(&mut self) {
+    pub fn assume_ready(&mut self) {
         self.needs_readiness = false;
         self.was_ever_ready = true;
     }
 
     /// The cause of a failing health check; `None` if no health check is failing.
-    pub(crate) fn failure(&self) -> Option<String> {
+    pub fn failure(&self) -> Option<String> {
         let mut known = self.results.iter().flatten();
         let failing = known.find(|health| !health.is_alive && health.last_failure.is_some())?;
         Some(failing.last_failure_cause.clone().unwrap_or_else(|| "unknown".to_owned()))
@@ -277,7 +279,7 @@ impl Checks {
     /// The exception is when `before`, the stored health, says that the instance was healthy. The instance then stays
     /// healthy until a check fails. This matters for a new leader, which knows only the stored health and has no check
     /// results yet.
-    pub(crate) fn health(&self, before: Option<bool>) -> Option<bool> {
+    pub fn health(&self, before: Option<bool>) -> Option<bool> {
         let is_alive =
             |result: &Option<Health>| result.as_ref().is_some_and(|health| health.is_alive);
         let stays_healthy =

@@ -6,9 +6,8 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use model::{AgentId, AppId, Instant, Timestamp};
 
+pub use crate::RejectReason;
 use crate::offer::Offer;
-
-pub use matching::RejectReason;
 
 /// An offer that did not fit.
 #[derive(Debug, Clone, PartialEq)]
@@ -53,14 +52,14 @@ pub struct RejectStep {
 
 impl OfferStatistics {
     /// Counts an offer that was used.
-    pub(crate) fn matched(&mut self, agent: &AgentId, wall: Timestamp) {
+    pub fn matched(&mut self, agent: &AgentId, wall: Timestamp) {
         self.processed += 1;
         self.last_used_at = Some(wall);
         self.last_unused.remove(agent);
     }
 
     /// Counts an offer that was not used; `reasons` is not empty.
-    pub(crate) fn rejected(&mut self, unused: UnusedOffer) {
+    pub fn rejected(&mut self, unused: UnusedOffer) {
         self.processed += 1;
         self.unused += 1;
         self.last_unused_at = Some(unused.timestamp);

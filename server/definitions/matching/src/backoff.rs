@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use model::{AppId, Instant, Timestamp};
 
-use crate::run_spec::VersionedRunSpec;
+use run_spec::VersionedRunSpec;
 
 /// Back-off state of all apps.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Backoffs(BTreeMap<AppId, Delay>);
+pub struct Backoffs(BTreeMap<AppId, Delay>);
 
 #[derive(Debug, Clone)]
 struct Delay {
@@ -24,7 +24,7 @@ struct Delay {
 
 impl Backoffs {
     /// Records a failure and returns the earliest time at which the app may launch again.
-    pub(crate) fn failed(&mut self, definition: &VersionedRunSpec, now: Instant) -> Instant {
+    pub fn failed(&mut self, definition: &VersionedRunSpec, now: Instant) -> Instant {
         let backoff = definition.spec.backoff();
         let configuration = definition.info.last_config_change_at;
         let previous = self.0.get(definition.spec.id()).filter(|previous| {
@@ -45,20 +45,20 @@ impl Backoffs {
     ///
     /// Compat: in the original Marathon, such an event also restarts the back-off delay for the app's other launches.
     /// Ekiden counts the delay from the failure, so one failed instance does not slow down a thousand healthy launches.
-    pub(crate) fn alive(&mut self, app: &AppId, now: Instant) {
+    pub fn alive(&mut self, app: &AppId, now: Instant) {
         if let Some(delay) = self.0.get_mut(app) {
             delay.reference = now;
         }
     }
 
     /// When the back-off of this definition ends; may be in the past.
-    pub(crate) fn until(&self, definition: &VersionedRunSpec) -> Option<Instant> {
+    pub fn until(&self, definition: &VersionedRunSpec) -> Option<Instant> {
         let delay = self.0.get(definition.spec.id())?;
         (delay.configuration == definition.info.last_config_change_at).then_some(delay.not_before)
     }
 
     /// Clears the back-off of an app; returns whether there was one.
-    pub(crate) fn reset(&mut self, app: &AppId) -> bool {
+    pub fn reset(&mut self, app: &AppId) -> bool {
         self.0.remove(app).is_some()
     }
 }
@@ -70,7 +70,7 @@ fn next_delay(delay: Duration, factor: f64) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run_spec::RunSpec;
+    use run_spec::RunSpec;
 
     fn definition(version: i64) -> VersionedRunSpec {
         let posted = serde_json::from_str(

@@ -4,7 +4,6 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use super::*;
-use crate::run_spec::RunSpec;
 
 fn check(grace: u64, max_failures: u32) -> HealthCheck {
     let posted = json!({"id": "/a", "container": {"docker": {"image": "a", "network": "BRIDGE"}},

@@ -1,5 +1,8 @@
 //! Converts between messages of the Mesos scheduler API and the core's values.
 
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
+
 use std::sync::Arc;
 
 use model::cause::EndCause;
@@ -13,12 +16,12 @@ use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
 use task_info::{task_group, task_info};
 
-use crate::command::{Command, StatusUpdate};
-use crate::effect::{Call, Launch};
-use crate::health::CheckResult;
-use crate::identity::custom_executor_of;
-use crate::offer::{self, InverseOffer, Offer, Unavailability};
-use crate::roster::Agent;
+use marathon_core::command::{Command, StatusUpdate};
+use marathon_core::effect::{Call, Launch};
+use marathon_core::health::CheckResult;
+use marathon_core::identity::custom_executor_of;
+use marathon_core::offer::{self, InverseOffer, Offer, Unavailability};
+use marathon_core::roster::Agent;
 
 /// Converts a call to its wire format.
 pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::Call {
