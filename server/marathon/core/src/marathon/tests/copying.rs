@@ -223,6 +223,17 @@ fn a_schedule_keeps_copies_on_other_agents_thins_them_and_rests_with_its_app() {
 }
 
 #[test]
+fn the_daily_snapshot_of_a_volume_that_was_just_made_is_repeated_once() {
+    let daily = Protection { every_seconds: Some(86_400), ..Protection::default() };
+    let mut world = World::protected(daily);
+    let first = world.copies().latest.unwrap().id;
+    world.wait(16 * 60);
+    let second = world.copies().latest.unwrap().id;
+    world.wait(3_600);
+    assert!(first < second && world.copies().latest.unwrap().id == second);
+}
+
+#[test]
 fn masters_from_a_backup_thin_only_the_snapshots_that_they_know() {
     let mut world =
         World::protected(Protection { every_seconds: Some(60), ..Protection::default() });

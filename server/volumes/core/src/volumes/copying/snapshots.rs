@@ -12,6 +12,10 @@ use crate::{VolumeSet, Volumes};
 
 /// The longest wait after a scheduled snapshot has failed.
 const RETRY: Duration = Duration::from_secs(300);
+/// A first snapshot of a volume that is younger than this shows it before its program has set it up.
+const BLANK_MS: i64 = 60_000;
+/// The second then follows after so long, and not only after a day.
+const SETTLING: Duration = Duration::from_secs(900);
 /// Pruning reads the whole index, so frequent schedules do it only for so many snapshots at a time.
 const PRUNED_TOGETHER: u32 = 8;
 const FREQUENT_SECONDS: u32 = 1_800;
@@ -82,11 +86,14 @@ impl Volumes {
             && self.inventory.attachment(set).is_none()
             && series.complete_up_to == Some(set.incarnation);
         let has_failed = series.taken.last().is_none_or(|it| it.wish.id != series.last_id);
+        let age = series.last_id - set.created_at.as_millis();
+        let is_blank = series.taken.len() == 1 && age < BLANK_MS;
         match (is_exposed, has_failed) {
             (true, false) => Some(Duration::ZERO),
             (true, true) => Some(every.map_or(RETRY, |it| it.min(RETRY))),
             (false, _) if is_complete => None,
             (false, true) => every.map(|it| it.min(RETRY)),
+            (false, false) if is_blank => every.map(|it| it.min(SETTLING)),
             (false, false) => every,
         }
     }
