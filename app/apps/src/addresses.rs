@@ -72,8 +72,10 @@ pub(super) fn AddressPanel(detail: Memo<AppDetail>) -> impl IntoView {
     };
     let adding = Memo::new(move |_| {
         let id = detail.with(|it| it.row.id.clone());
-        let may_add =
-            all.with(|it| it.ports.iter().any(|it| !it.lacks_http)) && viewer::may_deploy(&id);
+        // An app on the cluster's network may have no port yet, and the form then says how it gets one.
+        let may_add = all
+            .with(|it| !it.network.is_empty() || it.ports.iter().any(|it| !it.lacks_http))
+            && viewer::may_deploy(&id);
         may_add.then(|| format!("{PAGE}?app={id}"))
     });
     let add = move || {

@@ -23,6 +23,9 @@ pub struct DomainsQuery {
 }
 
 impl DomainsQuery {
+    /// The one state by which the list can be filtered.
+    pub const BROKEN: &str = "broken";
+
     pub fn from_query(query: &str) -> Self {
         let mut found = Self { list: ListQuery::from_query(query, ""), ..Self::default() };
         for (name, value) in query_pairs(query) {
@@ -57,6 +60,8 @@ pub struct Domains {
     pub chosen: Option<DomainRow>,
     /// The balancers that are in contact.
     pub balancers: Vec<Entrance>,
+    /// The names of the balancers that are out of contact.
+    pub silent: Vec<String>,
     /// The stored authority. Only operators get its `email` and `root`.
     pub authority: Option<Authority>,
     /// The addresses that stand in for those of the balancers.

@@ -37,6 +37,9 @@ pub fn obstacle(lang: Lang, checks: &Checks) -> Option<String> {
         Leg::Name => say!(lang, "The name leads elsewhere", "域名指向了别处"),
         Leg::Balancers => say!(lang, "No balancer serves it", "没有负载均衡器为其服务"),
         Leg::Certificate => say!(lang, "No valid certificate", "没有有效的证书"),
+        Leg::App if checks.app == AppCheck::Missing => {
+            say!(lang, "The application does not exist", "应用不存在")
+        }
         Leg::App => say!(lang, "The application does not answer", "应用无法响应"),
     })
 }
@@ -101,6 +104,16 @@ pub fn invalid(lang: Lang, why: InvalidName) -> String {
     }
 }
 
+/// For a certificate in a binary file, as Windows exports it.
+pub fn not_pem(lang: Lang, file: &str) -> String {
+    let (pfx, der) = ("openssl pkcs12 -nodes -in FILE", "openssl x509 -inform der -in FILE");
+    say!(
+        lang,
+        "{file} is not PEM text. Convert a .pfx or .p12 with “{pfx}”, and a .cer with “{der}”.",
+        "{file} 不是 PEM 文本。.pfx 或 .p12 请用“{pfx}”转换，.cer 请用“{der}”转换。"
+    )
+}
+
 fn listed(lang: Lang, addresses: &[IpAddr]) -> String {
     let all = Vec::from_iter(addresses.iter().map(IpAddr::to_string));
     all.join(if lang == Lang::En { ", " } else { "、" })
@@ -141,6 +154,11 @@ fn name(lang: Lang, check: &NameCheck) -> String {
 fn balancers(lang: Lang, check: &BalancerCheck) -> String {
     match check {
         BalancerCheck::Missing => say!(lang, "None runs.", "没有运行中的负载均衡器。"),
+        BalancerCheck::Silent { balancer } => say!(
+            lang,
+            "{balancer} is out of contact. Start it again.",
+            "{balancer} 已失联，请重新启动。"
+        ),
         BalancerCheck::OtherGroup { group } if group.is_empty() => say!(
             lang,
             "None serves it, since the application has no label HAPROXY_GROUP.",
@@ -229,8 +247,13 @@ fn app(lang: Lang, check: &AppCheck) -> String {
         ),
         AppCheck::NoPort => say!(
             lang,
-            "It no longer has this port, or balancers cannot reach it.",
-            "应用已没有此端口，或负载均衡器无法访问该端口。"
+            "It no longer has the port that the domain was given, or balancers cannot reach it. Give the domain another.",
+            "应用已没有为此域名选定的端口，或负载均衡器无法访问该端口。请为域名另选端口。"
+        ),
+        AppCheck::Failing => say!(
+            lang,
+            "All its latest requests have failed with 5xx. See that it listens on this port, and read its logs.",
+            "最近的请求全部以 5xx 失败。请确认应用在此端口监听，并查看日志。"
         ),
         AppCheck::Instances { wanted: 0, ready: 0 } => {
             say!(lang, "It is suspended.", "应用已暂停。")

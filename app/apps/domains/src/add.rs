@@ -96,7 +96,8 @@ pub(crate) fn inputs(page: Page, fields: Fields, present: Option<&DomainRow>) ->
         }
     };
     let own = if viewer::may_operate() {
-        fields.pem("pem", words.pem, "", [words.pem_optional, words.pem_drop])
+        let pem = fields.pem("pem", words.pem, "", [words.pem_optional, words.pem_drop]);
+        vec![hidden("uploads", "true".to_owned()), pem].into_any()
     } else {
         view! { <p class="help">{words.ask_for_upload}</p> }.into_any()
     };
@@ -118,18 +119,26 @@ pub(crate) fn inputs(page: Page, fields: Fields, present: Option<&DomainRow>) ->
 fn target(page: Page, fields: Fields, present: Option<Target>) -> AnyView {
     let (words, lang) = (DomainWords::here(), Boot::here().lang);
     let all = page.live.pick(|it| it.targets.clone());
-    let options = move || {
+    let (own, is_new) = (present.clone(), present.is_none());
+    let offered = move || {
         let mut all = all.get();
-        all.extend(present.clone().filter(|it| !all.contains(it)));
-        // Nothing is exposed to the world for being first in a list.
-        let is_one_app = all.first().is_some_and(|first| all.iter().all(|it| it.app == first.app));
-        let prompt = (!is_one_app && present.is_none())
-            .then(|| view! { <option value="">{words.choose}</option> });
-        let option = |it: Target| {
-            let is_chosen = present.as_ref() == Some(&it);
-            view! { <option value=format!("{} {}", it.app, it.port_index) selected=is_chosen>{i18n::target(lang, &it)}</option> }
-        };
-        view! { {prompt}{all.into_iter().map(option).collect_view()} }.into_any()
+        all.extend(own.clone().filter(|it| !all.contains(it)));
+        all
+    };
+    // Nothing is exposed to the world for being first in a list, or for being the last that is left.
+    let asks = Memo::new(move |has_asked: Option<&bool>| {
+        let is_mixed = all.with(|all| all.iter().any(|it| it.app != all[0].app));
+        is_new && (is_mixed || has_asked == Some(&true))
+    });
+    let value = |it: &Target| format!("{} {}", it.app, it.port_index);
+    let option = move |it: Target| {
+        let is_chosen = present.as_ref() == Some(&it);
+        view! { <option value=value(&it) selected=is_chosen>{i18n::target(lang, &it)}</option> }
+    };
+    // The keys keep the choice on its app while the list changes.
+    let options = view! {
+        {move || asks.get().then(|| view! { <option value="">{words.choose}</option> })}
+        <For each=offered key=move |it| (value(it), it.port) children=option/>
     };
     let help = move || match all.with(Vec::len) {
         0 => Some(words.no_ports),

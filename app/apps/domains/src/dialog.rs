@@ -77,7 +77,7 @@ fn dialog(page: Page, form: Form, subject: &str, data: &Domains) -> Option<AnyVi
         navigate(&next, NavigateOptions { replace: true, ..NavigateOptions::default() });
     });
     let on_accepted = move |accepted: Accepted| {
-        toasts.show(notice.to_owned(), None);
+        toasts.show(accepted.notice.unwrap_or_else(|| notice.to_owned()), None);
         page.reload();
         match accepted.next.filter(|_| form == Form::Remove) {
             Some(next) => leave.try_run(next),

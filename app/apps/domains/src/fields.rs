@@ -1,6 +1,6 @@
 //! The inputs of the forms. The server checks them, and its objection appears below the input that it names.
 
-use apps_kit::files::{Chosen, DropZone, Takes};
+use apps_kit::files::{Chosen, DropZone, Takes, decoded};
 use console_data::forms::Rejected;
 use kit::boot::Boot;
 use kit::components::Icon;
@@ -66,7 +66,10 @@ impl Fields {
                 let mut all =
                     if name == "pem" && !is_refused { area.value() } else { String::new() };
                 for file in files {
-                    match file.text(lang, MAX_FILE_BYTES).await {
+                    let text = file.bytes(lang, MAX_FILE_BYTES).await.and_then(|it| {
+                        decoded(&it).ok_or_else(|| wording::domains::not_pem(lang, &file.path))
+                    });
+                    match text {
                         Ok(text) => all = format!("{all}{}\n", text.trim()),
                         Err(message) => drop(
                             self.rejected

@@ -17,6 +17,8 @@ words! {
         of_app: "Of the whole application", "整个应用的数据";
         none: "No domains yet", "还没有域名";
         none_found: "No domain matches", "没有匹配的域名";
+        show_broken: "Only broken ones", "仅显示故障";
+        show_all: "Show all", "显示全部";
         about: "A domain gives an application an address that stays the same, with HTTPS.", "域名为应用提供固定的访问地址，并可启用 HTTPS。";
         missing: "There is no such domain, or you may not see it.", "该域名不存在，或你无权查看。";
         way: "The way of a request", "请求经过的各环节";
@@ -46,6 +48,7 @@ words! {
         from_definition: "To change this domain, edit the compose file or the definition of", "要更改此域名，请编辑此应用的 Compose 文件或定义：";
         from_label: "This domain is in a label HAPROXY_n_VHOST, whose change restarts", "此域名来自 HAPROXY_n_VHOST 标签，更改标签会重启：";
         no_balancer: "No balancer runs.", "没有运行中的负载均衡器。";
+        silent: "A balancer is out of contact. Start it again:", "负载均衡器已失联，请重新启动：";
         no_balancer_text: "Domains can be added now, and work as soon as one does.", "现在即可添加域名，负载均衡器启动后便会生效。";
         ask_for_balancer: "Ask an operator to start one.", "请联系运维人员启动。";
         on_founder: "Run this as root on the machine that founded the cluster. This page notices it by itself.", "请在创建集群的机器上以 root 身份运行以下命令，本页会自动更新。";
@@ -59,14 +62,14 @@ words! {
         name_help: "It may have a path, as in example.com/api.", "可以带路径，例如 example.com/api。";
         no_restart: "No instance restarts.", "不会重启任何实例。";
         choose: "Choose an application", "请选择应用";
-        no_ports: "There is no port here that balancers reach. Give an application a TCP port with a host port first.", "这里没有负载均衡器可访问的端口。请先为应用添加带主机端口的 TCP 端口。";
+        no_ports: "No port here is open to balancers. Give the service ports: [80] in its compose file, or edit the application and enter the host port 0. That restarts it once.", "这里没有对负载均衡器开放的端口。请在 Compose 文件中为服务添加 ports: [80]，或编辑应用并把主机端口填为 0。应用会因此重启一次。";
         many_ports: "Only the first 500 are listed. For another, start on the application's page.", "仅列出前 500 个。其他应用请从其页面添加。";
         https_auto: "Get and renew a certificate", "自动申请并续期证书";
         https_own: "Use my own", "使用自己的证书";
         https_none: "None", "不启用";
         redirect: "Redirect HTTP to HTTPS", "将 HTTP 重定向到 HTTPS";
         proxied: "The name leads to a proxy, so do not check it", "域名指向代理，不检查其解析";
-        first_order: "Certificates come from Let's Encrypt, for all domains of the cluster. You are asked this once.", "集群中所有域名的证书都将向 Let's Encrypt 申请。只需设置一次。";
+        first_order: "Certificates for all domains of the cluster come from Let's Encrypt, unless you name another authority. You are asked this once.", "除非指定其他颁发机构，集群中所有域名的证书都将向 Let's Encrypt 申请。只需设置一次。";
         ask_for_authority: "An operator has yet to choose an authority. Until then the domain is served by HTTP.", "运维人员尚未选择证书颁发机构。在此之前，域名通过 HTTP 提供服务。";
         ask_for_upload: "An operator uploads the certificate.", "证书需由运维人员上传。";
         email: "E-mail for the authority (optional)", "提供给颁发机构的邮箱（可选）";
@@ -91,6 +94,7 @@ words! {
         remove: "Remove Domain", "移除域名";
         remove_text: "Requests for this name no longer reach the application, which keeps running. Its certificate stays.", "发往此域名的请求将不再到达应用，应用会继续运行。证书将保留。";
         removed: "The domain has been removed.", "域名已移除。";
+        authority_open: "Change the authority…", "更改颁发机构…";
         again_open: "Order again now…", "立即重新申请…";
         again: "Order Again", "重新申请";
         again_text: "Mend the cause first. Let's Encrypt allows five failures an hour for a name.", "请先排除故障原因。Let's Encrypt 对每个域名每小时只允许失败 5 次。";
@@ -113,6 +117,7 @@ words! {
         bad_root: "Enter one certificate in PEM format, without a key.", "请输入一份 PEM 格式的证书，不要包含私钥。";
         bad_addresses: "Enter at most 100 IP addresses, such as 203.0.113.21.", "请输入不超过 100 个 IP 地址，例如 203.0.113.21。";
         needs_both: "Enter the certificate and its one private key, both in PEM format.", "请同时提供 PEM 格式的证书及其私钥（仅一个）。";
+        not_covered: "No earlier upload covers this name. Enter its certificate and key, or choose None for now.", "已上传的证书均不覆盖此域名。请提供其证书和私钥，或暂时选择“不启用”。";
         other_key: "The private key does not belong to this certificate.", "私钥与证书不匹配。";
         expired: "This certificate has expired.", "此证书已过期。";
         bad_certificate: "This certificate cannot be used:", "无法使用此证书：";
@@ -197,4 +202,10 @@ pub fn other_hosts(lang: Lang, host: &str, hosts: &[String]) -> String {
         "This certificate is for {hosts}, not for {host}.",
         "此证书适用于 {hosts}，不适用于 {host}。"
     )
+}
+
+/// What an upload is good for.
+pub fn stored(lang: Lang, hosts: &[String]) -> String {
+    let hosts = format::clipped(&hosts.join(", "), 200);
+    say!(lang, "The certificate for {hosts} has been stored.", "{hosts} 的证书已保存。")
 }

@@ -95,7 +95,7 @@ fn is_settling(DomainRow { checks, .. }: &DomainRow) -> bool {
 fn keep_asking(page: Page) {
     let waits = page.live.pick(|it| {
         let mut rows = it.page.rows.iter().chain(&it.chosen);
-        it.balancers.is_empty() || rows.any(is_settling)
+        it.balancers.is_empty() || !it.silent.is_empty() || rows.any(is_settling)
     });
     Effect::new(move |_| {
         let ask = move || {
@@ -111,11 +111,33 @@ fn keep_asking(page: Page) {
     });
 }
 
+fn only_broken() -> AnyView {
+    let (links, words) = (ListLinks::here(""), DomainWords::here());
+    let query = links.query();
+    let link = move || {
+        let list = query.get();
+        let (state, text) = if list.state.is_empty() {
+            (DomainsQuery::BROKEN, words.show_broken)
+        } else {
+            ("", words.show_all)
+        };
+        let href = links.href(&ListQuery { state: state.to_owned(), page: 0, ..list });
+        view! { <a class="btn" href=href data-noscroll="" data-testid="only-broken">{text}</a> }
+    };
+    link.into_any()
+}
+
 fn content(page: Page) -> AnyView {
     keep_asking(page);
     let (words, lang, title) = (DomainWords::here(), Boot::here().lang, ShellWords::here().domains);
     let counts = page.live.pick(move |it| i18n::counts(lang, it.page.total, it.balancers.len()));
     let is_long = page.live.pick(|it| it.page.total > 10);
+    // Below a long list, nobody would see that a link has chosen a domain.
+    let panels = move || {
+        let mut both = untrack(|| vec![table::panel(page), way::panel(page)]);
+        both.rotate_left(is_long.get().into());
+        both
+    };
     let upload = viewer::may_operate()
         .then(|| dialog::opener(Form::Upload, String::new(), "btn", words.upload_open));
     view! {
@@ -126,11 +148,11 @@ fn content(page: Page) -> AnyView {
                     <h1>{title}</h1>
                     <span class="muted" data-testid="domain-counts">{counts}</span>
                     <span class="grow"></span>
-                    {move || is_long.get().then(|| view! { <Find links=ListLinks::here("")/> })}
+                    {move || is_long.get().then(|| (only_broken(), view! { <Find links=ListLinks::here("")/> }))}
                     {upload}
                 </div>
                 <div class="sides" class:adding=move || page.place.with(|it| !it.is_empty())>
-                    <div>{way::no_balancer(page)}{table::panel(page)}{way::panel(page)}</div>
+                    <div>{way::no_balancer(page)}{panels}</div>
                     <div>{viewer::may_deploy_any().then(|| add::panel(page))}{settings::panel(page)}</div>
                 </div>
             </main>

@@ -26,9 +26,10 @@ pub(crate) fn tone(verdict: Verdict) -> Tone {
     }
 }
 
-/// Leads to a balancer while none runs.
+/// Names the balancers that have fallen silent, or leads to a first one.
 pub(crate) fn no_balancer(page: Page) -> AnyView {
     let (words, is_missing) = (DomainWords::here(), page.live.pick(|it| it.balancers.is_empty()));
+    let silent = page.live.pick(|it| it.silent.join(", "));
     let ways = move || {
         if !viewer::may_operate() {
             return view! { <p>{words.ask_for_balancer}</p> }.into_any();
@@ -51,12 +52,15 @@ pub(crate) fn no_balancer(page: Page) -> AnyView {
         .into_any()
     };
     let panel = move || {
+        if let Some(names) = Some(silent.get()).filter(|it| !it.is_empty()) {
+            return view! { <p class="banner danger" data-testid="silent-balancers"><Icon name="bad"/><span>{words.silent}" "<b>{names}</b></span></p> }.into_any();
+        }
         is_missing.get().then(|| view! {
             <section class="banner warn no-balancer" data-testid="no-balancer">
                 <Icon name="warn"/>
                 <div class="grow"><p><b>{words.no_balancer}</b>" "{words.no_balancer_text}</p>{ways()}</div>
             </section>
-        })
+        }).into_any()
     };
     panel.into_any()
 }
@@ -186,7 +190,7 @@ fn certificate(row: &DomainRow) -> AnyView {
             let next = i18n::next_order(boot.lang, *next_ms);
             (
                 view! { <b>{next}</b>" "{failure(error)} }.into_any(),
-                [open(Form::Order, words.again_open), None],
+                [open(Form::Order, words.again_open), open(Form::Settings, words.authority_open)],
             )
         }
         CertificateCheck::Present { error: Some(error), .. } => (failure(error), [None, None]),

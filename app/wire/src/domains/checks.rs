@@ -93,6 +93,11 @@ pub enum NameCheck {
 pub enum BalancerCheck {
     /// None runs.
     Missing,
+    /// None is in contact, but one has been.
+    Silent {
+        /// Its name.
+        balancer: String,
+    },
     /// None serves the app's group.
     OtherGroup {
         /// The value of `HAPROXY_GROUP`; empty for a label without one.
@@ -167,6 +172,8 @@ pub enum AppCheck {
     Missing,
     /// It does not have the port, or balancers cannot reach that.
     NoPort,
+    /// Instances get its requests, but all the latest have failed.
+    Failing,
     /// It has the port.
     Instances {
         /// How many get requests.

@@ -85,12 +85,15 @@ async fn list(api: &Api, scope: &PathId) -> Result<Vec<DomainRow>> {
     Ok(rows)
 }
 
-async fn check(api: &Api, domain: &str) -> Result<DomainRow> {
+async fn find(api: &Api, domain: &str) -> Result<Option<DomainRow>> {
     let list = ListQuery { size: 1, ..ListQuery::default() };
     let query =
         DomainsQuery { list, domain: domain.to_owned(), is_fresh: true, ..Default::default() };
-    let found = settled(api, query).await?.chosen;
-    found.with_context(|| {
+    Ok(settled(api, query).await?.chosen)
+}
+
+async fn check(api: &Api, domain: &str) -> Result<DomainRow> {
+    find(api, domain).await?.with_context(|| {
         format!("there is no domain {domain}; `ekiden domain list` shows those that you may see")
     })
 }
@@ -116,13 +119,18 @@ async fn add(api: &Api, flags: AddFlags) -> Result<()> {
         settings = Some(authority::check(&new).map(|()| new)?);
     }
     api.find_app(id).await?;
+    let present = find(api, domain.as_str()).await?.filter(|it| it.source == Source::Added);
+    let https = flags.https.or(present.as_ref().map(|it| it.https)).unwrap_or_default();
+    // The two flags have no opposites, so for the same app their absence turns them off.
+    let moved = present.filter(|it| it.app != id.as_str());
     let addition = Addition {
         app: id.to_string(),
         port: *port,
         port_index: *port_index,
-        https: if upload.is_some() { Https::Own } else { flags.https },
-        redirect: !flags.no_redirect,
-        proxied: *proxied,
+        https: if upload.is_some() { Https::Own } else { https },
+        redirect: !flags.no_redirect
+            && moved.as_ref().is_none_or(|it| it.redirect || it.https == Https::None),
+        proxied: *proxied || moved.is_some_and(|it| it.proxied),
     };
     api.client.send(Method::PUT, &format!("{PATH}/{domain}?force={force}"), &addition).await?;
     if let Some(settings) = settings {
@@ -191,9 +199,10 @@ fn read_pem(path: &Path) -> Result<String> {
         let (mut file, mut bytes) = (File::open(path)?.take(pem::MAX_BYTES as u64 + 1), Vec::new());
         file.read_to_end(&mut bytes)?;
         ensure!(file.limit() > 0, "it must have at most {} bytes", pem::MAX_BYTES);
-        decode(&bytes)
+        Ok(bytes)
     };
-    read().with_context(|| format!("cannot read {} as PEM text", path.display()))
+    let bytes = read().with_context(|| format!("cannot read {}", path.display()))?;
+    decode(&bytes).ok().with_context(|| say::not_pem(En, &path.display().to_string()))
 }
 
 /// A certificate with its key, read from files.

@@ -58,9 +58,10 @@ pub struct AddFlags {
     /// In place of --port: which of the app's ports it is, counted from 0.
     #[arg(long, alias = "port_index", value_name = "INDEX", conflicts_with = "port")]
     pub(crate) port_index: Option<usize>,
-    /// `auto` orders and renews a certificate, `own` uses an uploaded one, and `none` needs none.
-    #[arg(long, default_value = "auto", value_parser = https)]
-    pub(crate) https: Https,
+    /// `auto` orders and renews a certificate, `own` uses an uploaded one, and `none` needs none. A new domain gets
+    /// `auto`, and any other keeps what it has.
+    #[arg(long, value_parser = https)]
+    pub(crate) https: Option<Https>,
     /// Uploads these PEM files, and means --https own.
     #[arg(long, value_name = "FILE", value_delimiter = ',', conflicts_with_all = ["https", "agree_to_terms"])]
     pub(crate) certificate: Vec<PathBuf>,

@@ -36,7 +36,11 @@ impl AppsConsole {
         let fits = |it: &&Entry| {
             it.name.to_lowercase().contains(&needle) || it.app.as_str().contains(&needle)
         };
-        let found = Vec::from_iter(all.iter().filter(fits));
+        let (mut found, around) = (Vec::from_iter(all.iter().filter(fits)), self.surroundings()?);
+        if query.list.state == DomainsQuery::BROKEN {
+            let mut rows = self.rows(&snapshot, &around, found.iter().copied()).into_iter();
+            found.retain(|_| rows.next().is_some_and(|it| it.broken.is_some()));
+        }
         let (matching, size) = (found.len() as u64, query.list.page_size());
         let (page, before) = page_start(matching, &query.list);
         let shown = Vec::from_iter(found.into_iter().skip(before).take(size as usize));
@@ -48,7 +52,6 @@ impl AppsConsole {
                 names.refresh(&listed, false, PATIENCE)
             );
         }
-        let around = self.surroundings()?;
         let mut rows = self.rows(&snapshot, &around, shown.into_iter().chain(chosen));
         let chosen = chosen.and_then(|_| rows.pop());
         let entrance = |it: &Heard| Entrance {
@@ -63,6 +66,7 @@ impl AppsConsole {
             page: Page { rows, total: all.len() as u64, matching, page, size, states: Vec::new() },
             chosen,
             balancers: around.balancers.iter().map(entrance).collect(),
+            silent: around.silent,
             authority: around.settings.authority.map(discreet),
             public_addresses: around.settings.public_addresses,
             targets: match &query.targets {
@@ -105,7 +109,7 @@ impl AppsConsole {
             let app = snapshot.apps.get(&entry.app).map(|it| &**it).zip(routes.as_ref());
             let addresses = self.names.as_ref().and_then(|it| it.addresses(entry.host()));
             let traffic = self.traffic.as_ref().and_then(|it| it.recent(entry.app.as_str()));
-            DomainRow { traffic, ..around.row(entry, app, addresses) }
+            around.row(entry, app, addresses, traffic)
         });
         rows.collect()
     }
@@ -118,8 +122,11 @@ impl AppsConsole {
             let problem = edge.and_then(|it| it.consumers().problem(Kind::Balancer, &name));
             Heard { name, balancer, problem }
         };
+        let balancers = Vec::from_iter(self.balancers().into_iter().map(heard));
+        let listed = edge.into_iter().flat_map(|it| it.consumers().latest_words().into_keys());
         Ok(Surroundings {
-            balancers: self.balancers().into_iter().map(heard).collect(),
+            silent: listed.filter(|name| balancers.iter().all(|it| it.name != *name)).collect(),
+            balancers,
             certificates: edge.map(|it| it.certificates(&whole)).unwrap_or_default(),
             settings: whole.domain_settings(),
             now_ms: whole.wall(now).as_millis(),

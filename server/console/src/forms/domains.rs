@@ -44,7 +44,9 @@ pub(super) async fn post(
     };
     match sender.run(form).await {
         Ok(()) if is_scripted(&head) => {
-            Json(Accepted { next: Some(next), ..Accepted::default() }).into_response()
+            let uploaded = (form == Form::Upload).then(|| pem::parse(fields.get("pem").as_bytes()));
+            let notice = uploaded.and_then(Result::ok).map(|it| i18n::stored(boot.lang, &it.hosts));
+            Json(Accepted { next: Some(next), notice, ..Accepted::default() }).into_response()
         }
         Ok(()) => Redirect::to(&next).into_response(),
         Err((status, why)) => {
@@ -76,7 +78,7 @@ impl Sender<'_> {
         let calls = match form {
             Form::Add | Form::Change => self.addition(form == Form::Change).await?,
             Form::Remove => vec![("DELETE", path_of(&self.name()?), None)],
-            Form::Upload => vec![self.upload(None)?],
+            Form::Upload => vec![self.upload(self.name().ok().as_ref().map(Name::host))?],
             Form::Order => {
                 let name = names::of_issued(self.name()?.host());
                 vec![("DELETE", format!("{}/{}", certificates::PATH, escape(&name)), None)]
@@ -130,8 +132,17 @@ impl Sender<'_> {
             }
         } else if https == Https::Own && self.given("pem").is_some() {
             calls.push(self.upload(Some(name.host()))?);
+        } else if https == Https::Own && self.is_on("uploads") && !self.is_covered(&name).await? {
+            return Err(fault("pem", words.not_covered));
         }
         Ok(calls)
+    }
+
+    async fn is_covered(&self, name: &Name) -> Result<bool, Failure> {
+        let all = self.send(("GET", certificates::PATH.to_owned(), None)).await?;
+        let all = serde_json::from_str(&all).map(|it: certificates::List| it.certificates);
+        let issued = all.into_iter().flatten().filter(|it| it.expires_at.is_some());
+        Ok(issued.flat_map(|it| it.hosts).any(|it| covers(&it, name.host())))
     }
 
     fn authority(&self) -> Authority {

@@ -38,7 +38,7 @@ pub enum DomainRefusal {
     Unknown(Name),
     /// HTTP 409.
     #[error(
-        "the domain {0} leads to '{1}' already; remove it there first, or move it with `ekiden domain add --force`"
+        "the domain {0} leads to '{1}' already; move it with Change on the Domains page, or with `ekiden domain add --force`"
     )]
     Taken(Name, AppId),
     /// HTTP 409.

@@ -108,7 +108,12 @@ pub fn request(lang: Lang, entry: &Entry) -> String {
         "REMOVE_SECRET" => ("Removal of a secret", "删除密钥"),
         _ => return entry.request.clone(),
     };
-    if lang == Lang::En { en } else { zh }.to_owned()
+    let deed = if lang == Lang::En { en } else { zh };
+    // The subject of a request about a domain is its app, so only the path has the name.
+    match entry.request.split_once("/ekiden/v1/domains/") {
+        Some((_, name)) => say!(lang, "{deed}: {name}", "{deed}：{name}"),
+        None => deed.to_owned(),
+    }
 }
 
 /// How a request ended.

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use console_data::domains::{DomainRow, Record, Target};
+use console_data::domains::{DomainRow, RecentTraffic, Record, Target};
 use lb::Unserved;
 use marathon_core::domains::Entry;
 use marathon_core::snapshot::App;
@@ -29,6 +29,8 @@ pub(super) struct Heard {
 /// What all domains have in common.
 pub(super) struct Surroundings {
     pub(super) balancers: Vec<Heard>,
+    /// The names of those that are listed, but not in contact.
+    pub(super) silent: Vec<String>,
     pub(super) certificates: Arc<Certificates>,
     pub(super) settings: Settings,
     pub(super) now_ms: i64,
@@ -50,6 +52,7 @@ impl Surroundings {
         entry: &Entry,
         app: Option<(&App, &routes::App)>,
         addresses: Option<Vec<IpAddr>>,
+        traffic: Option<RecentTraffic>,
     ) -> DomainRow {
         let port = app.zip(entry.port).filter(|((_, routes), index)| *index < routes.ports.len());
         let (responsible, balancers) =
@@ -68,10 +71,9 @@ impl Surroundings {
             app: match (app, port) {
                 (None, _) => AppCheck::Missing,
                 (_, None) => AppCheck::NoPort,
-                (_, Some(((app, routes), index))) => AppCheck::Instances {
-                    ready: routes.ports[index].targets.len(),
-                    wanted: app.wanted() as usize,
-                },
+                (_, Some(((app, routes), index))) => {
+                    instances(routes.ports[index].targets.len(), app.wanted(), traffic.as_ref())
+                }
             },
         };
         let target = port.map(|((app, _), port_index)| {
@@ -95,7 +97,7 @@ impl Surroundings {
             broken: checks.broken(),
             checks,
             records: if public.is_empty() { own } else { public },
-            traffic: None,
+            traffic,
         }
     }
 
@@ -131,9 +133,11 @@ impl Surroundings {
                 https_port: (entry.https != Https::None && has_https(balancer))
                     .then_some(balancer.https_port),
             },
-            (None, None) => {
-                other.map_or(BalancerCheck::Missing, |group| BalancerCheck::OtherGroup { group })
-            }
+            (None, None) => match (self.silent.first(), other) {
+                (Some(name), _) => BalancerCheck::Silent { balancer: name.clone() },
+                (None, Some(group)) => BalancerCheck::OtherGroup { group },
+                (None, None) => BalancerCheck::Missing,
+            },
         };
         (responsible, check)
     }
@@ -184,6 +188,14 @@ impl Surroundings {
             (!is_valid, is_issued, !it.hosts.iter().any(|it| it == host), Reverse(it.from_ms))
         })
     }
+}
+
+/// Without a health check, an instance counts as ready even if nothing listens on the port. Only its traffic shows that.
+fn instances(ready: usize, wanted: u32, traffic: Option<&RecentTraffic>) -> AppCheck {
+    if ready > 0 && traffic.and_then(|it| it.error_percent).is_some_and(|it| it >= 100.0) {
+        return AppCheck::Failing;
+    }
+    AppCheck::Instances { ready, wanted: wanted as usize }
 }
 
 /// One before 0.30.0 does not say.
@@ -241,4 +253,20 @@ fn url(entry: &Entry, checks: &Checks, balancer: Option<&Balancer>) -> Option<St
     // A label can have anything in place of a host.
     let is_plain = host.chars().all(|it| it.is_ascii_alphanumeric() || "-._:".contains(it));
     is_plain.then(|| format!("{scheme}://{host}{port}/{path}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_app_whose_requests_all_fail_is_broken_although_its_instances_run() {
+        let check = |ready, error_percent| {
+            instances(ready, 1, Some(&RecentTraffic { error_percent, ..RecentTraffic::default() }))
+        };
+        assert_eq!(check(1, Some(100.0)), AppCheck::Failing);
+        for (ready, percent) in [(1, Some(50.0)), (1, None), (0, Some(100.0))] {
+            assert_eq!(check(ready, percent), AppCheck::Instances { ready, wanted: 1 });
+        }
+    }
 }
