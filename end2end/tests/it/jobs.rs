@@ -90,9 +90,7 @@ async fn migrate(shell: &Shell) -> Result<()> {
 async fn find_the_failure(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps")).await?;
     browser
-        .text(&hook("attention"), |text| {
-            text.contains("/shop/migrate") && text.contains("to broken")
-        })
+        .text(&hook("attention"), |text| text.contains("/shop/migrate exits with status 3"))
         .await?;
     browser.click("[data-testid=attention] a[href='/ui/jobs/shop/migrate']").await?;
     browser.text(&hook("log-lines"), |text| text.contains("to broken")).await?;

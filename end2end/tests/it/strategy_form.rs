@@ -43,10 +43,11 @@ async fn addresses_are_shown(cluster: &Cluster, browser: &Browser, picture: &str
     browser.go(&cluster.marathon(PAGE)).await?;
     browser.find_by_reloading(&hook("addresses")).await?;
     let host = cluster.agent_host(1);
+    browser.click(&hook("other-addresses")).await?;
     for (kind, wanted) in [
         ("endpoint", host.as_str()),
         ("service", "10080"),
-        ("vhost", "http://shop.test/"),
+        ("vhost", "shop.test"),
         ("service", "ekiden lb"),
         ("dns", "web.marathon.mesos"),
     ] {

@@ -68,7 +68,9 @@ async fn open_live(browser: &Browser, url: &str) -> Result<()> {
 
 async fn page_and_filter(browser: &Browser, page: &str) -> Result<()> {
     open_live(browser, page).await?;
+    browser.click(&hook("nav-more")).await?;
     browser.attribute(&hook("nav-zookeeper"), "aria-current", "page", TIMEOUT).await?;
+    browser.click(&hook("nav-more")).await?;
     browser.click(&format!("{} a", row("/jobs"))).await?;
     shows(browser, "pager", "1-50 of 100,000").await?;
     browser.click(&format!("{} a:last-of-type", hook("pager"))).await?;
