@@ -247,6 +247,9 @@ pub struct TaskDetail {
 /// this part does not need are left empty.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct AppDetail {
+    /// The page of a group shows its logs and events through one of these.
+    #[serde(skip)]
+    pub is_group: bool,
     /// The same data as in the list of apps.
     pub row: AppRow,
     /// The requested part.

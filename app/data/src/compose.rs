@@ -83,6 +83,9 @@ pub struct Plan {
     pub unread: Vec<String>,
     #[serde(default)]
     pub uploads: Vec<Upload>,
+    /// The compose files of the folder, once they could be translated. A project that exists is given these.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<wire::projects::Source>,
 }
 
 /// An app or a job.

@@ -100,6 +100,8 @@ pub struct ProjectPage {
     pub deployment: Option<String>,
     /// The first of the files from which it was deployed.
     pub file_name: Option<String>,
+    /// Whether a member is on the cluster's network, where new ones then start too.
+    pub is_attached: bool,
     pub may_read_logs: bool,
     /// Whether Marathon is registered with a Mesos master.
     pub is_connected: bool,

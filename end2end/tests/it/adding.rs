@@ -94,6 +94,17 @@ async fn a_folder_becomes_a_project(shop: &Workshop, browser: &Browser) -> Resul
     let wanted = shop.run("echo tiger; sha256sum < shop/site/图/logo").await?;
     let found = in_web(shop, "echo $WORD; sha256sum < /site/图/logo").await?;
     ensure!(found == wanted, "{found}");
+
+    // The same folder again is a change of the project, although its compose file is as before.
+    shop.run("echo WORD=bear > shop/.env; echo v2 > shop/site/new").await?;
+    go(browser, "apps?modal=new-compose").await?;
+    browser.attach(&hook("project-folder"), &shop.desk.machine.path("shop")).await?;
+    shows(browser, "compose-project", "/shop").await?;
+    browser.click(&hook("btn-submit-app")).await?;
+    shows(browser, "changes", "WORD tiger → bear").await?;
+    confirm(browser, "dialog-confirm").await?;
+    let found = in_web(shop, "echo $WORD $(cat /site/new)").await?;
+    ensure!(found.trim() == "bear v2", "{found}");
     Ok(())
 }
 
@@ -144,6 +155,12 @@ async fn drop_file(browser: &Browser, zone: &str, text: &str) -> Result<()> {
 }
 
 async fn a_database_is_handed_over(shop: &Workshop, browser: &Browser, image: &str) -> Result<()> {
+    let service = async || {
+        let mut web = shop.marathon().get("/ekiden/v1/definitions/shop/web").await?;
+        web["service"]["lifetime"]["dependsOn"].take();
+        anyhow::Ok(web["service"].take())
+    };
+    let before = service().await?;
     go(browser, "apps").await?;
     look(browser, "buttons").await?;
     browser.click(&hook("new-database")).await?;
@@ -156,6 +173,7 @@ async fn a_database_is_handed_over(shop: &Workshop, browser: &Browser, image: &s
     look(browser, "database").await?;
     confirm(browser, "dialog-confirm").await?;
     browser.text("h1", |it| it == "db").await?;
+    ensure!(service().await? == before, "{before} has become {}", service().await?);
     let url = in_web(shop, "nc db 5432 < /dev/null; echo $DATABASE_URL").await?;
     let password = url
         .trim()
@@ -214,8 +232,10 @@ async fn a_dump_is_uploaded_and_loaded(shop: &Workshop, browser: &Browser) -> Re
 }
 
 async fn a_job_reads_the_database(browser: &Browser, image: &str) -> Result<()> {
-    browser.click(&hook("nav-apps")).await?;
-    browser.click(&hook("new-job")).await?;
+    // A job that is added to a project starts on its network.
+    go(browser, "apps?group=/shop").await?;
+    browser.click(&hook("btn-add")).await?;
+    browser.click(&hook("add-job")).await?;
     browser.paste("#appId", "/shop/report").await?;
     browser
         .paste("#cmd", r#"echo "${#TOKEN} letters, and $(psql -Atc 'select n from t' $URL)""#)
@@ -224,8 +244,6 @@ async fn a_job_reads_the_database(browser: &Browser, image: &str) -> Result<()> 
     shows(browser, "job-outlook", "02:30").await?;
     look(browser, "job").await?;
     browser.paste("#dockerImage", image).await?;
-    browser.choose("#dockerNetwork", "user").await?;
-    browser.paste("#networkName", "ekiden").await?;
     for (row, (path, variable)) in
         [("/shop/token", "TOKEN"), ("/shop/db-url", "URL")].iter().enumerate()
     {

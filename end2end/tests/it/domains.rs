@@ -10,7 +10,7 @@ use end2end::{
     balancer::Balancer,
     browser::{Browser, BrowserProfile, hook},
     cluster::{Cluster, program},
-    curl::curl,
+    curl::{curl, send},
     data_folders::tasks,
     pebble::{Pebble, self_signed},
     waiting::until,
@@ -44,7 +44,7 @@ async fn a_site_gets_a_domain_with_https_without_a_restart() -> Result<()> {
     };
     Browser::run_with_hosts("domains", profile, site.cluster.hosts(), async |browser| {
         axe::install(browser).await?;
-        let balancer = Box::pin(site.find_a_balancer(browser)).await?;
+        let mut balancer = Box::pin(site.find_a_balancer(browser)).await?;
         Box::pin(site.create(browser)).await?;
         Box::pin(site.add_a_database(browser)).await?;
         let before = tasks(&site.cluster, "shop/web").await?;
@@ -61,7 +61,10 @@ async fn a_site_gets_a_domain_with_https_without_a_restart() -> Result<()> {
         );
         browser.go("http://shop.test:8880/").await?;
         ensure!(browser.script("return location.href").await? == "https://shop.test:8443/");
-        browser.text("h1", |it| it.contains("nginx")).await.map(drop)
+        browser.text("h1", |it| it.contains("nginx")).await?;
+        balancer.kill().await?;
+        browser.go(&site.cluster.marathon("/ui/domains")).await?;
+        leg(browser, "balancers", "is out of contact").await
     })
     .await
 }
@@ -142,8 +145,12 @@ impl Site {
     async fn add_with_an_upload(&self, browser: &Browser) -> Result<()> {
         let file = self.folder.path().join("own.pem");
         self_signed(&file, "DNS:own.test").await?;
+        let other = json!({"id": "/a", "cmd": "true", "instances": 0});
+        send("POST", &self.cluster.marathon("/v2/apps"), &other).await?.expect(201)?;
         self.open_the_form(browser, "astray.test").await?;
         browser.click("#add-own").await?;
+        browser.click(&hook("btn-add-domain")).await?;
+        browser.text(&hook("form-errors"), |it| it.contains("No earlier upload")).await?;
         browser.find(&hook("pem-files")).await?.send_keys(file.to_string_lossy().as_ref()).await?;
         until("the file is read", TIMEOUT, async || {
             ensure!(browser.value("#add-pem").await?.contains("PRIVATE KEY"));
@@ -160,6 +167,9 @@ impl Site {
 
     async fn find_the_broken_leg(&self, browser: &Browser) -> Result<()> {
         self.pebble.break_validation("astray.test").await?;
+        // After an addition the form offers all apps, and the choice stays.
+        browser.find("#add-target [value^='/a ']").await?;
+        ensure!(browser.value("#add-target").await? == "/shop/web 0");
         browser.type_into("#add-name", "astray.test").await?;
         browser.click(&hook("btn-add-domain")).await?;
         browser.text(&hook("obstacle"), |it| it == "The name leads elsewhere").await?;
@@ -196,6 +206,7 @@ impl Site {
         run("add astray.test /shop/web --https none", true, "Set the record: astray.test A")
             .await?;
         run("check astray.test", false, "the name leads elsewhere").await?;
+        run("add astray.test /a --force", true, "It is served by HTTP").await?;
         run("remove astray.test", true, "Removed").await?;
         run("list /shop", true, "own.test").await
     }

@@ -282,6 +282,7 @@ impl Form {
             };
             out = changed.unwrap_or(out);
         }
+        out = crate::limits::follow(out, text);
         for list in
             List::ALL.into_iter().filter(|it| *it != List::Secrets && !volumes::LISTS.contains(it))
         {

@@ -15,6 +15,7 @@ mod fix;
 mod form;
 pub mod job;
 pub mod json;
+mod limits;
 mod lists;
 mod masking;
 mod network;

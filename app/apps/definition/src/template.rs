@@ -40,6 +40,25 @@ const TOMCAT: &str = r#"{
 const JOB: &str =
     "{\n  \"id\": \"\",\n  \"task\": {\n    \"cpus\": 0.1,\n    \"mem\": 128\n  }\n}\n";
 
+/// For a group whose members find each other by name.
+const ATTACHED: &str = r#"{
+  "id": "",
+  "cpus": 1,
+  "mem": 128,
+  "instances": 1,
+  "networks": [{ "mode": "container", "name": "ekiden" }]
+}
+"#;
+const ATTACHED_JOB: &str = r#"{
+  "id": "",
+  "task": {
+    "cpus": 0.1,
+    "mem": 128,
+    "networks": [{ "mode": "container", "name": "ekiden" }]
+  }
+}
+"#;
+
 const POD: &str = r#"{
   "id": "site",
   "scaling": { "kind": "fixed", "instances": 1 },
@@ -71,6 +90,8 @@ pub fn template(name: &str) -> &'static str {
         "tomcat" => TOMCAT,
         "pod" => POD,
         "job" => JOB,
+        "attached" => ATTACHED,
+        "attached-job" => ATTACHED_JOB,
         _ => BLANK,
     }
 }

@@ -28,8 +28,10 @@ pub(crate) async fn create(plan: &Plan) -> Result<Option<String>, FailedChange> 
 
 /// The project that exists where a compose file would go: in its own group, or else in the one that is being viewed.
 pub(crate) async fn project(pasted: &Pasted, plan: Option<&Plan>) -> Option<String> {
-    let own = plan.map(|it| it.group.as_str());
-    let viewed = pasted.group.trim().is_empty().then_some(pasted.parent.as_str());
+    // A folder is read and uploaded for the plan's own group, and its faults are mended in the dialog.
+    let is_text = pasted.folder.is_none();
+    let own = plan.filter(|it| is_text || it.source.is_some()).map(|it| it.group.as_str());
+    let viewed = (is_text && pasted.group.trim().is_empty()).then_some(pasted.parent.as_str());
     let is_file = wire::compose::run_arguments(&pasted.text).is_none();
     for group in own.into_iter().chain(viewed).filter(|it| is_file && it.len() > 1) {
         let found = apps_kit::api::read(&format!("{}{group}", wire::projects::PATH)).await;

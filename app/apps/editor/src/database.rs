@@ -52,18 +52,21 @@ words! {
     DatabaseWords {
         title: "Create Database", "创建数据库";
         kind: "Kind", "类型";
-        id_help: "Applications of its group reach it by the last part", "同一分组的应用可通过最后一段名称访问它";
+        id_help: "Applications of its group reach it by the last part", "同一应用组的应用可通过最后一段名称访问它";
         app: "Hand Its Address To", "把地址提供给";
         nobody: "No application", "不提供给应用";
         app_help: "That application restarts, on the cluster's network", "该应用将重启，并使用集群网络";
         variable: "In the Variable", "使用的环境变量";
         size: "Volume (MiB)", "卷大小（MiB）";
+        not_in_file: "This group has a compose file. Deploying that again takes the variable away, and ekiden deploy also removes the database, though not its data. Copy both into the file to keep them.", "此应用组有 Compose 文件。再次部署该文件会移除这个环境变量，ekiden deploy 还会移除数据库（数据保留）。如需保留，请把两者写入文件。";
+        how: "How?", "操作方法";
         gets: "It gets a volume, a health check, and a generated password that is kept as a secret.", "它将获得一个卷、一项健康检查，以及一个自动生成并保存为密钥的密码。";
         snapshots: "A snapshot goes to another agent every day. While there is none, Needs attention says so.", "每天会把快照保存到另一个节点。没有其他节点时，“需要关注”会给出提示。";
     }
 }
 
-pub(crate) fn dialog(group: &str, close: Callback<()>) -> AnyView {
+/// `has_file` says that the group was deployed from a compose file.
+pub(crate) fn dialog(group: &str, has_file: bool, close: Callback<()>) -> AnyView {
     let (words, form, toasts) = (DatabaseWords::here(), FormWords::here(), Toasts::here());
     let (engine, rejected) = (RwSignal::new(Engine::Postgres), RwSignal::new(None::<Rejected>));
     let id = RwSignal::new(format!("{}/db", if is_id(group) { group } else { "" }));
@@ -119,6 +122,7 @@ pub(crate) fn dialog(group: &str, close: Callback<()>) -> AnyView {
                 {field("size", words.size, "", input("size", |_| DEFAULT_SIZE.to_string()))}
             </div>
             <p class="fitline"><Icon name="info"/><span>{words.gets}" "{words.snapshots}</span></p>
+            {has_file.then(|| view! { <p class="banner warn" data-testid="not-in-file"><Icon name="warn"/><span>{words.not_in_file}" "<a href="/ui/manual/databases#in-a-compose-project" target="_blank" rel="external">{words.how}</a></span></p> })}
             {images::choices()}
         </FormDialog>
     }

@@ -68,9 +68,10 @@ fn new_app(kind: String, group: String, name: String, close: Callback<()>) -> An
     let group = viewer::group_for_new(group.trim_end_matches('/'));
     let from = |name| prefix_id_with_group(&group, template(name));
     let (initial, is_json, subject) = match &*kind {
-        "new-database" => return database::dialog(&group, close),
+        "new-database" => return database::dialog(&group, name == "beside-file", close),
         "new-compose" => (String::new(), true, Subject::Compose(group)),
         "new-app" if name != "job" => (from(&name), name == "json", Subject::New(group)),
+        _ if name == "attached" => (from("attached-job"), false, Subject::Job(None)),
         _ => (from("job"), false, Subject::Job(None)),
     };
     view! { <Editor subject=subject initial=initial is_json=is_json close=close/> }.into_any()

@@ -12,7 +12,7 @@ use crate::i18n::history::{self, HistoryWords};
 use crate::i18n::overview::OverviewWords;
 use crate::i18n::timeline::{self, TimelineWords};
 use crate::timeline::{failure_title, has_failed, state_label};
-use crate::urls::{self, Tab};
+use crate::urls::{self, AppRoute, Tab};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Event {
@@ -28,9 +28,7 @@ pub struct Event {
 pub fn events_of(detail: Memo<AppDetail>) -> Memo<Vec<Event>> {
     let lang = Boot::here().lang;
     Memo::new(move |_| {
-        detail.with(|it| {
-            it.timeline.entries.iter().map(|entry| event(lang, &it.row.id, entry)).collect()
-        })
+        detail.with(|it| it.timeline.entries.iter().map(|entry| event(lang, it, entry)).collect())
     })
 }
 
@@ -40,7 +38,7 @@ pub fn panel(detail: Memo<AppDetail>) -> AnyView {
         let full = text.clone();
         view! { <li class=class><Icon name=icon/><a href=href>{title}</a><TimeAgo at=Some(at_ms)/><p title=full>{text}</p></li> }
     };
-    let all = move || detail.with(|detail| urls::tab(&detail.row.id, Tab::History));
+    let all = move || detail.with(|detail| history_of(detail, ""));
     view! {
         <section class="panel" data-testid="events">
             <div class="panel-head"><h2>{OverviewWords::of(lang).events}</h2><span class="grow"></span><a href=all>{HistoryWords::of(lang).title}</a></div>
@@ -50,8 +48,17 @@ pub fn panel(detail: Memo<AppDetail>) -> AnyView {
     .into_any()
 }
 
-fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
-    let in_history = || format!("{}?before={}", urls::tab(app, Tab::History), entry.at_ms() + 1);
+fn history_of(detail: &AppDetail, search: &str) -> String {
+    let (id, tab) = (detail.row.id.clone(), Tab::History);
+    if detail.is_group {
+        return AppRoute { id, tab, task: None }.of_group(search);
+    }
+    urls::tab(&id, tab) + search
+}
+
+fn event(lang: Lang, detail: &AppDetail, entry: &TimelineEntry) -> Event {
+    let app = &*detail.row.id;
+    let in_history = || history_of(detail, &format!("?before={}", entry.at_ms() + 1));
     // In the events of a group, the app that each is about.
     let member = match entry {
         TimelineEntry::Failure(row) => Some(&*row.app),

@@ -11,6 +11,7 @@ pub mod deployer;
 pub mod events;
 pub mod files;
 pub mod fit;
+pub mod handover;
 pub mod health_bar;
 pub mod history;
 pub mod i18n;

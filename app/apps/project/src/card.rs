@@ -8,6 +8,7 @@ use kit::format;
 use kit::i18n::attention;
 use leptos::prelude::*;
 use wire::attention::Severity;
+use wire::domains::checks::Leg;
 use wire::jobs::{Job, State};
 
 use crate::Project;
@@ -176,15 +177,18 @@ fn curve(spark: &Spark) -> String {
     if points.len() < 2 { String::new() } else { format!("M{}", points.join("L")) }
 }
 
-fn door(Door { domain, url, is_served }: Door, lines: Memo<String>) -> AnyView {
+fn door(Door { domain, url, broken }: Door, lines: Memo<String>) -> AnyView {
     let words = ProjectWords::here();
     let (scheme, address) = url.split_once("://").unwrap_or(("tcp", &url));
     let address = address.trim_end_matches('/').to_owned();
-    let (tone, state) = match scheme {
-        _ if !is_served => (Tone { icon: "warn", ..Tone::WARN }, words.no_balancer),
-        "https" => (Tone::OK, "HTTPS"),
-        "http" => (Tone::INFO, "HTTP"),
-        _ => (Tone::INFO, words.published),
+    let (tone, state) = match (broken, scheme) {
+        (Some(Leg::Name), _) => (Tone::DANGER, words.astray),
+        (Some(Leg::Balancers), _) => (Tone::DANGER, words.no_balancer),
+        (Some(Leg::Certificate), _) => (Tone { icon: "warn", ..Tone::WARN }, words.no_certificate),
+        (Some(Leg::App), _) => (Tone::DANGER, words.no_answer),
+        (None, "https") => (Tone::OK, "HTTPS"),
+        (None, "http") => (Tone::INFO, "HTTP"),
+        (None, _) => (Tone::INFO, words.published),
     };
     let name = domain.clone().unwrap_or_else(|| {
         say::port(Boot::here().lang, address.rsplit(':').next().unwrap_or_default())
@@ -195,7 +199,7 @@ fn door(Door { domain, url, is_served }: Door, lines: Memo<String>) -> AnyView {
         None if scheme == "tcp" => ("link", format!("http://{url}"), Some("external noreferrer")),
         None => ("link", url.clone(), Some("external noreferrer")),
     };
-    let address = if is_served && rel.is_none() {
+    let address = if rel.is_none() && !url.contains('*') {
         view! { <a class="visit" href=url.clone() target="_blank" rel="external noreferrer">{url.clone()}</a> }.into_any()
     } else {
         address.into_any()

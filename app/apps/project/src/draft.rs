@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use console_data::FieldChange;
+use console_data::compose::Folder;
 use console_data::project::{Field, FieldEdit, Member};
 use kit::boot::{Boot, Lang};
 use kit::components::{Icon, Modal};
@@ -35,9 +36,11 @@ pub(crate) struct Unsent {
     pub(crate) file: RwSignal<Option<FileEdit>>,
     /// The files that the compose file needs and the cluster does not keep. They may have passwords, and are not stored.
     pub(crate) others: RwSignal<BTreeMap<String, String>>,
+    /// The folder that the file has come from. It is not stored either.
+    pub(crate) folder: RwSignal<Option<Folder>>,
 }
 
-pub(crate) fn storage() -> Option<Storage> {
+fn storage() -> Option<Storage> {
     window().session_storage().ok()?
 }
 
@@ -47,6 +50,7 @@ impl Unsent {
             edits: RwSignal::default(),
             file: RwSignal::default(),
             others: RwSignal::default(),
+            folder: RwSignal::default(),
         };
         let user = Boot::here().user.map(|it| it.name).unwrap_or_default();
         let key = format!("ekiden-draft:{user}:{group}");
@@ -68,6 +72,13 @@ impl Unsent {
             }
         });
         this
+    }
+
+    /// Forgets the edited file, and all that came with it.
+    pub(crate) fn drop_file(self) {
+        self.file.try_set(None);
+        self.others.try_set(BTreeMap::new());
+        self.folder.try_set(None);
     }
 
     pub(crate) fn set(self, member: &Member, field: Field, value: Option<String>) {

@@ -1,17 +1,16 @@
 //! The File tab: the compose files that were deployed, to be edited, pasted again or replaced by an upload.
 
-use std::collections::BTreeMap;
-
 use console_data::escape;
 use kit::boot::Boot;
 use kit::components::{Icon, Modal};
 use leptos::prelude::*;
 use wire::projects::{MAX_SOURCE_BYTES, Source};
 
-use crate::draft::{FileEdit, storage};
+use crate::draft::FileEdit;
 use crate::i18n::ProjectWords;
 use crate::{Project, review};
 use apps_kit::files::{Chosen, DropZone, Takes};
+use apps_kit::handover::Handover;
 
 const USUAL_NAME: &str = "compose.yaml";
 
@@ -58,10 +57,18 @@ pub(crate) fn tab(project: Project) -> AnyView {
     let files = Files { project, deployed, shown };
     // The dialog for a new project leaves here what was pasted for this one.
     Effect::new(move |_| {
-        let key = format!("ekiden-pasted:{}", project.group.get_value());
-        let text = storage()?.get_item(&key).ok()??;
-        files.set(None, text);
-        storage()?.remove_item(&key).ok()
+        let Some(Handover { text, others, folder, .. }) =
+            Handover::take(&project.group.get_value())
+        else {
+            return;
+        };
+        let (folder, source) = folder.unzip();
+        unsent.others.set(others);
+        unsent.folder.set(folder);
+        match source {
+            Some(source) => files.change(|it| *it = source),
+            None => files.set(None, text),
+        }
     });
     let is_compose = Memo::new(move |_| {
         deployed.with(|it| {
@@ -73,16 +80,17 @@ pub(crate) fn tab(project: Project) -> AnyView {
         (true, false) => words.not_compose,
         (true, true) => words.file_help,
     };
-    let is_edited = move || unsent.file.with(Option::is_some);
+    let is_edited = move || {
+        unsent.file.with(Option::is_some)
+            || unsent.folder.with(Option::is_some)
+            || unsent.others.with(|it| !it.is_empty())
+    };
     let paths = Memo::new(move |_| {
         let Source { files, mut given, .. } = shown.get();
         given.extend(Vec::from_iter(files.into_keys().filter(|it| !given.contains(it))));
         given
     });
-    let discard = move |_| {
-        unsent.file.set(None);
-        unsent.others.set(BTreeMap::new());
-    };
+    let discard = move |_| unsent.drop_file();
     view! {
         <section class="panel source" aria-label=words.file data-testid="source">
             <div class="panel-head">
@@ -150,7 +158,12 @@ fn upload(files: Files) -> AnyView {
         });
     };
     let names = move || {
-        others.get().into_keys().map(|it| view! { <span class="badge">{it}</span> }).collect_view()
+        let folder = files.project.unsent.folder.with(|it| Some(format!("{}/", it.as_ref()?.name)));
+        folder
+            .into_iter()
+            .chain(others.get().into_keys())
+            .map(|it| view! { <span class="badge">{it}</span> })
+            .collect_view()
     };
     view! {
         <DropZone name="project" takes=Takes::Files hint=ProjectWords::of(lang).drop_files on_chosen=Callback::new(take)/>

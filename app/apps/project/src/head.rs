@@ -115,6 +115,13 @@ fn buttons(project: Project) -> AnyView {
         )
     };
     let has_file = project.pick(|it| it.file_name.is_some());
+    let is_attached = project.pick(|it| it.is_attached);
+    let add = move |[kind, hook, icon, label]: [&'static str; 4], suits: Memo<bool>, template| {
+        let href =
+            move || modal.href_with(kind, "template", if suits.get() { template } else { "" });
+        view! { <a href=href data-noscroll="" data-testid=hook><Icon name=icon/>{label}</a> }
+            .into_any()
+    };
     let edit = move || {
         has_file.get().then(|| view! { <a class="btn" href=project.address(ProjectTab::File) data-testid="btn-edit-file"><Icon name="edit"/>{words.edit_file}</a> })
     };
@@ -123,9 +130,9 @@ fn buttons(project: Project) -> AnyView {
     view! {
         <button type="button" class="btn" popovertarget="project-add" style="anchor-name:--project-add" data-testid="btn-add"><Icon name="plus"/>{words.add}</button>
         <div class="menu" popover="auto" id="project-add" style="position-anchor:--project-add">
-            {item("new-app", "btn-create-app", "app", words.add_app)}
-            {item("new-database", "add-database", "volume", words.add_database)}
-            {item("new-job", "add-job", "clock", words.add_job)}
+            {add(["new-app", "btn-create-app", "app", words.add_app], is_attached, "attached")}
+            {add(["new-database", "add-database", "volume", words.add_database], has_file, "beside-file")}
+            {add(["new-job", "add-job", "clock", words.add_job], is_attached, "attached")}
             <a href=format!("/ui/domains?group={group}") data-testid="add-domain"><Icon name="globe"/>{words.add_domain}</a>
             <a href=project.address(ProjectTab::File) hidden=has_file><Icon name="file"/>{words.add_file}</a>
             {item(Operation::NewGroup.name(), "btn-create-group", "group", words.add_group)}

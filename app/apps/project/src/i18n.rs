@@ -33,6 +33,9 @@ words! {
         waits: "Waits for", "等待";
         only_groups: "It has only empty groups, which are in the list.", "其中只有空的应用组，可在列表中查看。";
         new_domain: "Add a domain…", "添加域名…";
+        astray: "The name does not lead here", "域名未指向这里";
+        no_certificate: "No valid certificate", "没有有效的证书";
+        no_answer: "The application does not answer", "应用无法响应";
         no_balancer: "No balancer serves it", "没有负载均衡器提供服务";
         published: "Published", "已发布";
         unmounted: "Nothing here mounts it.", "此处没有应用挂载它。";
@@ -70,6 +73,7 @@ words! {
         overtaken: "Somebody has changed the group meanwhile, so nothing was deployed. Below is the difference from its present state.", "其间有人更改了该应用组，因此没有部署。以下是与当前状态的差异。";
         changed_meanwhile: "Somebody has changed these since you began. Your values would replace theirs.", "你开始修改之后，有人更改了以下内容。你的值将覆盖他们的值。";
         file_meanwhile: "Somebody has deployed another version of the file since you began. Yours would replace it, as shown below.", "你开始修改之后，有人部署了该文件的另一个版本。你的版本将替换它，差异如下。";
+        no_longer_mounted: "A service would no longer see the data in these volumes. They stay, but a volume with a new name starts empty:", "服务将无法再访问以下卷中的数据。这些卷会保留，但改名后的卷是空的：";
         undoes: "This undoes edits that were made outside the file:", "这将撤销在文件之外所做的修改：";
         locked: "Another deployment is changing the group. Wait for it, or replace it.", "另一个部署正在更改该应用组。请等待其完成，或替换它。";
         is_new: "New", "新建";
@@ -158,7 +162,7 @@ pub(crate) fn port(lang: Lang, number: &str) -> String {
 }
 
 pub(crate) fn snapshot(lang: Lang, ago: &str) -> String {
-    say!(lang, "Snapshot {ago}", "快照于{ago}")
+    say!(lang, "Snapshot {ago}", "快照：{ago}")
 }
 
 pub(crate) fn was(lang: Lang, value: &str) -> String {
@@ -240,8 +244,8 @@ pub(crate) fn fate(lang: Lang, fate: PartFate, keep_ms: u64) -> String {
         ),
         PartFate::SecretStays => say!(
             lang,
-            "Secrets: stay, since they were set by hand.",
-            "密钥：由手动设置，因此保留。"
+            "Secrets: stay, since no compose file has set them.",
+            "密钥：并非由 Compose 文件设置，因此保留。"
         ),
     }
 }

@@ -179,6 +179,7 @@ fn overview(project: Project) -> AnyView {
 /// The logs and the events of a group are shown like those of an app.
 fn as_app(project: Project) -> Memo<AppDetail> {
     project.pick(|page| AppDetail {
+        is_group: true,
         row: AppRow { id: page.folder.id.clone(), ..AppRow::default() },
         part: if page.tab == ProjectTab::Logs { AppPart::Logs } else { AppPart::Overview },
         timeline: page.timeline.clone(),

@@ -6,6 +6,7 @@
 mod difference;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use console_data::project::{Draft, DraftChange, Proposal};
 use kit::api::FailedChange;
@@ -25,6 +26,9 @@ use apps_kit::urls;
 /// The names of the two dialogs in addresses.
 pub(crate) const OF_EDITS: &str = "review-edits";
 pub(crate) const OF_FILE: &str = "review-file";
+
+/// A review that the cluster has not answered is asked for again after so long.
+const RETRY: Duration = Duration::from_secs(2);
 
 /// What the servers have said about a draft.
 #[derive(Debug, Clone, PartialEq)]
@@ -71,6 +75,7 @@ impl Review {
                     source,
                     variables: variables.get(),
                     others: unsent.others.get(),
+                    folder: unsent.folder.get(),
                 }
             } else {
                 DraftChange::Edits(Some(unsent.edits.get()).filter(|it| !it.is_empty())?)
@@ -81,13 +86,13 @@ impl Review {
         let this = Self { project, is_file, variables, question, answer, failure, is_busy };
         Effect::new(move |last: Option<()>| {
             let Some(draft) = question.get() else { return };
-            let pause = last.map(|()| PAUSE).unwrap_or_default();
-            set_timeout(
-                move || spawn_local(async move { this.ask(draft).await.unwrap_or(()) }),
-                pause,
-            );
+            this.ask_later(draft, last.map(|()| PAUSE).unwrap_or_default());
         });
         this
+    }
+
+    fn ask_later(self, draft: Draft, pause: Duration) {
+        set_timeout(move || spawn_local(async move { self.ask(draft).await.unwrap_or(()) }), pause);
     }
 
     /// `None` if the user has typed on, or has closed the dialog.
@@ -104,6 +109,9 @@ impl Review {
             Err(failure) => (Proposal::default(), Some(Err(failure))),
         };
         if_wanted()?;
+        if matches!(&plan, Some(Err(it)) if it.status == 0 || it.status >= 500) {
+            self.ask_later(asked.clone(), RETRY);
+        }
         self.answer.set(Some(Answer { asked, proposal, plan }));
         Some(())
     }
@@ -135,7 +143,7 @@ impl Review {
                     toasts.show(say::deploying(lang, &asked.group), link);
                     close.try_run(());
                     if self.is_file {
-                        unsent.file.try_set(None);
+                        unsent.drop_file();
                     } else {
                         unsent.edits.try_set(Vec::new());
                     }
@@ -171,7 +179,10 @@ fn dialog(review: Review, close: Callback<()>) -> AnyView {
         owner.with(|| review.deploy(close));
     };
     let failure = move || {
-        let text = review.failure.get()?;
+        // The review itself says so while the cluster does not answer.
+        let is_said =
+            review.answer.with(|it| it.as_ref().is_some_and(|it| matches!(it.plan, Some(Err(_)))));
+        let text = review.failure.get().filter(|_| !is_said)?;
         Some(
             view! { <div class="banner danger" role="alert" tabindex="-1" data-testid="form-errors"><Icon name="warn"/><div class="grow lines">{text}</div></div> },
         )

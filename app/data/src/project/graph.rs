@@ -57,8 +57,8 @@ pub struct Door {
     pub domain: Option<String>,
     /// With its scheme, unless it does not speak HTTP.
     pub url: String,
-    /// Whether a balancer or a machine has opened it.
-    pub is_served: bool,
+    /// The first leg at which the requests to a domain end.
+    pub broken: Option<wire::domains::checks::Leg>,
 }
 
 /// A volume.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wire::projects::Source;
 
-use crate::compose::Remark;
+use crate::compose::{Folder, Remark};
 use crate::{AppChange, Fit};
 
 /// Takes a [`Draft`] by POST, and answers with a [`Proposal`]. It changes nothing.
@@ -32,6 +32,9 @@ pub enum DraftChange {
         variables: BTreeMap<String, String>,
         /// The texts of files that the cluster does not keep, such as `.env`.
         others: BTreeMap<String, String>,
+        /// The folder that the files have come from. It takes the place of what is deployed, and its trees are uploaded.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        folder: Option<Folder>,
     },
 }
 
@@ -111,6 +114,8 @@ pub struct Proposal {
     pub drift: BTreeMap<String, Vec<String>>,
     /// The apps that stay although the file lacks them, since they have come from elsewhere.
     pub staying: Vec<String>,
+    /// The volumes that a member of the file mounts now, and no longer would.
+    pub unmounted: Vec<String>,
     pub fit: Option<Fit>,
 }
 

@@ -52,6 +52,7 @@ pub(super) fn app(
     let failure = render::Embed { last_task_failure: wants(AppPart::Debug), ..Default::default() };
     let running = snapshot.locks.get(id).and_then(|id| snapshot.deployments.get(id));
     Some(AppDetail {
+        is_group: false,
         row: app_row(snapshot, now, app),
         part: query.part.clone(),
         instance_count: snapshot.instances_of(id).filter(|instance| instance.run.is_some()).count()

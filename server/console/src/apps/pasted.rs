@@ -2,7 +2,7 @@
 //!
 //! **Invariant:** the text sees only the variables and the files that came with it, never those of this machine.
 
-mod files;
+pub(super) mod files;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -95,6 +95,7 @@ impl Planner<'_> {
             (id(&parent)?, (!group.trim().is_empty()).then(|| id(&group)).transpose());
         let main = wire::compose::run_arguments(&text).is_none().then(|| text.clone());
         let name = folder.as_ref().map(|it| it.name.clone()).filter(|it| !it.is_empty());
+        let has_folder = folder.is_some();
         let files = UserFiles::new(files, folder.unwrap_or_default())
             .map_err(|text| Remark { text, ..Remark::default() })?;
         let overrides = files.overrides();
@@ -145,7 +146,7 @@ impl Planner<'_> {
         // Only now, so that the dialog keeps its fields.
         group?;
         let project = translation.project.map_err(|it| self.remark(&it.place, &it.problem))?;
-        self.refuse_builds(&project)?;
+        self.plan.group = project.group.to_string();
         self.plan.uploads = files.uploads(&project);
         let source = main.map(|text| {
             let mut source = source(text, &translation.compose_files, &files.texts());
@@ -153,6 +154,8 @@ impl Planner<'_> {
             source.files.extend(overrides);
             source
         });
+        self.plan.source = source.clone().filter(|_| has_folder);
+        self.refuse_builds(&project)?;
         Ok((project, source))
     }
 
@@ -202,7 +205,6 @@ impl Planner<'_> {
         let stored = Vec::from_iter(
             self.state.documents_in(Collection::Secrets).map(|(name, _)| name.to_string()),
         );
-        self.plan.group = project.group.to_string();
         for (path, value) in &project.secrets {
             if stored.contains(path) {
                 self.plan

@@ -50,19 +50,21 @@ impl AppsConsole {
         let cards = all.0.len() + BTreeSet::from_iter(doors.iter().map(|it| &it.1.url)).len();
         let is_listed = cards > CARDS_AT_A_GLANCE || query.list != AppsQuery::default();
         let first = if is_listed { ProjectTab::List } else { ProjectTab::Overview };
+        let domains = all.ids().flat_map(|it| snapshot.domains_of(it));
         let source = self.source_of(&group);
         let mut page = ProjectPage {
             folder: self.folder_of(&snapshot, now, &group),
             tab: query.tab.unwrap_or(first),
             counts: Counts {
                 volumes: volumes.len() as u64,
-                domains: BTreeSet::from_iter(doors.iter().flat_map(|it| &it.1.domain)).len() as u64,
+                domains: BTreeSet::from_iter(domains.map(|it| it.name)).len() as u64,
                 ..all.counts(&snapshot)
             },
             role: role.filter(|it| it.is_enforced || !it.quota.is_empty()),
             concerns: attention.concerns,
             deployment: all.ids().find_map(|it| snapshot.locks.get(it)).map(ToString::to_string),
             file_name: source.as_ref().and_then(|it| it.given.first().cloned()),
+            is_attached: all.0.iter().any(|it| it.spec().is_attached()),
             may_read_logs: self.observer.caller.may_on_all(Action::AccessSandbox),
             is_connected: snapshot.master.is_some(),
             storage: crate::storage_problem(self.observer.marathon.no_space()),

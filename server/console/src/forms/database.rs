@@ -14,6 +14,7 @@ use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};
 use kit::say;
 use serde_json::{Value, json};
+use wire::marathon::additions::DEFINITIONS_PATH;
 use wire::volumes::{self, DEFAULT_PROTECTION_PATH, Protection};
 
 use self::plan::{Plan, Wish, mistake};
@@ -67,8 +68,9 @@ impl Api<'_> {
     /// Returns what has been done.
     async fn create(&self, wish: &Wish) -> Result<String, Failure> {
         let (lang, id) = (self.lang, &wish.id);
+        // `/v2` would leave out `service`, which the change replaces as a whole.
         let app = match &wish.app {
-            Some(app) => Some(self.read(format!("/v2/apps{app}")).await?["app"].take()),
+            Some(app) => Some(self.read(format!("{DEFINITIONS_PATH}{app}")).await?),
             None => None,
         };
         let passwords = [(); 2].map(|()| format!("{:032x}", rand::random::<u128>()));

@@ -14,8 +14,9 @@ use crate::api as compose;
 use crate::folder::{self, Folder, MAX_TEXT};
 use apps_kit::announce::announce;
 use apps_kit::api::Outcome;
-use apps_kit::files::{Chosen, Progress, js};
+use apps_kit::files::{Chosen, Progress};
 use apps_kit::fit::PAUSE;
+use apps_kit::handover::Handover;
 use apps_kit::i18n::phrases::Done;
 use apps_kit::urls;
 
@@ -201,20 +202,18 @@ impl Import {
                 None => {}
             }
         };
-        if let Some(group) = self.project.get_untracked() {
-            let storage = js::get(&window(), "sessionStorage");
-            let _ = js::call(
-                &storage,
-                "setItem",
-                &[format!("ekiden-pasted:{group}").into(), asked.text.into()],
-            );
-            return Ok(Some(format!("{}&tab=file&modal=review-file", urls::group(&group))));
-        }
-        if plan.requests.is_empty() {
+        let project = self.project.get_untracked();
+        if project.is_none() && plan.requests.is_empty() {
             return Ok(None);
         }
         if let Some(folder) = self.folder.get_untracked() {
             folder.upload(self.lang, &plan.uploads, &asked.files, self.progress).await?;
+        }
+        if let Some(group) = project {
+            let page = format!("{}&tab=file&modal=review-file", urls::group(&group));
+            let folder = asked.folder.zip(plan.source);
+            Handover { group, text: asked.text, others: asked.files, folder }.leave();
+            return Ok(Some(page));
         }
         let deployment = compose::create(&plan).await.map_err(|it| it.reason())?;
         let (id, page) = match &plan.items[..] {

@@ -184,7 +184,10 @@ fn remark(Remark { line, key, text }: &Remark) -> AnyView {
 #[component]
 pub(super) fn ImportFoot(import: Import, cancel: Callback<()>) -> impl IntoView {
     let (words, lang) = (ComposeWords::here(), Boot::here().lang);
-    let count = move || import.plan.read().as_ref().map_or(0, |it| it.warnings.len());
+    let count = move || {
+        let is_new = import.project.with(Option::is_none);
+        import.plan.read().as_ref().filter(|_| is_new).map_or(0, |it| it.warnings.len())
+    };
     view! {
         <footer class="scripted">
             <button type="button" class="btn quiet is-warn" hidden=move || count() == 0 on:click=|_| focus_on("[data-testid=compose-warnings]")>

@@ -60,6 +60,8 @@ pub fn field(lang: Lang, field: &FieldChange) -> String {
         "instances" | "scaling.instances" => Some(("instances", "实例数", "")),
         "cpus" => Some(("CPUs", "CPU", "")),
         "mem" => Some(("memory", "内存", " MiB")),
+        "resourceLimits.cpus" => Some(("CPU limit", "CPU 上限", "")),
+        "resourceLimits.mem" => Some(("memory limit", "内存上限", " MiB")),
         "disk" => Some(("disk", "磁盘", " MiB")),
         _ => None,
     };

@@ -53,7 +53,7 @@ pub(super) fn view(project: Project, Answer { asked, proposal, plan }: Answer) -
     let warnings =
         proposal.warnings.iter().map(|it| view! { <li>{remark(it)}</li> }).collect_view();
     all.extend((!proposal.warnings.is_empty()).then(|| {
-        view! { <details data-testid="warnings" open=proposal.warnings.len() <= 3><summary>{say::warnings(lang, proposal.warnings.len())}</summary><ul>{warnings}</ul></details> }.into_any()
+        view! { <details data-testid="warnings" open={proposal.warnings.len() <= 3}><summary>{say::warnings(lang, proposal.warnings.len())}</summary><ul>{warnings}</ul></details> }.into_any()
     }));
     if let DraftChange::File { source, .. } = &asked.change {
         all.extend(of_files(&deployed.unwrap_or_default(), source));
@@ -74,6 +74,8 @@ fn of_plan(project: Project, proposal: &Proposal, plan: &Plan) -> Vec<AnyView> {
             .map(|it| format!("{}: {}", project.name_of(&line.id), it.0))
     });
     let mut all = Vec::from_iter(listed("warn", "undone", words.undoes, undone.collect()));
+    let unmounted = proposal.unmounted.iter().map(|it| project.name_of(it));
+    all.extend(listed("warn", "unmounted", words.no_longer_mounted, unmounted.collect()));
     all.extend(
         (!plan.locked_by.is_empty()).then(|| banner("warn", "locked", words.locked.into_any())),
     );

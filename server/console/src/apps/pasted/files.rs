@@ -26,7 +26,7 @@ const READABLE: Permissions = Permissions { mode: 0o755, uid: 0, gid: 0 };
 const OPEN: Permissions = Permissions { mode: 0o777, ..READABLE };
 
 #[derive(Debug)]
-pub(super) struct UserFiles {
+pub(in crate::apps) struct UserFiles {
     files: BTreeMap<String, File>,
     asked: Mutex<Asked>,
 }
@@ -49,7 +49,10 @@ struct Asked {
 
 impl UserFiles {
     /// What has been `typed` takes the place of the folder's file with that path.
-    pub(super) fn new(typed: BTreeMap<String, String>, folder: Folder) -> Result<Self, String> {
+    pub(in crate::apps) fn new(
+        typed: BTreeMap<String, String>,
+        folder: Folder,
+    ) -> Result<Self, String> {
         let mut files = BTreeMap::new();
         for (path, Listed { size, digest, is_program, content }) in folder.files {
             let digest = Digest::from_hex(&digest)
@@ -66,7 +69,7 @@ impl UserFiles {
         Ok(Self { files, asked: Mutex::default() })
     }
 
-    pub(super) fn has(&self, path: &str) -> bool {
+    pub(in crate::apps) fn has(&self, path: &str) -> bool {
         self.files.contains_key(path)
     }
 
@@ -82,7 +85,7 @@ impl UserFiles {
         self.files.iter().filter_map(|(path, it)| Some((path.clone(), text(it)?))).collect()
     }
 
-    pub(super) fn unread(&self) -> Vec<String> {
+    pub(in crate::apps) fn unread(&self) -> Vec<String> {
         self.asked().unread.iter().cloned().collect()
     }
 

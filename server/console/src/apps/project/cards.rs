@@ -1,8 +1,10 @@
 //! Makes cards of the doors, members and volumes of a group.
 
 use console_data::PortAddresses;
+use console_data::domains::DomainRow;
 use console_data::project::{Card, CardKind, Disk, Door, Graph, Wire, WireKind};
 use marathon_core::Snapshot;
+use wire::domains::checks::CertificateCheck;
 use wire::volumes::Volume;
 
 use super::layout::{Layout, Node, Preference};
@@ -23,32 +25,31 @@ impl AppsConsole {
         let of_app = |(at, app): (usize, &Defined<'_>)| {
             let ports = self.addresses(snapshot, app.id()).unwrap_or_default().ports;
             let publishes = app.spec().claimed_ports().next().is_some();
-            let doors = ports.iter().flat_map(|it| doors_of(it, publishes));
+            let mut domains = self.domains_of(snapshot, app.id());
+            domains.sort_by(|one, other| one.name.cmp(&other.name));
+            domains.dedup_by(|one, other| one.name == other.name);
+            let others = ports.iter().filter(|it| it.domains.is_empty());
+            let doors = domains.into_iter().map(door_of);
+            let doors = doors.chain(others.filter_map(|it| port_of(it, publishes)));
             Vec::from_iter(doors.take(MAX_DOORS).map(|it| (at, it)))
         };
         all.shown().iter().enumerate().flat_map(of_app).collect()
     }
 }
 
+fn door_of(DomainRow { name, url, checks, .. }: DomainRow) -> Door {
+    // A wildcard has no address to visit.
+    let is_secure = matches!(checks.certificate, CertificateCheck::Present { .. });
+    let url = url.unwrap_or_else(|| format!("http{}://{name}", if is_secure { "s" } else { "" }));
+    Door { domain: Some(name), url, broken: checks.broken() }
+}
+
 /// Every port has a service port, but that is a door only if its app `publishes` ports or asks for a balancer.
-fn doors_of(port: &PortAddresses, publishes: bool) -> Vec<Door> {
-    let is_served = !port.served_hosts.is_empty();
-    let mut urls = if is_served { &port.served_hosts } else { &port.virtual_hosts }.clone();
-    urls.sort_by_key(|it| (host_of(it).to_owned(), !it.starts_with("https:")));
-    urls.dedup_by(|one, other| host_of(one) == host_of(other));
-    if !urls.is_empty() {
-        let door = |url: String| Door { domain: Some(host_of(&url).to_owned()), url, is_served };
-        return urls.into_iter().map(door).collect();
-    }
+fn port_of(port: &PortAddresses, publishes: bool) -> Option<Door> {
     let on_machine = port.endpoints.first().filter(|_| port.is_on_machine);
     let url =
         on_machine.or(port.served_ports.first().filter(|_| port.groups.is_some() || publishes));
-    Vec::from_iter(url.map(|it| Door { domain: None, url: it.clone(), is_served: true }))
-}
-
-fn host_of(url: &str) -> &str {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    rest.split([':', '/']).next().unwrap_or(rest)
+    url.map(|it| Door { domain: None, url: it.clone(), broken: None })
 }
 
 /// The members come first among the cards, so that the ends of `lines` stay what they are.
@@ -69,7 +70,7 @@ pub(super) fn graph(
             card(id, CardKind::Member, disks(volumes.iter().filter(|it| is_of(it, id))))
         }));
     for (app, door) in doors {
-        // Several apps may answer at one name, under different paths.
+        // Labels can give several apps one name.
         let id = door.domain.clone().unwrap_or_else(|| door.url.clone());
         let at = cards.iter().position(|it| it.id == id).unwrap_or(cards.len());
         cards.extend((at == cards.len()).then(|| card(&id, CardKind::Door(door), Vec::new())));

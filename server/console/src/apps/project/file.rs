@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use compose::{Disk, task_of, translate};
 use compose::{Input, Kind, Member, Place, Problem, Project, Resolved, Store, Translation};
-use compose::{task_of, translate};
-use console_data::compose::Remark;
+use console_data::compose::{Folder, Remark};
 use console_data::project::Proposal;
 use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
@@ -24,15 +24,19 @@ use super::disk::{self, Files, Kept};
 use super::members::{Defined, Definitions};
 use super::proposal::{Ground, job_change};
 use super::recall::Marks;
+use crate::apps::pasted::files::UserFiles;
 use crate::apps::review;
 
 type Texts = BTreeMap<String, String>;
 
 /// A file, and what the user has added to it.
+#[derive(Clone, Copy)]
 pub(super) struct Redeploy<'a> {
     pub(super) ground: &'a Ground<'a>,
     pub(super) variables: &'a Texts,
     pub(super) others: &'a Texts,
+    /// With this, no file is taken from what is deployed.
+    pub(super) folder: Option<&'a Folder>,
 }
 
 /// What stands in for the variables and the files that the user has not given.
@@ -57,8 +61,20 @@ impl Redeploy<'_> {
         stored: Option<&Source>,
         proposal: &mut Proposal,
     ) -> Result<Vec<RunSpec>, Remark> {
-        let recalled = stored.map(|it| self.recall(it)).unwrap_or_default();
-        let former = stored.and_then(|it| self.translate(it, &recalled).project.ok());
+        if let Some(Err(text)) = self.folder.map(|it| UserFiles::new(Texts::new(), it.clone())) {
+            return Err(Remark { text, ..Remark::default() });
+        }
+        let deployed = Self { folder: None, ..*self };
+        let mut recalled = stored.map(|it| deployed.recall(it)).unwrap_or_default();
+        let translated = |by: &Self| by.translate(stored?, &recalled).project.ok();
+        let former = translated(&deployed).or_else(|| translated(self));
+        if self.folder.is_some() {
+            // Only a variable that the folder leaves open keeps its deployed value.
+            let open = self.translate(source, &Recalled::default()).variables;
+            recalled.values.retain(|name, _| open.contains(name));
+            recalled.passwords.retain(|name, _| open.contains(name));
+            (recalled.files, recalled.secret_files) = Default::default();
+        }
         let is_known =
             |it: &str| recalled.values.contains_key(it) || recalled.passwords.contains_key(it);
         let unanswered = Recalled { marks_files: true, ..Recalled::default() };
@@ -69,6 +85,7 @@ impl Redeploy<'_> {
         proposal.variables = asked.into_iter().map(|it| (it.clone(), is_known(&it))).collect();
         let is_kept = |path: &String| {
             recalled.files.contains_key(path)
+                || self.folder.is_some_and(|it| it.files.contains_key(path))
                 || source.files.keys().any(|it| from_project(source, it) == *path)
         };
         proposal.files = files.into_iter().filter(|it| !is_kept(it)).collect();
@@ -90,6 +107,7 @@ impl Redeploy<'_> {
                     .extend(job_change(self.ground.state, &self.job(member).map_err(refused)?));
             } else {
                 let spec = self.app(member).map_err(refused)?;
+                proposal.unmounted.extend(self.left_by(&spec));
                 apps.extend(self.drift(member).is_none_or(|it| !it.is_empty()).then_some(spec));
             }
         }
@@ -135,18 +153,48 @@ impl Redeploy<'_> {
         }
     }
 
-    /// Images whose names are as before keep their digests, as with `ekiden deploy`.
     fn translate(&self, source: &Source, recalled: &Recalled) -> Translation {
-        let Ground { state, group, .. } = *self.ground;
         let kept =
             source.files.iter().map(|(path, text)| (from_project(source, path), text.clone()));
         let texts = Texts::from_iter(self.others.clone().into_iter().chain(kept));
-        let env_files = texts.keys().filter(|it| *it == ".env").cloned().collect();
+        if let Some(files) =
+            self.folder.and_then(|it| UserFiles::new(texts.clone(), it.clone()).ok())
+        {
+            let has_store = self.ground.state.content.agents.values().any(|it| !it.is_deactivated);
+            let store = if has_store { Store::Available } else { Store::Unavailable };
+            let mut last = self.translate_from(&files, files.has(".env"), store, source, recalled);
+            if let Some(path) = files.unread().pop() {
+                last.project = Err(compose::Remark {
+                    place: Place::default(),
+                    problem: Problem::MissingFile(path),
+                });
+            }
+            return last;
+        }
+        let has_dotenv = texts.contains_key(".env");
         let texts = texts.into_iter().map(|(path, it)| (path, Kept::text(it)));
         let disk = Files::new(
             recalled.files.clone().into_iter().chain(texts).collect(),
             recalled.marks_files,
         );
+        let mut last = self.translate_from(&disk, has_dotenv, Store::Unavailable, source, recalled);
+        last.files.extend(Vec::from_iter(
+            disk.others().iter().filter(|it| !last.files.contains(it)).cloned(),
+        ));
+        last
+    }
+
+    /// Images whose names are as before keep their digests, as with `ekiden deploy`.
+    fn translate_from(
+        &self,
+        disk: &dyn Disk,
+        has_dotenv: bool,
+        store: Store,
+        source: &Source,
+        recalled: &Recalled,
+    ) -> Translation {
+        let Ground { state, group, .. } = *self.ground;
+        let env_files = Vec::from_iter(has_dotenv.then(|| ".env".to_owned()));
         let given = source
             .given
             .iter()
@@ -161,8 +209,8 @@ impl Redeploy<'_> {
             name: group.name().map(str::to_owned),
             volumes: Some(state.volumes.names_for(group)),
             ties: state.volumes.engine_ties(group),
-            store: Store::Unavailable,
-            ..Input::new(given.collect(), &disk)
+            store,
+            ..Input::new(given.collect(), disk)
         };
         input.environment.insert("PWD".to_owned(), ".".to_owned());
         for member in Definitions::within(state, group).0 {
@@ -185,11 +233,18 @@ impl Redeploy<'_> {
         input.images = members
             .filter_map(|it| Some((it.id.name()?.to_owned(), self.deployed_image(it)?)))
             .collect();
-        let mut last = if input.images.is_empty() { first } else { translate(&input) };
-        last.files.extend(Vec::from_iter(
-            disk.others().iter().filter(|it| !last.files.contains(it)).cloned(),
-        ));
-        last
+        if input.images.is_empty() { first } else { translate(&input) }
+    }
+
+    /// The volumes that the deployed version of `new` mounts, and `new` does not.
+    fn left_by(&self, new: &RunSpec) -> Vec<String> {
+        let mounted = |spec: &RunSpec| {
+            BTreeSet::from_iter(
+                spec.mounts().filter_map(|it| Some(it.path(spec.id())?.to_string())),
+            )
+        };
+        let old = self.ground.state.apps.get(new.id()).map(|it| mounted(&it.definition.spec));
+        old.unwrap_or_default().difference(&mounted(new)).cloned().collect()
     }
 
     fn deployed(&self, id: &PathId) -> Option<Value> {

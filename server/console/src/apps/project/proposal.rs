@@ -44,8 +44,9 @@ impl AppsConsole {
             let mut proposal = Proposal { revision, ..Proposal::default() };
             let apps = match &draft.change {
                 DraftChange::Edits(edits) => of_edits(&ground, edits, &mut proposal),
-                DraftChange::File { source, variables, others } => {
-                    let redeploy = Redeploy { ground: &ground, variables, others };
+                DraftChange::File { source, variables, others, folder } => {
+                    let folder = folder.as_ref();
+                    let redeploy = Redeploy { ground: &ground, variables, others, folder };
                     redeploy.propose(source, stored.as_ref(), &mut proposal)
                 }
             };

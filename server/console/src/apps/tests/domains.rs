@@ -294,3 +294,25 @@ async fn the_search_finds_a_domain_once_and_only_in_the_groups_asked_for() {
         assert_eq!(json::<console_data::FindResults>(&answer.body).domains, expected);
     }
 }
+
+#[tokio::test]
+async fn an_added_domain_keeps_its_card_while_no_balancer_runs() {
+    let core = shop(&json!({}));
+    core.add_domain("a.test", "/shop/web");
+    let page = get(core.behind(&[]), "/ui/apps?group=/shop", &[]).await;
+    assert_has(&page, &["1 domain", "data-key=\"a.test\"", "No balancer"]);
+}
+
+#[tokio::test]
+async fn among_many_domains_the_broken_and_the_chosen_one_are_found() {
+    let core = shop(&json!({}));
+    (0..12).for_each(|it| core.add_domain(&format!("n{it}.shop.test"), "/shop/web"));
+    core.add_domain("z.test", "/shop/web");
+    core.upload("*.shop.test", 70);
+    let console = || core.behind(&[balancer()]);
+    let broken: Domains = json(&get(console(), &format!("{PATH}?state=broken"), &[]).await.body);
+    assert_eq!(Vec::from_iter(broken.page.rows.into_iter().map(|it| it.name)), ["z.test"]);
+    let page = get(console(), "/ui/domains?domain=z.test", &[]).await.body;
+    assert!(page.find("id=\"way\"").unwrap() < page.find("table-domains").unwrap());
+    assert_has(&get(console(), "/ui/apps?group=/shop", &[]).await, &["13 domains"]);
+}

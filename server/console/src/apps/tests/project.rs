@@ -45,7 +45,7 @@ fn file(text: &str, variables: Value) -> DraftChange {
     let files = [("compose.yaml".to_owned(), text.to_owned())].into();
     let source = Source { files, given: vec!["compose.yaml".to_owned()], profiles: Vec::new() };
     let variables = serde_json::from_value(variables).unwrap();
-    DraftChange::File { source, variables, others: [].into() }
+    DraftChange::File { source, variables, others: [].into(), folder: None }
 }
 
 fn edit(member: &str, field: Field, [was, value]: [&str; 2]) -> FieldEdit {
@@ -152,7 +152,9 @@ async fn the_lines_are_those_that_the_definitions_state() {
         ]
     );
     let card = |id: &str| graph.cards.iter().find(|it| it.id == id).unwrap();
-    assert!(matches!(&card("shop.test").kind, CardKind::Door(it) if !it.is_served));
+    assert!(
+        matches!(&card("shop.test").kind, CardKind::Door(it) if it.broken == Some(wire::domains::checks::Leg::Balancers))
+    );
     assert_eq!(card("/shop/db").disks[0].name, "data");
     assert_eq!([counts.jobs, counts.volumes, counts.domains], [1, 1, 1]);
     let page = get(core.router(), "/ui/apps?group=/shop", &[]).await;
@@ -228,6 +230,14 @@ async fn the_file_again_keeps_its_variables_and_shows_the_edits_that_it_undoes()
             .to_string()
             .contains(r#""id":"/shop/cache","kind":"delete""#)
     );
+}
+
+#[tokio::test]
+async fn a_renamed_volume_is_named_as_left_behind() {
+    let core = Core::with_shop().await;
+    assert!(core.propose(file(SHOP, json!({}))).await.unmounted.is_empty());
+    let renamed = core.propose(file(&SHOP.replace("data:", "files:"), json!({}))).await;
+    assert_eq!(renamed.unmounted, ["/shop/data"]);
 }
 
 #[tokio::test]

@@ -188,6 +188,8 @@ impl Wish {
         let network = &app["networks"][0];
         if network["mode"] == "container/bridge" {
             change["networks"] = json!([{"mode": "container", "name": "ekiden"}]);
+            // An update with another kind of network drops the ports that it does not name.
+            change["container"] = app["container"].clone();
         } else if network["name"] != "ekiden" {
             return Err(mistake(
                 "app",
@@ -286,10 +288,11 @@ mod tests {
     #[test]
     fn an_app_keeps_what_it_has_and_comes_to_where_it_finds_the_database() {
         let wish = wish(&[]).unwrap();
-        let mut app = json!({"id": "/shop/web", "env": {"A": "1"}, "dependencies": ["/a"], "networks": [{"mode": "container/bridge"}]});
+        let mut app = json!({"id": "/shop/web", "env": {"A": "1"}, "dependencies": ["/a"], "networks": [{"mode": "container/bridge"}],
+            "container": {"portMappings": [{"containerPort": 80, "hostPort": 0}]}});
         let expected = json!({"id": "/shop/web", "env": {"A": "1", "DATABASE_URL": {"secret": "my-db-url"}},
             "secrets": {"my-db-url": {"source": "/shop/my-db-url"}}, "dependencies": ["/a", "/shop/my-db"],
-            "service": {"lifetime": {"dependsOn": {"my-db": "healthy"}}},
+            "service": {"lifetime": {"dependsOn": {"my-db": "healthy"}}}, "container": app["container"],
             "networks": [{"mode": "container", "name": "ekiden"}]});
         assert_eq!(plan(&wish, Some(app.clone())).unwrap().apps[1], expected);
         app["service"] =
