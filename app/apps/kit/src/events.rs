@@ -84,6 +84,7 @@ fn event(lang: Lang, detail: &AppDetail, entry: &TimelineEntry) -> Event {
                 None => history::lost(lang, &row.host),
             };
             let replaced = row.replaced_on.as_deref().map(|host| history::replaced(lang, host));
+            let replaced = replaced.map(|it| it.trim_end_matches(['.', '。']).to_owned());
             let parts =
                 [cause].into_iter().chain(replaced).chain([format::task_tag(&row.task)]).collect();
             (

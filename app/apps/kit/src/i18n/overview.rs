@@ -9,7 +9,7 @@ use wire::strategy::Upgrade;
 words! {
     /// Strings of the overview.
     OverviewWords {
-        no_check: "· no health check", "· 未设置健康检查";
+        no_check: "No health check", "未设置健康检查";
         overview: "Overview", "概览";
         rolling: "Rolling upgrade", "滚动升级";
         canary_upgrade: "Canary upgrade", "金丝雀发布";

@@ -151,7 +151,7 @@ async fn the_overview_of_a_large_app_has_its_newest_instances_and_events() {
     let page = get(core.router(), "/ui/apps/web", &[]).await;
     assert_has(
         &page,
-        &["All instances (40)", "Replaced on host-S1.", "Its agent has not answered yet."],
+        &["All instances (40)", "Replaced on host-S1", "Its agent has not answered yet."],
     );
 }
 
@@ -191,7 +191,7 @@ async fn a_running_app_without_checks_has_one_line_and_shows_no_settings_as_labe
         let page = get(core.router(), path, &[]).await;
         assert_has(&page, &["title=\"team:web\""]);
         assert!(!["title=\"HAPROXY_", "title=\"EKIDEN_"].iter().any(|it| page.body.contains(it)));
-        assert_eq!(page.body.contains("· no health check"), path == "/ui/apps/web");
+        assert_eq!(page.body.contains(">No health check<"), path == "/ui/apps/web");
         assert_eq!(page.body.contains("\"health-bar\""), path == "/ui/apps");
     }
 }

@@ -67,7 +67,9 @@ impl Split {
         bindings: &str,
     ) -> (String, Vec<(String, Vec<String>)>) {
         let (mut files, mut places) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
-        for pack in packs::plan(self.chunks.iter().map(|(parts, code)| (*parts, code.len()))) {
+        for pack in
+            packs::plan(&self.parts, self.chunks.iter().map(|(parts, code)| (*parts, code.len())))
+        {
             let mut content = Vec::new();
             for (needed_by, code) in pack.chunks.iter().map(|at| &self.chunks[*at]) {
                 let parts =
