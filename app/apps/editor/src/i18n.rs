@@ -49,7 +49,7 @@ words! {
         label: "Compose file or docker run line", "Compose 文件或 docker run 命令";
         empty: "Paste a compose file or a docker run line into the editor.", "请把 Compose 文件或 docker run 命令粘贴到编辑器中。";
         made: "Will be created, in this order", "将按此顺序创建";
-        group: "Group", "分组";
+        group: "Group", "应用组";
         asked: "Not in the file", "文件中缺少的内容";
         content: "Paste the content of this file", "请粘贴此文件的内容";
         secret: "Secret", "密钥";
@@ -77,7 +77,7 @@ pub fn has_project(lang: Lang, group: &str) -> String {
     say!(
         lang,
         "{group} is a project already, so this file would replace its own. For a new project, enter another group.",
-        "{group} 已经是一个项目，此文件将替换它现有的文件。如需新建项目，请填写另一个分组。"
+        "{group} 已经是一个项目，此文件将替换它现有的文件。如需新建项目，请填写另一个应用组。"
     )
 }
 

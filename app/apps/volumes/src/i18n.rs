@@ -26,10 +26,10 @@ words! {
         none_found: "No volume matches the filter", "没有符合筛选条件的卷";
         about: "A persistent volume keeps an instance's files through restarts and upgrades. Add one under Volumes when you create an application.", "持久卷可让实例的文件在重启和升级后依然保留。创建应用时，可在“卷”中添加。";
         create: "Create Volume", "创建卷";
-        path: "Group and name", "分组和名称";
+        path: "Group and name", "应用组和名称";
         path_help: "Such as /shop/data. Applications and jobs of /shop then mount it as data.", "例如 /shop/data。/shop 中的应用和作业可按名称 data 挂载它。";
         size: "Size (MiB)", "大小（MiB）";
-        host_help: "Leave it empty for an agent with other volumes of the group, or else with the most free disk.", "留空则选择已有该分组其他卷的节点，否则选择空闲磁盘最多的节点。";
+        host_help: "Leave it empty for an agent with other volumes of the group, or else with the most free disk.", "留空则选择已有该应用组其他卷的节点，否则选择空闲磁盘最多的节点。";
         bad_size: "The size must be a whole number of MiB.", "大小须为以 MiB 计的正整数。";
         creating: "Reserving the disk.", "正在预留磁盘。";
         grow: "Grow…", "扩大…";

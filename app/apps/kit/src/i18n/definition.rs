@@ -155,7 +155,7 @@ words! {
         persistent_volumes: "Persistent Volumes", "持久卷";
         named_volumes: "Named Volumes", "命名卷";
         add_named: "Add Named Volume", "添加命名卷";
-        named_help: "A volume of the group, which outlives the application. All instances share it and run on its agent. With a size, it is created if it does not exist.", "属于分组的卷，应用销毁后依然存在。所有实例共用它，并在其所在节点上运行。填写大小后，若不存在则自动创建。";
+        named_help: "A volume of the group, which outlives the application. All instances share it and run on its agent. With a size, it is created if it does not exist.", "属于应用组的卷，应用销毁后依然存在。所有实例共用它，并在其所在节点上运行。填写大小后，若不存在则自动创建。";
         host_volumes: "Host Volumes", "主机卷";
         host_help: "A path on the agent. One that begins with files: or copy: comes from ekiden deploy, and works on every agent.", "节点上的路径。以 files: 或 copy: 开头的路径来自 ekiden deploy，在所有节点上均可使用。";
         external_volumes: "External Volumes", "外部卷";

@@ -106,6 +106,11 @@ pub fn request(lang: Lang, entry: &Entry) -> String {
         "DELETE_VOLUME" => ("Deletion of a volume", "删除卷"),
         "SET_SECRET" => ("Change of a secret", "设置密钥"),
         "REMOVE_SECRET" => ("Removal of a secret", "删除密钥"),
+        _ if entry.request.contains(wire::content::PATH)
+            && !entry.request.starts_with("DELETE") =>
+        {
+            ("Upload of an image or of files", "上传镜像或文件")
+        }
         _ => return entry.request.clone(),
     };
     let deed = if lang == Lang::En { en } else { zh };

@@ -25,7 +25,7 @@ words! {
         unknown_balancer: "No balancer has said where it listens.", "还没有负载均衡器报告其地址。";
         blocked: "A balancer cannot serve this port. Its log says why.", "有负载均衡器无法提供此端口，原因见其日志。";
         network: "On the cluster's network", "集群网络";
-        network_help: "For apps on the network ekiden. A name without a dot works within its group.", "供 ekiden 网络中的应用使用。不带点的名称仅在本分组内有效。";
+        network_help: "For apps on the network ekiden. A name without a dot works within its group.", "供 ekiden 网络中的应用使用。不带点的名称仅在本应用组内有效。";
         dns_name: "Name in the cluster", "集群内域名";
         dns_help: "For clients of ekiden dns, in its default domain.", "供 ekiden dns 的客户端使用，此处为默认域。";
         no_name_server: "Resolves once ekiden dns runs.", "运行 ekiden dns 后即可解析。";
