@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use serde_json::Value;
 use wire::certificates::Source;
 use wire::domains::InvalidName;
 use wire::domains::checks::{AppCheck, BalancerCheck, CertificateCheck, Checks, Leg, NameCheck};
@@ -102,6 +103,12 @@ pub fn invalid(lang: Lang, why: InvalidName) -> String {
             "路径形如 /api，最多 200 个字母、数字或 -._~/"
         ),
     }
+}
+
+/// The names in one side of a difference, if its `path` is that of the whole list of domains.
+pub fn names(path: &str, side: &Value) -> Option<String> {
+    let all = side.as_array().filter(|_| path == "domains")?;
+    Some(Vec::from_iter(all.iter().filter_map(|it| it["name"].as_str())).join(", "))
 }
 
 /// For a certificate in a binary file, as Windows exports it.

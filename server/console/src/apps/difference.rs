@@ -43,7 +43,8 @@ fn field(Difference { path, before, after }: Difference) -> FieldChange {
         sides = [old, new]
             .map(|mut it| it.nth(same).map(|line| format!("{}{more}", line.trim()).into()));
     }
-    let [from, to] = sides.map(|it| it.as_ref().map(text));
+    let shown = |it: Value| text(&wording::domains::names(&path, &it).map_or(it, Value::from));
+    let [from, to] = sides.map(|it| it.map(shown));
     FieldChange { path, from, to }
 }
 
@@ -73,6 +74,13 @@ mod tests {
             ["a\n b\nc", "a\n x\ny"].map(|it| serde_json::json!({"configFiles": {"/f": it}}));
         let field = change("/a", Some(&before), Some(&after)).fields.remove(0);
         assert_eq!([field.from.unwrap(), field.to.unwrap()], ["b …", "x …"]);
+    }
+
+    #[test]
+    fn a_list_of_domains_is_shown_by_its_names() {
+        let after = json!({"domains": [{"name": "a.test", "https": "auto"}, {"name": "b.test"}]});
+        let change = change("/a", Some(&json!({})), Some(&after));
+        assert_eq!(changed_fields(&change), [("domains", None, Some("a.test, b.test"))]);
     }
 
     #[test]

@@ -4,7 +4,6 @@ mod checks;
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
-use std::iter;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,6 +22,8 @@ use crate::lists::page_start;
 
 /// A page does not wait longer for the resolver. It asks again instead.
 const PATIENCE: Duration = Duration::from_millis(120);
+/// So many of an app's domains are considered for its row in the list.
+const CANDIDATES: usize = 4;
 
 impl AppsConsole {
     pub(super) async fn domain_list(&self, query: DomainsQuery) -> Result<Domains, ConsoleError> {
@@ -83,15 +84,16 @@ impl AppsConsole {
         around.map(|it| self.rows(snapshot, &it, own.iter())).unwrap_or_default()
     }
 
-    /// Gives each row the address of its app's first domain that a browser can open.
+    /// Gives each row the address of one of its app's domains, and prefers one that works.
     pub(super) fn add_sites(&self, snapshot: &Snapshot, rows: &mut [AppRow]) {
         // The certificates are opened only if some app has a domain.
         let around = LazyCell::new(|| self.surroundings().ok());
         for row in rows {
             let own = AppId::parse(&row.id).map(|it| snapshot.domains_of(&it)).unwrap_or_default();
-            let first = own.iter().find(|it| !it.name.contains('*'));
-            row.site = first
-                .and_then(|it| self.rows(snapshot, around.as_ref()?, iter::once(it)).pop()?.url);
+            let around = own.first().and_then(|_| around.as_ref());
+            let first = around.map(|it| self.rows(snapshot, it, own.iter().take(CANDIDATES)));
+            let open = first.into_iter().flatten().filter(|it| it.url.is_some());
+            row.site = open.min_by_key(|it| it.broken.is_some()).and_then(|it| it.url);
         }
     }
 

@@ -209,7 +209,14 @@ impl Sender<'_> {
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
             let field =
                 (is_domain && matches!(refusal.status, 403 | 409)).then(|| "name".to_owned());
-            (status, Rejected { message: refusal.message, field })
+            // The API words its refusals in English.
+            let message = match (self.lang, refusal.status) {
+                (Lang::ZhCn, 403 | 409) if is_domain => {
+                    format!("此域名已被占用，或你无权使用：{}", refusal.message)
+                }
+                _ => refusal.message,
+            };
+            (status, Rejected { message, field })
         })
     }
 }

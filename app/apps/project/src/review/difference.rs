@@ -99,7 +99,8 @@ fn of_plan(project: Project, proposal: &Proposal, plan: &Plan) -> Vec<AnyView> {
         (!plan.volumes.is_empty()).then(|| say::volumes_go(lang, &names(&plan.volumes))),
         (!proposal.staying.is_empty()).then(|| say::staying(lang, &names(&proposal.staying))),
     ];
-    let fit = proposal.fit.clone().filter(|it| it.needed > 0 || it.beyond.is_some());
+    let launches = sum(|it| it.restarted + it.started) > 0;
+    let fit = proposal.fit.clone().filter(|it| (launches && it.needed > 0) || it.beyond.is_some());
     all.push(
         view! {
             <ul class="changed" data-testid="changes">{items.collect_view()}</ul>
@@ -125,15 +126,16 @@ fn lines(lang: Lang, proposal: &Proposal, plan: &Plan) -> Vec<Line> {
         fields: fields.iter().map(|it| (field(lang, it), proposal.undoes(id, &it.path))).collect(),
     };
     let apps = plan.apps.iter().map(|app| {
-        let text = |it: &Option<Value>| {
-            let text =
-                it.as_ref().map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
-            text.map(|it| shortened(&with_short_digests(&it)))
+        let text = |path: &str, side: &Option<Value>| {
+            let side = side.as_ref()?;
+            let plain =
+                side.as_str().map(str::to_owned).or_else(|| wording::domains::names(path, side));
+            Some(shortened(&with_short_digests(&plain.unwrap_or_else(|| side.to_string()))))
         };
         let change = |it: &Difference| FieldChange {
             path: it.path.clone(),
-            from: text(&it.before),
-            to: text(&it.after),
+            from: text(&it.path, &it.before),
+            to: text(&it.path, &it.after),
         };
         let changed = app.diff.iter().filter(|_| !matches!(app.kind, Kind::Create | Kind::Delete));
         let [restarted, started, stopped] = [app.restarted, app.started, app.stopped]

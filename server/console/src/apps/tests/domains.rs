@@ -272,7 +272,7 @@ async fn every_dialog_is_rendered_by_the_server() {
 #[tokio::test]
 async fn the_list_shows_a_domain_in_place_of_the_endpoint() {
     let core = shop(&json!({}));
-    core.add_domain("www.shop.test", "/shop/web");
+    ["broken.test", "www.shop.test"].iter().for_each(|it| core.add_domain(it, "/shop/web"));
     core.upload("www.shop.test", 60);
     let console = core.behind(&[Balancer { https_port: 8443, ..balancer() }]);
     let page = get(console, "/ui/apps?q=web", &[]).await;
