@@ -447,6 +447,7 @@ impl Drop for Cluster {
         if let Ok(id) = self.id() {
             containers::remove_labelled(CLUSTER_LABEL, &id);
         }
+        containers::remove_network_of(self.network.address(11));
     }
 }
 

@@ -106,6 +106,18 @@ async fn output_of(args: &[&str]) -> Result<Output> {
     output.context("could not start `docker`")
 }
 
+/// Removes what the agent at `address` has set up on this machine for the cluster's network. Blocks, and ignores errors.
+pub fn remove_network_of(address: std::net::Ipv4Addr) {
+    const SCRIPT: &str = r#"docker network rm "ekiden_$0"; nft delete table inet "ekiden_$0"
+        for table in raw filter; do
+            iptables -t $table -S | sed -n "/ek[bv]$0/s/^-A/-D/p" | xargs -rL1 iptables -t $table
+        done"#;
+    let site = format!("{:08x}{:04x}", address.to_bits(), 5051);
+    if std::path::Path::new(&format!("/sys/class/net/ekb{site}")).exists() {
+        let _ = std::process::Command::new("sh").args(["-c", SCRIPT, &site]).output();
+    }
+}
+
 /// Removes the containers with this label at the end of a test. Blocks, and ignores errors.
 pub fn remove_labelled(label: &str, value: &str) {
     let filter = format!("label={label}={value}");
