@@ -4,8 +4,9 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use end2end::browser::{Browser, BrowserProfile, hook};
+use end2end::curl::send;
 use end2end::nodes::Nodes;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::fleet::{Master, messages};
 use crate::{Row, median};
@@ -35,6 +36,8 @@ pub(crate) async fn bytes() -> Result<Vec<Row>> {
         .context("EKIDEN_BUNDLE_DIR is not set; it names the folder of the bundle")?;
     let (nodes, folder) = (Nodes::prepare()?, Path::new(&folder));
     let _master = Master::start(&nodes).await?;
+    let app = json!({"id": "/shop/web", "cmd": "true", "instances": 0});
+    send("POST", &nodes.marathon("/v2/apps"), &app).await?.expect(201)?;
     let row = |what: &str, names: Value| {
         let names: Vec<String> = serde_json::from_value(names)?;
         let size = |end| {
@@ -56,7 +59,8 @@ pub(crate) async fn bytes() -> Result<Vec<Row>> {
         ("the applications' start page", nodes.marathon("/ui/apps")),
         ("the agents", nodes.mesos("/ui/agents")),
         ("the editor", nodes.marathon("/ui/apps?modal=new-app")),
-        ("an app's page", nodes.marathon("/ui/apps/any")),
+        ("an app's page", nodes.marathon("/ui/apps/shop/web")),
+        ("a project's page", nodes.marathon("/ui/apps?group=/shop")),
     ] {
         rows.push(row(what, visit(&url, ("h1", ""), CODE).await?)?);
     }
