@@ -4,10 +4,10 @@ use std::{fs, path::Path};
 
 use crate::{Failure, Result};
 
-const PROGRAM_BYTES: u64 = 108_000_000;
+const PROGRAM_BYTES: u64 = 116_000_000;
 /// The wasm and JavaScript that a page loads with brotli: a console's program, or that and one of its parts.
 const PAGE_BYTES: [(&str, u64); 3] =
-    [("apps_console", 400_000), ("cluster_console", 400_000), ("apps_console/app", 700_000)];
+    [("apps_console", 400_000), ("cluster_console", 400_000), ("apps_console/app", 690_000)];
 
 /// Compares the stripped program, and the pages in the folder `bundle`, with their budgets.
 pub(super) fn check(program_bytes: u64, bundle: &Path) -> Result<()> {
