@@ -50,7 +50,19 @@ impl Submitter {
         let (answer, outcome) = oneshot::channel();
         // If the background task has ended, the send fails and drops `answer`. The caller then gets `Stopped`.
         let _ = self.0.send((proposal, answer)).await;
-        Box::pin(async move { outcome.await.map_err(|_| WriteError::Stopped) })
+        self.outcome(outcome)
+    }
+
+    /// A proposal that is queued while the task ends can stay in the channel, where nobody answers or drops it.
+    fn outcome(&self, outcome: oneshot::Receiver<Outcome>) -> Submitted {
+        let queue = self.0.clone();
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                outcome = outcome => outcome.map_err(|_| WriteError::Stopped),
+                () = queue.closed() => Err(WriteError::Stopped),
+            }
+        })
     }
 }
 
@@ -219,6 +231,18 @@ impl Replica {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_proposal_that_is_queued_while_raft_stops_is_refused() {
+        use futures_util::FutureExt as _;
+        let (submitter, queue) = Submitter::channel();
+        let (answer, outcome) = oneshot::channel();
+        // Sending has these two steps, and raft runs on another thread.
+        let place = submitter.0.try_reserve().unwrap();
+        drop(queue);
+        place.send((Proposal { format: 1, body: bytes::Bytes::new() }, answer));
+        assert_eq!(submitter.outcome(outcome).now_or_never(), Some(Err(WriteError::Stopped)));
+    }
 
     #[test]
     fn a_delayed_batch_never_lands_after_a_later_one() {
