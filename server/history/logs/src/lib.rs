@@ -14,6 +14,7 @@ mod block;
 mod follower;
 mod marks;
 mod scan;
+mod sieve;
 #[cfg(test)]
 mod tests;
 
@@ -25,6 +26,7 @@ pub use self::answer::{Answer, Direction, Line, MAX_LINES};
 pub use self::follower::Follower;
 pub use self::marks::{Mark, Marks};
 pub use self::scan::{Filter, Output, scan};
+pub use self::sieve::Sieve;
 
 /// The most sandboxes that one request to an agent may name.
 pub const MAX_SANDBOXES: usize = 50;

@@ -8,7 +8,10 @@ use wire::logs::{LineId, Partial};
 
 use crate::answer::MAX_BYTES;
 use crate::block::{BLOCK, Block, Span};
-use crate::{Answer, Direction, Line, Marks, ReadAt};
+use crate::{Answer, Direction, Line, Marks, ReadAt, Sieve};
+
+/// How many blocks a search passes over at most before it looks at the time.
+const MAX_LEAP: u64 = 256;
 
 /// One stream of one task.
 #[expect(missing_debug_implementations, reason = "it consists of closures")]
@@ -38,6 +41,8 @@ pub struct Filter<'a> {
     pub limit: usize,
     /// Whether a line's text is wanted.
     pub matches: &'a dyn Fn(&[u8]) -> bool,
+    /// It must pass whatever has a line that `matches`.
+    pub sieve: Option<&'a Sieve>,
 }
 
 /// Reads until the answer is full or `has_time` says no, but always gets further.
@@ -102,6 +107,8 @@ struct Cursor<'a> {
     /// All wanted lines touch these bytes.
     wanted: Range<u64>,
     unread_blocks: Range<u64>,
+    /// How many of those the sieve gets next. It grows while nothing is found.
+    leap: u64,
     block: Block,
     /// The bytes of the mark that was looked up last, and its time.
     marked: (Range<u64>, u64),
@@ -130,13 +137,14 @@ impl<'a> Cursor<'a> {
             last_micros,
             wanted,
             unread_blocks: first / BLOCK..end.div_ceil(BLOCK),
+            leap: 1,
             block: Block::default(),
             marked: (0..0, 0),
         }))
     }
 
     fn step(&mut self, filter: &Filter<'_>) -> io::Result<Option<Step>> {
-        while let Some(span) = self.next_span(filter.direction)? {
+        while let Some(span) = self.next_span(filter)? {
             if span.range.end < self.wanted.start || span.range.start >= self.wanted.end {
                 continue;
             }
@@ -158,16 +166,49 @@ impl<'a> Cursor<'a> {
         Ok(None)
     }
 
-    fn next_span(&mut self, direction: Direction) -> io::Result<Option<Span>> {
-        let is_forward = direction == Direction::Forward;
+    fn next_span(&mut self, filter: &Filter<'_>) -> io::Result<Option<Span>> {
+        let is_forward = filter.direction == Direction::Forward;
         while self.block.spans.is_empty() {
+            let is_barren = filter.sieve.map_or(Ok(false), |it| self.leap(it, is_forward))?;
             let blocks = &mut self.unread_blocks;
             let Some(number) = (if is_forward { blocks.next() } else { blocks.next_back() }) else {
                 return Ok(None);
             };
             self.block.load(&self.output.read, &self.output.kept, number)?;
+            if is_barren {
+                let spans = &mut self.block.spans;
+                let last = if is_forward { spans.pop_back() } else { spans.pop_front() };
+                spans.clear();
+                spans.extend(last);
+            }
         }
         Ok(if is_forward { self.block.spans.pop_front() } else { self.block.spans.pop_back() })
+    }
+
+    /// Passes over blocks without a match, but for the last, whose last line tells how far the search has got. Returns whether
+    /// the next block is known to have none.
+    fn leap(&mut self, sieve: &Sieve, is_forward: bool) -> io::Result<bool> {
+        let (unread, kept) = (&mut self.unread_blocks, &self.output.kept);
+        while !unread.is_empty() {
+            let count = self.leap.min(unread.end - unread.start);
+            let first = if is_forward { unread.start } else { unread.end - count };
+            // A line may begin in the block before its own.
+            let bytes = (first.saturating_sub(1) * BLOCK).max(kept.start)
+                ..((first + count) * BLOCK).min(kept.end);
+            if !sieve.passes(&self.output.read, bytes)? {
+                *unread = if is_forward {
+                    first + count - 1..unread.end
+                } else {
+                    unread.start..first + 1
+                };
+                self.leap = (2 * count).min(MAX_LEAP);
+                return Ok(true);
+            }
+            if std::mem::replace(&mut self.leap, 1) == 1 {
+                break;
+            }
+        }
+        Ok(false)
     }
 
     fn time_of(&mut self, span: &Span) -> io::Result<u64> {

@@ -63,8 +63,13 @@ impl Task {
     }
 }
 
-const ALL: Filter<'_> =
-    Filter { before: LineId::MAX, direction: Forward, limit: MAX_LINES, matches: &|_| true };
+const ALL: Filter<'_> = Filter {
+    before: LineId::MAX,
+    direction: Forward,
+    limit: MAX_LINES,
+    matches: &|_| true,
+    sieve: None,
+};
 
 /// Reads page after page from agents with two tasks each, and returns all lines, oldest first.
 fn pages(tasks: &[Task], mut filter: Filter<'_>, has_time: bool) -> Vec<Line> {
@@ -197,7 +202,8 @@ proptest! {
         let matching: Vec<_> = all.iter().filter(|line| line.text.contains('a')).cloned().collect();
         for direction in [Forward, Backward] {
             assert!(pages(&tasks, Filter { direction, limit, ..ALL }, has_time) == all);
-            let search = Filter { direction, limit, matches: &|text| text.contains(&b'a'), ..ALL };
+            let sieve = Sieve::new("a");
+            let search = Filter { direction, limit, matches: &|text| text.contains(&b'a'), sieve: Some(&sieve), ..ALL };
             assert!(pages(&tasks, search, has_time) == matching);
         }
         let mut follower = Follower::new(LineId::MIN);
@@ -224,6 +230,32 @@ proptest! {
         }
         for task in &tasks {
             assert!(followed.iter().filter(|line| line.id.source == task.source).eq(&task.lines()));
+        }
+    }
+}
+
+#[test]
+fn a_search_leaps_over_what_has_no_match_and_still_finds_a_line_in_any_block() {
+    let (sieve, looked_at) = (Sieve::new("needle"), Cell::new(0));
+    let matches = &|text: &[u8]| {
+        looked_at.update(|count| count + 1);
+        text.ends_with(b"needle")
+    };
+    let mut task = Task::new(1);
+    for (micros, lines) in (1..).zip([0, 4_095, 1, 300_000, 8_190, 70_000, 0]) {
+        task.write(micros, "hay\n".repeat(lines) + "a needle\n");
+    }
+    for direction in [Forward, Backward] {
+        for has_time in [true, false] {
+            looked_at.set(0);
+            let filter = Filter { direction, matches, sieve: Some(&sieve), ..ALL };
+            let found = pages(std::slice::from_ref(&task), filter, has_time);
+            assert_eq!(Vec::from_iter(found.iter().map(|it| it.id.micros)), [1, 2, 3, 4, 5, 6, 7]);
+            assert!(
+                !has_time || looked_at.get() < 50_000,
+                "{} lines were looked at",
+                looked_at.get()
+            );
         }
     }
 }

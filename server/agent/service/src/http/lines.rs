@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use agent_core::Snapshot;
 use containerizer::KeptOutput;
-use logs::{Answer, Filter, Output};
+use logs::{Answer, Filter, Output, Sieve};
 use tokio::time::Instant;
 use web::files::{FileError, LinesRequest};
 use web::query::Query;
@@ -34,7 +34,8 @@ pub(super) async fn read(api: &Api, query: &Query) -> Result<Answer, FileError> 
         let _permit = permit;
         let LinesRequest { before, direction, limit, ref needle, .. } = request;
         let matches = &|text: &[u8]| needle.as_ref().is_none_or(|needle| needle.is_in(text));
-        let filter = Filter { before, direction, limit, matches };
+        let sieve = needle.as_ref().map(|it| Sieve::new(&it.text()));
+        let filter = Filter { before, direction, limit, matches, sieve: sieve.as_ref() };
         logs::scan(outputs(&request, &snapshot, &work_dir)?, &filter, || Instant::now() < deadline)
     });
     let scanned = scan.await.unwrap_or_else(|error| Err(error.into()));
