@@ -24,10 +24,12 @@ use agent_core::container::{
 use executor::{Identity, Limit, Spec, Volume};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use host::tasks::Tasks;
 use rustix::process::{Pid, PidfdFlags, Resource, Rlimit, getrlimit, pidfd_open, setrlimit};
 use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncReadExt as _, Interest};
 use tokio::process::Command;
+use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{sleep, timeout};
 
 use self::cgroups::Cgroups;
@@ -47,6 +49,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How many times we try to remove a folder or cgroup that is still in use.
 const MAX_REMOVE_ATTEMPTS: u32 = 50;
+
+/// How many file operations run at once. More threads would only queue for the same locks in the kernel.
+const WORKERS: usize = 8;
 
 /// This process's original open-file limit, saved before the limit was raised. Commands run with the original limit.
 static OPEN_FILES: OnceLock<Rlimit> = OnceLock::new();
@@ -75,6 +80,10 @@ struct Inner {
     output_limits: [Option<u64>; 2],
     /// Where the executors read how much room volumes have reserved.
     reserved: PathBuf,
+    reapers: Tasks,
+    workers: Semaphore,
+    /// Nobody waits for a removal, so removals take turns and leave the processors to the commands that are still ending.
+    remover: Mutex<()>,
 }
 
 impl Process {
@@ -95,7 +104,18 @@ impl Process {
         let _ = setrlimit(Resource::Nofile, Rlimit { current: original.maximum, ..*original });
         let cgroups = Cgroups::find(&config.cgroup);
         let (output_limits, reserved) = (config.output_limits, config.folder.join("reserved"));
-        Ok(Self(Arc::new(Inner { tasks, program, cgroups, output_limits, reserved })))
+        let (reapers, workers, remover) =
+            (Tasks::default(), Semaphore::new(WORKERS), Mutex::default());
+        Ok(Self(Arc::new(Inner {
+            tasks,
+            program,
+            cgroups,
+            output_limits,
+            reserved,
+            reapers,
+            workers,
+            remover,
+        })))
     }
 
     /// Lists this agent's command tasks, including those that have ended.
@@ -145,6 +165,7 @@ impl Process {
         work: impl FnOnce(&Inner) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
         let inner = Arc::clone(&self.0);
+        let _turn = self.0.workers.acquire().await;
         match tokio::task::spawn_blocking(move || work(&inner)).await {
             Ok(done) => done,
             Err(join_error) => Err(Error::Launch { message: join_error.to_string() }),
@@ -184,8 +205,9 @@ impl Process {
                 }
             }
         }
-        // Do not wait for the executor, which may outlive the agent. If it exits first, tokio reaps it.
-        drop(executor);
+        // The executor may outlive the agent. Tokio would also reap a child that is merely dropped, but asks every such
+        // child whenever any of them ends.
+        drop(self.0.reapers.spawn(async move { executor.wait().await }));
         match reply.as_str() {
             executor::STARTED => Ok(()),
             executor::CLAIMED => match self.state(name).await? {
@@ -213,7 +235,19 @@ impl Process {
         let grace_ms = u64::try_from(grace.as_millis()).unwrap_or(u64::MAX);
         let mut is_requested = false;
         loop {
-            match self.state(name).await? {
+            let folder = self.0.folder(name);
+            let state;
+            (state, is_requested) = self
+                .blocking(move |_| {
+                    let state =
+                        folder.state().map_err(Error::io("read the state of", folder.path()))?;
+                    let asks = matches!(state, State::Running(_)) && !is_requested;
+                    let requested =
+                        if asks { folder.request_stop(grace_ms) } else { Ok(is_requested) };
+                    Ok((state, requested.map_err(Error::io("stop", folder.path()))?))
+                })
+                .await?;
+            match state {
                 State::Unknown | State::Ended(_) => return Ok(()),
                 State::Created => {
                     let folder = self.0.folder(name);
@@ -223,17 +257,7 @@ impl Process {
                     .await?;
                 }
                 State::Abandoned => return self.clean_up(name).await,
-                State::Running(_) if !is_requested => {
-                    let folder = self.0.folder(name);
-                    is_requested = self
-                        .blocking(move |_| {
-                            folder.request_stop(grace_ms).map_err(Error::io("stop", folder.path()))
-                        })
-                        .await?;
-                    if !is_requested {
-                        sleep(POLL_INTERVAL).await;
-                    }
-                }
+                State::Running(_) if !is_requested => sleep(POLL_INTERVAL).await,
                 State::Running(executor) => wait_for_process(&executor).await,
             }
         }
@@ -281,11 +305,14 @@ impl Process {
         loop {
             attempts += 1;
             let (folder, cgroup_name) = (self.0.folder(name), name.to_owned());
-            let removed = self.blocking(move |inner| {
+            let turn = self.0.remover.lock().await;
+            let removal = self.blocking(move |inner| {
                 inner.cgroups.remove(&cgroup_name)?;
                 folder.remove().map_err(Error::io("remove", folder.path()))
             });
-            match removed.await {
+            let removed = removal.await;
+            drop(turn);
+            match removed {
                 // It may take the kernel a moment to release the last process.
                 Err(Error::Io { .. }) if attempts < MAX_REMOVE_ATTEMPTS => {
                     sleep(POLL_INTERVAL).await

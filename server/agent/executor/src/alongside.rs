@@ -72,7 +72,7 @@ fn watch(mut reaper: Reaper, first: Pid, agent: &File, executor: &Identity) -> T
     let mut must_kill = !executor.is_alive();
     loop {
         if must_kill {
-            tree::signal(Signal::KILL);
+            tree::signal(&[Signal::KILL]);
         }
         let mut watched = vec![PollFd::new(&reaper, PollFlags::IN)];
         if !must_kill {

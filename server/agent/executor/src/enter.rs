@@ -1,13 +1,13 @@
 //! The helper processes that `exec` the task's program, or an extra command that runs alongside the task.
 //!
 //! If a helper fails, it writes the error to a pipe; if the `exec` succeeds, the pipe closes automatically. The task's
-//! helper receives this pipe as its standard input. An extra command's helper receives it as its standard output,
-//! because its standard input carries the command to run (an [`ExtraCommand`]).
+//! helper is a fork, and inherits this pipe. An extra command's helper receives it as its standard output, because its
+//! standard input carries the command to run (an [`ExtraCommand`]).
 
 use std::convert::Infallible;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal as _, Read, Write as _};
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, ExitCode};
@@ -25,9 +25,31 @@ use crate::account::Account;
 use crate::supervise::write_atomically;
 use crate::{namespaces, tree, volumes};
 
-/// Execs the task's program, and returns only on failure. The task's folder is the working directory.
-pub(crate) fn run() -> ExitCode {
-    report(stdin(), exec_task)
+/// Starts the task's program with this standard output and standard error, and returns its pid. The task's folder is the
+/// working directory.
+///
+/// Starting a program costs twice as much as a fork, and several times as much in a virtual machine, where the C library's
+/// questions to the processor trap.
+///
+/// # Safety
+/// This process must have no other thread, because the child allocates and takes locks.
+#[expect(unsafe_code, reason = "the child works between `fork` and `exec`")]
+pub(crate) unsafe fn fork_task(spec: Spec, [stdout, stderr]: [OwnedFd; 2]) -> Result<Pid, String> {
+    let (reports, reporter) =
+        io::pipe().map_err(|error| format!("could not create a pipe: {error}"))?;
+    // Never run, because the closure does not return.
+    let mut child = Command::new("/proc/self/exe");
+    child.stdout(stdout).stderr(stderr);
+    let enter = move || {
+        report(&reporter, || exec_task(&spec));
+        std::process::exit(1)
+    };
+    // SAFETY: with a single thread, no lock is held and no allocation is under way at the moment of the fork.
+    let started = unsafe { child.pre_exec(enter) }.spawn();
+    // Closes our copies of the task's ends of the pipes.
+    drop(child);
+    let started = started.map_err(|error| format!("could not start a process: {error}"))?;
+    wait_for_program(&started, reports)
 }
 
 /// Replaces this process with an extra command, which runs alongside the task. Returns only on failure.
@@ -57,7 +79,7 @@ pub(crate) fn wait_for_program(process: &Child, report: impl Read) -> Result<Pid
     let pid = pid.ok_or_else(|| "the started process has an invalid pid".to_owned())?;
     read_report(report).map(|()| pid).inspect_err(|_| {
         // The program may have started even though its report could not be read, so kill it.
-        tree::signal(Signal::KILL);
+        tree::signal(&[Signal::KILL]);
         let _ = waitpid(Some(pid), WaitOptions::empty());
     })
 }
@@ -73,20 +95,19 @@ fn read_report(mut report: impl Read) -> Result<(), String> {
     }
 }
 
-fn exec_task() -> Result<Infallible, String> {
-    let spec = read_spec()?;
+fn exec_task(spec: &Spec) -> Result<Infallible, String> {
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     // Record this process's identity before the program runs. An agent that later finds the task's folder can then
     // identify the task's processes.
     let own = Identity::of(std::process::id()).map_err(|error| error.to_string())?;
     write_atomically(file::TASK, &own.to_bytes())
         .map_err(|error| format!("could not record the identity of the process: {error}"))?;
-    let account = enter_limits(&spec)?;
+    let account = enter_limits(spec)?;
     give_sandbox(&spec.sandbox, account.as_ref())?;
-    let streams = task_streams(&spec, account.as_ref())?;
-    namespaces::enter(&spec)?;
-    volumes::mount(&spec, account.as_ref())?;
-    enter_sandbox(&spec, account.as_ref())?;
+    let streams = task_streams(spec, account.as_ref())?;
+    namespaces::enter(spec)?;
+    volumes::mount(spec, account.as_ref())?;
+    enter_sandbox(spec, account.as_ref())?;
     attach(streams.each_ref())?;
     let environment: Vec<_> = spec.environment.iter().collect();
     execute(&spec.program, &spec.arguments, &environment)
@@ -161,11 +182,11 @@ fn enter_limits(spec: &Spec) -> Result<Option<Account>, String> {
     for cgroup in &spec.cgroups {
         // Moving a process takes a lock that stops every fork on the machine. Version 1 can move a thread without it, and this
         // process has only one.
-        let procs = Some(cgroup.join("tasks"))
-            .filter(|it| it.is_file())
-            .unwrap_or_else(|| cgroup.join("cgroup.procs"));
-        fs::write(&procs, "0")
-            .map_err(|error| format!("could not enter the cgroup {}: {error}", procs.display()))?;
+        let open = |name| OpenOptions::new().write(true).open(cgroup.join(name));
+        open("tasks")
+            .or_else(|_| open("cgroup.procs"))
+            .and_then(|mut members| members.write_all(b"0"))
+            .map_err(|error| format!("could not enter the cgroup {}: {error}", cgroup.display()))?;
     }
     if let Some(score) = spec.oom_score_adj {
         fs::write("/proc/self/oom_score_adj", score.to_string())

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::{self, ErrorKind};
+use std::sync::OnceLock;
 
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open, pidfd_send_signal};
@@ -35,13 +36,18 @@ pub struct Status {
 /// Id of the current boot of the machine; empty if the system does not provide one.
 #[must_use]
 pub fn boot_id() -> String {
+    static KNOWN: OnceLock<String> = OnceLock::new();
+    if let Some(known) = KNOWN.get() {
+        return known.clone();
+    }
+    // A failure is not kept, because it may only be a shortage of file descriptors.
     fs::read_to_string("/proc/sys/kernel/random/boot_id")
-        .map(|text| text.trim().to_owned())
+        .map(|text| KNOWN.get_or_init(|| text.trim().to_owned()).clone())
         .unwrap_or_default()
 }
 
-/// Sends the signal, unless the pid has been reused by another process.
-pub fn send_signal(pid: u32, start: u64, signal: Signal) {
+/// Sends the signals in this order, unless the pid has been reused by another process.
+pub fn send_signals(pid: u32, start: u64, signals: &[Signal]) {
     let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else {
         return;
     };
@@ -49,11 +55,15 @@ pub fn send_signal(pid: u32, start: u64, signal: Signal) {
     let is_same_process = || Status::of(pid).ok().flatten().is_some_and(|now| now.start == start);
     match pidfd_open(target, PidfdFlags::empty()) {
         Ok(process) if is_same_process() => {
-            let _ = pidfd_send_signal(&process, signal);
+            for signal in signals {
+                let _ = pidfd_send_signal(&process, *signal);
+            }
         }
         // Without pidfds, the pid could be reused between this check and the signal, but the window is small.
         Err(Errno::NOSYS | Errno::PERM) if is_same_process() => {
-            let _ = kill_process(target, signal);
+            for signal in signals {
+                let _ = kill_process(target, *signal);
+            }
         }
         Ok(_) | Err(_) => {}
     }

@@ -33,7 +33,7 @@ pub mod users;
 
 pub use crate::exit_report::{ExitReport, OutOfMemory, OutOfProcesses, TaskExit};
 pub use crate::extra_command::{ExtraCommand, receive_streams, send_streams};
-pub use crate::identity::{Identity, Status, boot_id, send_signal};
+pub use crate::identity::{Identity, Status, boot_id, send_signals};
 pub use crate::lease::Lease;
 pub use crate::pairs::Malformed;
 pub use crate::spec::{Limit, MemoryCgroup, Spec, Volume};

@@ -1,10 +1,8 @@
 //! `ekiden-executor`: supervises one shell task until the task ends, even if the agent exits or restarts.
 //!
-//! For each task, the agent starts `ekiden-executor run FOLDER`. The executor then starts a second copy of itself with
-//! the arguments `enter FOLDER`. That copy sets up its own process and execs the task's program. Starting a second
-//! program instead of forking avoids unsafe code and gives the task a clean process. For an extra command that runs
-//! alongside the task, `ask FOLDER` and `enter-beside FOLDER` divide the work in the same way.
-#![forbid(unsafe_code)]
+//! For each task, the agent starts `ekiden-executor run FOLDER`. The executor forks, and the child sets up its own
+//! process and execs the task's program. For an extra command that runs alongside the task, `ask FOLDER` starts a second
+//! copy of the program, `enter-beside FOLDER`, which does the same.
 
 mod account;
 mod alongside;
@@ -36,7 +34,6 @@ fn main() -> ExitCode {
         [subcommand] if subcommand == "hold" => hold(),
         [subcommand, folder] if subcommand == "empty" => empty(Path::new(folder)),
         [subcommand, folder] if subcommand == "run" => supervise::run(Path::new(folder)),
-        [subcommand, _folder] if subcommand == "enter" => enter::run(),
         [subcommand, folder] if subcommand == "ask" => alongside::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter-beside" => enter::run_alongside(),
         [subcommand, folder] if subcommand == "guard" => guard::run(Path::new(folder)),

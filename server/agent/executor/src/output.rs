@@ -36,7 +36,13 @@ struct Stream {
     unchecked: u64,
 }
 
-impl Output {
+/// The task's output, which nobody copies yet.
+pub(crate) struct Streams {
+    streams: Vec<Stream>,
+    sandbox: PathBuf,
+}
+
+impl Streams {
     /// Also returns the task's standard output and standard error.
     pub(crate) fn open(spec: &Spec) -> io::Result<(Self, [OwnedFd; 2])> {
         let (sources, theirs) = if spec.has_terminal { terminal()? } else { pipes()? };
@@ -55,14 +61,21 @@ impl Output {
                 unchecked: 0,
             }));
         }
-        let ((running, done), folder) = (mpsc::channel(), spec.sandbox.clone());
-        std::thread::Builder::new().stack_size(64 << 10).spawn(move || {
-            copy(streams, &folder);
-            drop(running);
-        })?;
-        Ok((Self { done, sandbox: spec.sandbox.clone() }, theirs))
+        Ok((Self { streams, sandbox: spec.sandbox.clone() }, theirs))
     }
 
+    /// Starts the thread that copies.
+    pub(crate) fn copy(self) -> io::Result<Output> {
+        let ((running, done), sandbox) = (mpsc::channel(), self.sandbox.clone());
+        std::thread::Builder::new().stack_size(64 << 10).spawn(move || {
+            copy(self.streams, &self.sandbox);
+            drop(running);
+        })?;
+        Ok(Output { done, sandbox })
+    }
+}
+
+impl Output {
     /// Waits until all output has been copied.
     pub(crate) fn finish(&self) {
         if self.done.recv_timeout(LAST_OUTPUT) == Err(mpsc::RecvTimeoutError::Timeout) {

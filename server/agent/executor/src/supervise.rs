@@ -8,10 +8,10 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write as _};
-use std::os::fd::{AsFd as _, OwnedFd};
+use std::os::fd::AsFd as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitCode, Stdio};
+use std::process::ExitCode;
 use std::time::Duration;
 
 use executor::{ExitReport, Identity, Spec, TaskExit, file};
@@ -23,7 +23,7 @@ use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout};
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::memory::Memory;
-use crate::output::Output;
+use crate::output::{Output, Streams};
 use crate::reaper::{Event, Reaper};
 use crate::{enter, processes, tree};
 
@@ -120,21 +120,15 @@ fn start() -> Result<Started, String> {
         .map_err(|error| format!("could not become the reaper of orphaned processes: {error}"))?;
     let control =
         open_control(Path::new(file::CONTROL)).map_err(failed("create the control fifo"))?;
-    let (output, [stdout, stderr]) = Output::open(&spec).map_err(failed("prepare the output"))?;
-    let memory = spec.memory.map(Memory::watch);
-
-    let (report, reporter) = io::pipe().map_err(failed("create a pipe"))?;
-    let task = Command::new("/proc/self/exe")
-        .args(["enter", "."])
-        .stdin(Stdio::from(OwnedFd::from(reporter)))
-        .stdout(stdout)
-        .stderr(stderr)
-        .env_clear()
-        .spawn()
-        .map_err(failed("start a process"))?;
-    let task = enter::wait_for_program(&task, report)?;
-    let reaper = Reaper::start(task).map_err(failed("start a thread"))?;
-    Ok(Started { control, memory, pids: spec.pids, reaper, output })
+    let (streams, theirs) = Streams::open(&spec).map_err(failed("prepare the output"))?;
+    let (memory, pids) = (spec.memory.clone().map(Memory::watch), spec.pids.clone());
+    #[expect(unsafe_code, reason = "the executor forks")]
+    // SAFETY: the executor's threads start below.
+    let task = unsafe { enter::fork_task(spec, theirs) }?;
+    let threads = streams.copy().and_then(|output| Ok((output, Reaper::start(task)?)));
+    let (output, reaper) =
+        threads.inspect_err(|_| tree::signal(&[Signal::KILL])).map_err(failed("start a thread"))?;
+    Ok(Started { control, memory, pids, reaper, output })
 }
 
 /// Opens the control fifo for both reading and writing. This process then counts as a writer, so a read never reports
@@ -186,9 +180,8 @@ impl Progress {
     /// for the end of the grace period.
     fn stop(&mut self, grace: Duration) {
         if !self.is_stopping && !grace.is_zero() {
-            tree::signal(Signal::TERM);
             // A stopped process handles the signal only after it has been continued.
-            tree::signal(Signal::CONT);
+            tree::signal(&[Signal::TERM, Signal::CONT]);
         }
         self.is_stopping = true;
         self.kill_by(now().saturating_add(grace));
@@ -198,7 +191,7 @@ impl Progress {
     fn kill_if_due(&mut self) {
         let moment = now();
         if !self.is_empty && self.kill_at.is_some_and(|at| at <= moment) {
-            tree::signal(Signal::KILL);
+            tree::signal(&[Signal::KILL]);
             let pause = self.pause.map_or(FIRST_PAUSE, |pause| (pause * 2).min(MAX_PAUSE));
             self.pause = Some(pause);
             self.kill_at = Some(moment + pause);

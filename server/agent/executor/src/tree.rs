@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use executor::{Status, send_signal};
+use executor::{Status, send_signals};
 use rustix::process::Signal;
 
-/// Sends a signal to every process of the task.
-pub(crate) fn signal(signal: Signal) {
+/// Sends the signals, in this order, to every process of the task.
+pub(crate) fn signal(signals: &[Signal]) {
     for (pid, start) in descendants(std::process::id()) {
-        send_signal(pid, start, signal);
+        send_signals(pid, start, signals);
     }
 }
 
@@ -79,13 +79,13 @@ mod tests {
         assert_eq!(pids_below.len(), 1, "the sleep");
         assert_eq!(children_from_table(&parents(), shell.id()), pids_below);
         for (pid, start) in descendants(shell.id()) {
-            send_signal(pid, start + 1, Signal::KILL);
+            send_signals(pid, start + 1, &[Signal::KILL]);
             assert_eq!(
                 descendants(shell.id()).len(),
                 1,
                 "the signal was meant for a process with another start time"
             );
-            send_signal(pid, start, Signal::KILL);
+            send_signals(pid, start, &[Signal::KILL]);
         }
         shell.wait().unwrap();
     }

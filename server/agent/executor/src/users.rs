@@ -5,7 +5,7 @@ use std::fs;
 
 use rustix::process::Signal;
 
-use crate::identity::{Status, send_signal};
+use crate::identity::{Status, send_signals};
 
 /// A process, with its start time first, so that parents sort before their children.
 pub type User = (u64, u32);
@@ -41,7 +41,7 @@ pub fn users_of(folders: &[String]) -> Vec<User> {
 
 /// Sends a signal to each of `users` that is still there.
 pub fn signal_all<'a>(users: impl IntoIterator<Item = &'a User>, signal: Signal) {
-    users.into_iter().for_each(|&(start, pid)| send_signal(pid, start, signal));
+    users.into_iter().for_each(|&(start, pid)| send_signals(pid, start, &[signal]));
 }
 
 /// Continues the users of these folders. Children come first, so that no parent such as `su` sees one stopped.

@@ -403,6 +403,9 @@ fn folders(folder: &Path) -> Vec<PathBuf> {
 
 /// Removes a cgroup recursively, since a command may have created child cgroups.
 fn remove_tree(folder: &Path) -> io::Result<()> {
+    if fs::remove_dir(folder).is_ok() {
+        return Ok(());
+    }
     for child in folders(folder) {
         remove_tree(&child)?;
     }
