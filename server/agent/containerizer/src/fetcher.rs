@@ -127,7 +127,7 @@ impl FetchError {
 pub struct Fetcher {
     config: FetcherConfig,
     cache: Cache,
-    client: reqwest::Client,
+    client: download::Client,
 }
 
 impl Fetcher {
@@ -144,7 +144,7 @@ impl Fetcher {
     pub fn new(config: FetcherConfig) -> io::Result<Self> {
         // This fails only if the same provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let client = download::client(config.stall_timeout).map_err(io::Error::other)?;
+        let client = download::Client::new(config.stall_timeout);
         let cache = Cache::empty(config.cache_dir.clone(), config.cache_size)?;
         Ok(Self { config, cache, client })
     }

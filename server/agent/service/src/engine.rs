@@ -11,10 +11,10 @@ mod subpaths;
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use agent_core::container::{ContainerName, Exit, Kind, Limits};
+use agent_core::container::{ContainerName, Exit, FoundState, Kind, Limits};
 use agent_core::{Command, Snapshot};
 use containerizer::{Containerizer, Engines, Error, Fetcher};
 use futures_util::future::BoxFuture;
@@ -28,6 +28,7 @@ pub(super) use self::subpaths::Subpaths;
 pub use self::subpaths::release_subpaths;
 use super::activity::Activity;
 use super::content::Content;
+use super::head_start::HeadStart;
 use super::images::Images;
 use super::line_times::LineTimes;
 use super::sandbox_access::SandboxAccess;
@@ -59,6 +60,9 @@ pub(super) struct Containers {
     secrets: SecretFolder,
     subpaths: Subpaths,
     snapshots: watch::Receiver<Arc<Snapshot>>,
+    head_start: HeadStart,
+    /// The containers that the engine has last listed as exited. A restarted agent registers only after it has watched these.
+    exited: Arc<Mutex<BTreeSet<String>>>,
     /// The containers whose `pre_stop` hooks have begun.
     stopping: Arc<Mutex<BTreeSet<ContainerName>>>,
     access: SandboxAccess,
@@ -88,6 +92,8 @@ pub(super) struct LaunchServices {
     pub(super) subpaths: Subpaths,
     /// Has the tasks, with their hooks.
     pub(super) snapshots: watch::Receiver<Arc<Snapshot>>,
+    /// Holds back the watching of running containers.
+    pub(super) head_start: HeadStart,
     /// Keeps other users out of the sandboxes.
     pub(super) access: SandboxAccess,
     /// Issues the tokens of custom executors.
@@ -113,6 +119,8 @@ impl Containers {
             secrets: services.secrets,
             subpaths: services.subpaths,
             snapshots: services.snapshots,
+            head_start: services.head_start,
+            exited: Arc::default(),
             stopping: Arc::default(),
             access: services.access,
             tokens: services.tokens,
@@ -151,6 +159,9 @@ impl Containers {
     pub(super) fn watch(&self, name: ContainerName, sandbox: String) {
         let this = self.clone();
         self.spawn(async move {
+            if name.kind() == Kind::Docker && !this.exited().contains(name.as_str()) {
+                this.head_start.clone().over().await;
+            }
             this.line_times.watch(&sandbox).await;
             let copy = this.spawn(this.clone().copy_output(name.clone(), sandbox.clone()));
             let exit = this.engine(&name).wait(name.as_str()).await;
@@ -252,6 +263,10 @@ impl Containers {
                 }
                 tokio::time::sleep(RETRY).await;
             };
+            if kind == Kind::Docker {
+                let exited = found.iter().filter(|it| it.state == FoundState::Exited);
+                *this.exited() = exited.map(|it| it.name.clone()).collect();
+            }
             this.report(Command::ContainersFound(kind, found)).await;
         });
     }
@@ -279,6 +294,10 @@ impl Containers {
             warn!("could not copy the output of `{name}`; will retry: {error}");
             tokio::time::sleep(COPY_RETRY).await;
         }
+    }
+
+    fn exited(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.exited.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn engine(&self, name: &ContainerName) -> &dyn Containerizer {

@@ -66,10 +66,23 @@ impl JavaLibrary {
         let is_ours = fs::symlink_metadata(path).is_ok_and(|file| {
             file.uid() == rustix::process::geteuid().as_raw() && file.mode() & 0o7777 == MODE
         });
-        let mut content = Vec::new();
-        is_ours
-            && self.content().read_to_end(&mut content).is_ok()
-            && fs::read(path).is_ok_and(|found| found == content)
+        is_ours && fs::File::open(path).and_then(|found| self.equals(found)).unwrap_or(false)
+    }
+
+    /// Compares piece by piece, because memory for two copies takes longer to get than the files take to read.
+    fn equals(self, mut found: fs::File) -> io::Result<bool> {
+        let (mut content, mut left) = (self.content(), self.0.len());
+        let (mut ours, mut theirs) = (vec![0; 64 << 10], vec![0; 64 << 10]);
+        while left > 0 {
+            let length = left.min(ours.len());
+            content.read_exact(&mut ours[..length])?;
+            found.read_exact(&mut theirs[..length])?;
+            if ours[..length] != theirs[..length] {
+                return Ok(false);
+            }
+            left -= length;
+        }
+        Ok(found.read(&mut theirs)? == 0)
     }
 }
 

@@ -15,6 +15,7 @@ mod effects;
 mod engine;
 mod executor_calls;
 mod full_disk;
+mod head_start;
 mod http;
 mod images;
 mod java_library;
@@ -46,6 +47,7 @@ use containerizer::{
     Containerizer, Docker, DockerConfig, Engines, Fetcher, FetcherConfig, Meter, NoOp, Process,
     ProcessConfig, TaskAccess, TaskAccessByKind,
 };
+use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -211,7 +213,9 @@ async fn recover_and_start(
             stop.clone(),
         ));
     }
+    let head_start = head_start::HeadStart::begin(snapshot.clone());
     let sampling = sampling::run(sampling, snapshot.clone(), inbox.clone(), pressure, clock);
+    let sampling = head_start.clone().over().then(|()| sampling);
     tracker.spawn(until_stopped(sampling, stop.clone()));
     let prober = Prober::new(task_access, inbox.clone(), tracker.clone(), stop.clone());
     let fetcher = Arc::new(fetcher(&config, &work_dir)?);
@@ -259,6 +263,7 @@ async fn recover_and_start(
         secrets,
         subpaths: engine::Subpaths::open(work_dir.path(), &core.snapshot()),
         snapshots: snapshot.clone(),
+        head_start,
         access,
     };
     tracker.spawn(until_stopped(volumes::follow(snapshot.clone()), stop.clone()));

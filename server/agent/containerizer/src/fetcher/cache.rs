@@ -106,7 +106,7 @@ impl Cache {
         source: &Source,
         owner: Option<Owner>,
         limit: u64,
-        client: &reqwest::Client,
+        client: &download::Client,
     ) -> Result<Option<Cached>, FetchError> {
         let name = name(source, owner);
         let fetch_lock = self.contents().fetch_lock(&name);
@@ -127,7 +127,7 @@ impl Cache {
         name: &str,
         source: &Source,
         limit: u64,
-        client: &reqwest::Client,
+        client: &download::Client,
     ) -> Result<Option<PartialFile<Reservation>>, FetchError> {
         let path = self.folder.join(self.contents().file_name(name));
         let (file_path, reservation) =

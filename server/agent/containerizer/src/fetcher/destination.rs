@@ -70,7 +70,7 @@ impl<'a> Destination<'a> {
     pub(super) async fn write(
         &self,
         from: &Source,
-        client: &reqwest::Client,
+        client: &download::Client,
         budget: &Budget,
         is_executable: bool,
     ) -> Result<(), FetchError> {
@@ -96,7 +96,7 @@ impl<'a> Destination<'a> {
         file: &mut fs::File,
         partial: &Path,
         from: &Source,
-        client: &reqwest::Client,
+        client: &download::Client,
         mut budget: &Budget,
         is_executable: bool,
     ) -> Result<(), FetchError> {

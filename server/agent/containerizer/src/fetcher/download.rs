@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::OnceCell;
 
 use super::FetchError;
 use super::budget::Meter;
@@ -17,11 +18,26 @@ const CHUNK_SIZE: usize = 256 * 1_024;
 /// Text that appears in a connection error if this machine does not know the server's certificate authority.
 const UNKNOWN_AUTHORITY: &str = "UnknownIssuer";
 
-/// Builds the HTTP client. It uses this machine's trusted certificate authorities, as they are when the client is
-/// created.
-///
+/// The HTTP client, which is built for the first download. Reading the machine's certificate authorities would otherwise
+/// be the longest step of the agent's start.
+#[derive(Debug)]
+pub(super) struct Client {
+    stall_timeout: Duration,
+    built: OnceCell<reqwest::Client>,
+}
+
+impl Client {
+    pub(super) fn new(stall_timeout: Duration) -> Self {
+        Self { stall_timeout, built: OnceCell::new() }
+    }
+
+    async fn get(&self) -> reqwest::Result<&reqwest::Client> {
+        self.built.get_or_try_init(async || build(self.stall_timeout)).await
+    }
+}
+
 /// If the machine has no list of authorities, the client trusts no server, but can still fetch files without TLS.
-pub(super) fn client(stall_timeout: Duration) -> reqwest::Result<reqwest::Client> {
+fn build(stall_timeout: Duration) -> reqwest::Result<reqwest::Client> {
     let builder = || {
         let builder = reqwest::Client::builder();
         builder.connect_timeout(stall_timeout).read_timeout(stall_timeout)
@@ -41,11 +57,14 @@ pub(super) async fn write_to(
     file: &mut File,
     path: &Path,
     source: &Source,
-    client: &reqwest::Client,
+    client: &Client,
     meter: &mut impl Meter,
 ) -> Result<u64, FetchError> {
     match source {
-        Source::Web(url) => from_web(file, path, source, client.get(url.clone()), meter).await,
+        Source::Web(url) => {
+            let client = client.get().await.map_err(|error| refused(source, &error))?;
+            from_web(file, path, source, client.get(url.clone()), meter).await
+        }
         Source::File(from) => from_file(file, path, source, from, meter).await,
     }
 }
