@@ -3,6 +3,7 @@
 //! `node` and `cluster` collect facts, and `findings` judges them.
 
 mod cluster;
+mod encryption;
 mod findings;
 mod node;
 

@@ -252,6 +252,7 @@ pub(crate) fn master(sources: &Sources) -> Result<Read<MasterNode>, Stop> {
         layers.problems.extend(marathon.iter().flat_map(MarathonFlags::problems));
         layers.warnings.extend(marathon.iter().flat_map(MarathonFlags::warnings));
         let mut mesos = mesos?;
+        mesos.settle_timeouts(|name| layers.is_given(0, name));
         topology::replace_wildcard(&mesos, &mut zookeeper);
         let learnt = Topology::learnt(&mesos);
         // A joined master that has lost its data must not found a cluster, which would have no accounts.

@@ -43,9 +43,8 @@ pub(crate) enum SetupCommand {
         wishes: Wishes,
         #[command(flatten)]
         origin: origin::OriginFlags,
-        /// Closes projects and top-level groups to each other, as `ekiden network isolate` does.
-        #[arg(long)]
-        isolate: bool,
+        #[command(flatten)]
+        network: founding::NetworkFlags,
     },
     /// Makes this machine a part of a cluster.
     #[command(
@@ -127,8 +126,8 @@ async fn carry_out(command: SetupCommand) -> Result<()> {
     let machine = Machine::this()?;
     let _only_one = machine.claim()?;
     match command {
-        SetupCommand::Init { wishes, origin, isolate } => {
-            Box::pin(init::run(&machine, &wishes, &origin, isolate)).await
+        SetupCommand::Init { wishes, origin, network } => {
+            Box::pin(init::run(&machine, &wishes, &origin, network)).await
         }
         SetupCommand::Join { invitation, master, wishes } => {
             let invitation = invitation.parse().map_err(anyhow::Error::msg)?;

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 pub const PATH: &str = "/ekiden/v1/network";
 /// Has an [`Isolation`].
 pub const ISOLATION_PATH: &str = "/ekiden/v1/network/isolation";
+/// Has an [`Encryption`], and takes a [`WantedEncryption`].
+pub const ENCRYPTION_PATH: &str = "/ekiden/v1/network/encryption";
 /// With an app's id after it, has [`Refusals`].
 pub const REFUSALS_PATH: &str = "/ekiden/v1/network/refusals";
 /// Why an agent cannot join the network. Waiting does not help.
@@ -23,6 +25,8 @@ pub struct Network {
     pub app_range: String,
     /// Whether projects and top-level groups are closed to each other.
     pub isolated: bool,
+    /// Whether what crosses between machines is encrypted.
+    pub encryption: Encryption,
     /// What does not work, each with its cure.
     pub problems: Vec<String>,
     /// The agents that have a subnet.
@@ -36,6 +40,48 @@ pub struct Network {
 pub struct Isolation {
     /// Whether they are.
     pub isolated: bool,
+}
+
+/// What an operator asks for.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct WantedEncryption {
+    /// Whether the network is to be encrypted.
+    pub encrypted: bool,
+}
+
+/// Where the network stands between VXLAN and WireGuard.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Encryption {
+    /// What an operator has asked for.
+    pub encrypted: bool,
+    /// How far the agents have been led.
+    pub stage: Stage,
+    /// The agents for which the next step waits, each with the reason.
+    pub waiting_for: Vec<String>,
+}
+
+/// A step between VXLAN and WireGuard.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Stage {
+    /// There is only VXLAN.
+    #[default]
+    Plain,
+    /// Agents accept both, and send by VXLAN.
+    Preparing,
+    /// They accept both, and send by WireGuard.
+    Moving,
+    /// There is only WireGuard.
+    Encrypted,
+}
+
+impl Encryption {
+    /// Whether the network is as it was asked for.
+    pub fn is_settled(&self) -> bool {
+        self.stage == if self.encrypted { Stage::Encrypted } else { Stage::Plain }
+    }
 }
 
 /// The connections from and to one app that the network has refused lately.

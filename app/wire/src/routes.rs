@@ -2,7 +2,7 @@
 //! drained tasks.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddrV4};
 
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +23,9 @@ pub struct Routes {
     pub apps: Vec<App>,
     /// Ids of the tasks that will be killed once the balancers have drained them.
     pub draining: Vec<String>,
+    /// While the cluster's network is encrypted, the machines on which a balancer must use [`Target::inside`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub encrypting: Vec<IpAddr>,
 }
 
 /// An app that has ports.
@@ -110,6 +113,9 @@ pub struct Target {
     pub port: u16,
     /// This target's share of the traffic relative to the other targets, from 1 to 256.
     pub weight: u16,
+    /// The same port on the cluster's network, while that is encrypted and the task is on it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inside: Option<SocketAddrV4>,
 }
 
 /// A balancer's heartbeat.

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use wire::consumers::Consumers;
 use wire::machines::Machines;
 use wire::members::{self, LIST_PATH, MasterList, Members};
-use wire::network::{ISOLATION_PATH, Isolation};
+use wire::network::{ENCRYPTION_PATH, Encryption, ISOLATION_PATH, Isolation};
 
 use super::findings::{self, Finding, Greeting, ok, problem, some_of, warning};
 use crate::setup::standing;
@@ -69,6 +69,7 @@ pub(super) async fn examine(target: Target) -> Vec<Finding> {
     }
     all.extend(protection(&greetings[0].address).await);
     all.extend(Box::pin(isolation(&client, &greetings[0].address, http_port)).await);
+    all.extend(Box::pin(encryption(&client, &greetings[0].address, http_port)).await);
     for Greeting { address, .. } in &greetings {
         if let Ok((StatusCode::SERVICE_UNAVAILABLE, why)) = get(address, "/health").await {
             let text = format!("{address} cannot work: {}", String::from_utf8_lossy(&why).trim());
@@ -119,6 +120,15 @@ async fn isolation(client: &Client, master: &str, http_port: Option<u16>) -> Opt
             "run `ekiden network isolate`, unless they need each other",
         ),
     })
+}
+
+/// Likewise.
+async fn encryption(client: &Client, master: &str, http_port: Option<u16>) -> Option<Finding> {
+    let marathon = client.only(&format!("{}:{}", master.rsplit_once(':')?.0, http_port?));
+    let state = timeout(TIMEOUT, marathon.get::<Encryption>(ENCRYPTION_PATH)).await.ok()?.ok()?;
+    let list = timeout(TIMEOUT, client.get::<AgentList>("/ekiden/v1/agents")).await.ok()?.ok()?;
+    let addresses = list.agents.iter().filter_map(|it| it.machine.ip().parse().ok());
+    super::encryption::finding(&state, &addresses.collect())
 }
 
 async fn with_credentials(

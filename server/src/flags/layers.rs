@@ -243,6 +243,11 @@ impl Layers {
         Reader { at: group, group: flags, given: &self.given, problems, warnings }
     }
 
+    /// Whether any source has set a flag of this group.
+    pub(super) fn is_given(&self, group: usize, name: &'static str) -> bool {
+        self.given.contains_key(&(group, name))
+    }
+
     /// Gives the flag `name` a file of `--node_dir` as its value.
     pub(super) fn replace_by_node_dir(
         &mut self,

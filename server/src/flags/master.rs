@@ -14,6 +14,7 @@ use host::address::ZkUrl;
 use host::duration::FlagDuration;
 use host::log::MesosLevel;
 use model::Role;
+use model::roster::Presence;
 use observe::history::Bounds;
 use proto::mesos::v1::DomainInfo;
 use web::AllowedHost;
@@ -131,6 +132,12 @@ flags! {
         /// Maximum rate at which unresponsive agents are marked unreachable, such as `1/10mins`. There is no limit by
         /// default.
         agent_removal_rate_limit: Option<WithText<Rate>> => aliases(&["slave_removal_rate_limit"]);
+        /// Replaces apps that may run twice for a moment as soon as their machine has been silent for 4 seconds. The
+        /// default is off if one of the four flags above is given.
+        early_replacement: bool = "true";
+        /// Waits for agents as long as Mesos does: the defaults are `--agent_ping_timeout=15secs` and
+        /// `--agent_reregister_timeout=10mins`, and a silent machine keeps its traffic and its apps until then.
+        classic_timeouts: bool = "false";
         /// How long Marathon may take to move its instances off a draining agent. After that, the master kills them.
         drain_timeout: FlagDuration = "10mins";
         /// How long to remember agents that are gone or unreachable.
@@ -185,6 +192,25 @@ flags! {
 }
 
 impl MasterFlags {
+    /// Settles the defaults that depend on other flags. Whoever has chosen a time-out gets it.
+    pub(super) fn settle_timeouts(&mut self, is_given: impl Fn(&'static str) -> bool) {
+        const TIMEOUTS: [&str; 4] = [
+            "agent_ping_timeout",
+            "max_agent_ping_timeouts",
+            "agent_reregister_timeout",
+            "agent_removal_rate_limit",
+        ];
+        if !is_given("early_replacement") {
+            self.early_replacement = !self.classic_timeouts && !TIMEOUTS.into_iter().any(&is_given);
+        }
+        if self.classic_timeouts && !is_given("agent_ping_timeout") {
+            self.agent_ping_timeout.0 = Duration::from_secs(15);
+        }
+        if self.classic_timeouts && !is_given("agent_reregister_timeout") {
+            self.agent_reregister_timeout.0 = Duration::from_secs(600);
+        }
+    }
+
     /// Finds flags that contradict each other or are out of range.
     pub(super) fn problems(&self) -> Vec<String> {
         let mut problems = Vec::from_iter(self.authentication_problem());
@@ -244,6 +270,11 @@ impl MasterFlags {
         core.ping_timeout = self.agent_ping_timeout.0;
         core.max_pings = self.max_agent_ping_timeouts;
         core.agent_reregister_timeout = self.agent_reregister_timeout.0;
+        core.gravest_presence = match (self.early_replacement, self.classic_timeouts) {
+            (true, _) => Presence::Lost,
+            (false, false) => Presence::Suspect,
+            (false, true) => Presence::Present,
+        };
         core.max_completed_frameworks = self.max_completed_frameworks;
         core.max_subscribers = self.max_operator_event_stream_subscribers;
         core.max_completed_tasks = self.max_completed_tasks_per_framework;

@@ -550,3 +550,26 @@ fn assert_only_the_peer_limits_are_ignored(start: &Start) {
         "{warnings:?}"
     );
 }
+
+#[test]
+fn a_chosen_time_out_turns_early_replacement_off_and_the_classic_ones_are_those_of_mesos() {
+    use model::roster::Presence::{Lost, Present, Suspect};
+    for (args, wanted) in [
+        (&[][..], (Lost, 15, 60)),
+        (&["--no-early_replacement"], (Suspect, 15, 60)),
+        (&["--slave_ping_timeout=3secs"], (Suspect, 15, 60)),
+        (&["--agent_reregister_timeout=2mins"], (Suspect, 15, 120)),
+        (&["--max_agent_ping_timeouts=10", "--early_replacement"], (Lost, 30, 60)),
+        (&["--classic_timeouts"], (Present, 75, 600)),
+        (&["--classic_timeouts", "--agent_ping_timeout=10secs"], (Present, 50, 600)),
+    ] {
+        let mut core = master_core::Config::new(Default::default(), Default::default());
+        Start::with(args).master().mesos.set_core(&mut core);
+        let (pings, return_time) = (core.agent_timeout(), core.agent_reregister_timeout);
+        assert_eq!(
+            (core.gravest_presence, pings.as_secs(), return_time.as_secs()),
+            wanted,
+            "{args:?}"
+        );
+    }
+}

@@ -11,6 +11,7 @@ use coordination::{Config, Election, Node, NodeId, Timing};
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use http::StatusCode;
+use model::formats;
 use net::tls::Fingerprint;
 use net::tls::authority::Authority;
 use tokio::time::{Instant, sleep};
@@ -40,11 +41,22 @@ pub(super) struct Founded {
     pub(super) lines: [String; 2],
 }
 
+/// How the cluster's network begins.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(crate) struct NetworkFlags {
+    /// Closes projects and top-level groups to each other, as `ekiden network isolate` does.
+    #[arg(long)]
+    pub(super) isolate: bool,
+    /// Carries the network between machines over WireGuard, as `ekiden network encrypt` does.
+    #[arg(long)]
+    pub(super) encrypt: bool,
+}
+
 pub(super) async fn found(
     machine: &Machine,
     application: &Application,
     origin: Option<&Origin>,
-    is_isolated: bool,
+    network: NetworkFlags,
 ) -> Result<Founded> {
     let settings = machine.master()?.flags;
     let (flags, folder) = (&settings.mesos, machine.node(Service::Master).path().to_owned());
@@ -71,8 +83,17 @@ pub(super) async fn found(
         register::config(&settings, application.address, Some(secret), Some(folder)),
     );
     let written = async {
-        if is_isolated {
-            Box::pin(isolate(&node)).await.context("cannot store --isolate")?;
+        if network.isolate {
+            let record = marathon_core::records::isolation(true);
+            Box::pin(preset(&node, formats::PROJECTS, record))
+                .await
+                .context("cannot store --isolate")?;
+        }
+        if network.encrypt {
+            let record = marathon_core::records::encryption();
+            Box::pin(preset(&node, formats::ENCRYPTION, record))
+                .await
+                .context("cannot store --encrypt")?;
         }
         Box::pin(write_records(&registrar, &machines, application, authority, has_accounts)).await
     };
@@ -95,12 +116,12 @@ async fn lead(node: &Node) -> anyhow::Error {
 }
 
 /// Writes Marathon's record in its place. The feature level of a new cluster rises within moments.
-async fn isolate(node: &Node) -> Result<()> {
+async fn preset(node: &Node, format: formats::Format, record: model::RecordWrite) -> Result<()> {
     let (session, deadline) = (node.session(), Instant::now() + TIMEOUT);
     let attempt = async || {
-        session.require(model::formats::PROJECTS)?;
+        session.require(format)?;
         let leadership = session.campaign(Election::Marathon, Bytes::new()).await?;
-        session.write(&leadership.fence, vec![marathon_core::records::isolation(true)]).await?;
+        session.write(&leadership.fence, vec![record.clone()]).await?;
         leadership.resign().await;
         anyhow::Ok(())
     };

@@ -24,7 +24,7 @@ pub(super) async fn run(
     machine: &Machine,
     wishes: &Wishes,
     origin: &OriginFlags,
-    is_isolated: bool,
+    network: founding::NetworkFlags,
 ) -> Result<()> {
     let (wanted, units) = (wishes.services(true)?, Units::of(machine).await);
     if let Some(journal) = Journal::read(machine)? {
@@ -38,8 +38,12 @@ pub(super) async fn run(
                 "this machine has a cluster already; `ekiden init` starts that, and `ekiden leave --force` makes way for a restored one"
             );
             ensure!(
-                !is_isolated,
+                !network.isolate,
                 "this machine has a cluster already; leave out --isolate, and run `ekiden network isolate`"
+            );
+            ensure!(
+                !network.encrypt,
+                "this machine has a cluster already; leave out --encrypt, and run `ekiden network encrypt`"
             );
             return Box::pin(again(machine, &journal, &wanted, wishes)).await;
         }
@@ -60,7 +64,7 @@ pub(super) async fn run(
     journal.write(machine, &Files::new())?;
     let newcomer = Newcomer::new(plan)?;
     let Founded { cluster, authority, admission, password, lines: [master, agent] } = Box::pin(
-        founding::found(machine, &newcomer.application(Vec::new()), origin.as_ref(), is_isolated),
+        founding::found(machine, &newcomer.application(Vec::new()), origin.as_ref(), network),
     )
     .await?;
     (journal.cluster, journal.authority) = (cluster, Some(authority));

@@ -90,6 +90,8 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("SET_DOMAIN", App, "set", "set a domain of {}", "设置{}的域名"),
     ("REMOVE_DOMAIN", App, "removed", "remove a domain of {}", "移除{}的域名"),
     ("SET_DOMAIN_SETTINGS", CERTIFICATE, "changed", "change the settings of domains", "更改域名设置"),
+    ("ENCRYPT_NETWORK", Group, "encrypted", "encrypt the cluster's network", "加密集群网络"),
+    ("DECRYPT_NETWORK", Group, "decrypted", "stop encrypting the cluster's network", "停止加密集群网络"),
     ("ISOLATE_NETWORK", Group, "closed", "close projects to each other", "将各项目彼此隔离"),
     ("OPEN_NETWORK", Group, "opened", "open projects to each other", "取消各项目之间的隔离"),
     ("SIGN_IN", USER, "signed", "sign in", "登录"),

@@ -202,7 +202,7 @@ impl Agent {
                 self.launches.use_namesake(&name);
                 Vec::new()
             }
-            Command::NetworkSetUp(condition) => self.network_set_up(now, condition),
+            Command::NetworkSetUp(condition, tunnel) => self.network_set_up(now, condition, tunnel),
             Command::ConnectionsRefused(all) => self.report_refusals(all),
             Command::PortsTried(asker, answer) => self.ports_tried(&asker, answer),
             Command::ProbeRelayed(report) => Vec::from_iter(self.tell_keeper(&report)),

@@ -90,7 +90,7 @@ pub enum Command {
     /// the answer to [`Step::Prepare`].
     NamesakeFound(ContainerName),
     /// The set-up of the cluster's network has ended.
-    NetworkSetUp(Condition),
+    NetworkSetUp(Condition, overlay::encryption::Tunnel),
     /// Its rules have refused these connections.
     ConnectionsRefused(Vec<overlay::refusals::Refusal>),
     /// The ports that a framework has asked about have been tried.
@@ -133,7 +133,7 @@ impl Command {
             Self::ErrandNews(..) => "ErrandNews",
             Self::Guarded(..) => "Guarded",
             Self::NamesakeFound(_) => "NamesakeFound",
-            Self::NetworkSetUp(_) => "NetworkSetUp",
+            Self::NetworkSetUp(..) => "NetworkSetUp",
             Self::ConnectionsRefused(_) => "ConnectionsRefused",
             Self::PortsTried(..) => "PortsTried",
             Self::ProbeRelayed(_) => "ProbeRelayed",

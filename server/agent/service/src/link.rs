@@ -384,6 +384,10 @@ impl Client {
             }
             let frame = MasterFrame::decode(bytes)?;
             frames += 1;
+            // The master sends empty frames only to see the kernel acknowledge them.
+            if frame.body.is_none() {
+                continue;
+            }
             if self.inbox.send(Command::FrameArrived(connection, Box::new(frame))).await.is_err() {
                 return Err(Error::Closed);
             }

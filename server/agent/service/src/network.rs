@@ -1,12 +1,15 @@
 //! Carries out the effects for the cluster's network. What it sets up stays when the agent stops.
 
 mod bridge;
+mod flows;
 mod lodgers;
 mod name_server;
 mod neighbours;
 mod ports;
 mod programs;
 pub(crate) mod resolv_conf;
+mod tunnels;
+mod wireguard;
 mod wiring;
 
 use std::sync::Arc;
@@ -35,12 +38,12 @@ impl Network {
         let (wiring, inbox) = (Arc::clone(&self.wiring), self.inbox.clone());
         self.spawn(async move {
             let mut wiring = wiring.lock().await;
-            let condition = Box::pin(wiring.set_up(plan, is_review)).await;
+            let (condition, tunnel) = Box::pin(wiring.set_up(plan, is_review)).await;
             let refusals = wiring.take_refusals();
             if !refusals.is_empty() {
                 drop(inbox.send(Command::ConnectionsRefused(refusals)).await);
             }
-            Command::NetworkSetUp(condition)
+            Command::NetworkSetUp(condition, tunnel)
         });
     }
 

@@ -162,8 +162,12 @@ pub const WATCHING: Format = Format {
 pub const DOMAINS: Format =
     Format { level: 21, since: "0.30.0", feature: "`domains`", data_folder: "0.30.0" };
 
+/// The encryption of the cluster's network. Masters of earlier versions would lead the agents back to plain text.
+pub const ENCRYPTION: Format =
+    Format { level: 22, since: "0.31.0", feature: "encrypting the network", data_folder: "0.31.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 21] = [
+pub const ALL: [Format; 22] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -185,6 +189,7 @@ pub const ALL: [Format; 21] = [
     PROJECTS,
     WATCHING,
     DOMAINS,
+    ENCRYPTION,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -2,6 +2,8 @@
 //!
 //! The notices are JSON in MESSAGE events. Those right after SUBSCRIBED list all agents, and later ones what has changed.
 
+use std::net::IpAddr;
+
 use proto::mesos::v1::{AgentInfo, Unavailability};
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +16,9 @@ pub struct Notice {
     pub agents: Vec<(AgentId, Option<Entry>)>,
     /// Whether the framework now knows all agents.
     pub is_complete: bool,
+    /// The agents that an operator has removed for good. A notice with any has no other news.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gone: Vec<AgentId>,
 }
 
 /// An agent that is registered, or expected back after a failover.
@@ -23,6 +28,24 @@ pub struct Entry {
     pub info: AgentInfo,
     /// What operators have done to it.
     pub standing: Standing,
+    /// The address that it announces.
+    #[serde(default)]
+    pub address: Option<IpAddr>,
+    /// Whether its machine answers.
+    #[serde(default)]
+    pub presence: Presence,
+}
+
+/// What the master makes of the silence of an agent's machine, before the agent is unreachable.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Presence {
+    /// The machine answers, or nothing is known to the contrary.
+    #[default]
+    Present,
+    /// It gets no traffic and no new tasks, but nothing is stored or killed.
+    Suspect,
+    /// What may run twice for a moment is replaced.
+    Lost,
 }
 
 /// What operators have done to an agent.

@@ -56,6 +56,13 @@ impl Update {
         self.entries.len()
     }
 
+    /// The same for an agent that knows no encryption. It is served only while there is none, and so misses nothing.
+    #[must_use]
+    pub fn without_encryption(mut self) -> Self {
+        self.entries.retain(Entry::predates_encryption);
+        self
+    }
+
     /// The same for an agent that knows no zones.
     #[must_use]
     pub fn without_zones(mut self) -> Self {

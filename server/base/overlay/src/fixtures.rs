@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use model::{AgentId, AppId};
 
+use crate::encryption::{PublicKey, Stage};
 use crate::{Endpoint, Entry, Machine, Map, Plan, Service, Site};
 
 pub(crate) fn app(id: &str) -> AppId {
@@ -49,4 +50,18 @@ pub(crate) fn plan() -> Plan {
         map.set(instance("/shop/db", number, Some(it)));
     }
     Plan::of(&map, &agent(1)).unwrap()
+}
+
+pub(crate) fn key(number: u8) -> PublicKey {
+    format!("{}A=", number.to_string().repeat(42)).try_into().unwrap()
+}
+
+/// [`plan`] in a stage of encryption, with keys.
+pub(crate) fn encrypted(stage: Stage) -> Plan {
+    let mut plan = plan();
+    plan.map.set(Entry::Stage(stage));
+    for number in [1, 2] {
+        plan.map.set(Entry::PublicKey(agent(number), Some(key(number))));
+    }
+    plan
 }

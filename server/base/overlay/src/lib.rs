@@ -10,6 +10,7 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 pub mod bindings;
+pub mod encryption;
 pub mod feed;
 #[cfg(test)]
 mod fixtures;

@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use ipnet::Ipv4Net;
 use serde::Deserialize;
 
+use crate::encryption::{self, Stage};
 use crate::plan::{BRIDGES, TUNNEL_PORT, TUNNELS};
 use crate::{NAME_SERVER_PORT, Plan, Range, Ranges, Site};
 
@@ -129,36 +130,81 @@ impl Links {
     }
 
     /// The largest packet that still fits the machine's own device when it is wrapped. A larger one would hang, unseen.
-    pub fn mtu(&self, site: &Site) -> u32 {
+    ///
+    /// Containers from before the encryption keep their larger one, and learn WireGuard's from its ICMP messages.
+    pub fn mtu(&self, site: &Site, is_encrypted: bool) -> u32 {
         let default = self.routes.iter().find(|it| it.dst == "default");
         let default =
             default.and_then(|route| self.devices.iter().find(|it| it.ifname == route.dev));
         let uplink = self.device_with(site.address).filter(|it| it.ifname != "lo").or(default);
-        let wrapping = if site.address.is_ipv4() { 50 } else { 70 };
+        let wrapping = match site.address {
+            _ if is_encrypted => encryption::WRAPPING,
+            IpAddr::V4(_) => 50,
+            IpAddr::V6(_) => 70,
+        };
         uplink.map_or(ETHERNET_MTU, |it| it.mtu).saturating_sub(wrapping)
     }
 
-    /// What is missing, given the bridge. `before` is the plan that was last carried out, if that is known.
+    /// What is missing, given the bridge, and WireGuard's device if the stage sends by it. `before` is the plan that was last
+    /// carried out, if that is known.
     pub fn commands(&self, plan: &Plan, site: &Site, before: Option<&Plan>) -> Commands {
         let mut commands = Commands::default();
         let Ranges { containers, apps } = plan.map.ranges();
         commands.ip += &self.other_routes(&site.bridge, [plan.subnet, containers, apps]);
         commands.ip += &range_routes(plan, site);
-        let Some(tunnel) = &site.tunnel else { return commands };
+        let Some((tunnel, wireguard)) = site.tunnel.as_ref().zip(site.wireguard.as_ref()) else {
+            return commands;
+        };
+        let stage = plan.map.stage();
+        let reached = match stage.encrypts() {
+            true => BTreeSet::from_iter(plan.keyed_peers().into_keys()),
+            false => plan.peers().into_keys().collect(),
+        };
+        // The other routes are replaced, which leaves no moment without one.
+        commands.ip.extend(site.tunnels().map(|it| self.other_routes(it, reached.iter().copied())));
+        if stage != Stage::Encrypted {
+            commands.ip += &self.vxlan(plan, site, tunnel);
+        }
+        if stage.encrypts() {
+            let (own, missing) = (plan.subnet.gateway(), &reached - &self.routes_of(wireguard));
+            commands.ip.extend(
+                missing.iter().map(|it| format!("route replace {it} dev {wireguard} src {own}\n")),
+            );
+        } else {
+            self.route_by_vxlan(plan, tunnel, before, &mut commands);
+        }
+        let unused = [(Stage::Plain, wireguard), (Stage::Encrypted, tunnel)];
+        let unused = unused.into_iter().filter(|(when, it)| *when == stage && self.has(it));
+        commands.ip.extend(unused.map(|(_, it)| format!("link delete {it}\n")));
+        commands
+    }
+
+    fn vxlan(&self, plan: &Plan, site: &Site, tunnel: &str) -> String {
+        let mut lines = String::new();
         if !self.has(tunnel) {
-            commands.ip += &format!(
+            lines += &format!(
                 "link add {tunnel} address {} mtu {} type vxlan id {} local {} dstport {TUNNEL_PORT} nolearning\n",
                 mac(plan.subnet),
-                self.mtu(site),
+                self.mtu(site, false),
                 plan.tunnel_id(),
                 site.address
             );
         }
-        commands.ip += &format!("link set {tunnel} up\n");
-        let (peers, known) = (plan.peers(), before.map(Plan::peers).unwrap_or_default());
-        commands.ip += &self.other_routes(tunnel, peers.keys().copied());
-        let routed = self.routes_of(tunnel);
-        for (subnet, machine) in peers {
+        if plan.map.stage() != Stage::Plain {
+            lines += &format!("address replace {}/32 dev {tunnel}\n", plan.tunnel_address());
+        }
+        lines + &format!("link set {tunnel} up\n")
+    }
+
+    fn route_by_vxlan(
+        &self,
+        plan: &Plan,
+        tunnel: &str,
+        before: Option<&Plan>,
+        commands: &mut Commands,
+    ) {
+        let (routed, known) = (self.routes_of(tunnel), before.map(Plan::peers).unwrap_or_default());
+        for (subnet, machine) in plan.peers() {
             if known.get(&subnet) != Some(&machine) || !routed.contains(&subnet) {
                 let (hop, mac, own) = (subnet.nth(0), mac(subnet), plan.subnet.gateway());
                 commands.ip +=
@@ -169,7 +215,6 @@ impl Links {
                     &format!("fdb replace {mac} dev {tunnel} dst {machine} permanent\n");
             }
         }
-        commands
     }
 
     fn routes_of(&self, device: &str) -> BTreeSet<Range> {
@@ -194,10 +239,10 @@ pub fn range_routes(plan: &Plan, site: &Site) -> String {
 
 /// What `iptables` has to accept, by chain. No other table can overrule Docker's isolation or the machine's firewall.
 pub fn exceptions(site: &Site) -> [(&'static str, Vec<String>); 2] {
-    let sources = [&site.bridge].into_iter().chain(&site.tunnel);
+    let sources = [&site.bridge].into_iter().chain(site.tunnels());
     let passing = sources.map(|from| format!("-i {from} -o {BRIDGES}+ -j ACCEPT"));
     let translated = format!("-i {} -m conntrack --ctstate DNAT -j ACCEPT", site.bridge);
-    let asking = site.tunnel.iter().flat_map(|from| {
+    let asking = site.tunnels().flat_map(|from| {
         ["udp", "tcp"]
             .map(|by| format!("-i {from} -p {by} -m {by} --dport {NAME_SERVER_PORT} -j ACCEPT"))
     });
@@ -215,7 +260,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
-    use crate::fixtures::{plan, site};
+    use crate::fixtures::{agent, encrypted, plan, site};
 
     fn links(routes: &[(&str, &str)]) -> Links {
         let uplink =
@@ -252,6 +297,39 @@ mod tests {
         assert!(links.check(&plan(), &site()).unwrap_err().contains("name server 10.64.0.2"));
         let links = Links { master: Some([10, 70, 0, 1].into()), ..Links::default() };
         assert!(links.check(&plan(), &site()).unwrap_err().contains("master at 10.70.0.1"));
+    }
+
+    #[test]
+    fn each_stage_moves_one_thing_and_a_peer_without_a_key_gets_no_route() {
+        let (vxlan, wireguard) = (site().tunnel.unwrap(), site().wireguard.unwrap());
+        assert!(wireguard.len() <= 15 && wireguard.starts_with(TUNNELS), "{wireguard}");
+        let commands = |plan: &Plan, routed: &str| {
+            let mut links = links(&[("10.64.2.0/24", routed)]);
+            let devices = [&vxlan, &wireguard].map(|it| json!({"ifname": it, "mtu": 1}));
+            links.devices.extend(devices.map(|it| from_value(it).unwrap()));
+            let text = links.commands(plan, &site(), Some(plan)).ip;
+            let text = text.replace(&vxlan, "VXLAN").replace(&wireguard, "WG");
+            let changes =
+                text.lines().filter(|it| it.contains("delete") || it.contains("10.64.2.0/24"));
+            Vec::from_iter(changes).join("; ")
+        };
+        for (stage, routed, wanted) in [
+            (Stage::Preparing, &vxlan, ""),
+            (Stage::Moving, &vxlan, "route replace 10.64.2.0/24 dev WG src 10.64.1.1"),
+            (Stage::Encrypted, &wireguard, "link delete VXLAN"),
+            (Stage::Moving, &wireguard, ""),
+            (
+                Stage::Preparing,
+                &wireguard,
+                "route replace 10.64.2.0/24 via 10.64.2.0 dev VXLAN onlink src 10.64.1.1",
+            ),
+            (Stage::Plain, &vxlan, "link delete WG"),
+        ] {
+            assert_eq!(commands(&encrypted(stage), routed), wanted, "{stage:?}");
+        }
+        let mut keyless = encrypted(Stage::Moving);
+        keyless.map.set(crate::Entry::PublicKey(agent(2), None));
+        assert_eq!(commands(&keyless, &vxlan), "route delete 10.64.2.0/24 dev VXLAN");
     }
 
     #[test]

@@ -7,6 +7,7 @@ use imbl::{OrdMap, OrdSet};
 use model::{AgentId, AppId, InstanceId, PathId};
 use serde::{Deserialize, Serialize};
 
+use crate::encryption::{PublicKey, Stage};
 use crate::{Member, Range, Ranges, Vip};
 
 /// The agents, the virtual addresses, and the instances behind those. It is cheap to clone.
@@ -23,6 +24,8 @@ pub struct Map {
     zones: OrdMap<String, OrdSet<AppId>>,
     names: OrdMap<AppId, OrdMap<InstanceId, Vec<String>>>,
     is_isolated: bool,
+    stage: Stage,
+    keys: OrdMap<AgentId, PublicKey>,
 }
 
 /// An agent that has, or has had, an endpoint.
@@ -99,6 +102,10 @@ pub enum Entry {
     Names(AppId, InstanceId, Vec<String>),
     /// Whether projects and top-level groups are closed to each other.
     Isolation(bool),
+    /// How far the network is encrypted.
+    Stage(Stage),
+    /// The key of an agent.
+    PublicKey(AgentId, Option<PublicKey>),
 }
 
 /// What an [`Entry`] is about.
@@ -110,6 +117,8 @@ pub(crate) enum Key {
     Member(AppId),
     Names(AppId, InstanceId),
     Isolation,
+    Stage,
+    Public(AgentId),
 }
 
 impl Entry {
@@ -121,6 +130,8 @@ impl Entry {
             Self::Member(app, _) => Key::Member(app.clone()),
             Self::Names(app, id, _) => Key::Names(app.clone(), id.clone()),
             Self::Isolation(_) => Key::Isolation,
+            Self::Stage(_) => Key::Stage,
+            Self::PublicKey(agent, _) => Key::Public(agent.clone()),
         }
     }
 
@@ -129,8 +140,14 @@ impl Entry {
         matches!(self, Self::Machine(..) | Self::Service(..) | Self::Endpoint(..))
     }
 
+    /// Whether agents before 0.31.0 can.
+    pub(crate) fn predates_encryption(&self) -> bool {
+        !matches!(self, Self::Stage(_) | Self::PublicKey(..))
+    }
+
     pub(crate) fn is_removal(&self) -> bool {
         matches!(self, Self::Machine(_, None) | Self::Service(_, None) | Self::Endpoint(.., None))
+            || matches!(self, Self::Stage(Stage::Plain) | Self::PublicKey(_, None))
             || matches!(self, Self::Member(_, None) | Self::Isolation(false))
             || matches!(self, Self::Names(.., all) if all.is_empty())
     }
@@ -221,6 +238,16 @@ impl Map {
         self.is_isolated
     }
 
+    /// How far the network is encrypted.
+    pub fn stage(&self) -> Stage {
+        self.stage
+    }
+
+    /// The key of an agent, once it has one.
+    pub fn key_of(&self, agent: &AgentId) -> Option<&PublicKey> {
+        self.keys.get(agent)
+    }
+
     /// Whether anything could be closed to anything else.
     pub fn has_borders(&self) -> bool {
         self.is_isolated || !self.members.is_empty()
@@ -250,6 +277,8 @@ impl Map {
                 put(&mut self.names, app, Some(all).filter(|it| !it.is_empty()));
             }
             Entry::Isolation(is_isolated) => self.is_isolated = is_isolated,
+            Entry::Stage(stage) => self.stage = stage,
+            Entry::PublicKey(agent, key) => drop(put(&mut self.keys, agent, key)),
         }
     }
 
@@ -278,6 +307,8 @@ impl Map {
                 Entry::Names(app.clone(), id.clone(), names.cloned().unwrap_or_default())
             }
             Key::Isolation => Entry::Isolation(self.is_isolated),
+            Key::Stage => Entry::Stage(self.stage),
+            Key::Public(it) => Entry::PublicKey(it.clone(), self.keys.get(it).cloned()),
         }
     }
 
@@ -291,7 +322,14 @@ impl Map {
             .iter()
             .flat_map(|(app, all)| all.keys().map(move |id| Key::Names(app.clone(), id.clone())));
         let newer = members.chain(names).chain(self.is_isolated.then_some(Key::Isolation));
-        machines.chain(services).chain(endpoints).chain(newer).map(|key| self.get(&key))
+        let keys = self.keys.keys().cloned().map(Key::Public);
+        let newest = keys.chain((self.stage != Stage::Plain).then_some(Key::Stage));
+        machines
+            .chain(services)
+            .chain(endpoints)
+            .chain(newer)
+            .chain(newest)
+            .map(|key| self.get(&key))
     }
 }
 

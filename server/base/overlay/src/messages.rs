@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use model::probe::{Outcome, ProbeId, ProbeRequest};
 use serde::{Deserialize, Serialize};
 
+use crate::encryption::Tunnel;
 use crate::feed::{Position, Update};
 use crate::refusals::Refusal;
 
@@ -23,6 +24,8 @@ pub enum Notice {
     Refused(String),
     /// Has the agent check a container in Marathon's place. The number tells leaders apart.
     Probe(u64, ProbeRequest),
+    /// Has it join the network without a container, for a balancer on its machine.
+    Invite,
 }
 
 /// From an agent to Marathon.
@@ -48,6 +51,9 @@ pub struct Progress {
     /// Agents before 0.28.0 do not, and could not read an update with zones.
     #[serde(default)]
     pub knows_zones: bool,
+    /// `None` from agents before 0.31.0, which cannot encrypt.
+    #[serde(default)]
+    pub tunnel: Option<Tunnel>,
 }
 
 /// Whether the network works on a machine.

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use model::{AgentId, AppId};
 
+use crate::encryption::PublicKey;
 use crate::{Map, Range};
 
 /// Where an agent answers names. The kernel leads port 53 there, which another server may hold on all addresses.
@@ -38,8 +39,21 @@ impl Plan {
 
     /// Whether both need the same devices and routes.
     pub fn has_links_of(&self, other: &Self) -> bool {
-        let links = |it: &Self| (it.map.ranges(), it.subnet, it.peers());
-        links(self) == links(other)
+        let links = |it: &Self| (it.map.ranges(), it.subnet, it.map.stage(), it.peers());
+        links(self) == links(other) && self.keyed_peers() == other.keyed_peers()
+    }
+
+    /// Those of [`Self::peers`] that have a key.
+    pub(crate) fn keyed_peers(&self) -> BTreeMap<Range, (IpAddr, &PublicKey)> {
+        let all = self.map.machines().iter();
+        let keyed =
+            all.filter_map(|(id, it)| Some((it.subnet?, (it.address, self.map.key_of(id)?))));
+        keyed.filter(|(subnet, _)| *subnet != self.subnet).collect()
+    }
+
+    /// The address that both tunnels have while there are two. Without one, a device fails even the loose `rp_filter`.
+    pub fn tunnel_address(&self) -> Ipv4Addr {
+        self.subnet.nth(0)
     }
 
     /// The subnets of the other agents, and where those are.
@@ -88,6 +102,9 @@ pub struct Site {
     pub bridge: String,
     /// The device that leads to other machines. An agent on loopback has none.
     pub tunnel: Option<String>,
+    /// The one that does so while the network is encrypted. It begins as the other does, so that the rules of a firewall
+    /// hold for both.
+    pub wireguard: Option<String>,
 }
 
 impl Site {
@@ -102,7 +119,21 @@ impl Site {
             name: format!("ekiden_{tag}"),
             bridge: format!("{BRIDGES}{tag}"),
             tunnel: (!address.is_loopback()).then(|| format!("{TUNNELS}{tag}")),
+            wireguard: (!address.is_loopback())
+                .then(|| format!("{TUNNELS}w{}", Self::short_tag(socket))),
         }
+    }
+
+    /// The devices that may lead to other machines.
+    pub fn tunnels(&self) -> impl Iterator<Item = &String> {
+        self.tunnel.iter().chain(&self.wireguard)
+    }
+
+    /// The usual tag in base 32.
+    fn short_tag(socket: SocketAddr) -> String {
+        let bits = u64::from(Self::number(socket)) << 16 | u64::from(socket.port());
+        let digit = |place: u32| char::from_digit((bits >> (5 * place) & 31).try_into().ok()?, 32);
+        (0..10).rev().filter_map(digit).collect()
     }
 
     /// The last four bytes of an agent's address.

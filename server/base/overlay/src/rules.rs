@@ -179,16 +179,25 @@ impl Rules {
         self.fronts.values().flatten().any(|it| it.address.is_loopback())
     }
 
-    /// The UDP flows that lead to an instance which is no longer ready, each as its front and its backend. Such a flow
-    /// would last for as long as its client sends. `listing` is the output of `conntrack -L`.
+    /// Whether `before` leads to an instance that these do not.
+    pub fn withdraw_any_of(&self, before: &Self) -> bool {
+        before.fronts.iter().any(|(front, old)| {
+            let new = self.fronts.get(front).map_or(&[][..], Vec::as_slice);
+            old != new && old.iter().any(|old| new.iter().all(|it| it.address != old.address))
+        })
+    }
+
+    /// The flows that lead to an instance which is no longer ready, each as its front and its backend. `listing` is the
+    /// output of `conntrack -L` for one transport.
     pub fn stale_flows(
         &self,
+        by: Transport,
         before: Option<&Self>,
         plan: &Plan,
         listing: &str,
     ) -> BTreeSet<[SocketAddrV4; 2]> {
         let stale = listing.lines().filter_map(flow).filter(|[client, to, backend]| {
-            let fronts = [Some((Transport::Udp, to.port())), None].map(|it| Front(*to.ip(), it));
+            let fronts = [Some((by, to.port())), None].map(|it| Front(*to.ip(), it));
             let is_ours = plan.map.ranges().apps.contains(*to.ip())
                 || before.into_iter().chain([self]).any(|it| it.fronts.contains_key(&fronts[0]));
             let mut ready = fronts.iter().filter_map(|it| self.fronts.get(it)).flatten();
@@ -341,7 +350,12 @@ add rule to_10.80.0.10 dnat ip to 10.64.1.9
         let lines = flows.map(|(client, to, backend)| {
             format!("udp      17 29 src={client} dst={to} sport=9 dport=7 [UNREPLIED] src={backend} dst={client} sport=7 dport=9 use=1\n")
         });
-        let stale = Rules::of(&plan(), &site(), true).stale_flows(None, &plan(), &lines.concat());
+        let stale = Rules::of(&plan(), &site(), true).stale_flows(
+            Transport::Udp,
+            None,
+            &plan(),
+            &lines.concat(),
+        );
         assert_eq!(format!("{stale:?}"), "{[10.80.0.10:7, 10.64.2.3:7]}");
     }
 }

@@ -1,5 +1,7 @@
 //! `ekiden network`, and what other commands say about the borders in the cluster's network.
 
+mod encryption;
+
 use std::collections::BTreeMap;
 
 use anyhow::Result;
@@ -25,6 +27,8 @@ pub(crate) async fn run(api: &Api, command: NetworkCommand) -> Result<()> {
         NetworkCommand::Status(format) => {
             return print(&format.show(&api.get::<Value>(PATH).await?, status)?);
         }
+        NetworkCommand::Encrypt(it) => return encryption::switch(api, true, !it.detach).await,
+        NetworkCommand::Decrypt(it) => return encryption::switch(api, false, !it.detach).await,
         NetworkCommand::Isolate => true,
         NetworkCommand::Open => false,
     };
@@ -47,6 +51,10 @@ fn status(network: &Value) -> String {
         texts(&app["zones"]).for_each(|it| zones.entry(it).or_default().extend(app["id"].as_str()));
     }
     let mut text = format!("{}\n", if network["isolated"] == true { CLOSED } else { OPEN });
+    // A cluster before 0.31.0 does not say, and cannot encrypt.
+    text += &encryption::describe(
+        &serde_json::from_value(network["encryption"].clone()).unwrap_or_default(),
+    );
     text.extend(texts(&network["problems"]).map(|it| inert_lines(&format!("problem: {it}\n"))));
     if !zones.is_empty() {
         let rows = zones.iter().map(|(zone, apps)| [plain(zone), plain(apps.join(", "))]);

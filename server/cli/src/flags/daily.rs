@@ -78,7 +78,7 @@ pub enum DailyCommand {
         #[command(flatten)]
         target: MarathonTarget,
     },
-    /// Shows the cluster's network, and closes projects to each other.
+    /// Shows the cluster's network, encrypts it, and closes projects to each other.
     Network {
         #[command(subcommand)]
         command: super::NetworkCommand,

@@ -28,6 +28,7 @@ mod merge;
 mod message;
 mod migrate;
 mod mount;
+mod overlap;
 mod parse;
 mod pod;
 mod read;

@@ -106,6 +106,8 @@ fn on_every_agent(agents: u32) -> Outcome<()> {
                     attributes,
                     is_deactivated: false,
                     is_emptying: false,
+                    address: None,
+                    presence: model::roster::Presence::Present,
                     unavailability,
                 }),
             )

@@ -44,6 +44,8 @@ pub enum Command {
     SetProtection { request: RequestId, app: AppId, protection: Protection },
     /// An operator closes projects and top-level groups to each other, or opens them. Answered by `Reply::Done`.
     Isolate { request: RequestId, is_isolated: bool },
+    /// Begins to carry the cluster's network over WireGuard, or over VXLAN again.
+    Encrypt { request: RequestId, is_encrypted: bool },
     /// A client lets go of the machine that the services within `id` are tied to, perhaps for `host`. Answered by `Reply::Done`
     /// or `Reply::Refused`.
     ReleaseMachine { request: RequestId, id: PathId, host: Option<String> },
@@ -103,6 +105,8 @@ pub enum Command {
     InverseOffers(Vec<InverseOffer>),
     /// An inverse offer no longer applies.
     InverseOfferRescinded(OfferId),
+    /// An operator has removed these agents for good.
+    AgentsGone(Vec<AgentId>),
     /// The master has listed some agents.
     AgentsListed {
         /// One without an entry is unreachable or gone.
@@ -257,8 +261,9 @@ pub struct PutDocument {
 /// The status that a load balancer reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BalancerReport {
-    /// The load balancer is running, and has no in-flight requests to the tasks in `drained`.
-    Alive { drained: Vec<TaskId> },
+    /// The load balancer is running, and has no in-flight requests to the tasks in `drained`. It reaches the masters
+    /// from `address`.
+    Alive { drained: Vec<TaskId>, address: Option<IpAddr> },
     /// The load balancer has stopped serving.
     Leaving,
 }
@@ -401,6 +406,35 @@ pub struct StatusUpdate {
 }
 
 impl StatusUpdate {
+    /// One that Marathon concludes by itself, without the master.
+    pub(crate) fn concluded(
+        task: &TaskId,
+        agent: &AgentId,
+        state: TaskState,
+        reason: &str,
+        message: String,
+    ) -> Self {
+        Self {
+            task: task.clone(),
+            agent: Some(agent.clone()),
+            state,
+            reason: Some(reason.to_owned()),
+            message: Some(message),
+            uuid: None,
+            healthy: None,
+            check: None,
+            addresses: Vec::new(),
+            unreachable_since: None,
+            cause: None,
+            has_custom_executor: false,
+        }
+    }
+
+    pub(crate) fn of_lost_machine(task: &TaskId, agent: &AgentId) -> Self {
+        let message = format!("Agent {agent} is unreachable: its machine does not answer");
+        Self::concluded(task, agent, TaskState::Unreachable, "REASON_AGENT_REMOVED", message)
+    }
+
     /// The instance and the incarnation that the task belongs to; `None` if the task id is not in Marathon's format.
     pub fn instance(&self) -> Option<(InstanceId, u64)> {
         model::identity::instance_of(&self.task)

@@ -4,6 +4,7 @@
 //! apps against the app's deployment or definition, until there is nothing left to do. `effects` collects the I/O for
 //! the caller to perform; durable writes come before the effects that depend on them.
 
+mod absences;
 mod autoscaling;
 mod blame;
 mod changes;
@@ -85,6 +86,7 @@ pub struct Marathon {
     moves: rebalancing::Moves,
     vacating: vacating::Vacating,
     following: every_agent::Following,
+    forsaken: absences::Forsaken,
     volumes: Volumes,
     network: network_core::Network,
     machine_ports: machine_ports::MachinePorts,
@@ -180,6 +182,7 @@ impl Marathon {
                 });
             }
             Command::Isolate { request, is_isolated } => self.isolate(request, is_isolated),
+            Command::Encrypt { request, is_encrypted } => self.encrypt(request, is_encrypted),
             Command::ReleaseMachine { request, id, host } => {
                 self.confirm(request, |core| core.release_machine(&id, host.as_deref()));
             }
@@ -204,6 +207,7 @@ impl Marathon {
             Command::AgentsListed { agents, is_complete } => {
                 self.agents_listed(agents, is_complete)
             }
+            Command::AgentsGone(agents) => self.with_network(|network, _| network.expel(&agents)),
             Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
             Command::StatusUpdate(update) => self.status_update(&update),
             Command::Reported(agent, report) => self.with_volumes(|it| it.reported(&agent, report)),

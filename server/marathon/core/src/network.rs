@@ -1,7 +1,7 @@
 //! What apps and jobs contribute to the map of the cluster's network.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 use jobs_core::{Attempt, JobId};
 use matching::ports;
@@ -58,6 +58,10 @@ impl network_core::Apps for Snapshot {
             )
         });
         all.filter(|(_, it)| it.is_attached || !it.forwards.is_empty()).chain(runs).collect()
+    }
+
+    fn agents(&self) -> Vec<(AgentId, IpAddr)> {
+        self.roster.agents.iter().filter_map(|(id, it)| Some((id.clone(), it.address?))).collect()
     }
 
     fn member_of(&self, app: &AppId) -> Option<Member> {
@@ -117,18 +121,30 @@ fn own_address(map: &Map, agent: &AgentId, all: &[IpAddr]) -> Option<Ipv4Addr> {
     })
 }
 
+fn own_port(spec: &RunSpec, run: &Run, index: usize) -> Option<u16> {
+    ports::local(
+        spec.networking(),
+        run.lead(),
+        &run.ports,
+        CheckPort::Index(index.try_into().ok()?),
+    )
+}
+
+/// Where a balancer finds a declared port on the network, while that is encrypted.
+pub(crate) fn inside(map: &Map, spec: &RunSpec, run: &Run, index: usize) -> Option<SocketAddrV4> {
+    let address =
+        own_address(map, &run.agent, &run.addresses).filter(|_| map.stage().encrypts())?;
+    Some(SocketAddrV4::new(address, own_port(spec, run, index)?))
+}
+
 fn forwards(spec: &RunSpec, run: &Run) -> Vec<Forward> {
     let mut all = Vec::new();
     for (index, protocol, vip) in spec.vips() {
-        let own = || {
-            ports::local(
-                spec.networking(),
-                run.lead(),
-                &run.ports,
-                CheckPort::Index(index.try_into().ok()?),
-            )
+        let port = if spec.is_attached() {
+            own_port(spec, run, index)
+        } else {
+            endpoint::host_port(run, index)
         };
-        let port = if spec.is_attached() { own() } else { endpoint::host_port(run, index) };
         for transport in [Transport::Tcp, Transport::Udp] {
             let port = port.filter(|_| protocol.transports().contains(&transport.name()));
             all.extend(port.map(|port| Forward { vip: vip.clone(), transport, port }));

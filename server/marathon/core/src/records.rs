@@ -27,7 +27,7 @@ use crate::snapshot::TaskFailure;
 pub(crate) use deployment::{
     Head, Part, StoredDeployment, put_head, put_parts, read_head, read_part,
 };
-pub use network_core::isolation;
+pub use network_core::{encryption, isolation};
 pub use paths::PREFIX;
 pub(crate) use paths::Path;
 pub(crate) use stored::{Extended, Stored};

@@ -1,8 +1,10 @@
 //! The agents of the cluster as the master lists them, for the apps that run on every agent.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
+use model::roster::Presence;
 use model::{AgentId, Attributes};
 
 use crate::offer::Unavailability;
@@ -16,6 +18,9 @@ pub struct Roster {
     pub agents: OrdMap<AgentId, Agent>,
     /// Whether the master has listed all of them since we last subscribed.
     pub is_complete: bool,
+    /// The agents whose machines do not answer. One stays here after it has left the list, since the news of its tasks
+    /// may come later.
+    pub absent: OrdMap<AgentId, Presence>,
 }
 
 /// An agent on the roster.
@@ -23,6 +28,10 @@ pub struct Roster {
 pub struct Agent {
     /// Its host name.
     pub host: Arc<str>,
+    /// The address that it announces.
+    pub address: Option<IpAddr>,
+    /// Whether its machine answers.
+    pub presence: Presence,
     /// As in its offers.
     pub attributes: Arc<Attributes>,
     /// Whether it gets no new tasks, as during and after a drain.

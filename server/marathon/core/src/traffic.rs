@@ -24,6 +24,17 @@ pub struct Target {
 impl Snapshot {
     /// The instances of `app` that should get requests now.
     pub fn traffic_of(&self, app: &AppId) -> Vec<Target> {
+        let mut targets = self.candidates(app);
+        let answers =
+            |it: &Target| it.instance.agent().is_none_or(|it| !self.roster.absent.contains_key(it));
+        // The master may be wrong, so the last instances keep their traffic.
+        if targets.iter().any(answers) {
+            targets.retain(answers);
+        }
+        targets
+    }
+
+    fn candidates(&self, app: &AppId) -> Vec<Target> {
         let Some(definition) = self.apps.get(app).map(|app| &app.definition) else {
             return Vec::new();
         };

@@ -5,6 +5,8 @@
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+pub mod early;
+
 use std::time::Duration;
 
 use model::Timestamp;

@@ -227,7 +227,12 @@ fn placed_attributes(
 }
 
 fn roster_from_v1(notice: roster::Notice, home: Option<&v1::DomainInfo>) -> Command {
-    let agent = |roster::Entry { info, standing }| Agent {
+    if !notice.gone.is_empty() {
+        return Command::AgentsGone(notice.gone);
+    }
+    let agent = |roster::Entry { info, standing, address, presence }| Agent {
+        address,
+        presence,
         attributes: placed_attributes(&info.attributes, info.domain.as_ref(), home),
         host: info.hostname.into(),
         is_deactivated: standing.is_deactivated,

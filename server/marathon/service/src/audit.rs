@@ -119,6 +119,8 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         },
         Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
         Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
+        Command::Encrypt { is_encrypted: true, .. } => Note::new("ENCRYPT_NETWORK"),
+        Command::Encrypt { is_encrypted: false, .. } => Note::new("DECRYPT_NETWORK"),
         Command::Isolate { is_isolated: true, .. } => Note::new("ISOLATE_NETWORK"),
         Command::Isolate { is_isolated: false, .. } => Note::new("OPEN_NETWORK"),
         Command::ReleaseMachine { id, .. } => Note::new("RELEASE_MACHINE").with_subject(id),

@@ -274,6 +274,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/v2/deployments", any(deployments::collection))
         .route("/ekiden/v1/deployments/{id}/rollback", any(deployments::rollback))
         .route(wire::network::PATH, any(network::state))
+        .route(wire::network::ENCRYPTION_PATH, any(network::encryption))
         .route(wire::network::ISOLATION_PATH, any(network::isolation))
         .route(network::REFUSALS_ROUTE, any(network::refusals))
         .route(wire::routes::ROUTES_PATH, any(routes::feed))

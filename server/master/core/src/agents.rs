@@ -8,6 +8,7 @@ mod link;
 mod lost;
 mod register;
 mod removals;
+pub mod silence;
 #[cfg(test)]
 mod tests;
 
@@ -152,6 +153,8 @@ pub(crate) struct Agents {
     pub(crate) recovered: OrdMap<AgentId, Arc<AgentRecord>>,
     pub(crate) unreachable: OrdMap<AgentId, Arc<UnreachableAgent>>,
     pub(crate) gone: OrdMap<AgentId, Timestamp>,
+    /// The registered and recovered agents whose machines are being sounded.
+    pub(crate) doubts: OrdMap<AgentId, silence::Doubt>,
     pub(crate) waiting_kills: BTreeMap<(FrameworkId, TaskId), WaitingKill>,
     /// Index of `waiting_kills` by agent. An entry may be stale, because its kill request may have been sent or
     /// replaced after the entry was added.
@@ -227,6 +230,7 @@ impl Agents {
         }
         match record.admission {
             Admission::Admitted => {
+                self.doubts.insert(record.id.clone(), silence::Doubt::FRESH);
                 self.recovered.insert(record.id.clone(), Arc::new(record));
             }
             Admission::Unreachable(since) => self.put_unreachable(record, since),

@@ -9,6 +9,7 @@ use model::{AgentId, FrameworkId, Instant, OfferId, RequestId};
 use proto::link::AgentFrame;
 use proto::mesos::v1::scheduler::{Call, call};
 
+use crate::agents::silence::Sounding;
 use crate::switches::Switch;
 
 /// Identifies an agent connection; unique within the process.
@@ -66,6 +67,13 @@ pub enum Command {
     LinkClosed {
         /// The connection.
         link: LinkId,
+    },
+    /// A round of asking the agents' machines has ended.
+    Sounded {
+        /// Id for the reply, after which the snapshot shows whom to ask next.
+        request: RequestId,
+        /// What it has found.
+        sounding: Sounding,
     },
     /// A message to an executor was dropped, because too much is waiting on its agent's link.
     MessageDropped,

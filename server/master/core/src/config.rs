@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use allocator::Weight;
+use model::roster::Presence;
 use model::{Epoch, Role};
 use proto::mesos::v1::MasterInfo;
 
@@ -21,6 +22,8 @@ pub struct Config {
     /// How long an agent may take to re-register if an earlier leader admitted it. Compat: Ekiden allows 60 s, whereas
     /// Mesos allows 10 min.
     pub agent_reregister_timeout: Duration,
+    /// The most that the silence of a machine may come to before its agent is unreachable.
+    pub gravest_presence: Presence,
     /// Interval between heartbeats on a framework's stream, as announced in SUBSCRIBED.
     pub heartbeat_interval: Duration,
     /// Maximum number of subscribers of the operator API.
@@ -63,6 +66,7 @@ impl Config {
             ping_timeout: Duration::from_secs(3),
             max_pings: 5,
             agent_reregister_timeout: Duration::from_secs(60),
+            gravest_presence: Presence::Lost,
             heartbeat_interval: Duration::from_secs(15),
             max_subscribers: 1_000,
             max_completed_frameworks: 50,

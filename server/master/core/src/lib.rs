@@ -47,7 +47,7 @@ mod update;
 pub mod validation;
 pub mod view;
 
-pub use agents::{Agent, UnreachableAgent};
+pub use agents::{Agent, UnreachableAgent, silence};
 pub use command::{Command, LinkId, Rules, StreamId, Timer};
 pub use config::Config;
 pub use counters::Counters;

@@ -75,6 +75,10 @@ impl Core for Master {
         match command {
             Command::AgentFrame { link, frame } => self.agent_frame(link, *frame),
             Command::LinkClosed { link } => self.link_closed(link),
+            Command::Sounded { request, sounding } => {
+                self.sounded(sounding);
+                self.reply(request, Reply::Done);
+            }
             Command::MessageDropped => self.counters.dropped_messages += 1,
             Command::Subscribe { stream, subscribe, pid } => {
                 self.subscribe(stream, *subscribe, pid)
@@ -207,6 +211,7 @@ impl Master {
             agents: self.agents.registered.clone(),
             recovered_agents: self.agents.recovered.clone(),
             unreachable_agents: self.agents.unreachable.clone(),
+            doubts: self.agents.doubts.clone(),
             gone_agents: self.agents.gone.clone(),
             frameworks: self.frameworks.known.clone(),
             completed_frameworks: self.frameworks.completed.clone(),

@@ -14,6 +14,7 @@ use crate::update::events;
 
 /// As many as an event has offers, which say the same about each agent.
 const AGENTS_PER_NOTICE: usize = 64;
+const GONE_PER_NOTICE: usize = 4_096;
 
 #[derive(Debug, Default)]
 pub(crate) struct Roster {
@@ -38,6 +39,8 @@ impl Master {
         let all = Vec::from_iter(self.agents.registered.keys().chain(self.agents.recovered.keys()));
         let mut notices =
             Vec::from_iter(all.chunks(AGENTS_PER_NOTICE).map(|it| self.notice(it, false)));
+        let gone = Vec::from_iter(self.agents.gone.keys());
+        notices.extend(gone.chunks(GONE_PER_NOTICE).map(|it| farewell(it, false)));
         notices.push(self.notice(&[], true));
         for notice in notices {
             self.send_event_to(framework, notice);
@@ -50,8 +53,13 @@ impl Master {
             self.roster
                 .followers
                 .retain(|id| self.frameworks.get(id).is_some_and(|it| it.follows_agents()));
+            let mut gone = agents.to_vec();
+            gone.retain(|it| self.agents.gone.contains_key(*it));
             for framework in self.roster.followers.clone() {
                 self.send_event_to(&framework, self.notice(agents, true));
+                if !gone.is_empty() {
+                    self.send_event_to(&framework, farewell(&gone, true));
+                }
             }
         }
     }
@@ -82,11 +90,7 @@ impl Master {
 
     fn notice(&self, agents: &[&AgentId], is_complete: bool) -> Event {
         let agents = agents.iter().map(|&id| (id.clone(), self.entry(id))).collect();
-        events::message(event::Message {
-            agent_id: pb::AgentId { value: Addressee::Roster.id().to_owned() },
-            executor_id: pb::ExecutorId { value: Addressee::Roster.id().to_owned() },
-            data: copying::encode(&Notice { agents, is_complete }),
-        })
+        message(&Notice { agents, is_complete, gone: Vec::new() })
     }
 
     fn entry(&self, id: &AgentId) -> Option<Entry> {
@@ -98,6 +102,20 @@ impl Master {
             domain: agent.info.domain.clone(),
             ..pb::AgentInfo::default()
         };
-        Some(Entry { info, standing: self.standing(id) })
+        let address = agent.address.ip().parse().ok();
+        Some(Entry { info, standing: self.standing(id), address, presence: self.presence_of(id) })
     }
+}
+
+fn farewell(gone: &[&AgentId], is_complete: bool) -> Event {
+    let gone = gone.iter().map(|&id| id.clone()).collect();
+    message(&Notice { agents: Vec::new(), is_complete, gone })
+}
+
+fn message(notice: &Notice) -> Event {
+    events::message(event::Message {
+        agent_id: pb::AgentId { value: Addressee::Roster.id().to_owned() },
+        executor_id: pb::ExecutorId { value: Addressee::Roster.id().to_owned() },
+        data: copying::encode(notice),
+    })
 }

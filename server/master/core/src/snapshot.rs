@@ -14,6 +14,7 @@ use crate::executors::Executor;
 use crate::frameworks::Framework;
 use crate::offers::Offer;
 use crate::record::AgentRecord;
+use crate::silence::Doubt;
 use crate::switches::{InverseOffer, InverseOfferAnswer, Switches};
 use crate::tasks::Task;
 use crate::view::role_names;
@@ -33,6 +34,8 @@ pub struct Snapshot {
     pub recovered_agents: OrdMap<AgentId, Arc<AgentRecord>>,
     /// Unreachable agents, which may come back.
     pub unreachable_agents: OrdMap<AgentId, Arc<UnreachableAgent>>,
+    /// The agents whose machines have to be sounded.
+    pub doubts: OrdMap<AgentId, Doubt>,
     /// Agents that an operator has marked gone, and when.
     pub gone_agents: OrdMap<AgentId, Timestamp>,
     /// Frameworks that have not been removed.

@@ -111,6 +111,7 @@ pub(crate) async fn serve<J: Journal>(
         },
         () = leading.report_disk_space(storage) => {}
         () = leading.state_cache.drop_when_idle() => {}
+        () = super::sounding::keep_sounding(&leading) => {}
         () = republish(&leading, publish) => {}
     }
 }

@@ -18,6 +18,7 @@ mod libprocess;
 mod links;
 mod meters;
 mod operations;
+mod sounding;
 mod state_cache;
 mod streams;
 mod subscription;

@@ -6,14 +6,17 @@
 //!
 //! After a failover all agents register at once. Registrations are throttled so that they do not starve other commands.
 
+mod beats;
+
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::BytesMut;
 use coordination::Lease;
 use master_core::{Command, LinkId};
+use net::liveness::Ends;
 use prost::Message as _;
 use proto::link::agent_frame::Body;
 use proto::link::{AgentFrame, JoinError, Joiner, MAX_FRAME, MasterFrame, master_frame};
@@ -49,6 +52,7 @@ pub struct Links {
     /// on the wire.
     opened: AtomicU64,
     permits: Arc<Semaphore>,
+    beats: Mutex<beats::Beats>,
 }
 
 #[derive(Debug)]
@@ -58,29 +62,43 @@ struct Link {
     bytes: Arc<AtomicUsize>,
     /// The registration permit, held until the core answers the registration or the link is closed.
     permit: Option<OwnedSemaphorePermit>,
+    ends: Option<Ends>,
+    /// That of the frames, once the core has answered the registration.
+    epoch: Option<u64>,
+    /// Whether a frame has come since the last ping or beat.
+    is_heard: Arc<AtomicBool>,
 }
 
 /// The reading side of a link's queue.
 struct Outgoing {
     frames: mpsc::UnboundedReceiver<Box<MasterFrame>>,
     bytes: Arc<AtomicUsize>,
+    is_heard: Arc<AtomicBool>,
 }
 
 impl Default for Links {
     fn default() -> Self {
         let permits = Arc::new(Semaphore::new(MAX_REGISTERING));
-        Self { open: Mutex::default(), opened: AtomicU64::new(0), permits }
+        Self { open: Mutex::default(), opened: AtomicU64::new(0), permits, beats: Mutex::default() }
     }
 }
 
 impl Links {
-    fn open(&self) -> (LinkId, Outgoing) {
+    fn open(&self, ends: Option<Ends>) -> (LinkId, Outgoing) {
         let id = LinkId(self.opened.fetch_add(1, Ordering::Relaxed) + 1);
         let (frames, receiver) = mpsc::unbounded_channel();
         let bytes = Arc::new(AtomicUsize::new(0));
-        let link = Link { frames, bytes: Arc::clone(&bytes), permit: None };
+        let is_heard = Arc::<AtomicBool>::default();
+        let link = Link {
+            frames,
+            bytes: Arc::clone(&bytes),
+            permit: None,
+            ends,
+            epoch: None,
+            is_heard: Arc::clone(&is_heard),
+        };
         self.open.lock().unwrap_or_else(PoisonError::into_inner).insert(id, link);
-        (id, Outgoing { frames: receiver, bytes })
+        (id, Outgoing { frames: receiver, bytes, is_heard })
     }
 
     /// Waits until the agent on this link may register.
@@ -95,7 +113,11 @@ impl Links {
     pub fn send(&self, id: LinkId, frame: Box<MasterFrame>) -> Sent {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(link) = open.get_mut(&id) else { return Sent::NotOpen };
-        link.permit = None;
+        (link.permit, link.epoch) = (None, Some(frame.epoch));
+        if matches!(frame.body, Some(master_frame::Body::Ping(_))) {
+            link.is_heard.store(false, Ordering::Relaxed);
+            self.note_ping(id);
+        }
         let size = frame.encoded_len() + FRAME_OVERHEAD;
         let is_message = matches!(frame.body, Some(master_frame::Body::ExecutorMessage(_)));
         if is_message && link.bytes.load(Ordering::Relaxed) > MESSAGE_BYTES {
@@ -185,18 +207,20 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
 pub(crate) async fn serve<C>(
     leading: Arc<Leading>,
     connection: C,
+    ends: Option<Ends>,
     notices: Notices,
     removal: Revocation,
 ) where
     C: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let (link, frames) = leading.links.open();
+    let (link, frames) = leading.links.open(ends);
+    let is_heard = Arc::clone(&frames.is_heard);
     let (reader, writer) = tokio::io::split(connection);
     let ended = tokio::select! {
         () = leading.ended.cancelled() => Ok(()),
         () = removal.happened() => Ok(()),
         ended = write(leading.handle.lease(), writer, frames, notices) => ended,
-        ended = read(&leading, link, reader) => ended,
+        ended = read(&leading, link, reader, &is_heard) => ended,
     };
     if let Err(error) = ended {
         warn!(link = link.0, "agent link {} ended: {:#}", link.0, anyhow::Error::from(error));
@@ -214,9 +238,11 @@ async fn read(
     leading: &Leading,
     link: LinkId,
     reader: impl AsyncRead + Unpin,
+    is_heard: &AtomicBool,
 ) -> Result<(), LinkError> {
     let mut incoming = Incoming::new(reader, FIRST_FRAME_TIMEOUT);
     while let Some(frame) = incoming.next().await? {
+        is_heard.store(true, Ordering::Relaxed);
         if let Some(Body::UseReport(report)) = frame.body {
             leading.use_reports.keep(link, report, Instant::now());
             continue;
@@ -235,7 +261,7 @@ async fn read(
 async fn write(
     lease: &Lease,
     mut writer: impl AsyncWrite + Unpin,
-    Outgoing { mut frames, bytes }: Outgoing,
+    Outgoing { mut frames, bytes, .. }: Outgoing,
     mut notices: Notices,
 ) -> Result<(), LinkError> {
     let mut waiting = Vec::new();
@@ -279,7 +305,7 @@ mod tests {
     fn a_registration_waits_until_an_earlier_one_is_answered_or_closed() {
         let links = Links::default();
         let register = || {
-            let (id, frames) = links.open();
+            let (id, frames) = links.open(None);
             links.wait_for_permit(id).now_or_never().map(|()| (id, frames))
         };
         let earlier: Vec<_> = std::iter::from_fn(register).collect();
@@ -292,7 +318,7 @@ mod tests {
     #[test]
     fn a_link_that_is_not_read_drops_messages_and_closes_only_for_other_frames() {
         let links = Links::default();
-        let (id, _frames) = links.open();
+        let (id, _frames) = links.open(None);
         let data = vec![0; 1 << 20].into();
         let body = master_frame::Body::ExecutorMessage(proto::link::ExecutorMessage {
             data,

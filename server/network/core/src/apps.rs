@@ -1,8 +1,9 @@
 //! What the network asks about apps. A job counts as an app, and its runs as instances.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
-use model::{AppId, InstanceId};
+use model::{AgentId, AppId, InstanceId};
 use overlay::{Endpoint, Map, Member, Service};
 
 /// The apps as they are now. The core asks only when it updates the map, so a burst of changes costs one pass over an app.
@@ -18,6 +19,9 @@ pub trait Apps {
 
     /// The instances of `app` that belong in `map`.
     fn endpoints_of(&self, app: &AppId, map: &Map) -> BTreeMap<InstanceId, Endpoint>;
+
+    /// The agents of the cluster whose addresses are known, whether or not they are on the network.
+    fn agents(&self) -> Vec<(AgentId, IpAddr)>;
 
     /// The zones of `app`, if it has any.
     fn member_of(&self, app: &AppId) -> Option<Member>;

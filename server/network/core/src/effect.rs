@@ -14,6 +14,8 @@ pub enum Effect {
     Tell(AgentId, Notice),
     /// An agent whose network was broken may take instances again.
     WantOffers,
+    /// The balancers may have to reach the apps in another way.
+    Reroute,
     /// No agent leads new connections to this task any more.
     Withdrawn(TaskId),
 }

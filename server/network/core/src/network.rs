@@ -1,13 +1,14 @@
 //! Keeps the map of the cluster's network in step with the apps.
 //!
-//! Only the ranges, the isolation, the agents' sockets and the claims on addresses are stored. A new leader derives the rest before it
+//! Only the ranges, the isolation, the encryption, the agents' sockets and keys, and the claims on addresses are stored. A new leader derives the rest before it
 //! answers any agent.
 //!
 //! **Invariants:**
-//! * Until an app is on the network, nothing is sent, and nothing but the isolation is stored.
+//! * Until an app is on the network, nothing is sent, and nothing but the isolation and the encryption is stored.
 //! * A claim is stored before an agent hears of it.
 
 mod agents;
+mod encryption;
 mod refusals;
 mod withdrawals;
 mod zones;
@@ -65,6 +66,7 @@ pub struct Network {
     stale: BTreeSet<AppId>,
     agents: BTreeMap<AgentId, agents::Peer>,
     pace: agents::Pace,
+    balancers: encryption::Balancers,
     withdrawals: withdrawals::Withdrawals,
 }
 
@@ -90,6 +92,7 @@ impl Network {
             stale: BTreeSet::new(),
             agents: BTreeMap::new(),
             pace: agents::Pace::default(),
+            balancers: encryption::Balancers::default(),
             withdrawals: withdrawals::Withdrawals::default(),
         }
     }
@@ -101,13 +104,16 @@ impl Network {
 
     /// Goes on from the records of the last leader.
     pub fn restore(&mut self, records: Records, apps: &dyn Apps) {
-        let Records { ranges, subnets, addresses, sockets, is_isolated } = records;
-        self.snapshot.is_isolated = is_isolated;
+        let Records { ranges, subnets, addresses, mut keys, sockets, is_isolated, encryption } =
+            records;
+        (self.snapshot.is_isolated, self.snapshot.encryption) = (is_isolated, encryption);
         if ranges.is_none() && !apps.ids().iter().any(|it| apps.is_attached(it)) {
             return;
         }
         (self.subnets, self.addresses) = (subnets, addresses);
-        sockets.into_iter().for_each(|(agent, socket)| self.restore_peer(&agent, socket));
+        sockets
+            .into_iter()
+            .for_each(|(agent, socket)| self.restore_peer(&agent, socket, keys.remove(&agent)));
         self.found(ranges.unwrap_or(self.wanted_ranges), apps);
         let unneeded: Vec<_> =
             self.addresses.holders().filter(|it| !self.needs.contains_key(it)).cloned().collect();
@@ -164,6 +170,7 @@ impl Network {
         self.addresses.resize(ranges.address_count());
         self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
         self.feed.set(Entry::Isolation(self.snapshot.is_isolated));
+        self.feed.set(Entry::Stage(self.snapshot.encryption.stage));
         self.republish_peers();
         self.stale.extend(apps.ids());
         self.update_map(apps);
@@ -195,6 +202,8 @@ impl Network {
         if !self.is_founded || (map.ranges() != wanted && is_vacant()) {
             self.found(wanted, apps);
         }
+        self.review_invitations(apps);
+        self.advance_encryption();
         for (slot, claim) in self.subnets.take_writes() {
             self.persist(Path::Subnet(slot).write(claim));
         }
@@ -210,6 +219,7 @@ impl Network {
         self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
         self.review_peers();
         self.review_refusals();
+        self.balancers.are_stale = true;
         let limit = Timestamp::from_millis(self.wall.as_millis() - MEMORY);
         self.subnets.forget(limit);
         self.addresses.forget(limit);
@@ -231,6 +241,7 @@ impl Network {
         // VIPs exist only while there can be clients for them.
         if was_idle != attached.is_empty() {
             self.stale.extend(apps.ids());
+            self.balancers.are_stale = true;
         }
         for app in std::mem::take(&mut self.stale) {
             self.publish_app(&app, apps);

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use model::{AgentId, RecordWrite};
+use overlay::encryption::{PublicKey, Stage};
 use overlay::pool::Pool;
 use overlay::{Ranges, Service};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+
+use crate::Encryption;
 
 const PREFIX: &str = "/marathon-extensions/network";
 
@@ -23,6 +26,9 @@ pub(crate) enum Path {
     Ranges,
     /// Exists while projects and top-level groups are closed to each other.
     Isolation,
+    /// Exists unless the network is plain, and is to stay so.
+    Encryption,
+    Key(AgentId),
     Socket(AgentId),
     Subnet(u32),
     Address(u32),
@@ -33,6 +39,8 @@ impl Path {
         let rest = path.strip_prefix(PREFIX)?.strip_prefix('/')?;
         match rest.split_once('/') {
             Some(("sockets", agent)) => AgentId::named(agent).map(Self::Socket),
+            Some(("keys", agent)) => AgentId::named(agent).map(Self::Key),
+            None if rest == "encryption" => Some(Self::Encryption),
             Some(("subnets", slot)) => slot.parse().ok().map(Self::Subnet),
             Some(("addresses", slot)) => slot.parse().ok().map(Self::Address),
             None if rest == "isolation" => Some(Self::Isolation),
@@ -45,6 +53,8 @@ impl Path {
         let path = match self {
             Self::Ranges => format!("{PREFIX}/ranges"),
             Self::Isolation => format!("{PREFIX}/isolation"),
+            Self::Encryption => format!("{PREFIX}/encryption"),
+            Self::Key(agent) => format!("{PREFIX}/keys/{agent}"),
             Self::Socket(agent) => format!("{PREFIX}/sockets/{agent}"),
             Self::Subnet(slot) => format!("{PREFIX}/subnets/{slot}"),
             Self::Address(slot) => format!("{PREFIX}/addresses/{slot}"),
@@ -60,9 +70,14 @@ pub fn isolation(is_isolated: bool) -> RecordWrite {
     Path::Isolation.write(is_isolated.then_some(true))
 }
 
+/// The write that makes a new cluster's network encrypted from its start. It needs [`model::formats::ENCRYPTION`].
+pub fn encryption() -> RecordWrite {
+    Path::Encryption.write(Some(Encryption { is_wanted: true, stage: Stage::Encrypted }))
+}
+
 /// What becomes of a record when all machines are lost, if it is one of the network and has to change.
 pub fn without_machines(path: &str) -> Option<RecordWrite> {
-    matches!(Path::parse(path)?, Path::Socket(_) | Path::Subnet(_))
+    matches!(Path::parse(path)?, Path::Socket(_) | Path::Key(_) | Path::Subnet(_))
         .then(|| RecordWrite::delete(path))
 }
 
@@ -71,6 +86,8 @@ pub fn without_machines(path: &str) -> Option<RecordWrite> {
 pub struct Records {
     pub(crate) ranges: Option<Ranges>,
     pub(crate) is_isolated: bool,
+    pub(crate) encryption: Encryption,
+    pub(crate) keys: BTreeMap<AgentId, PublicKey>,
     pub(crate) sockets: BTreeMap<AgentId, SocketAddr>,
     pub(crate) subnets: Pool<SocketAddr>,
     pub(crate) addresses: Pool<Service>,
@@ -85,6 +102,8 @@ impl Records {
         match Path::parse(path) {
             Some(Path::Ranges) => self.ranges = Some(read(value)?),
             Some(Path::Isolation) => self.is_isolated = read(value)?,
+            Some(Path::Encryption) => self.encryption = read(value)?,
+            Some(Path::Key(agent)) => drop(self.keys.insert(agent, read(value)?)),
             Some(Path::Socket(agent)) => drop(self.sockets.insert(agent, read(value)?)),
             Some(Path::Subnet(slot)) => self.subnets.restore(slot, read(value)?),
             Some(Path::Address(slot)) => self.addresses.restore(slot, read(value)?),

@@ -1,13 +1,16 @@
 //! The network as readers see it.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use imbl::{OrdMap, OrdSet};
 use model::{AgentId, AppId, Timestamp};
+use overlay::encryption::Stage;
 use overlay::messages::Condition;
 use overlay::names::{self, Meaning};
 use overlay::{Map, Service};
 use run_spec::RunSpec;
+use serde::{Deserialize, Serialize};
 
 /// The state of the network.
 #[derive(Debug, Clone, Default)]
@@ -18,10 +21,25 @@ pub struct Snapshot {
     pub conditions: OrdMap<AgentId, Condition>,
     /// Whether projects and top-level groups are closed to each other.
     pub is_isolated: bool,
+    /// Whether the network is encrypted, or on its way.
+    pub encryption: Encryption,
+    /// The agents for which the next step of that waits, each with the reason. Kept in memory only.
+    pub awaited: OrdMap<AgentId, &'static str>,
+    /// The agents that have a balancer on their machine, while the network is to be encrypted. Kept in memory only.
+    pub invited: OrdMap<AgentId, IpAddr>,
     /// The agents whose version knows no zones, so that their containers reach everything.
     pub unguarded: OrdSet<AgentId>,
     /// By client and target, which is `None` for the outside. Kept in memory only.
     pub refusals: OrdMap<(AppId, Option<AppId>), Refused>,
+}
+
+/// Where the network stands between VXLAN and WireGuard. It is stored as it is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Encryption {
+    /// What an operator has asked for.
+    pub is_wanted: bool,
+    /// What the agents are told.
+    pub stage: Stage,
 }
 
 /// The refused connections of one app to another.
@@ -37,6 +55,42 @@ impl Snapshot {
     /// Whether any app is on the network.
     pub fn is_in_use(&self) -> bool {
         !self.map.services().is_empty()
+    }
+
+    /// The machines on which a balancer has to reach the apps through the network, so that its requests are encrypted too.
+    pub fn encrypting(&self) -> Vec<IpAddr> {
+        if !self.encryption.stage.encrypts() {
+            return Vec::new();
+        }
+        let members = self.map.machines().values().filter(|it| it.subnet.is_some());
+        let all = members.map(|it| it.address).chain(self.invited.values().copied());
+        Vec::from_iter(BTreeSet::from_iter(all.filter(|it| !it.is_loopback())))
+    }
+
+    /// `GET /ekiden/v1/network/encryption`. `host_of` knows the agents' names.
+    pub fn encryption_state<'a>(
+        &self,
+        host_of: impl Fn(&AgentId) -> Option<&'a str>,
+    ) -> wire::network::Encryption {
+        let awaited = self.awaited.iter().map(|(id, reason)| {
+            let address = self.map.machines().get(id).map(|it| it.address.to_string());
+            let name = host_of(id).map(str::to_owned).or(address).unwrap_or_else(|| id.to_string());
+            format!(
+                "{name}: {}",
+                self.conditions.get(id).and_then(Condition::problem).unwrap_or(reason)
+            )
+        });
+        let stage = match self.encryption.stage {
+            Stage::Plain => wire::network::Stage::Plain,
+            Stage::Preparing => wire::network::Stage::Preparing,
+            Stage::Moving => wire::network::Stage::Moving,
+            Stage::Encrypted => wire::network::Stage::Encrypted,
+        };
+        wire::network::Encryption {
+            encrypted: self.encryption.is_wanted,
+            stage,
+            waiting_for: awaited.collect(),
+        }
     }
 
     /// Whether `agent` would only fail the apps on the network.

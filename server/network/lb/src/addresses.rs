@@ -160,8 +160,13 @@ mod tests {
     }
 
     fn through(balancers: &[(&str, &Balancer)], labels: &[(&str, &str)]) -> Addresses {
-        let target =
-            Target { task: "t".to_owned(), host: "::1".to_owned(), port: 31000, weight: 1 };
+        let target = Target {
+            task: "t".to_owned(),
+            host: "::1".to_owned(),
+            port: 31000,
+            weight: 1,
+            inside: None,
+        };
         let port = Port {
             service_port: 10000,
             is_tcp: true,

@@ -21,6 +21,7 @@ use super::machine::{self, Machine};
 use super::plan::{Plan, Service, Settings, identifier};
 use super::refusals::Refusals;
 use super::servers::Loaded;
+use super::tunnel;
 
 /// Retry interval for ports that are in use and for failed changes.
 const RETRY: Duration = Duration::from_secs(2);
@@ -37,9 +38,9 @@ pub(super) struct Channels {
     pub(super) reload: Arc<Notify>,
 }
 
-pub(super) struct Balancer {
+pub(super) struct Balancer<'a> {
     settings: Arc<Settings>,
-    haproxy: Haproxy,
+    haproxy: &'a mut Haproxy,
     certificates: Certificates,
     machine: Machine,
     refusals: Refusals,
@@ -48,10 +49,10 @@ pub(super) struct Balancer {
     must_reload: bool,
 }
 
-impl Balancer {
+impl<'a> Balancer<'a> {
     pub(super) fn new(
         settings: Arc<Settings>,
-        haproxy: Haproxy,
+        haproxy: &'a mut Haproxy,
         certificates: Certificates,
     ) -> Self {
         let (machine, loaded) = (Machine::default(), Loaded::default());
@@ -139,22 +140,27 @@ impl Balancer {
         }
     }
 
-    pub(super) async fn stop(&mut self) {
-        self.haproxy.stop().await;
-    }
-
     async fn apply(&mut self, routes: &Routes, certificates: &[Served]) -> Result<()> {
         if !self.haproxy.is_running() {
             (self.loaded, self.must_reload) = (Loaded::default(), true);
+            self.haproxy.inherited.clear();
         }
+        let is_inside = self.machine.is_among(&routes.encrypting).await;
+        let inside = is_inside.then(|| tunnel::through(routes));
+        let routes = inside.as_ref().unwrap_or(routes);
         let mut plan =
             Plan::new(&self.settings, routes, self.machine.resolve(&self.settings, routes).await);
+        if !is_inside && !routes.encrypting.is_empty() {
+            plan.warn("network", tunnel::OUTSIDE.to_owned());
+        }
         plan.certificates = certificates.iter().map(|it| self.haproxy.relative(it)).collect();
         plan.lacks_authority = !self.certificates.has_authority();
         self.refusals.review(&plan).await?;
         self.refusals.remove_from(&mut plan);
-        let running = self.haproxy.is_running().then_some(&self.loaded.plan);
-        machine::close_taken_ports(&self.settings, &mut plan, running).await;
+        let inherited = &self.haproxy.inherited;
+        let running =
+            (self.haproxy.is_running() && inherited.is_empty()).then_some(&self.loaded.plan);
+        machine::close_taken_ports(&self.settings, &mut plan, running, inherited).await;
         if self.change_servers(&plan).await {
             return Ok(());
         }
@@ -174,7 +180,7 @@ impl Balancer {
     }
 
     async fn reload(&mut self, mut plan: Plan) -> Result<()> {
-        self.refusals.find(&self.haproxy, &self.settings, &plan).await?;
+        self.refusals.find(self.haproxy, &self.settings, &plan).await?;
         self.refusals.remove_from(&mut plan);
         if self.change_servers(&plan).await {
             return Ok(());

@@ -1,13 +1,12 @@
 //! Sends requests to Marathon through any of several masters, starting with the master that responded most recently.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use bytes::Bytes;
+use futures_util::future::select_ok;
 use host::address::Server;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, Method, Request, StatusCode};
@@ -15,10 +14,13 @@ use http_body_util::BodyExt as _;
 use net::masters::{Known, Lookout};
 use net::tls::{self, Role, Stream};
 use tokio::net::{UdpSocket, lookup_host};
-use tokio::time::timeout;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
 use web::auth::Login;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a master has to accept a connection before the next one is asked too. A lost machine says nothing at all.
+const HEAD_START: Duration = Duration::from_millis(200);
 /// Timeout for response headers. It is longer than a long poll, but short enough that this balancer can try another
 /// master before Marathon considers the balancer dead.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(7);
@@ -35,7 +37,7 @@ pub(crate) struct Unauthorized;
 #[derive(Debug, Clone)]
 pub struct Client {
     masters: Known,
-    preferred: Arc<AtomicUsize>,
+    preferred: watch::Sender<usize>,
     login: Login,
 }
 
@@ -56,7 +58,7 @@ impl Client {
         });
         Ok(Self {
             masters: Known::fixed(masters.collect::<Result<_>>()?),
-            preferred: Arc::default(),
+            preferred: watch::Sender::default(),
             login: Login::None,
         })
     }
@@ -76,17 +78,15 @@ impl Client {
     /// The address from which this machine reaches Marathon; `None` if that is a loopback address.
     pub(crate) async fn own_ip(&self) -> Option<IpAddr> {
         let masters = self.masters.addresses();
-        let master = &masters[self.preferred.load(Ordering::Relaxed) % masters.len()];
+        let master = &masters[*self.preferred.borrow() % masters.len()];
         let master = timeout(CONNECT_TIMEOUT, lookup_host(master)).await.ok()?.ok()?.next()?;
-        let any: IpAddr = if master.is_ipv4() {
-            Ipv4Addr::UNSPECIFIED.into()
-        } else {
-            Ipv6Addr::UNSPECIFIED.into()
-        };
-        // Connecting a UDP socket chooses the route, and sends nothing.
-        let socket = UdpSocket::bind((any, 0)).await.ok()?;
-        socket.connect(master).await.ok()?;
-        Some(socket.local_addr().ok()?.ip()).filter(|ip| !ip.is_loopback())
+        source_for(master).await.filter(|ip| !ip.is_loopback())
+    }
+
+    /// Resolves once a request has turned to another master than the present one, which may have gone with its machine.
+    pub(crate) fn turned(&self) -> impl Future<Output = ()> + use<> {
+        let mut preferred = self.preferred.subscribe();
+        async move { drop(preferred.changed().await) }
     }
 
     /// Tries each master in turn until the request reaches the leader. If all fail, returns the last outcome.
@@ -107,22 +107,32 @@ impl Client {
         *request.headers_mut() = headers;
         let request = self.login.sign(request);
         let masters = self.masters.addresses();
-        let first = self.preferred.load(Ordering::Relaxed) % masters.len();
+        let first = *self.preferred.borrow() % masters.len();
+        let mut untried = Vec::from_iter((first..masters.len()).chain(0..first));
         let mut outcome = Err(anyhow!("no master is known"));
-        for index in (first..masters.len()).chain(0..first) {
+        while !untried.is_empty() {
+            let attempts = (0..).zip(&untried).map(|(turn, &index)| {
+                let master = &masters[index];
+                Box::pin(async move {
+                    if turn > 0 {
+                        sleep(HEAD_START * turn).await;
+                    }
+                    let stream = connect(master).await;
+                    anyhow::Ok((
+                        index,
+                        stream
+                            .with_context(|| format!("cannot connect to Marathon at {master}"))?,
+                    ))
+                })
+            });
+            let (index, stream) = select_ok(Vec::from_iter(attempts)).await?.0;
+            untried.retain(|it| *it != index);
             let master = &masters[index];
-            let stream = match connect(master).await {
-                Ok(stream) => stream,
-                Err(error) => {
-                    outcome = Err(error.context(format!("cannot connect to Marathon at {master}")));
-                    continue;
-                }
-            };
             outcome = exchange(stream, request.clone())
                 .await
                 .with_context(|| format!("Marathon at {master} did not answer"));
             if outcome.as_ref().is_ok_and(|(status, _)| !matches!(status.as_u16(), 502 | 503)) {
-                self.preferred.store(index, Ordering::Relaxed);
+                self.preferred.send_if_modified(|it| std::mem::replace(it, index) != index);
                 break;
             }
             if !request.method().is_idempotent() {
@@ -131,6 +141,16 @@ impl Client {
         }
         outcome
     }
+}
+
+/// The address from which this machine would send to `target`.
+pub(crate) async fn source_for(target: SocketAddr) -> Option<IpAddr> {
+    let any: IpAddr =
+        if target.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    // Connecting a UDP socket chooses the route, and sends nothing.
+    let socket = UdpSocket::bind((any, 0)).await.ok()?;
+    socket.connect(target).await.ok()?;
+    Some(socket.local_addr().ok()?.ip())
 }
 
 async fn connect(master: &str) -> Result<Stream> {

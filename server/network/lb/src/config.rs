@@ -33,7 +33,8 @@ defaults
   option http-server-close
   option clitcpka
   hash-type consistent
-  timeout connect 3s
+  # Long enough for a lost packet to be sent again.
+  timeout connect 1500ms
   timeout client 30s
   timeout server 30s
   timeout queue 30s
@@ -76,6 +77,12 @@ const CHECK: &str =
     " check inter 2s downinter 500ms fall 2 rise 1 observe layer4 error-limit 2 on-error mark-down";
 /// For the backend of a service. HAProxy's longest timeout is 24 days, and keep-alive probes find the peers that are gone.
 const PATIENCE: &str = "  timeout server 1d\n  timeout tunnel 24d\n  option srvtcpka\n";
+/// Ends the connections of a server whose machine has been silent for four seconds.
+const PROBES: &str =
+    "  option srvtcpka\n  srvtcpka-idle 1s\n  srvtcpka-intvl 1s\n  srvtcpka-cnt 3\n";
+/// Sends the requests that they carried to another server, if that is safe.
+const REPETITION: &str =
+    "  retry-on conn-failure empty-response\n  http-request disable-l7-retry unless METH_GET\n";
 const CHOOSE: &str = "  http-request set-var(txn.backend)";
 const UNDECIDED: &str = "!{ var(txn.backend) -m found }";
 /// HAProxy reads at most 64 words from a line.
@@ -116,6 +123,12 @@ pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
         Ok(())
     });
     text.to_string()
+}
+
+/// The addresses on which a configuration listens.
+pub(super) fn binds(text: &str) -> BTreeSet<SocketAddr> {
+    let lines = text.lines().filter_map(|line| line.strip_prefix("  bind "));
+    lines.filter_map(|it| it.split(' ').next()?.parse().ok()).collect()
 }
 
 /// The text that follows a backend server's name. The same text is used in the HAProxy configuration and in the runtime
@@ -322,6 +335,9 @@ fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     });
     writeln!(f, "\n{head}")?;
     f.write_str(if service.is_patient { PATIENCE } else { "" })?;
+    if options.retries_lost {
+        write!(f, "{PROBES}{}", if service.is_http { REPETITION } else { "" })?;
+    }
     acl(f, "network_allowed src", &options.allowed_networks)?;
     if !options.allowed_networks.is_empty() {
         let refusal =

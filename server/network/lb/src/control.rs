@@ -14,11 +14,17 @@ use bytes::Bytes;
 use http::header::HOST;
 use http::{Request, Response};
 use net::client;
+use rustix::process::Pid;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the last balancer may take to end. HAProxy's watcher takes the lock too, for moments.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the socket of HAProxy's master may be closed during a reload.
+const RELOAD_GAP: Duration = Duration::from_millis(300);
+const POLL: Duration = Duration::from_millis(10);
 /// Maximum number of commands per line, so that a line fits into HAProxy's 16 KiB buffer.
 const COMMANDS_PER_LINE: usize = 24;
 
@@ -70,16 +76,35 @@ impl Processes {
 
 impl Control {
     /// Creates and locks the work directory.
-    pub(super) fn open(folder: &Path) -> Result<Self> {
+    pub(super) async fn open(folder: &Path) -> Result<Self> {
         // In a folder that exists already, each file protects itself.
         let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
         let file = created.and_then(|()| File::open(folder)).with_context(|| {
             format!("cannot open {}; choose another `--work_dir`", folder.display())
         })?;
-        file.try_lock().with_context(|| {
-            format!("another balancer uses {}; choose another `--work_dir`", folder.display())
-        })?;
+        let deadline = Instant::now() + LOCK_TIMEOUT;
+        while let Err(error) = file.try_lock() {
+            ensure!(
+                Instant::now() < deadline,
+                "another balancer uses {}; choose another `--work_dir`: {error}",
+                folder.display()
+            );
+            sleep(POLL).await;
+        }
         Ok(Self(Arc::new(file)))
+    }
+
+    /// The id of the HAProxy master that listens in the work directory, if there is one.
+    pub(super) async fn master_id(&self) -> Option<Pid> {
+        let deadline = Instant::now() + RELOAD_GAP;
+        loop {
+            match self.connect("master.sock").await {
+                Ok(stream) => return Pid::from_raw(stream.peer_cred().ok()?.pid()?),
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
+                Err(_) if Instant::now() >= deadline => return None,
+                Err(_) => sleep(POLL).await,
+            }
+        }
     }
 
     pub(super) async fn master(&self, command: &str) -> Result<String> {

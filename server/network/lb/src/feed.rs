@@ -34,8 +34,7 @@ pub(super) type Latest = Option<Arc<Routes>>;
 
 pub(super) struct Feed {
     client: Client,
-    /// API path to which this balancer sends its reports. The path contains the balancer's name. The balancer generates
-    /// a new name each time it starts, so that balancers on cloned machines never share a name.
+    /// API path to which this balancer sends its reports. The path contains the balancer's name. See [`name`].
     own_path: String,
     /// Where this balancer stands in the masters' list of consumers, under a name that outlasts restarts.
     listed_at: String,
@@ -43,24 +42,37 @@ pub(super) struct Feed {
     status: watch::Sender<Status>,
 }
 
+/// The name under which Marathon waits for this balancer. Each HAProxy has a new one, so that balancers on cloned machines
+/// never share a name, and a balancer that adopts an HAProxy takes the place of its predecessor.
+pub(super) async fn name(folder: &Path, has_adopted: bool) -> String {
+    let file = folder.join("name");
+    let earlier = tokio::fs::read_to_string(&file).await.ok().filter(|_| has_adopted);
+    let id = earlier.and_then(|it| it.parse().ok()).unwrap_or_else(uuid::Uuid::new_v4);
+    // Without the file, kills wait a little longer after a restart.
+    let _ = tokio::fs::write(&file, id.to_string()).await;
+    format!("lb-{id}")
+}
+
 impl Feed {
     pub(super) fn new(
         client: Client,
         folder: &Path,
+        name: &str,
         listed_at: String,
         status: watch::Sender<Status>,
     ) -> Self {
-        let own_path = format!("{BALANCERS_PATH}/lb-{}", uuid::Uuid::new_v4());
+        let own_path = format!("{BALANCERS_PATH}/{name}");
         Self { client, own_path, listed_at, file: folder.join("routes.json"), status }
     }
 
     /// Starts a task that watches Marathon's routes and sends this load balancer's reports. When `stop` is cancelled,
-    /// the task deregisters the load balancer.
+    /// the task deregisters the load balancer, provided that `closed` has been cancelled too.
     pub(super) fn start(
         self,
         pulse: Pulse,
         tracker: &TaskTracker,
         stop: &CancellationToken,
+        closed: CancellationToken,
     ) -> (watch::Receiver<Latest>, watch::Sender<Report>) {
         let (publish, routes) = watch::channel(None);
         let (drained, reports) = watch::channel(Report::default());
@@ -72,6 +84,9 @@ impl Feed {
                 () = self.keep_reporting(reports) => {}
                 () = self.keep_beating(&pulse) => {}
                 () = pulse.keep_measuring(measured) => {}
+            }
+            if !closed.is_cancelled() {
+                return;
             }
             // If deregistering fails, Marathon expires this balancer shortly afterwards.
             let leave = |path| timeout(HEARTBEAT, self.request(Method::DELETE, path, None));
@@ -118,7 +133,13 @@ impl Feed {
             self.report(&Report::default()).await?;
         }
         let query = after.map(|revision| format!("?after={revision}")).unwrap_or_default();
-        let body = self.request(Method::GET, &format!("{ROUTES_PATH}{query}"), None).await?;
+        let path = format!("{ROUTES_PATH}{query}");
+        // The reports notice within a second that a master's machine is lost, while this request would wait on.
+        let body = tokio::select! {
+            biased;
+            body = self.request(Method::GET, &path, None) => body?,
+            () = self.client.turned(), if after.is_some() => Bytes::new(),
+        };
         if body.is_empty() && after.is_some() {
             *known = after;
             return Ok(());
@@ -163,7 +184,12 @@ impl Feed {
 
     async fn report(&self, report: &Report) -> Result<()> {
         let json = serde_json::to_vec(report)?;
-        self.request(Method::PUT, &self.own_path, Some(json.into())).await.map(drop)
+        // Earlier masters refuse a report with more members, but pass over a query.
+        let query =
+            self.client.own_ip().await.map(|it| format!("?address={it}")).unwrap_or_default();
+        self.request(Method::PUT, &format!("{}{query}", self.own_path), Some(json.into()))
+            .await
+            .map(drop)
     }
 
     async fn request(&self, method: Method, path: &str, json: Option<Bytes>) -> Result<Bytes> {

@@ -1,19 +1,22 @@
 //! Manages HAProxy in master-worker mode: checks configurations, and starts, reloads and stops the process.
-//!
-//! Invariant: no HAProxy process outlives the balancer. The kernel signals HAProxy's master process when the thread
-//! that started it exits, so only the main thread may call [`Haproxy::load`].
 
+mod process;
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::os::unix::ffi::OsStrExt as _;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use host::durable;
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use tokio::io::AsyncWriteExt as _;
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 use tokio::time::{Instant, sleep, timeout};
 
+pub(super) use self::process::PATIENCE;
+use self::process::Process;
 use super::certificates::Served;
 use super::config;
 use super::control::Control;
@@ -35,25 +38,52 @@ pub(super) struct Haproxy {
     program: PathBuf,
     folder: PathBuf,
     pub(super) control: Control,
-    master: Option<Master>,
-}
-
-/// The leader of HAProxy's process group.
-struct Master {
-    child: Child,
-    pid: Pid,
-}
-
-impl Drop for Master {
-    fn drop(&mut self) {
-        // Kill the whole process group, because old workers outlive a killed HAProxy master.
-        let _ = kill_process_group(self.pid, Signal::KILL);
-    }
+    master: Option<Process>,
+    follows_stdin: bool,
+    /// Where an adopted HAProxy listens, until it has been reloaded.
+    pub(super) inherited: BTreeSet<SocketAddr>,
 }
 
 impl Haproxy {
     pub(super) fn new(program: PathBuf, folder: PathBuf, control: Control) -> Self {
-        Self { program, folder, control, master: None }
+        Self {
+            program,
+            folder,
+            control,
+            master: None,
+            follows_stdin: false,
+            inherited: BTreeSet::new(),
+        }
+    }
+
+    /// Ties HAProxy's life to the balancer's standard input.
+    pub(super) fn following_stdin(self, follows_stdin: bool) -> Self {
+        Self { follows_stdin, ..self }
+    }
+
+    /// Takes over the HAProxy that an earlier balancer has left in the work directory, and returns whether there is one.
+    /// One of another program, or on other addresses, cannot be reloaded into what is wanted, and is stopped.
+    pub(super) async fn adopt(&mut self, settings: &Settings) -> bool {
+        let Some(pid) = self.control.master_id().await else { return false };
+        self.master = Process::adopt(pid).ok();
+        let line = tokio::fs::read(format!("/proc/{}/cmdline", pid.as_raw_nonzero())).await;
+        let program = self.program.as_os_str().as_bytes();
+        let is_same = line.is_ok_and(|it| it.split(|it| *it == 0).next() == Some(program));
+        let text = tokio::fs::read_to_string(self.folder.join("haproxy.cfg")).await;
+        let binds = config::binds(&text.unwrap_or_default());
+        if is_same && settings.addresses(settings.app_id_port).iter().all(|it| binds.contains(it)) {
+            self.inherited = binds;
+        } else {
+            self.stop().await;
+        }
+        self.is_running()
+    }
+
+    /// Lets HAProxy serve on, for the next balancer to adopt.
+    pub(super) fn leave(&mut self) {
+        if let Some(master) = self.master.take() {
+            master.leave();
+        }
     }
 
     /// Why HAProxy would refuse this plan; `None` if HAProxy accepts the plan.
@@ -97,7 +127,7 @@ impl Haproxy {
             let _ = self.control.master("reload").await;
             Some(before)
         } else {
-            self.master = Some(self.start()?);
+            self.master = Some(Process::start(&self.program, &self.folder, self.follows_stdin)?);
             None
         };
         let deadline = Instant::now() + LOAD_TIMEOUT;
@@ -115,25 +145,11 @@ impl Haproxy {
                 ));
             }
             if is_new && self.control.serving_worker().await == Some(now.current) {
+                self.inherited.clear();
                 return Ok(());
             }
         }
         bail!("HAProxy did not load its configuration within {} s", LOAD_TIMEOUT.as_secs())
-    }
-
-    fn start(&self) -> Result<Master> {
-        let child = Command::new("setpriv")
-            .args(["--pdeathsig", "TERM"])
-            .arg(&self.program)
-            .args(["-W", "-db", "-f", "haproxy.cfg", "-S", "unix@master.sock,mode,600"])
-            .current_dir(&self.folder)
-            .env_remove("NOTIFY_SOCKET")
-            .stdin(Stdio::null())
-            .process_group(0)
-            .spawn()
-            .context("cannot run setpriv, which starts HAProxy; install the package util-linux")?;
-        let pid = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-        Ok(Master { pid: pid.context("HAProxy has no process id")?, child })
     }
 
     pub(super) fn is_running(&self) -> bool {
@@ -143,9 +159,9 @@ impl Haproxy {
     /// Resolves with the exit status of HAProxy's master process. Never resolves if HAProxy is not running.
     pub(super) async fn ended(&mut self) -> String {
         let Some(master) = &mut self.master else { return std::future::pending().await };
-        let status = master.child.wait().await;
+        let status = master.ended().await;
         self.master = None;
-        status.map_or_else(|error| error.to_string(), |status| status.to_string())
+        status
     }
 
     /// Closes the ports, and gives running requests some time to finish.
@@ -158,8 +174,8 @@ impl Haproxy {
                 .control
                 .change(&["experimental-mode on;set var proc.leaving int(1)".to_owned()])
                 .await;
-            let _ = kill_process(master.pid, Signal::USR1);
-            master.child.wait().await
+            master.stop_softly();
+            master.ended().await
         })
         .await;
     }

@@ -35,6 +35,8 @@ pub(super) struct Options {
     pub(super) is_sticky: bool,
     pub(super) redirects_to_https: bool,
     pub(super) uses_hsts: bool,
+    /// Whether requests that a lost machine had taken are repeated, and its other connections cut.
+    pub(super) retries_lost: bool,
     pub(super) certificates: Vec<String>,
     /// Realm, user and password hash.
     pub(super) auth: Option<[String; 3]>,
@@ -65,6 +67,7 @@ impl Options {
             "STICKY" => Some(&mut self.is_sticky),
             "REDIRECT_TO_HTTPS" => Some(&mut self.redirects_to_https),
             "USE_HSTS" => Some(&mut self.uses_hsts),
+            "RETRY_LOST" => Some(&mut self.retries_lost),
             "ENABLED" => Some(&mut self.is_disabled),
             _ => None,
         };

@@ -30,6 +30,7 @@ mod servers;
 mod tests;
 mod totals;
 mod traffic;
+mod tunnel;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
@@ -81,10 +82,29 @@ pub struct Config {
 }
 
 /// Runs the load balancer until the process is told to stop.
-pub async fn run(config: Config) -> anyhow::Result<()> {
+///
+/// SIGTERM is how a restart or an upgrade begins, so HAProxy then serves on for a while, as it does after a crash, and the
+/// next balancer in the work directory adopts it. SIGINT and the end of standard input stop HAProxy too.
+pub async fn run(mut config: Config) -> anyhow::Result<()> {
+    config.settings.ips = plan::without_overlap(&config.settings.ips);
+    let control = Control::open(&config.work_dir).await?;
+    let mut haproxy =
+        Haproxy::new(std::path::absolute(&config.haproxy)?, config.work_dir.clone(), control)
+            .following_stdin(config.follow_stdin);
+    if haproxy.adopt(&config.settings).await {
+        info!("taking over the HAProxy that is already running");
+    }
+    let outcome = Box::pin(serve(config, &mut haproxy)).await;
+    // An HAProxy that has served until now gives the next attempt its time.
+    if !haproxy.inherited.is_empty() {
+        haproxy.leave();
+    }
+    outcome
+}
+
+async fn serve(config: Config, haproxy: &mut Haproxy) -> anyhow::Result<()> {
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
-    let folder = config.work_dir;
-    let control = Control::open(&folder)?;
+    let (folder, control) = (config.work_dir, haproxy.control.clone());
     let login = Login::following(config.credentials_file.as_deref());
     let (client, lookout) =
         Client::new(&config.marathon)?.with_login(login).learning(config.masters_file);
@@ -97,8 +117,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let certificates =
         Box::pin(Certificates::start(config.certificates, client.clone(), &tracker, stop.clone()))
             .await?;
-    let mut settings =
-        Settings { ips: plan::without_overlap(&config.settings.ips), ..config.settings };
+    let mut settings = config.settings;
     if abilities.reads_certificates {
         // Serve ACME challenges on their own listener, so that requests forwarded from the public port cannot reach the
         // admin paths.
@@ -122,13 +141,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let ips: &[IpAddr] =
         if settings.ips.contains(&wildcard[0]) { &wildcard } else { &settings.ips };
     for &ip in ips {
-        // Test that HAProxy's ports can be bound. This gives a specific error, whereas HAProxy would only report that
-        // it cannot start.
-        listen::bind(SocketAddr::new(ip, settings.app_id_port)).await?;
-        if let Err(error) = listen::bind(SocketAddr::new(ip, settings.http_port)).await.map(drop)
-            && !Box::pin(is_lent(&client, settings.http_port)).await
-        {
-            return Err(error.into());
+        if !haproxy.is_running() {
+            Box::pin(check_ports(ip, &settings, &client)).await?;
         }
         let listener = listen::bind(SocketAddr::new(ip, settings.admin_port)).await?;
         let access = Access::new(ip, config.allowed_hosts.clone(), Vec::new());
@@ -142,21 +156,47 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         settings.admin_port,
     );
     let pulse = Pulse::new(Arc::clone(&settings), abilities, control.clone(), status.subscribe());
-    let (routes, drained) =
-        Feed::new(client, &folder, listed_at, status.clone()).start(pulse, &tracker, &stop);
-    let haproxy = Haproxy::new(std::path::absolute(&config.haproxy)?, folder, control);
+    let (name, closed) =
+        (feed::name(&folder, haproxy.is_running()).await, CancellationToken::new());
+    let feed = Feed::new(client, &folder, &name, listed_at, status.clone());
+    let (routes, drained) = feed.start(pulse, &tracker, &stop, closed.clone());
     let mut balancer = Balancer::new(settings, haproxy, certificates);
     let outcome = tokio::select! {
-        outcome = Box::pin(balancer.run(Channels { routes, drained, status, reload })) => outcome,
-        cause = shutdown::requested(config.follow_stdin) => {
-            cause.map(|cause| info!("the load balancer is stopping because of {cause}")).map_err(Into::into)
-        }
+        outcome = Box::pin(balancer.run(Channels { routes, drained, status, reload })) => outcome.map(|()| None),
+        cause = shutdown::requested(config.follow_stdin) => cause.map(Some).map_err(Into::into),
     };
-    // Stop HAProxy before this balancer deregisters from Marathon. That way, Marathon keeps delaying task kills for
-    // this balancer until HAProxy has finished its last request.
-    balancer.stop().await;
+    match outcome {
+        // The first process of a container takes all others with it.
+        Ok(Some("SIGTERM")) if std::process::id() != 1 => {
+            info!(
+                "the load balancer is stopping because of SIGTERM; HAProxy serves on for {} s, so that a restart loses no request",
+                haproxy::PATIENCE.as_secs()
+            );
+            haproxy.leave();
+        }
+        Err(_) if !haproxy.inherited.is_empty() => {}
+        Ok(_) | Err(_) => {
+            if let Ok(Some(cause)) = outcome {
+                info!("the load balancer is stopping because of {cause}");
+            }
+            // Stop HAProxy before this balancer deregisters from Marathon. That way, Marathon keeps delaying task kills
+            // for this balancer until HAProxy has finished its last request.
+            haproxy.stop().await;
+            closed.cancel();
+        }
+    }
     shutdown::drain(&stop, &tracker).await;
-    outcome
+    outcome.map(drop)
+}
+
+/// Tests that HAProxy's ports can be bound. This gives a specific error, whereas HAProxy would only report that it cannot
+/// start.
+async fn check_ports(ip: IpAddr, settings: &Settings, client: &Client) -> anyhow::Result<()> {
+    listen::bind(SocketAddr::new(ip, settings.app_id_port)).await?;
+    match listen::bind(SocketAddr::new(ip, settings.http_port)).await.map(drop) {
+        Err(error) if !is_lent(client, settings.http_port).await => Err(error.into()),
+        Ok(()) | Err(_) => Ok(()),
+    }
 }
 
 /// Whether a service may have this port for want of a balancer. It can hand the port over only to one that runs.

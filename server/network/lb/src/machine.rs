@@ -1,5 +1,6 @@
 //! Adapts a plan to this machine, by checking which host names resolve and which ports are free.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use tokio_util::task::AbortOnDropHandle;
 use web::listen;
 use wire::routes::Routes;
 
+use super::client::source_for;
 use super::plan::{Plan, Settings};
 use super::published::Door;
 
@@ -22,6 +24,8 @@ const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 pub(super) struct Machine {
     hosts: BTreeMap<String, IpAddr>,
     looked_up: BTreeSet<String>,
+    /// Whether each of some addresses is this machine's.
+    is_own: BTreeMap<IpAddr, bool>,
     /// Retries of failed host name lookups. They run in the background, so that slow DNS does not delay route updates.
     retries: BTreeMap<String, AbortOnDropHandle<IpAddr>>,
 }
@@ -31,6 +35,17 @@ impl Machine {
     /// no longer resolves keeps its last known address.
     pub(super) fn refresh(&mut self) {
         *self = Self { hosts: std::mem::take(&mut self.hosts), ..Self::default() };
+    }
+
+    /// Whether one of `addresses` is this machine's.
+    pub(super) async fn is_among(&mut self, addresses: &[IpAddr]) -> bool {
+        for &address in addresses {
+            if let Entry::Vacant(unknown) = self.is_own.entry(address) {
+                // A bind would prove nothing where `ip_nonlocal_bind` is set, as it often is beside a shared address.
+                unknown.insert(source_for((address, 1).into()).await == Some(address));
+            }
+        }
+        addresses.iter().any(|it| self.is_own[it])
     }
 
     /// Resolves the host name of every target that this balancer serves.
@@ -89,13 +104,18 @@ async fn look_up_until_found(name: String) -> IpAddr {
     }
 }
 
-/// Removes from `plan` the ports that cannot be bound. Ports in the `running` plan are not tested, because HAProxy has
-/// already bound them.
+/// Removes from `plan` the ports that cannot be bound. Ports in the `running` plan and `inherited` ones are not tested,
+/// because HAProxy has already bound them.
 pub(super) async fn close_taken_ports(
     settings: &Settings,
     plan: &mut Plan,
     running: Option<&Plan>,
+    inherited: &BTreeSet<SocketAddr>,
 ) {
+    let bind_error = |mut all: Vec<SocketAddr>| {
+        all.retain(|it| !inherited.contains(it));
+        bind_error(all)
+    };
     let services = running.into_iter().flat_map(|it| &it.services);
     let held =
         BTreeSet::from_iter(services.flat_map(|it| it.binds.iter().chain(it.published_binds())));

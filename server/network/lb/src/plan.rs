@@ -115,7 +115,7 @@ pub(super) type Servers = BTreeMap<String, BTreeMap<String, Server>>;
 /// A warning that something is not served as requested.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) struct Warning {
-    /// The id of an app, `http` or `https`.
+    /// The id of an app, `http`, `https` or `network`.
     pub(super) subject: String,
     pub(super) message: String,
 }

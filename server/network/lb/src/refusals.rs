@@ -153,7 +153,13 @@ impl Refusals {
 /// A plan with an HTTP app and a TCP app. If HAProxy refuses it, the fault is not that of a label.
 fn sample(settings: &Settings) -> Plan {
     let app = |service_port, check: &str| {
-        let target = Target { task: "task".to_owned(), host: String::new(), port: 1, weight: 1 };
+        let target = Target {
+            task: "task".to_owned(),
+            host: String::new(),
+            port: 1,
+            weight: 1,
+            inside: None,
+        };
         let port = Port {
             service_port,
             is_tcp: true,

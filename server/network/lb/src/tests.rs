@@ -34,7 +34,7 @@ fn settings() -> Settings {
 }
 
 fn target(task: &str, weight: u16) -> Target {
-    Target { task: task.to_owned(), host: "agent".to_owned(), port: 31000, weight }
+    Target { task: task.to_owned(), host: "agent".to_owned(), port: 31000, weight, inside: None }
 }
 
 fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {

@@ -9,6 +9,7 @@ pub mod detector;
 pub mod discovery;
 pub mod joining;
 pub mod keepalive;
+pub mod liveness;
 pub mod masters;
 pub mod media;
 pub mod probe;

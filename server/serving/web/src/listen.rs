@@ -21,6 +21,7 @@ use http::{HeaderValue, StatusCode};
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
+use net::liveness::Ends;
 use net::tls::{Caller, Role, Stream};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, watch};
@@ -147,6 +148,7 @@ async fn connection(
     if let Err(error) = stream.set_nodelay(true) {
         debug!(%peer, %error, "could not set TCP_NODELAY: {error}");
     }
+    let ends = stream.local_addr().ok().map(|local| Ends { local, peer });
     let (stream, caller) = match &site.tls {
         None => (Stream::new(stream, peer), Caller::Plain),
         Some(tls) => match stop.run_until_cancelled(tls.answer(stream)).await {
@@ -162,7 +164,10 @@ async fn connection(
     let timer = IdleTimer::default();
     let idle = timer.clone();
     let (stream, messages) = OneWay::new(stream);
-    let service = tower::service_fn(move |request: Request<Incoming>| {
+    let service = tower::service_fn(move |mut request: Request<Incoming>| {
+        if let Some(ends) = ends.filter(|_| request.uri().path() == proto::link::PATH) {
+            request.extensions_mut().insert(ends);
+        }
         let (hang_up, idle) = (hang_up.clone(), idle.clone());
         let handling = messages.begin(request.headers());
         respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new)).map_ok(

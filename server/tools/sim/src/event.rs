@@ -115,6 +115,8 @@ pub(crate) enum Event {
     EngineRecovers(usize),
     /// The guard of a machine's leases looks at the clock.
     GuardLooks(usize),
+    /// A round of sounding the machines ends.
+    Round,
     /// All faults end.
     Heal,
 }

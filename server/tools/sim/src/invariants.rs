@@ -49,6 +49,7 @@ pub(crate) struct Checks {
     pub(crate) ports: Option<crate::ports::Holders>,
     /// How many instances for every agent have been launched, in a run that has such an app.
     pub(crate) every_agent: Option<usize>,
+    pub(crate) losses: Option<crate::losses::Losses>,
     pub(crate) names: Option<crate::names::Addresses>,
     /// The releases that leaders have shown, in a run with a project.
     pub(crate) releases: Option<std::collections::BTreeSet<String>>,
@@ -80,6 +81,8 @@ impl World {
             self.check_ports(node);
             self.check_one_per_agent(node, before);
             self.check_ties(node);
+            self.check_stages(node);
+            self.check_losses(node);
             self.check_endings(node);
             self.check_scalings(node);
             self.check_runs(node);

@@ -52,6 +52,8 @@ pub(crate) struct Machine {
     pub(crate) boot: u64,
     pub(crate) paused_until: Option<Instant>,
     pub(crate) is_reachable: bool,
+    /// From a loss of power until its agent starts again.
+    pub(crate) is_off: bool,
     pub(crate) crash_countdown: Option<u64>,
     pub(crate) journal: Journal,
     pub(crate) disk: disk::Disk,
@@ -127,6 +129,7 @@ pub fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
 
 impl World {
     pub(crate) fn start_agent(&mut self, machine: usize) {
+        self.machines[machine].is_off = false;
         if self.machines[machine].agent.is_some() {
             return;
         }
@@ -188,7 +191,7 @@ impl World {
         let was_running = state.agent.take().is_some();
         state.crash_countdown = None;
         state.paused_until = None;
-        state.boot += 1;
+        (state.boot, state.is_off) = (state.boot + 1, true);
         state.engine.power_off();
         state.kernel = None;
         state.journal.lose_unsynced(&mut self.random);

@@ -40,6 +40,7 @@ fn main() -> ExitCode {
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
         ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
         ["ports", rest @ ..] => (|seed, options| Ok(sim::run_with_ports(seed, options)?.0), rest),
+        ["losses", rest @ ..] => (|seed, options| Ok(sim::run_with_losses(seed, options)?.0), rest),
         ["ties", rest @ ..] => (|seed, options| Ok(sim::run_with_ties(seed, options)?.0), rest),
         ["endings", rest @ ..] => {
             (|seed, options| Ok(sim::run_with_endings(seed, options)?.0), rest)
@@ -79,7 +80,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -3,6 +3,8 @@
 //! While the faults last, no address may change, and none may be given twice. Afterwards every kernel must lead each
 //! app's address to exactly the containers that run for it, and know each of its own, since it drops what comes from others.
 
+mod encryption;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -56,6 +58,7 @@ impl World {
 
     /// Now and then, an operator closes the groups to each other or opens them.
     pub(crate) fn vary_isolation(&mut self, node: usize) {
+        self.vary_encryption(node);
         if self.check.names.is_some() && !self.nodes[node].disk.is_full && self.random.percent(10) {
             let (request, is_isolated) = (RequestId(u64::MAX), self.random.percent(70));
             self.enqueue_for_marathon(
@@ -81,7 +84,8 @@ impl World {
             self.fail_if(violation);
             Condition::Working
         };
-        self.enqueue_for_agent(machine, Command::NetworkSetUp(condition));
+        let tunnel = self.tunnel_of(machine, &condition);
+        self.enqueue_for_agent(machine, Command::NetworkSetUp(condition, tunnel));
     }
 
     pub(crate) fn relay_probe(&mut self, machine: usize, term: u64, request: &ProbeRequest) {
@@ -120,6 +124,10 @@ impl World {
     }
 
     pub(crate) fn check_names_settled(&self, published: &Snapshot) -> Result<(), String> {
+        let encryption = published.network.encryption;
+        if encryption.stage.towards(encryption.is_wanted).is_some() {
+            return Err(format!("{encryption:?} waits for {:?}", published.network.awaited));
+        }
         let (map, mut running) = (&published.network.map, BTreeSet::new());
         for (number, machine) in self.machines.iter().enumerate() {
             let own = self.attached_on(number);

@@ -101,6 +101,14 @@ impl World {
         self.schedule(at, Event::Deliver { connection, to, message });
     }
 
+    /// Holds back what is sent to one side until `end`, as TCP does while its packets are lost.
+    pub(crate) fn stall(&mut self, connection: u64, to: Side, end: Instant) {
+        if let Some(state) = self.connections.get_mut(&connection) {
+            let last = &mut state.last[usize::from(to == Side::Remote)];
+            *last = end.max(*last);
+        }
+    }
+
     /// Cuts a connection; each side notices after its own delay.
     pub(crate) fn cut(&mut self, connection: u64, master: Duration, remote: Duration) {
         let Some(state) = self.connections.get_mut(&connection) else { return };

@@ -247,6 +247,7 @@ impl World {
             | Event::EngineUp(_)
             | Event::EngineRecovers(_)
             | Event::GuardLooks(_)
+            | Event::Round
             | Event::Heal => None,
         }
     }
@@ -313,6 +314,7 @@ impl World {
             Event::EngineUp(machine) => self.machines[machine].engine.is_down = false,
             Event::EngineRecovers(machine) => self.end_hang(machine),
             Event::GuardLooks(machine) => self.guard_looks(machine),
+            Event::Round => self.sound_machines(),
             Event::Heal => self.heal(),
         }
     }

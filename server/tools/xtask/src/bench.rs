@@ -14,8 +14,12 @@ pub const NOMAD: &str = "EKIDEN_NOMAD_PROGRAM";
 const ALONE: [[&str; 3]; 2] =
     [["commits", "coordination", "commit_bench"], ["allocator", "allocator", "cycle"]];
 const BROWSER: &[&str] = &["chromium-driver", "chromium-headless-shell", "python3"];
+const THREE_MACHINES: &[&str] =
+    &["conntrack", "curl", "haproxy", "iproute2", "keepalived", "nftables", "python3"];
 /// The Debian packages that benchmarks need.
-const PACKAGES: [(&str, &[&str]); 15] = [
+const PACKAGES: [(&str, &[&str]); 17] = [
+    ("losses", THREE_MACHINES),
+    ("false-alarms", THREE_MACHINES),
     ("zookeeper", &["zookeeper"]),
     ("commands", &["busybox-static"]),
     ("state", &["nginx"]),

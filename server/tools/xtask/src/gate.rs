@@ -33,8 +33,12 @@ use run::Run;
 use test_costs::TestCosts;
 
 /// Debian packages for the tests with a browser or with containers.
-const HEAVY_PACKAGES: [&str; 7] = [
+const HEAVY_PACKAGES: [&str; 11] = [
     "conntrack",
+    "keepalived",
+    "tcpdump",
+    "wireguard-go",
+    "wireguard-tools",
     "nftables",
     "chromium",
     "chromium-headless-shell",

@@ -1,4 +1,4 @@
-//! Provides a Linux kernel for tests that need a different cgroup setup than this machine's. The kernel is unpacked
+//! Provides a Linux kernel for tests that need other cgroups or modules than this machine has. The kernel is unpacked
 //! into the target folder and never installed.
 
 use std::{
@@ -15,6 +15,8 @@ use crate::{
 
 /// Package that depends on the newest kernel.
 const NEWEST: &str = "linux-image-cloud-amd64";
+/// The modules that tests load.
+const MODULES: [&str; 4] = ["bridge", "veth", "vxlan", "wireguard"];
 
 /// Where [`ensure`] puts the kernel.
 pub(crate) fn path(workspace: &Workspace) -> PathBuf {
@@ -23,9 +25,9 @@ pub(crate) fn path(workspace: &Workspace) -> PathBuf {
 
 /// Makes sure that the kernel and the emulator that boots it are available.
 pub(crate) fn ensure(workspace: &Workspace) -> Result<()> {
-    packages::ensure(&["qemu-system-x86"], "testing")?;
+    packages::ensure(&["qemu-system-x86", "kmod"], "testing")?;
     let (folder, file) = (workspace.target().join("kernel"), path(workspace));
-    if file.exists() {
+    if file.exists() && folder.join("modules").exists() {
         return Ok(());
     }
     println!("testing needs a Linux kernel: unpacking Debian's into {}", folder.display());
@@ -37,11 +39,34 @@ pub(crate) fn ensure(workspace: &Workspace) -> Result<()> {
     let archive = find_file(&folder, &format!("{package}_"))?;
     run(Command::new("dpkg-deb").arg("--extract").arg(&archive).arg(folder.join("unpacked")))?;
     let unpacked = find_file(&folder.join("unpacked/boot"), "vmlinuz-")?;
+    keep_modules(&folder)?;
     // Rename rather than copy: an interrupted copy would leave a partial file that later runs would trust.
     fs::rename(unpacked, &file).map_err(failed)?;
-    // The modules take a lot of space, and none of them is used.
+    // The other modules take a lot of space.
     fs::remove_dir_all(folder.join("unpacked")).map_err(failed)?;
     fs::remove_file(archive).map_err(failed)
+}
+
+/// Copies [`MODULES`] and what they depend on into one folder, numbered in the order in which they load.
+fn keep_modules(folder: &Path) -> Result<()> {
+    let (root, kept) = (folder.join("unpacked"), folder.join("modules"));
+    let release = find_file(&root.join("lib/modules"), "")?;
+    let version = release.file_name().unwrap_or_default();
+    run(Command::new("depmod").arg("--basedir").arg(&root).arg(version))?;
+    let mut ask = Command::new("modprobe");
+    ask.args(["--show-depends", "--all", "--dirname"]).arg(&root).arg("--set-version").arg(version);
+    let (listing, mut files) = (capture(ask.args(MODULES))?, Vec::new());
+    fs::create_dir_all(&kept).map_err(|error| Failure::file("create", &kept, &error))?;
+    for file in listing.lines().filter_map(|it| Some(Path::new(it.strip_prefix("insmod ")?.trim())))
+    {
+        if !files.contains(&file) {
+            let name =
+                format!("{:02}-{}", files.len(), file.file_name().unwrap_or_default().display());
+            fs::copy(file, kept.join(name)).map_err(|error| Failure::file("copy", file, &error))?;
+            files.push(file);
+        }
+    }
+    Ok(())
 }
 
 fn newest() -> Result<String> {

@@ -1,7 +1,7 @@
 //! Follows Marathon's map of the cluster's network, and has the machine set up to match.
 //!
 //! **Invariants:**
-//! * The agent follows no map, and changes nothing, until it is to run a container on the network.
+//! * The agent follows no map, and changes nothing, until it is to run a container on the network, or is invited.
 //! * The map is journalled before the kernel gets it, so a restart without masters changes no rule.
 //! * A position is reported only after the set-up for it has ended. Marathon's kills wait for that.
 
@@ -17,6 +17,7 @@ use model::copying::{decode, encode};
 use model::protocol::Addressee;
 use model::{FrameworkId, Instant};
 use overlay::Plan;
+use overlay::encryption::Tunnel;
 use overlay::feed::{Replica, Update};
 use overlay::messages::{Condition, Notice, Progress, Report};
 use overlay::refusals::Refusal;
@@ -49,12 +50,15 @@ pub(super) struct Network {
     is_review_due: bool,
     is_timer_armed: bool,
     condition: Condition,
+    tunnel: Tunnel,
+    /// Whether the agent stays until the next review, although it has neither a subnet nor a container yet.
+    is_invited: bool,
 }
 
 impl Network {
     pub(super) fn follow(&mut self, keeper: Option<FrameworkId>) {
         (self.keeper, self.is_review_due) = (keeper, true);
-        (self.replica, self.tenants, self.plan) = Default::default();
+        (self.replica, self.tenants, self.plan, self.tunnel) = Default::default();
     }
 
     pub(super) fn apply(&mut self, update: Update) -> bool {
@@ -84,6 +88,11 @@ impl Agent {
             tracing::warn!("ignoring a message about the network that this version cannot read");
             return Vec::new();
         };
+        if notice == Notice::Invite && self.network.keeper.is_none() {
+            self.network.follow(Some(sender.clone()));
+            self.network.is_invited = true;
+            return vec![Self::journal(Entry::NetworkKeeper(Some(sender)))];
+        }
         let is_for_all = matches!(notice, Notice::TryPorts(_));
         if self.network.keeper.as_ref() != Some(&sender) && !is_for_all {
             let socket = self.advertised().filter(|_| notice == Notice::RollCall);
@@ -93,7 +102,7 @@ impl Agent {
         }
         match notice {
             Notice::TryPorts(question) => vec![self.try_ports(sender, question)],
-            Notice::RollCall => Vec::from_iter(self.report_network()),
+            Notice::RollCall | Notice::Invite => Vec::from_iter(self.report_network()),
             Notice::Update(update) if self.network.apply(update.clone()) => {
                 self.network.has_news |= !self.network.replica.expects_more();
                 [Self::journal(Entry::NetworkUpdated(update))]
@@ -139,16 +148,23 @@ impl Agent {
 
     pub(super) fn review_network(&mut self) -> Vec<Effect> {
         (self.network.is_timer_armed, self.network.is_review_due) = (false, true);
+        self.network.is_invited = false;
         Vec::new()
     }
 
-    pub(super) fn network_set_up(&mut self, now: Instant, condition: Condition) -> Vec<Effect> {
+    pub(super) fn network_set_up(
+        &mut self,
+        now: Instant,
+        condition: Condition,
+        tunnel: Tunnel,
+    ) -> Vec<Effect> {
         let it = &mut self.network;
         if let Some(problem) = condition.problem().filter(|_| condition != it.condition) {
             tracing::warn!("the cluster's network: {problem}");
         }
-        (it.is_busy, it.condition) = (false, condition.clone());
+        (it.is_busy, it.condition, it.tunnel) = (false, condition.clone(), tunnel);
         let is_over = it.plan.is_none()
+            && !it.is_invited
             && !it.has_news
             && !it.replica.expects_more()
             && it.waiting.is_empty();
@@ -173,7 +189,8 @@ impl Agent {
     pub(super) fn report_network(&self) -> Option<Effect> {
         let it = Some(&self.network).filter(|it| !it.is_busy && !it.has_news)?;
         let (position, condition) = (it.replica.position(), it.condition.clone());
-        let progress = Progress { position, condition, knows_zones: true };
+        let progress =
+            Progress { position, condition, knows_zones: true, tunnel: Some(it.tunnel.clone()) };
         self.tell_keeper(&Report::Here(self.advertised()?, Some(progress)))
     }
 

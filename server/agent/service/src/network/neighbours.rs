@@ -42,7 +42,8 @@ impl Neighbours {
         });
     }
 
-    pub(super) fn problem(&self) -> Option<String> {
+    pub(super) fn problem(&self, is_encrypted: bool) -> Option<String> {
+        let port = if is_encrypted { overlay::encryption::PORT } else { TUNNEL_PORT };
         let silent = self.silent.borrow();
         let all = Vec::from_iter(
             silent
@@ -51,7 +52,7 @@ impl Neighbours {
                 .map(|(at, _)| at.to_string()),
         );
         (!all.is_empty()).then(|| format!(
-            "nothing gets through the tunnel to {}; open UDP port {TUNNEL_PORT} in both directions, and accept what comes from `ekv*`",
+            "nothing gets through the tunnel to {}; open UDP port {port} in both directions, and accept what comes from `ekv*`",
             all.join(", ")
         ))
     }

@@ -21,6 +21,8 @@ pub(super) const IPTABLES: Program = Program { name: "iptables", package: "iptab
 pub(super) const MODPROBE: Program = Program { name: "modprobe", package: "kmod" };
 pub(super) const NSENTER: Program = Program { name: "nsenter", package: "util-linux" };
 pub(super) const CONNTRACK: Program = Program { name: "conntrack", package: "conntrack" };
+pub(super) const WG: Program = Program { name: "wg", package: "wireguard-tools" };
+pub(super) const WIREGUARD_GO: Program = Program { name: "wireguard-go", package: "wireguard-go" };
 
 #[derive(Clone, Copy)]
 pub(super) struct Program {
@@ -56,7 +58,7 @@ impl Program {
         Ok(())
     }
 
-    async fn exchange(self, arguments: &str, input: &str) -> Result<String> {
+    pub(super) async fn exchange(self, arguments: &str, input: &str) -> Result<String> {
         let line = format!("`{} {arguments}`", self.name);
         let mut command = Command::new(self.find()?);
         command.args(arguments.split(' ')).kill_on_drop(true);

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use agent_core::Snapshot;
 use anyhow::{Context as _, Result, anyhow, ensure};
 use containerizer::{BridgeNetwork, Containerizer as _, Docker};
+use overlay::encryption::{Stage, Tunnel};
 use overlay::links::{self, Links};
 use overlay::messages::Condition;
 use overlay::refusals::{self, Refusal, Tally};
@@ -20,11 +21,11 @@ use serde_json::Value;
 use tokio::sync::watch;
 use tracing::{debug, info};
 
-use super::bridge;
 use super::lodgers::{self, Lodgers};
 use super::name_server::{self, NameServer};
 use super::neighbours::Neighbours;
-use super::programs::{BRIDGE, CONNTRACK, IP, IPTABLES, NFT};
+use super::programs::{BRIDGE, IP, IPTABLES, NFT};
+use super::{bridge, flows, tunnels, wireguard};
 
 /// The file in the work directory with the socket that the set-up is named after. The next start may have another.
 const NOTE: &str = "meta/network";
@@ -42,6 +43,9 @@ pub(crate) struct Wiring {
     flaw: Option<String>,
     /// Why the rules do not see the packets between neighbours, if they do not.
     blindness: Option<String>,
+    tunnel: Tunnel,
+    /// Why WireGuard is not ready, while VXLAN still carries the network.
+    unreadiness: Option<String>,
     tally: Tally,
     /// Not reported yet.
     refusals: Vec<Refusal>,
@@ -58,6 +62,8 @@ impl Wiring {
             present: None,
             flaw: None,
             blindness: None,
+            tunnel: Tunnel::default(),
+            unreadiness: None,
             tally: Tally::default(),
             refusals: Vec::new(),
         }
@@ -67,26 +73,38 @@ impl Wiring {
         std::mem::take(&mut self.refusals)
     }
 
-    pub(super) async fn set_up(&mut self, plan: Option<Arc<Plan>>, is_review: bool) -> Condition {
-        let Some(docker) = self.docker.clone() else { return Condition::Working };
+    pub(super) async fn set_up(
+        &mut self,
+        plan: Option<Arc<Plan>>,
+        is_review: bool,
+    ) -> (Condition, Tunnel) {
+        let Some(docker) = self.docker.clone() else {
+            return (Condition::Working, Tunnel::needless(plan.as_deref()));
+        };
         let agent = Arc::clone(&self.snapshot.borrow());
         let outcome = if let Some(plan) = plan {
             self.apply(&docker, &agent, plan, is_review).await
         } else {
             (self.present, self.flaw, self.neighbours, self.lodgers) = Default::default();
+            (self.tunnel, self.unreadiness) = Default::default();
             remove_network(&docker, agent.settings.work_dir.as_ref())
                 .await
                 .map(|()| self.name_server.stop())
         };
-        match outcome {
+        let condition = match outcome {
             Ok(()) => self
                 .neighbours
-                .problem()
+                .problem(self.tunnel.stage.is_some_and(Stage::encrypts))
+                .or(self.unreadiness.clone())
                 .or(self.flaw.clone())
                 .or_else(|| self.lodgers.problem())
                 .map_or(Condition::Working, Condition::Impaired),
-            Err(error) => Condition::Broken(format!("{error:#}")),
-        }
+            Err(error) => {
+                self.tunnel.stage = None;
+                Condition::Broken(format!("{error:#}"))
+            }
+        };
+        (condition, self.tunnel.clone())
     }
 
     async fn apply(
@@ -98,7 +116,8 @@ impl Wiring {
     ) -> Result<()> {
         let (before, mut old) = self.present.take().unzip();
         let (site, mut links) = (&agent.settings.site, None);
-        if is_review || before.as_ref().is_none_or(|it| !it.has_links_of(&plan)) {
+        let is_unproven = plan.map.stage() == Stage::Preparing && !self.tunnel.is_proven;
+        if is_review || is_unproven || before.as_ref().is_none_or(|it| !it.has_links_of(&plan)) {
             links = Some(provide_bridge(docker, &plan, agent).await?);
             self.name_server.serve(plan.subnet.gateway()).await?;
             let chain = NFT.run(&format!("list chain inet {} translate", site.name)).await;
@@ -118,9 +137,14 @@ impl Wiring {
         // The rules guard the tunnel and the loopback, so they come first.
         NFT.script("-f", &script).await?;
         if let Some(links) = links {
-            let commands = links.commands(&plan, site, before.as_deref());
-            IP.script("-batch", &commands.ip).await?;
-            BRIDGE.script("-batch", &commands.bridge).await?;
+            let connected = tunnels::connect(
+                site,
+                agent.settings.work_dir.as_ref(),
+                &links,
+                &plan,
+                before.as_deref(),
+            );
+            (self.tunnel, self.unreadiness) = Box::pin(connected).await?;
             set_exceptions(site, true).await?;
             admit_routed_packets(site, Some(&plan)).await?;
             if is_review && site.tunnel.is_some() {
@@ -135,7 +159,7 @@ impl Wiring {
             written.with_context(|| format!("cannot write {path}"))?;
         }
         if !script.is_empty() || self.flaw.is_some() {
-            let ended = end_stale_flows(&rules, old.as_ref(), &plan).await;
+            let ended = flows::end_stale(&rules, old.as_ref(), &plan).await;
             self.flaw = ended
                 .err()
                 .map(|it| format!("UDP clients stay with instances that are gone: {it:#}"));
@@ -188,6 +212,7 @@ pub async fn remove_network(docker: &Docker, work_dir: &Path) -> Result<()> {
     let note = work_dir.join(NOTE);
     if let Ok(Ok(socket)) = tokio::fs::read_to_string(&note).await.map(|it| it.parse()) {
         remove_site(docker, &Site::new(socket)).await?;
+        wireguard::forget_key(work_dir).await;
         tokio::fs::remove_file(note).await?;
     }
     Ok(())
@@ -196,7 +221,7 @@ pub async fn remove_network(docker: &Docker, work_dir: &Path) -> Result<()> {
 async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
     docker.remove_network(&site.name).await?;
     let links = look().await?;
-    for device in site.tunnel.iter().chain([&site.bridge]).filter(|it| links.has(it)) {
+    for device in site.tunnels().chain([&site.bridge]).filter(|it| links.has(it)) {
         IP.run(&format!("link delete {device}")).await?;
     }
     set_exceptions(site, false).await?;
@@ -218,7 +243,7 @@ fn check_means() -> Result<()> {
     Ok(())
 }
 
-async fn look() -> Result<Links> {
+pub(super) async fn look() -> Result<Links> {
     Ok(Links {
         devices: IP.json("address").await?,
         routes: IP.json("-4 route show table all").await?,
@@ -258,7 +283,7 @@ async fn provide_bridge(docker: &Docker, plan: &Plan, agent: &Snapshot) -> Resul
         device: &site.bridge,
         subnet,
         gateway,
-        mtu: links.mtu(site),
+        mtu: links.mtu(site, plan.map.stage() != Stage::Plain),
     };
     docker
         .create_network(&network)
@@ -305,7 +330,7 @@ async fn set_exceptions(site: &Site, are_wanted: bool) -> Result<()> {
 /// from before an upgrade has not, and cannot be changed under its containers. These rules come before Docker's.
 async fn admit_routed_packets(site: &Site, plan: Option<&Plan>) -> Result<()> {
     let Ok(listing) = IPTABLES.run("-w -t raw -S PREROUTING").await else { return Ok(()) };
-    for device in site.tunnel.iter().chain([&site.bridge]) {
+    for device in site.tunnels().chain([&site.bridge]) {
         let ending = format!("-i {device} -j ACCEPT");
         let wanted =
             plan.map(|it| format!("PREROUTING -d {} {ending}", it.map.ranges().containers));
@@ -317,18 +342,6 @@ async fn admit_routed_packets(site: &Site, plan: Option<&Plan>) -> Result<()> {
             for change in changes.into_iter().flatten() {
                 IPTABLES.run(&format!("-w -t raw {change}")).await?;
             }
-        }
-    }
-    Ok(())
-}
-
-async fn end_stale_flows(rules: &Rules, before: Option<&Rules>, plan: &Plan) -> Result<()> {
-    let listing = CONNTRACK.run(&format!("-L -p udp --orig-src {}", plan.subnet)).await?;
-    for [front, backend] in rules.stale_flows(before, plan, &listing) {
-        let to = format!("--orig-dst {} --orig-port-dst {}", front.ip(), front.port());
-        let from = format!("--reply-src {} --reply-port-src {}", backend.ip(), backend.port());
-        if let Err(error) = CONNTRACK.run(&format!("-D -p udp {to} {from}")).await {
-            debug!("a flow seems to have just expired: {error:#}");
         }
     }
     Ok(())

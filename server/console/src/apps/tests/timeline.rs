@@ -177,7 +177,7 @@ async fn pausing_a_deployment_notifies_open_pages() {
 #[tokio::test]
 async fn a_deployment_says_that_it_waits_for_the_load_balancers() {
     let core = shop();
-    let report = BalancerReport::Alive { drained: Vec::new() };
+    let report = BalancerReport::Alive { drained: Vec::new(), address: None };
     core.apply(Command::Balancer { request: RequestId(6), name: "lb".to_owned(), report });
     core.scale("/shop/web", 1);
     assert_shows(&core, "/ui/deployments", &["Draining 1 instance:"]).await;

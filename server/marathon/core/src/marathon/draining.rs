@@ -89,12 +89,13 @@ impl Marathon {
         report: BalancerReport,
     ) -> Result<(), Refusal> {
         match report {
-            BalancerReport::Alive { drained } => {
+            BalancerReport::Alive { drained, address } => {
                 if !self.drains.balancers.contains(name) {
                     self.store_document(key(name), Bytes::new())?;
                     tracing::info!("load balancer {name:?} has registered");
                 }
                 self.watch_balancer(name.into());
+                self.with_network(|network, _| network.balancer_at(name, address));
                 self.confirm_drained(name, &drained);
             }
             BalancerReport::Leaving => self.forget_balancer(name),
@@ -113,6 +114,7 @@ impl Marathon {
                 "load balancer {name:?} is gone; Marathon no longer waits for it before killing tasks"
             );
             self.delete_document(&key(name));
+            self.with_network(|network, _| network.balancer_at(name, None));
             let tasks: Vec<_> = self.drains.tasks.keys().cloned().collect();
             self.confirm_drained(name, &tasks);
         }

@@ -45,7 +45,8 @@ struct Follower {
 
 impl Marathon {
     pub(super) fn await_roster(&mut self) {
-        self.state.roster = Roster::default();
+        self.state.roster =
+            Roster { absent: self.state.roster.absent.clone(), ..Roster::default() };
         self.following.roster_deadline = Some(self.now + ROSTER_TIMEOUT);
     }
 
@@ -58,6 +59,7 @@ impl Marathon {
             agents.iter().map(|(id, it)| (id.clone(), it.as_ref().map(|it| it.host.clone())));
         self.with_volumes(|it| it.agents_listed(hosts.collect(), is_complete));
         self.machines_listed(&agents);
+        self.presences_listed(&agents);
         let members = super::content::members(&agents);
         for (id, agent) in agents {
             match agent {
@@ -68,6 +70,7 @@ impl Marathon {
         self.state.roster.is_complete = is_complete;
         self.following.roster_deadline = None;
         self.list_stores(members, is_complete);
+        self.with_network(|network, _| network.agents_changed());
         self.touch_followers();
     }
 

@@ -8,7 +8,7 @@ use network_core::{Effect, Network};
 use overlay::messages::Report;
 
 use super::Marathon;
-use crate::effect::Call;
+use crate::effect::{Call, Reply};
 use crate::offer::{self, Offer};
 use crate::snapshot::Snapshot;
 
@@ -24,6 +24,7 @@ impl Marathon {
                 Effect::JoinRole => self.join(&Role::from(ROLE)),
                 Effect::Tell(agent, notice) => self.call(Call::Network { agent, notice }),
                 Effect::WantOffers => self.subscription.wants_offers = true,
+                Effect::Reroute => self.reroute(),
                 Effect::Withdrawn(task) => self.confirm_withdrawn(&task),
             }
         }
@@ -47,6 +48,11 @@ impl Marathon {
             core.with_network(|network, _| network.isolate(is_isolated));
             Ok(())
         });
+    }
+
+    pub(super) fn encrypt(&mut self, request: RequestId, is_encrypted: bool) {
+        self.with_network(|network, apps| network.encrypt(is_encrypted, apps));
+        self.reply(request, Reply::Done);
     }
 
     pub(super) fn network_reported(&mut self, agent: &AgentId, report: Report) {

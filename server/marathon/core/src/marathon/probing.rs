@@ -5,8 +5,8 @@
 //! for the same check is not sent before then, so at most one probe per check is outstanding.
 //!
 //! Compat: the original Marathon probes all instances of an app version at the same time. Here, each instance gets its
-//! first probe `min(interval, 5 s)` after it starts running. This spreads the load and keeps deployments from waiting
-//! longer than necessary.
+//! first regular probe `min(interval, 5 s)` after it starts running, and [early](crate::health::early) ones until its
+//! check has passed. This spreads the load and keeps deployments from waiting longer than necessary.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,6 +19,7 @@ use crate::command::StatusUpdate;
 use crate::effect::Effect;
 use crate::endpoint;
 use crate::events;
+use crate::health::early::{Awaited, Pacer};
 use crate::health::{
     CheckId, Finding, Health, Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse, Readiness,
 };
@@ -38,6 +39,8 @@ pub(super) struct Probes {
     sent: BTreeMap<(InstanceId, CheckId), SentProbe>,
     checks: BTreeMap<ProbeId, (InstanceId, CheckId)>,
     last_id: u64,
+    awaited: BTreeMap<(InstanceId, CheckId), Awaited>,
+    pacer: Pacer,
 }
 
 #[derive(Debug, Clone)]
@@ -63,6 +66,26 @@ impl Probes {
         self.checks.insert(id, key.clone());
         self.sent.insert(key, SentProbe { id, task: task.clone(), at });
         id
+    }
+
+    /// When the next regular probe is due, if a probe at `at` would come before it.
+    fn regular_after(&self, instance: &InstanceId, check: CheckId, at: Instant) -> Option<Instant> {
+        self.awaited.get(&(instance.clone(), check)).map(|it| it.regular).filter(|it| at < *it)
+    }
+
+    /// When to probe next, given the time of the next regular probe.
+    fn next(
+        &mut self,
+        instance: &InstanceId,
+        check: CheckId,
+        regular: Instant,
+        now: Instant,
+    ) -> Instant {
+        let Some(awaited) = self.awaited.get_mut(&(instance.clone(), check)) else {
+            return regular;
+        };
+        awaited.regular = regular;
+        self.pacer.next(*awaited, now)
     }
 
     /// Whether a probe of this check is still outstanding for `task`.
@@ -94,8 +117,13 @@ impl Marathon {
         let Some(definition) = self.state.definition_of(instance).cloned() else { return };
         for (number, check) in (0..).zip(definition.spec.health_checks()) {
             if check.is_run_by_marathon() {
-                let timer = Timer::Probe(instance.id.clone(), CheckId::Health(number));
-                self.timers.arm(self.now + check.first_delay(), timer);
+                let (id, regular) = (CheckId::Health(number), self.now + check.first_delay());
+                if instance.healthy != Some(true) {
+                    let awaited = Awaited { since: self.now, regular };
+                    self.probes.awaited.insert((instance.id.clone(), id), awaited);
+                }
+                let at = self.probes.next(&instance.id, id, regular, self.now);
+                self.timers.arm(at, Timer::Probe(instance.id.clone(), id));
             }
         }
         if self.is_readiness_wanted(instance) {
@@ -122,6 +150,7 @@ impl Marathon {
         for check in health.chain([CheckId::Readiness]) {
             self.timers.disarm(&Timer::Probe(instance.id.clone(), check));
             self.probes.forget(&instance.id, check);
+            self.probes.awaited.remove(&(instance.id.clone(), check));
         }
     }
 
@@ -144,7 +173,10 @@ impl Marathon {
         let probe_id = self.probes.register(id, check, run.lead(), self.now);
         match local_check.endpoint(&definition.spec, run) {
             Some((host, port)) => {
-                let (action, timeout) = (local_check.action(), local_check.timeout());
+                let (action, mut timeout) = (local_check.action(), local_check.timeout());
+                if let Some(regular) = self.probes.regular_after(id, check, self.now) {
+                    timeout = timeout.min(regular.duration_since(self.now));
+                }
                 let request = ProbeRequest { id: probe_id, action, host, port, timeout };
                 if !self.state.network.hides(&run.agent, &request.host) {
                     self.effects.push(Effect::Probe(Box::new(request)));
@@ -186,11 +218,17 @@ impl Marathon {
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
         match LocalCheck::of(&definition.spec, check) {
             Some(LocalCheck::Health(spec)) => {
-                let next = (sent.at + spec.interval).max(self.now);
+                let mut regular = self.probes.regular_after(&id, check, sent.at);
+                if Finding::of(outcome.clone(), false) == Finding::Good {
+                    self.probes.awaited.remove(&(id.clone(), check));
+                    regular = None;
+                }
+                let due = regular.unwrap_or(sent.at + spec.interval).max(self.now);
+                let next = self.probes.next(&id, check, due, self.now);
                 self.timers.arm(next, Timer::Probe(id, check));
                 let CheckId::Health(number) = check else { return };
                 let is_paused = self.volumes.was_paused_since(&instance.id, sent.at);
-                if !is_paused && !instance.condition.is_unreachable() {
+                if regular.is_none() && !is_paused && !instance.condition.is_unreachable() {
                     self.apply_health_result(instance, number as usize, spec, outcome);
                 }
             }

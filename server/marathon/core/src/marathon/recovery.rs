@@ -97,6 +97,7 @@ impl Marathon {
             moves: Default::default(),
             vacating: Default::default(),
             following: Default::default(),
+            forsaken: Default::default(),
             volumes,
             content,
             network,

@@ -244,18 +244,6 @@ impl Marathon {
 /// Builds the status update for a task that ended because its framework was removed. Mesos cannot send this update,
 /// because the framework no longer exists.
 fn ended_with_framework(task: &TaskId, run: &Run) -> StatusUpdate {
-    StatusUpdate {
-        task: task.clone(),
-        agent: Some(run.agent.clone()),
-        state: model::TaskState::Killed,
-        reason: Some("REASON_FRAMEWORK_REMOVED".to_owned()),
-        message: Some("Framework has been removed".to_owned()),
-        uuid: None,
-        healthy: None,
-        check: None,
-        addresses: Vec::new(),
-        unreachable_since: None,
-        cause: None,
-        has_custom_executor: false,
-    }
+    let (reason, message) = ("REASON_FRAMEWORK_REMOVED", "Framework has been removed".to_owned());
+    StatusUpdate::concluded(task, &run.agent, model::TaskState::Killed, reason, message)
 }

@@ -1,5 +1,6 @@
 //! Scenario tests that run the whole Marathon core against a simulated Mesos master.
 
+mod absences;
 mod autoscaling;
 mod backing_off;
 mod blaming;

@@ -47,6 +47,9 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
         container_range: ranges.containers.to_string(),
         app_range: ranges.apps.to_string(),
         isolated: snapshot.network.is_isolated,
+        encryption: snapshot
+            .network
+            .encryption_state(|it| Some(&*snapshot.roster.agents.get(it)?.host)),
         problems,
         agents: agents.collect(),
         apps: specs()

@@ -16,6 +16,7 @@ pub fn routes(snapshot: &Snapshot) -> Routes {
         revision: snapshot.traffic_revision,
         apps: apps.filter(|app| !app.ports.is_empty()).collect(),
         draining: snapshot.draining.iter().map(ToString::to_string).collect(),
+        encrypting: snapshot.network.encrypting(),
     }
 }
 
@@ -112,7 +113,8 @@ fn target(
     let index = same_port(&routed.service_ports(), index, &launched.service_ports())?;
     let (host, port) = endpoint::of_port(launched, run, index)
         .filter(|(host, _)| !snapshot.network.hides(&run.agent, host))?;
-    Some(Target { task: run.lead().to_string(), host, port, weight: to.weight })
+    let inside = crate::network::inside(&snapshot.network.map, launched, run, index);
+    Some(Target { task: run.lead().to_string(), host, port, weight: to.weight, inside })
 }
 
 /// Returns the position of the service port `routed[index]` in `launched`, which lists the service ports that the task

@@ -89,6 +89,7 @@ const READABLE: &[&str] = &[
     "/ekiden/v1/openapi.json",
     wire::content::PATH,
     wire::network::PATH,
+    wire::network::ENCRYPTION_PATH,
     wire::network::ISOLATION_PATH,
     super::network::REFUSALS_ROUTE,
     wire::routes::ROUTES_PATH,

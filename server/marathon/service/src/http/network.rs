@@ -5,7 +5,7 @@ use axum::extract::{Path, Request};
 use axum::http::Method;
 use marathon_core::{Command, render};
 use model::{AppId, formats};
-use wire::network::{Isolation, Network, Refusals};
+use wire::network::{Encryption, Isolation, Network, Refusals, WantedEncryption};
 
 use super::error::ApiError;
 use super::{Api, body};
@@ -36,6 +36,24 @@ pub(super) async fn isolation(api: Api, request: Request) -> Result<Json<Isolati
         }
         _ => Err(ApiError::method_not_allowed()),
     }
+}
+
+pub(super) async fn encryption(api: Api, request: Request) -> Result<Json<Encryption>, ApiError> {
+    match *request.method() {
+        Method::GET | Method::HEAD => {}
+        Method::PUT => {
+            let WantedEncryption { encrypted: is_encrypted } = body::object(request).await?;
+            if is_encrypted {
+                (api.require)(formats::ENCRYPTION)
+                    .map_err(|error| ApiError::unprocessable(error.to_string()))?;
+            }
+            api.perform(Box::new(move |request| Command::Encrypt { request, is_encrypted }))
+                .await?;
+        }
+        _ => return Err(ApiError::method_not_allowed()),
+    }
+    let state = api.snapshot().await?;
+    Ok(Json(state.network.encryption_state(|it| Some(&*state.roster.agents.get(it)?.host))))
 }
 
 pub(super) async fn refusals(

@@ -51,6 +51,12 @@ fn revision(text: &str) -> Result<u64, ApiError> {
     })
 }
 
+fn address(text: &str) -> Result<std::net::IpAddr, ApiError> {
+    text.parse().map_err(|_| {
+        ApiError::bad_request(format!("'address' must be an IP address, not '{text}'"))
+    })
+}
+
 /// `/ekiden/v1/balancers/{name}`.
 pub(super) async fn balancer(api: Api, request: Request) -> Result<Response, ApiError> {
     let name = request.uri().path().rsplit('/').next().unwrap_or_default().to_owned();
@@ -63,8 +69,10 @@ pub(super) async fn balancer(api: Api, request: Request) -> Result<Response, Api
     let method = request.method().clone();
     let report = match method {
         Method::PUT => {
+            let address = Query::of(request.uri()).get("address").map(address).transpose()?;
             let Report { drained } = body::json(request).await?;
             BalancerReport::Alive {
+                address,
                 drained: drained.iter().filter_map(|task| TaskId::named(task)).collect(),
             }
         }

@@ -32,6 +32,7 @@ impl Master {
             if let Some(liveness) = self.agents.liveness.get_mut(&id) {
                 liveness.unanswered = 0;
             }
+            self.end_doubt(&id);
         }
         if frame.body.as_ref().is_some_and(|body| self.refuse_if_storage_full(link, body)) {
             return;
@@ -69,6 +70,7 @@ impl Master {
     /// Makes `link` the agent's current connection and starts pinging.
     pub(crate) fn connect(&mut self, id: &AgentId, link: LinkId) {
         self.cancel_unreachable(id);
+        self.end_doubt(id);
         self.track_window(id);
         self.agents.by_link.insert(link, id.clone());
         self.agents.last_links.insert(id.clone(), link);
@@ -113,6 +115,8 @@ impl Master {
         };
         self.agents.by_link.remove(&link);
         self.agents.liveness.remove(&id);
+        // An agent that has just been marked unreachable has no link any more, and does not get here.
+        self.agents.doubts.entry(id.clone()).or_default();
         let wall = self.wall;
         if let Some(agent) = self.agents.get_mut(&id) {
             agent.link = None;

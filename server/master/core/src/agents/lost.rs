@@ -166,6 +166,7 @@ impl Master {
     /// Sends a FAILURE event for the agent to every connected framework. Called after the status updates for the
     /// agent's tasks have been sent.
     pub(super) fn notify_agent_lost(&mut self, id: &AgentId) {
+        self.agents.doubts.remove(id);
         self.roster.note(id);
         for stream in self.frameworks.streams() {
             let failure = event::Failure {

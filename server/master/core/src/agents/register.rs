@@ -132,7 +132,7 @@ impl Master {
         };
         self.send_frame(link, answer);
         self.reconcile_agent_tasks(&id, link, held.unwrap_or_default(), was_unreachable);
-        self.allocator.set_agent_active(&id, !self.switches.is_deactivated(&id));
+        self.review_offering(&id);
         self.resume_drain(&id);
     }
 

@@ -80,8 +80,7 @@ impl Master {
         info!(agent.id = %id, "reactivating agent `{id}`");
         self.forget_deactivation(id);
         self.send_drain(id);
-        let is_connected = self.agents.get(id).is_some_and(|agent| agent.is_connected());
-        self.allocator.set_agent_active(id, is_connected);
+        self.review_offering(id);
     }
 
     /// Starts a drain, or changes the settings of one that has started.

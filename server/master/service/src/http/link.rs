@@ -59,6 +59,7 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
     }
     let wants_notices = request.headers().contains_key(WANTS_NOTICES);
     let notices = Notices::new(shared.config.accounts.clone().filter(|_| wants_notices));
+    let ends = request.extensions().get().copied();
     let upgrade = hyper::upgrade::on(&mut request);
     let tracker = leading.tracker.clone();
     tracker.spawn(async move {
@@ -75,7 +76,7 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
             warn!("an agent at {peer:?} did not prove that it knows the cluster's secret");
             return;
         }
-        links::serve(leading, connection, notices, removal).await;
+        links::serve(leading, connection, ends, notices, removal).await;
     });
     response
 }

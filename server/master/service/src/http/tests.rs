@@ -224,6 +224,7 @@ impl TestService {
         self.shared.tracker.spawn(links::serve(
             leading,
             master_end,
+            None,
             Default::default(),
             Default::default(),
         ));

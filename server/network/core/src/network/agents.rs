@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use model::probe::ProbeRequest;
 use model::{AgentId, Instant};
+use overlay::encryption::{PublicKey, Stage, Tunnel};
 use overlay::feed::Position;
 use overlay::messages::{Condition, Notice, Progress};
 use overlay::{Endpoint, Entry, Machine, Site};
 
+use super::encryption::TOO_OLD;
 use super::{GATHERING, Network};
 use crate::records::Path;
 use crate::{Apps, Effect};
@@ -30,6 +32,16 @@ pub(super) struct Peer {
     /// Whether its latest report has not been answered.
     is_waiting: bool,
     pub(super) is_mute: bool,
+    /// Stored, while the agent has a socket and the network is not plain.
+    pub(super) key: Option<PublicKey>,
+    /// From its latest report.
+    pub(super) tunnel: Option<Tunnel>,
+}
+
+impl Peer {
+    pub(super) const fn has_containers(&self) -> bool {
+        self.endpoints[1] > 0
+    }
 }
 
 /// Keeps updates from crowding out launches and kills, which wait in the same queue for the master.
@@ -54,13 +66,19 @@ impl Pace {
 }
 
 impl Network {
-    fn peer(&mut self, agent: &AgentId) -> &mut Peer {
+    pub(super) fn peer(&mut self, agent: &AgentId) -> &mut Peer {
         let new = || Peer { heard_at: self.now, ..Peer::default() };
         self.agents.entry(agent.clone()).or_insert_with(new)
     }
 
-    pub(super) fn restore_peer(&mut self, agent: &AgentId, socket: SocketAddr) {
-        self.peer(agent).socket = Some(socket);
+    pub(super) fn restore_peer(
+        &mut self,
+        agent: &AgentId,
+        socket: SocketAddr,
+        key: Option<PublicKey>,
+    ) {
+        let peer = self.peer(agent);
+        (peer.socket, peer.key) = (Some(socket), key);
     }
 
     /// Puts the agents into a new map, and frees the subnets that a crash has left without one.
@@ -70,6 +88,8 @@ impl Network {
         orphans.iter().for_each(|it| self.subnets.release(it, self.wall));
         for agent in Vec::from_iter(self.agents.keys().cloned()) {
             self.peer(&agent).endpoints = [0; 2];
+            let key = self.peer(&agent).key.clone();
+            self.feed.set(Entry::PublicKey(agent.clone(), key));
             self.publish_peer(&agent);
         }
     }
@@ -116,7 +136,7 @@ impl Network {
         self.tell(agent, Notice::Probe(self.term(), probe));
     }
 
-    fn tell(&mut self, agent: &AgentId, notice: Notice) {
+    pub(super) fn tell(&mut self, agent: &AgentId, notice: Notice) {
         if self.is_connected {
             self.effects.push(Effect::Tell(agent.clone(), notice));
         }
@@ -148,9 +168,15 @@ impl Network {
             self.publish(apps);
         }
         let Peer { endpoints: [exposed, attached], socket: known, .. } = *self.peer(agent);
-        let is_joining =
-            progress.is_some() && attached > 0 && (needs_subnet || known != Some(socket));
-        if is_joining && let Err(reason) = self.grant_subnet(socket) {
+        let is_wanted = attached > 0 || self.snapshot.invited.contains_key(agent);
+        let is_joining = progress.is_some() && is_wanted && (needs_subnet || known != Some(socket));
+        let is_too_old = self.snapshot.encryption.stage != Stage::Plain
+            && progress.as_ref().is_some_and(|it| it.tunnel.is_none());
+        let refusal = is_too_old.then(|| TOO_OLD.to_owned());
+        if let Some(reason) =
+            refusal.or_else(|| is_joining.then(|| self.grant_subnet(socket).err())?)
+        {
+            self.peer(agent).is_waiting = false;
             self.set_condition(agent, Some(Condition::Broken(reason.clone())));
             return self.tell(agent, Notice::Refused(reason));
         }
@@ -167,6 +193,7 @@ impl Network {
         }
         let peer = self.peer(agent);
         (peer.is_waiting, peer.position) = (progress.is_some(), position);
+        self.tunnel_reported(agent, progress.as_ref().and_then(|it| it.tunnel.clone()));
         // A refusal is left to expire, so that the agent is not tried again at once.
         if self.feed.map().subnet_of(agent).is_some() {
             self.set_condition(agent, progress.map(|it| it.condition));
@@ -211,7 +238,7 @@ impl Network {
         self.set_socket(agent, Some(socket));
     }
 
-    fn dismiss_peer(&mut self, agent: &AgentId) {
+    pub(super) fn dismiss_peer(&mut self, agent: &AgentId) {
         if let Some(socket) = self.peer(agent).socket {
             self.subnets.release(&socket, self.wall);
             self.set_socket(agent, None);
@@ -221,13 +248,19 @@ impl Network {
     fn set_socket(&mut self, agent: &AgentId, socket: Option<SocketAddr>) {
         self.peer(agent).socket = socket;
         self.persist(Path::Socket(agent.clone()).write(socket));
+        if socket.is_none() {
+            self.set_key(agent, None);
+        }
+        if self.snapshot.encryption.stage.encrypts() {
+            self.effects.push(Effect::Reroute);
+        }
         self.publish_peer(agent);
         // An address counts only within its agent's subnet.
         let own = self.feed.map().endpoints().filter(|(.., it)| it.agent == *agent);
         self.stale.extend(own.map(|(app, ..)| app.clone()));
     }
 
-    fn set_condition(&mut self, agent: &AgentId, condition: Option<Condition>) {
+    pub(super) fn set_condition(&mut self, agent: &AgentId, condition: Option<Condition>) {
         let is_mute = condition.as_ref().is_none_or(|it| it.failure().is_some());
         if std::mem::replace(&mut self.peer(agent).is_mute, is_mute) != is_mute {
             self.publish_peer(agent);
@@ -257,9 +290,11 @@ impl Network {
             return self.publish_soon();
         }
         if let Some(peer) = self.agents.get_mut(agent).filter(|it| it.is_waiting)
+            && (peer.tunnel.is_some() || self.snapshot.encryption.stage == Stage::Plain)
             && let Some(update) = self.feed.after(peer.position)
         {
             peer.is_waiting = false;
+            let update = if peer.tunnel.is_some() { update } else { update.without_encryption() };
             self.pace.spent += update.size().max(Pace::LEAST_COST);
             let is_older = self.snapshot.unguarded.contains(agent);
             self.tell(

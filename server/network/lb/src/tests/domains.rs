@@ -70,7 +70,7 @@ async fn requests_follow_domains_and_are_counted_across_reloads() {
     let mut plan = Plan::new(&settings, &Routes { apps, ..Routes::default() }, &hosts);
     let folder = tempfile::tempdir().unwrap();
     add_certificates(&mut plan, &folder, &[("secure.test", "secure.test")]);
-    let control = Control::open(folder.path()).unwrap();
+    let control = Control::open(folder.path()).await.unwrap();
     let mut haproxy = Haproxy::new(program().into(), folder.path().to_owned(), control.clone());
     let mut tally = Tally::default();
     for round in 1..=2 {

@@ -16,6 +16,8 @@ use crate::haproxy::Haproxy;
 /// Values that marathon-lb takes. Each line is the labels of one app.
 const LABELS: &[&[(&str, &str)]] = &[
     &[],
+    &[("0_RETRY_LOST", "true"), ("0_MODE", "http")],
+    &[("0_RETRY_LOST", "true"), ("0_MODE", "tcp")],
     &[
         ("0_VHOST", ""),
         ("0_PATH", ""),
@@ -164,7 +166,7 @@ async fn requests_follow_wildcards_ports_proxies_and_certificates() {
     let mut haproxy = Haproxy::new(
         program().into(),
         folder.path().to_owned(),
-        Control::open(folder.path()).unwrap(),
+        Control::open(folder.path()).await.unwrap(),
     );
     haproxy.load(&settings, &plan).await.unwrap();
     haproxy.load(&settings, &plan).await.unwrap();

@@ -53,7 +53,7 @@ impl Rig {
             challenges: Some(([127, 0, 0, 1], upstream("acme").await).into()),
             ..settings()
         };
-        let control = Control::open(folder.path()).unwrap();
+        let control = Control::open(folder.path()).await.unwrap();
         let haproxy = Haproxy::new(program().into(), folder.path().to_owned(), control);
         Self { ip, settings, folder, haproxy, running: None }
     }
@@ -63,7 +63,13 @@ impl Rig {
         let routes = Routes { apps: apps.to_vec(), ..Routes::default() };
         let mut plan = Plan::new(&self.settings, &routes, &hosts);
         add_certificates(&mut plan, &self.folder, certificates);
-        close_taken_ports(&self.settings, &mut plan, self.running.as_ref()).await;
+        close_taken_ports(
+            &self.settings,
+            &mut plan,
+            self.running.as_ref(),
+            &self.haproxy.inherited,
+        )
+        .await;
         self.haproxy.load(&self.settings, &plan).await.unwrap();
         self.running.insert(plan).clone()
     }

@@ -35,7 +35,7 @@ impl World {
         }
         let number = agent.link.last + 1;
         let answers = self.is_responsive(ProcessId::Node(node));
-        let is_reachable = self.machines[machine].is_reachable;
+        let is_reachable = self.machines[machine].is_reachable && !self.is_cut(machine);
         let connection =
             if answers && is_reachable { self.open_link(node, machine, number) } else { None };
         let Some(agent) = &mut self.machines[machine].agent else { return };

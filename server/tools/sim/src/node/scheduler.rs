@@ -64,6 +64,7 @@ impl World {
             || self.check.ties.is_some()
             || self.check.data.is_some()
             || self.check.content.is_some()
+            || self.check.losses.is_some()
     }
 
     pub(super) fn start_scheduler(&mut self, node: usize, id: u64, kind: Framework) {

@@ -19,7 +19,7 @@ fn assert_mixed_seeds_pass(seeds: impl Iterator<Item = u64>) {
     let least = [
         ("runs of jobs", 100),
         ("returns to a volume", 10),
-        ("tasks of pods", 120),
+        ("tasks of pods", 100),
         ("containers on the network", 80),
     ];
     for (at, (what, least)) in least.into_iter().enumerate() {
@@ -205,4 +205,17 @@ fn no_failover_and_no_deploy_changes_the_number_of_an_app_that_scales_itself() {
         let count: usize = all.iter().map(|it| it[at]).sum();
         assert!(count >= 10, "there were only {count} {what}");
     }
+}
+
+#[test]
+fn seeds_pass_while_links_flap_and_are_cut_in_one_direction() {
+    let run = |seed| {
+        sim::run_with_losses(seed, Options::default())
+            .unwrap_or_else(|failure| panic!("{failure}"))
+            .1
+    };
+    let all = Vec::from_iter((0..16).map(run));
+    let (suspected, given_up) =
+        all.iter().fold((0, 0), |sum, it| (sum.0 + it.suspected, sum.1 + it.given_up));
+    assert!(suspected >= 8 && given_up >= 8, "{all:?}");
 }

@@ -14,7 +14,7 @@ Maintainer: Ekiden maintainers <maintainers@ekiden.invalid>
 Installed-Size: {installed_kibibytes}
 Depends: {packages}
 Recommends: docker.io | docker-ce, ca-certificates, conntrack, nftables
-Suggests: haproxy (>= 2.6), restic (>= 0.14)
+Suggests: haproxy (>= 2.6), restic (>= 0.14), wireguard-tools, keepalived
 Conflicts: mesos, marathon
 Replaces: mesos, marathon
 Section: admin

@@ -61,7 +61,7 @@ impl Harness {
             matches!(early[..], [Effect::Journal(_), Effect::SetUpNetwork { .. }]),
             "{early:?}"
         );
-        self.apply(Command::NetworkSetUp(condition))
+        self.apply(Command::NetworkSetUp(condition, Default::default()))
     }
 }
 
@@ -69,7 +69,7 @@ fn waiting() -> (Harness, ContainerName) {
     let mut harness = Harness::admitted();
     let name = harness.run_attached(1, copying::ROLE);
     assert_eq!(created(&harness.prepared(&name)), None);
-    harness.apply(Command::NetworkSetUp(Condition::Working));
+    harness.apply(Command::NetworkSetUp(Condition::Working, Default::default()));
     (harness, name)
 }
 
@@ -97,13 +97,13 @@ fn a_container_waits_for_its_map_and_its_address_is_not_reused_even_after_a_rest
     harness.restart();
     assert_eq!(harness.agent.snapshot().network.map, before.map);
     harness.reconnect();
-    harness.apply(Command::NetworkSetUp(Condition::Working));
+    harness.apply(Command::NetworkSetUp(Condition::Working, Default::default()));
     let second = harness.run_attached(2, copying::ROLE);
     assert!(matches!(
         harness.prepared(&second).pop(),
         Some(Effect::SetUpNetwork { is_review: true, .. })
     ));
-    let reviewed = harness.apply(Command::NetworkSetUp(Condition::Working));
+    let reviewed = harness.apply(Command::NetworkSetUp(Condition::Working, Default::default()));
     assert_eq!(created(&reviewed).unwrap().options.ip.unwrap(), "10.64.5.3");
 }
 

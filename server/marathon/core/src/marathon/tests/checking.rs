@@ -37,6 +37,24 @@ fn with_manual_probes() -> World {
     world
 }
 
+/// Refuses all probes for so long, and returns their number.
+fn refuse_probes(world: &mut World, time: Duration) -> usize {
+    let mut count = 0;
+    for _ in 0..time.as_millis() / 50 {
+        for ProbeRequest { id: probe, .. } in std::mem::take(&mut world.probes) {
+            world.send(Command::Probed { probe, outcome: status(503) });
+            count += 1;
+        }
+        world.advance(Duration::from_millis(50));
+    }
+    count
+}
+
+fn first_regular_probe(world: &mut World) -> ProbeRequest {
+    refuse_probes(world, seconds(5));
+    world.probes.pop().unwrap()
+}
+
 fn healths(world: &World) -> Vec<Option<bool>> {
     world.instances("/a").iter().map(|instance| instance.healthy).collect()
 }
@@ -47,14 +65,29 @@ fn counts(world: &World) -> (u32, u32) {
 }
 
 #[test]
+fn an_instance_is_healthy_a_quarter_second_after_it_listens_and_its_early_failures_do_not_count() {
+    for wait in [1, 4, 8] {
+        let mut world = with_manual_probes();
+        world.create(app("/a", 1, checked(json!({"maxConsecutiveFailures": 1})))).unwrap();
+        world.settle();
+        let task = world.live_tasks();
+        let refused = refuse_probes(&mut world, seconds(wait));
+        assert!((8..50).contains(&refused), "{refused} probes in {wait} s");
+        assert_eq!(healths(&world), [(wait > 5).then_some(false)]);
+        world.advance(Duration::from_millis(250));
+        let probe = world.probes.pop().unwrap().id;
+        world.send(Command::Probed { probe, outcome: status(200) });
+        assert_eq!((world.live_tasks(), counts(&world)), (task, (1, 0)));
+        assert_eq!(refuse_probes(&mut world, seconds(9)), 0, "from now on, the interval holds");
+    }
+}
+
+#[test]
 fn an_instance_is_probed_at_its_host_port_and_is_healthy_once_it_responds() {
     let mut world = with_manual_probes();
     world.create(app("/a", 1, checked(json!({})))).unwrap();
     world.settle();
-    world.advance(seconds(4));
-    assert!(world.probes.is_empty(), "not before min(interval, 5 s)");
-    world.advance(seconds(1));
-    let request = world.probes.pop().unwrap();
+    let request = first_regular_probe(&mut world);
     let instance = &world.instances("/a")[0];
     let run = instance.run.as_ref().unwrap();
     assert_eq!((request.host.as_str(), request.port), (&*run.host, run.ports[0]));
@@ -105,7 +138,7 @@ fn an_instance_that_fails_too_often_is_killed_and_replaced() {
     let mut world = world(3);
     world.create(app("/a", 1, checked(json!({"maxConsecutiveFailures": 2})))).unwrap();
     world.settle();
-    world.advance(seconds(6));
+    world.advance(seconds(1));
     let first = world.live_tasks();
     assert_eq!(counts(&world), (1, 0));
     world.probe_result = Some(status(503));
@@ -165,8 +198,7 @@ fn a_late_probe_result_counts_and_no_other_probe_is_sent_meanwhile() {
     let no_limit = json!({"maxConsecutiveFailures": 0});
     world.create(app("/a", 1, checked(no_limit))).unwrap();
     world.settle();
-    world.advance(seconds(5));
-    let first = world.probes.pop().unwrap();
+    let first = first_regular_probe(&mut world);
     world.advance(seconds(600));
     assert!(world.probes.is_empty(), "one probe is outstanding");
     let outcome = Outcome::Failed("no answer within 20 s".to_owned());

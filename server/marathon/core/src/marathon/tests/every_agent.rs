@@ -23,6 +23,11 @@ impl World {
     }
 
     fn list_agents_as(&mut self, change: fn(&mut Agent)) {
+        let agents = self.roster_as(change);
+        self.send(Command::AgentsListed { agents, is_complete: true });
+    }
+
+    fn roster_as(&self, change: impl Fn(&mut Agent)) -> Vec<(AgentId, Option<Agent>)> {
         let mut agents =
             BTreeMap::from_iter(self.core.state.roster.agents.keys().map(|it| (it.clone(), None)));
         for offer in self.possible_offers() {
@@ -31,15 +36,23 @@ impl World {
                 attributes: offer.attributes,
                 is_deactivated: self.deactivated.contains(&offer.agent),
                 is_emptying: false,
+                address: None,
+                presence: model::roster::Presence::Present,
                 unavailability: offer.unavailability,
             };
             change(&mut agent);
             agents.insert(offer.agent, Some(agent));
         }
-        self.send(Command::AgentsListed {
-            agents: agents.into_iter().collect(),
-            is_complete: true,
-        });
+        agents.into_iter().collect()
+    }
+
+    /// The same, with the agents that make no offers because their machines do not answer.
+    pub(super) fn list_all_agents_as(&mut self, change: impl Fn(&mut Agent)) {
+        let was_reachable = self.is_reachable(&"S0".into());
+        self.set_reachable("S0", true);
+        let agents = self.roster_as(change);
+        self.set_reachable("S0", was_reachable);
+        self.send(Command::AgentsListed { agents, is_complete: true });
     }
 
     fn relist(&mut self) {

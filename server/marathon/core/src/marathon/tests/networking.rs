@@ -1,5 +1,6 @@
 //! The map of the cluster's network, and what agents are told of it.
 
+mod encryption;
 mod zones;
 
 use std::time::Duration;
@@ -48,6 +49,7 @@ impl World {
                 position: replica.position(),
                 condition: condition.clone(),
                 knows_zones: true,
+                tunnel: None,
             };
             self.report_from("S0", [192, 0, 2, 7], Some(progress));
             if let Some(Notice::Update(update)) = self.notices().pop() {

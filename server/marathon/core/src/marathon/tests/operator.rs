@@ -132,7 +132,7 @@ impl World {
 
     /// Sends a report from the load balancer `name`, listing the tasks that it has drained.
     pub(super) fn report(&mut self, name: &str, drained: &[TaskId]) {
-        let report = BalancerReport::Alive { drained: drained.to_vec() };
+        let report = BalancerReport::Alive { drained: drained.to_vec(), address: None };
         self.send_request(|request| Command::Balancer { request, name: name.to_owned(), report });
     }
 

@@ -39,7 +39,7 @@ fn a_failover_during_a_replacement_keeps_the_new_instance_in_rotation() {
     let release = |name: &str| json!({"env": {"NAME": name}, "healthChecks": [{"path": "/"}]});
     let mut world = world(1);
     deploy(&mut world, 1, release("one"));
-    let report = BalancerReport::Alive { drained: Vec::new() };
+    let report = BalancerReport::Alive { drained: Vec::new(), address: None };
     world.send_request(|request| Command::Balancer { request, name: "lb".to_owned(), report });
     let healthy = world.probe_result.take();
     deploy(&mut world, 1, release("two"));

@@ -154,6 +154,8 @@ async fn cluster() -> Cluster {
             attributes,
             is_deactivated: false,
             is_emptying: false,
+            address: None,
+            presence: model::roster::Presence::Present,
             unavailability: None,
         };
         agents.push((AgentId::from(name), Some(agent)));

@@ -1,0 +1,141 @@
+//! How the agents are led to WireGuard and back.
+
+use overlay::encryption::{PublicKey, Stage, Tunnel};
+use wire::routes::Routes;
+
+use super::*;
+use crate::command::BalancerReport;
+
+const S0: [u8; 4] = [192, 0, 2, 7];
+const S1: [u8; 4] = [192, 0, 2, 8];
+
+fn key(digit: char) -> PublicKey {
+    format!("{}A=", String::from(digit).repeat(42)).try_into().unwrap()
+}
+
+impl World {
+    fn encrypt(&mut self, is_encrypted: bool) {
+        self.send_request(|request| Command::Encrypt { request, is_encrypted });
+        self.advance(MOMENT);
+    }
+
+    fn stage(&self) -> Stage {
+        self.core.state.network.map.stage()
+    }
+
+    fn confirm(&mut self, agent: &'static str, stage: Stage, is_proven: bool) {
+        let (ip, digit) = if agent == "S0" { (S0, '0') } else { (S1, '1') };
+        let tunnel = Some(Tunnel { stage: Some(stage), key: Some(key(digit)), is_proven });
+        self.report_from(
+            agent,
+            ip,
+            Some(Progress { knows_zones: true, tunnel, ..Progress::default() }),
+        );
+        self.advance(MOMENT);
+    }
+
+    fn waiting(&self) -> String {
+        self.network()["encryption"]["waitingFor"].to_string()
+    }
+
+    fn routes(&self) -> Routes {
+        render::routes(&self.core.state)
+    }
+}
+
+fn encrypted() -> World {
+    let mut world = world(1);
+    world.encrypt(true);
+    world.holds_tasks = true;
+    world.put(attached("/a", 1, json!({}))).unwrap();
+    world.settle();
+    world.confirm("S0", Stage::Encrypted, true);
+    world.start_tasks();
+    world
+}
+
+#[test]
+fn each_step_waits_for_the_agents_and_outlasts_the_leader() {
+    let mut world = world(1);
+    world.attach(attached("/a", 1, json!({})));
+    world.encrypt(true);
+    assert!(world.stage() == Stage::Plain && world.waiting().contains("upgrade it"));
+    world.confirm("S0", Stage::Plain, false);
+    world.confirm("S0", Stage::Preparing, false);
+    assert!(world.stage() == Stage::Preparing && world.waiting().contains("shaken hands"));
+
+    world.restart();
+    world.advance(MOMENT);
+    assert!(world.stage() == Stage::Preparing && world.waiting().contains("does not report"));
+    assert_eq!(world.core.state.network.map.key_of(&"S0".into()), Some(&key('0')));
+    for (confirmed, next) in [
+        (Stage::Preparing, Stage::Moving),
+        (Stage::Preparing, Stage::Moving),
+        (Stage::Moving, Stage::Encrypted),
+    ] {
+        world.confirm("S0", confirmed, true);
+        assert_eq!(world.stage(), next);
+    }
+
+    world.encrypt(false);
+    for (confirmed, next) in [
+        (Stage::Encrypted, Stage::Moving),
+        (Stage::Moving, Stage::Preparing),
+        (Stage::Preparing, Stage::Plain),
+    ] {
+        world.confirm("S0", confirmed, false);
+        assert_eq!(world.stage(), next);
+    }
+    world.restart();
+    assert_eq!(
+        (world.stage(), world.core.state.network.map.key_of(&"S0".into())),
+        (Stage::Plain, None)
+    );
+}
+
+#[test]
+fn an_agent_that_cannot_encrypt_is_refused_and_a_removed_one_loses_its_key() {
+    let mut world = encrypted();
+    world.calls.clear();
+    world.report_from("S1", S1, Some(Progress::default()));
+    assert!(
+        matches!(&world.notices()[..], [Notice::Refused(reason)] if reason.contains("cannot encrypt"))
+    );
+
+    let known = |world: &World| world.core.state.network.map.key_of(&"S0".into()).cloned();
+    assert_eq!(known(&world), Some(key('0')));
+    world.send(Command::AgentsGone(vec!["S0".into()]));
+    world.advance(MOMENT);
+    assert_eq!((known(&world), world.core.state.network.map.machines().len()), (None, 0));
+    world.restart();
+    assert_eq!(known(&world), None);
+}
+
+#[test]
+fn the_agent_beside_a_balancer_is_invited_and_that_balancer_must_use_the_network_even_before_it_has_joined()
+ {
+    let mut world = encrypted();
+    let agent = crate::roster::Agent {
+        host: "front".into(),
+        address: Some(S1.into()),
+        presence: model::roster::Presence::Present,
+        attributes: Default::default(),
+        is_deactivated: false,
+        is_emptying: false,
+        unavailability: None,
+    };
+    world.send(Command::AgentsListed {
+        agents: vec![("S1".into(), Some(agent))],
+        is_complete: true,
+    });
+    let (before, report) =
+        (world.routes(), BalancerReport::Alive { drained: Vec::new(), address: Some(S1.into()) });
+    world.send_request(|request| Command::Balancer { request, name: "lb".to_owned(), report });
+    world.advance(MOMENT);
+    assert!(world.notices().contains(&Notice::Invite));
+    assert_ne!(world.routes().revision, before.revision);
+    assert_eq!(world.routes().encrypting, [S0, S1].map(std::net::IpAddr::from));
+
+    world.confirm("S1", Stage::Encrypted, true);
+    assert_eq!(world.core.state.network.map.key_of(&"S1".into()), Some(&key('1')));
+}

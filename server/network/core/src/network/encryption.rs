@@ -1,0 +1,170 @@
+//! Leads the agents through the stages of encryption, and keeps their keys in the map.
+//!
+//! **Invariant:** the stage changes only when every agent that could notice has reported the present one. So no two of them
+//! are ever more than one stage apart.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use model::AgentId;
+use overlay::Entry;
+use overlay::encryption::{PublicKey, Stage, Tunnel};
+use overlay::messages::Notice;
+
+use super::Network;
+use super::agents::Peer;
+use crate::records::Path;
+use crate::{Apps, Effect, Encryption};
+
+pub(super) const TOO_OLD: &str = "this agent cannot encrypt; upgrade it to 0.31.0 or later";
+const SILENT: &str = "it does not report; start or upgrade it, or remove its machine";
+const BEHIND: &str = "it has not taken the last step yet";
+const UNPROVEN: &str = "it has not shaken hands with all other agents yet";
+
+/// A balancer reaches the containers only if the agent on its machine is on the network.
+#[derive(Debug, Default)]
+pub(super) struct Balancers {
+    addresses: BTreeMap<Arc<str>, IpAddr>,
+    /// Whether their agents have to be looked up again.
+    pub(super) are_stale: bool,
+}
+
+impl Network {
+    /// Begins the way to WireGuard, or back.
+    pub fn encrypt(&mut self, is_wanted: bool, apps: &dyn Apps) {
+        self.set_encryption(Encryption { is_wanted, ..self.snapshot.encryption });
+        self.balancers.are_stale = true;
+        if self.is_founded {
+            self.publish(apps);
+        } else {
+            self.advance_encryption();
+        }
+    }
+
+    /// Notes where a balancer is, or that it has gone.
+    pub fn balancer_at(&mut self, name: &str, address: Option<IpAddr>) {
+        let all = &mut self.balancers.addresses;
+        if all.get(name).copied() != address {
+            all.remove(name);
+            all.extend(address.map(|it| (name.into(), it)));
+            self.agents_changed();
+        }
+    }
+
+    /// Notes that [`Apps::agents`] may have changed.
+    pub fn agents_changed(&mut self) {
+        if self.is_founded && self.snapshot.encryption != Encryption::default() {
+            self.balancers.are_stale = true;
+            self.publish_soon();
+        }
+    }
+
+    /// Takes agents off the network at once, so that no other accepts their packets any more.
+    pub fn expel(&mut self, agents: &[AgentId]) {
+        for agent in Vec::from_iter(agents.iter().filter(|it| self.agents.contains_key(*it))) {
+            self.dismiss_peer(agent);
+            self.set_condition(agent, None);
+            self.publish_soon();
+        }
+    }
+
+    pub(super) fn review_invitations(&mut self, apps: &dyn Apps) {
+        if !std::mem::take(&mut self.balancers.are_stale) {
+            return;
+        }
+        let mut invited = OrdMap::new();
+        if self.has_clients() && self.snapshot.encryption != Encryption::default() {
+            let has_balancer =
+                |address: &IpAddr| self.balancers.addresses.values().any(|it| it == address);
+            invited.extend(apps.agents().into_iter().filter(|(_, it)| has_balancer(it)));
+        }
+        for agent in
+            Vec::from_iter(invited.keys().filter(|it| self.feed.map().subnet_of(it).is_none()))
+        {
+            self.tell(agent, Notice::Invite);
+        }
+        if invited != self.snapshot.invited {
+            self.snapshot.invited = invited;
+            self.effects.push(Effect::Reroute);
+        }
+    }
+
+    /// An agent says what it has made of the stage; `None` if it is too old to know of any.
+    pub(super) fn tunnel_reported(&mut self, agent: &AgentId, tunnel: Option<Tunnel>) {
+        let Encryption { is_wanted, stage } = self.snapshot.encryption;
+        let is_member = self.feed.map().subnet_of(agent).is_some();
+        let key = tunnel.as_ref().and_then(|it| it.key.clone());
+        if let Some(key) = key.filter(|it| is_member && stage != Stage::Plain && self.feed.map().key_of(agent) != Some(it))
+            // WireGuard would give the first holder's subnet to the second.
+            && self.agents.values().all(|it| it.key.as_ref() != Some(&key))
+        {
+            self.set_key(agent, Some(key));
+            self.publish_soon();
+        }
+        self.peer(agent).tunnel = tunnel;
+        if stage.towards(is_wanted).is_some() {
+            self.publish_soon();
+        }
+    }
+
+    pub(super) fn set_key(&mut self, agent: &AgentId, key: Option<PublicKey>) {
+        if self.peer(agent).key != key {
+            self.persist(Path::Key(agent.clone()).write(key.as_ref()));
+            self.feed.set(Entry::PublicKey(agent.clone(), key.clone()));
+            self.peer(agent).key = key;
+        }
+    }
+
+    pub(super) fn advance_encryption(&mut self) {
+        self.snapshot.awaited = OrdMap::new();
+        while let Encryption { is_wanted, stage } = self.snapshot.encryption
+            && let Some(next) = stage.towards(is_wanted)
+        {
+            self.snapshot.awaited = self.awaited(stage, next);
+            if !self.snapshot.awaited.is_empty() {
+                return;
+            }
+            tracing::info!(
+                "the encryption of the cluster's network goes from {stage:?} to {next:?}"
+            );
+            self.set_encryption(Encryption { is_wanted, stage: next });
+            self.feed.set(Entry::Stage(next));
+            self.effects.push(Effect::Reroute);
+            for agent in
+                Vec::from_iter(self.agents.keys().filter(|_| next == Stage::Plain).cloned())
+            {
+                self.set_key(&agent, None);
+            }
+        }
+    }
+
+    /// An agent that does not work and has no containers notices nothing. It gets the present stage before its next one.
+    fn awaited(&self, stage: Stage, next: Stage) -> OrdMap<AgentId, &'static str> {
+        let members = self.agents.iter().filter(|(id, _)| self.feed.map().subnet_of(id).is_some());
+        let affected =
+            members.filter(|(_, it)| !it.is_mute || it.has_containers()).map(|(id, _)| id);
+        let invited = self.snapshot.invited.keys().filter(|_| next > stage);
+        let reason = |id: &AgentId| match self.agents.get(id) {
+            Some(Peer { tunnel, .. }) if self.snapshot.conditions.contains_key(id) => {
+                match tunnel {
+                    None => Some(TOO_OLD),
+                    Some(it) if it.stage != Some(stage) => Some(BEHIND),
+                    Some(it) => (stage == Stage::Preparing && next > stage && !it.is_proven)
+                        .then_some(UNPROVEN),
+                }
+            }
+            Some(_) | None => Some(SILENT),
+        };
+        affected.chain(invited).filter_map(|id| Some((id.clone(), reason(id)?))).collect()
+    }
+
+    fn set_encryption(&mut self, encryption: Encryption) {
+        if std::mem::replace(&mut self.snapshot.encryption, encryption) != encryption {
+            self.persist(
+                Path::Encryption.write(Some(encryption).filter(|it| *it != Encryption::default())),
+            );
+        }
+    }
+}
