@@ -28,7 +28,7 @@ pub(crate) async fn replacements() -> Result<Vec<Row>> {
     Ok(vec![
         Row {
             what: format!(
-                "a machine with half of {INSTANCES} containers lost, until they run elsewhere"
+                "an agent killed with half of {INSTANCES} containers on a machine that still answers, until they run elsewhere"
             ),
             ours: median(machines),
             floor: "goal 20 s; agents may be silent for 15 s".to_owned(),

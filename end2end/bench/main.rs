@@ -2,7 +2,8 @@
 //!
 //! Prints Markdown tables, along with a description of the machine and its load. `server/docs/figures.md` lists the
 //! results. A result that misses its goal does not make the run fail. Arguments select which [`Journey`]s to run;
-//! `swarm=N` runs the comparison with Docker Swarm once, with at most N containers, and `soak=N` lasts N minutes.
+//! `swarm=N` runs the comparison with Docker Swarm once, with at most N containers, and `soak=N` and
+//! `false-alarms=N` last N minutes.
 #![forbid(unsafe_code)]
 
 mod app_list;
@@ -26,6 +27,7 @@ mod journeys;
 mod log_tail;
 mod logs;
 mod lost_containers;
+mod lost_machines;
 mod machine;
 mod network;
 mod open_tab;
@@ -62,7 +64,7 @@ struct Row {
 type Journey = LocalBoxFuture<'static, Result<Vec<Row>>>;
 
 /// These need another program or half an hour, so they run only when they are named.
-const ON_REQUEST: [&str; 3] = ["nomad", "soak", "upgrade"];
+const ON_REQUEST: [&str; 4] = ["false-alarms", "nomad", "soak", "upgrade"];
 
 /// All benchmarks by name. `size` follows the name after `=`.
 fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
@@ -74,7 +76,9 @@ fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
         ("pods", pods::rows().boxed_local()),
         ("agent", journeys::agent_restart().boxed_local()),
         ("log-tail", log_tail::latency().boxed_local()),
-        ("losses", lost_containers::replacements().boxed_local()),
+        ("losses", lost_machines::rows().boxed_local()),
+        ("false-alarms", lost_machines::false_alarms::rows(size).boxed_local()),
+        ("removals", lost_containers::replacements().boxed_local()),
         ("swarm", swarm::comparison(size).boxed_local()),
         ("commands", commands::launches().boxed_local()),
         ("executors", executors::rows().boxed_local()),
@@ -110,7 +114,7 @@ fn chosen(arguments: &[String]) -> Result<Vec<(&'static str, Journey)>> {
     }
     let find = |argument: &String| {
         let (wanted, size) = match argument.split_once('=') {
-            Some((name @ ("swarm" | "soak"), size)) => {
+            Some((name @ ("false-alarms" | "swarm" | "soak"), size)) => {
                 (name, Some(size.parse().with_context(|| format!("`{name}=` needs a number"))?))
             }
             Some(_) | None => (argument.as_str(), None),

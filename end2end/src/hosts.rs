@@ -5,8 +5,9 @@
 use std::{fs, net::Ipv4Addr, path::PathBuf, process::Stdio};
 
 use anyhow::{Context as _, Result, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
-use tokio::process::{Child, Command};
+use tokio::process::{Child, ChildStdin, Command};
 
 use crate::{cluster::STEADY_ELECTION_TIMEOUT, commands, isolated_machine::IsolatedMachine};
 
@@ -17,9 +18,18 @@ pub struct Switch(IsolatedMachine);
 /// A host, on which only commands can run. Dropping it destroys it.
 #[derive(Debug)]
 pub struct Host {
-    processes: Vec<(String, Child)>,
+    processes: Vec<Service>,
+    /// The standard inputs of services that were restarted. What those have left running follows them.
+    inputs: Vec<ChildStdin>,
     /// Its namespace and its files.
     pub machine: IsolatedMachine,
+}
+
+#[derive(Debug)]
+struct Service {
+    name: String,
+    line: String,
+    child: Child,
 }
 
 impl Switch {
@@ -40,9 +50,19 @@ impl Switch {
         self.0.run(&script).await
     }
 
+    /// Pulls the cable of a host, or puts it back.
+    pub async fn set_plugged(&self, host: &Host, is_plugged: bool) -> Result<()> {
+        let state = if is_plugged { "up" } else { "down" };
+        self.0.run(&format!("ip link set p{} {state}", host.machine.pid())).await
+    }
+
     /// A new host at 192.0.2.`last`.
     pub async fn host(&self, last: u8) -> Result<Host> {
-        let host = Host { processes: Vec::new(), machine: IsolatedMachine::start(&[]).await? };
+        let host = Host {
+            processes: Vec::new(),
+            inputs: Vec::new(),
+            machine: IsolatedMachine::start(&[]).await?,
+        };
         self.connect(host.machine.pid(), last).await?;
         // The engine of the real machine would start containers outside of the namespace.
         host.write("etc/mesos-slave/docker_socket", "/nowhere")?;
@@ -122,21 +142,43 @@ impl Host {
         let log = fs::File::create(self.machine.path(&format!("{service}.log")))?;
         let mut shell = self.shell(&format!("exec env {line} --follow_stdin"))?;
         let child = shell.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log).spawn()?;
-        self.processes.push((service, child));
+        self.processes.push(Service { name: service, line: line.to_owned(), child });
         Ok(())
     }
 
     /// The ids of the processes that [`Self::start`] has started.
     pub fn pids(&self) -> Vec<u32> {
-        self.processes.iter().filter_map(|(_, child)| child.id()).collect()
+        self.processes.iter().filter_map(|it| it.child.id()).collect()
     }
 
     /// Asks a service to stop, and waits for that.
     pub async fn stop(&mut self, service: &str) -> Result<()> {
-        for (_, mut child) in self.processes.extract_if(.., |(name, _)| name == service) {
-            child.wait().await?;
+        for mut it in self.processes.extract_if(.., |it| it.name == service) {
+            it.child.wait().await?;
         }
         Ok(())
+    }
+
+    /// Sends a signal to a service.
+    pub fn signal(&self, service: &str, signal: Signal) -> Result<()> {
+        let id = self.processes.iter().find(|it| it.name == service).and_then(|it| it.child.id());
+        let pid = id.and_then(|it| Pid::from_raw(it.cast_signed()));
+        Ok(kill_process(pid.with_context(|| format!("{service} does not run"))?, signal)?)
+    }
+
+    /// Ends a service with a signal, as a supervisor would, and returns the line that starts it again.
+    pub async fn end(&mut self, service: &str, signal: Signal) -> Result<String> {
+        self.signal(service, signal)?;
+        let mut ended =
+            self.processes.extract_if(.., |it| it.name == service).next().context("it has gone")?;
+        self.inputs.extend(ended.child.stdin.take());
+        ended.child.wait().await?;
+        Ok(ended.line)
+    }
+
+    /// Runs any line in the background, until the result is dropped.
+    pub fn spawn(&self, line: &str) -> Result<Child> {
+        Ok(self.shell(&format!("exec {line}"))?.stdin(Stdio::null()).spawn()?)
     }
 
     fn shell(&self, line: &str) -> Result<Command> {
@@ -159,13 +201,16 @@ impl Host {
 
 impl Drop for Host {
     fn drop(&mut self) {
-        for (service, child) in &mut self.processes {
+        for Service { name: service, child, .. } in &mut self.processes {
             let _ = child.start_kill();
             let log = self.machine.log(service);
             let last: Vec<_> = log.lines().rev().take(15).collect();
             // The test runner shows this only for a test that has failed.
             last.iter().rev().for_each(|line| eprintln!("{service}: {line:.300}"));
         }
+        // `wireguard-go` ends with its device, and would keep the namespace until then.
+        let script = "for it in $(ip -brief link show type tun | cut -d' ' -f1); do ip link delete $it; done";
+        let _ = self.machine.command("sh").args(["-c", script]).as_std_mut().output();
         commands::end_all(&self.machine.path("var/lib/ekiden"));
     }
 }
