@@ -249,7 +249,7 @@ impl TestService {
                 resources: model::v1::resources_to_v1(&total, None),
                 ..pb::AgentInfo::default()
             },
-            address: pb::Address { ip: Some("10.0.0.21".to_owned()), port: 5051, hostname: None },
+            address: pb::Address { ip: Some("127.0.0.21".to_owned()), port: 5051, hostname: None },
             version: "1.11.0".to_owned(),
             capabilities,
             runs_executors: Some(true),
@@ -594,7 +594,7 @@ async fn read_endpoints_show_agents_frameworks_and_offers() {
     cluster.until(|state| !state.offers.is_empty()).await;
     for path in ["/state", "/master/state", "/state.json", "/master/state/"] {
         let state = cluster.get_json(path).await;
-        assert_eq!(state["slaves"][0]["pid"], "slave(1)@10.0.0.21:5051", "{path}");
+        assert_eq!(state["slaves"][0]["pid"], "slave(1)@127.0.0.21:5051", "{path}");
         assert_eq!(state["frameworks"][0]["offered_resources"]["ports"], "[31000-31009]");
         assert_eq!(state["leader"], "master@10.0.0.11:5050");
         assert_eq!(state["version"], "1.11.0");

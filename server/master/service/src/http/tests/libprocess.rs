@@ -64,7 +64,7 @@ async fn a_scheduler_launches_acknowledges_reconciles_messages_and_kills() {
     let mut agent = cluster.agent().await;
     let (mut driver, framework_id) = cluster.driver().await;
     let ResourceOffersMessage { offers, pids } = driver.next().await;
-    assert_eq!(pids, ["slave(1)@10.0.0.21:5051"]);
+    assert_eq!(pids, ["slave(1)@127.0.0.21:5051"]);
     let shown = cluster.get_json("/state").await["frameworks"][0]["pid"].take();
     assert!(shown.as_str().is_some_and(|it| it.contains("@127.0.0.1:")), "{shown}");
     assert_eq!(cluster.tell(&driver, &launch(&offers[0])).await, 202);

@@ -82,7 +82,7 @@ pub(super) fn sample(name: &str) -> Value {
 }
 
 pub(super) fn machines(host: &str) -> Value {
-    json!([{"hostname": host, "ip": "10.0.0.21"}])
+    json!([{"hostname": host, "ip": "127.0.0.21"}])
 }
 
 pub(super) fn window(host: &str) -> Value {
