@@ -60,6 +60,8 @@ async fn a_live_network_is_encrypted_with_its_balancers_requests_and_breaks_no_c
     ensure!(!wire(&cluster, is_answered).await?.contains(ANSWER));
 
     the_private_keys_have_stayed_at_home(&cluster).await?;
+    a_deleted_key_is_replaced(&cluster).await?;
+    is_answered().await.context("with the new key")?;
     cluster.master.stop("master").await?;
     let line = cluster.agents[1].host.end("agent", Signal::KILL).await?;
     is_answered().await.context("without the agent")?;
@@ -113,6 +115,19 @@ async fn a_closed_port_holds_the_switch_up(cluster: &TwoAgents) -> Result<()> {
     is_served(&cluster.agents[0].host).await?;
     host.run(&format!("iptables -D {rule}")).await?;
     cluster.master.run(&format!("{EKIDEN} network encrypt")).await.map(drop)
+}
+
+async fn a_deleted_key_is_replaced(cluster: &TwoAgents) -> Result<()> {
+    let [one, two] = cluster.agents.each_ref().map(|it| &it.host);
+    let show = |what| format!("wg show $(ip -brief link | grep -o '^ekvw[^ ]*') {what}");
+    let old = two.run(&show("public-key")).await?;
+    two.run("rm var/lib/ekiden/agent-1/meta/wireguard.key").await?;
+    until("both agents use the new key", TIMEOUT, async || {
+        let (own, known) = (two.run(&show("public-key")).await?, one.run(&show("peers")).await?);
+        ensure!(own != old && own == known, "it has {own}, and its peer knows {known}");
+        Ok(())
+    })
+    .await
 }
 
 async fn the_private_keys_have_stayed_at_home(cluster: &TwoAgents) -> Result<()> {

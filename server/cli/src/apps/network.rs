@@ -55,7 +55,10 @@ fn status(network: &Value) -> String {
     text += &encryption::describe(
         &serde_json::from_value(network["encryption"].clone()).unwrap_or_default(),
     );
-    text.extend(texts(&network["problems"]).map(|it| inert_lines(&format!("problem: {it}\n"))));
+    let is_told =
+        |problem: &&str| problem.split_once(": ").is_some_and(|(_, it)| text.contains(it));
+    let problems = Vec::from_iter(texts(&network["problems"]).filter(|it| !is_told(it)));
+    text.extend(problems.into_iter().map(|it| inert_lines(&format!("problem: {it}\n"))));
     if !zones.is_empty() {
         let rows = zones.iter().map(|(zone, apps)| [plain(zone), plain(apps.join(", "))]);
         text = text + "\n" + &styled(["NETWORK", "APPS"], rows);

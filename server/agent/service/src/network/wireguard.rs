@@ -12,7 +12,7 @@ use host::durable;
 use overlay::Plan;
 use overlay::encryption::{self, PORT, PublicKey, Stage};
 use tokio::time::{Instant, sleep};
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::programs::{IP, WG, WIREGUARD_GO};
 
@@ -44,16 +44,21 @@ impl WireGuard<'_> {
         exists: bool,
         is_new: bool,
     ) -> Result<Prepared> {
+        WG.find()?;
         let (device, private) = (self.device, self.private_key().await?);
         let key = WG.exchange("pubkey", &private).await.with_context(|| {
             format!("cannot use the key; delete {}", self.work_dir.join(KEY_FILE).display())
         })?;
         let key = PublicKey::try_from(key.trim().to_owned()).map_err(anyhow::Error::msg)?;
         if !exists {
+            if !is_new {
+                warn!("the device {device} has gone, and is set up again");
+            }
             self.create().await?;
         }
         let mut listing = self.handshakes().await?;
-        let is_new = is_new || !exists || !encryption::has_peers(plan, &listing);
+        let has_key = WG.run(&format!("show {device} public-key")).await?.trim() == key.to_string();
+        let is_new = is_new || !has_key || !encryption::has_peers(plan, &listing);
         if is_new {
             let text = encryption::configuration(plan, private.trim());
             WG.exchange(&format!("syncconf {device} /dev/stdin"), &text).await?;
@@ -88,6 +93,7 @@ impl WireGuard<'_> {
                 let (key, file) = (WG.run("genkey").await?, path.clone());
                 let write =
                     move || durable::replace(&file, key.as_bytes(), durable::PRIVATE).map(|_| key);
+                info!("making a new key for WireGuard in {}", path.display());
                 let written = tokio::task::spawn_blocking(write).await?;
                 written.with_context(|| format!("cannot write {}", path.display()))
             }
