@@ -18,7 +18,7 @@ pub struct ListedAgent {
     pub machine: MachineId,
     pub state: AgentState,
     pub connected: bool,
-    /// Whether it has been away for so long that the master has declared it unreachable.
+    /// Whether it has been away for so long that its machine seems lost, or the master has declared it unreachable.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lost: bool,
     /// Number of tasks; `None` unless the agent is registered.

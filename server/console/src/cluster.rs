@@ -430,7 +430,8 @@ fn differences(old: Option<&Snapshot>, new: Option<&Snapshot>) -> Vec<Topic> {
     }
     let has_same_agents = old.agents.ptr_eq(&new.agents)
         && old.unreachable_agents.ptr_eq(&new.unreachable_agents)
-        && old.recovered_agents.ptr_eq(&new.recovered_agents);
+        && old.recovered_agents.ptr_eq(&new.recovered_agents)
+        && old.absences().eq(new.absences());
     let has_same_switches = old.switches.deactivated.ptr_eq(&new.switches.deactivated)
         && old.switches.quotas.ptr_eq(&new.switches.quotas)
         && old.switches.weights.ptr_eq(&new.switches.weights)

@@ -31,7 +31,7 @@ pub(super) fn state(snapshot: &Snapshot, agent: &Agent) -> AgentState {
         Some(Some(drain)) if drain.is_drained => AgentState::Drained,
         Some(Some(_)) => AgentState::Draining,
         Some(None) => AgentState::Deactivated,
-        None if agent.is_connected() => AgentState::Active,
+        None if snapshot.is_in_touch(&agent.id) => AgentState::Active,
         None => AgentState::Disconnected,
     }
 }

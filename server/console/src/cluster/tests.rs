@@ -267,6 +267,40 @@ async fn changes_are_marked_by_topic() {
     tokio::time::timeout(Duration::from_secs(5), marking).await.unwrap().unwrap();
 }
 
+#[tokio::test]
+async fn a_silent_machine_is_shown_as_disconnected_and_then_needs_attention() {
+    use crate::Diagnose as _;
+    let mut core = master();
+    let mut after = |rounds| {
+        let (before, silent) = (core.snapshot(), vec!["m-S0".parse().unwrap()]);
+        let sounding = master_core::silence::Sounding {
+            unacknowledged: vec![LinkId(7)],
+            silent,
+            answered: Vec::new(),
+        };
+        for _ in 0..rounds {
+            apply(
+                &mut core,
+                Command::Sounded { request: model::RequestId(0), sounding: sounding.clone() },
+            );
+        }
+        (differences(Some(&before), Some(&core.snapshot())), console(Some(&core)).0)
+    };
+    assert_eq!(after(4).0, []);
+    let (topics, suspect) = after(1);
+    assert!(topics.contains(&Topic::Agent));
+    assert_eq!(
+        suspect.agent("m-S0".to_owned()).await.unwrap().agent.state,
+        AgentState::Disconnected
+    );
+    assert_eq!(suspect.own_concerns().await.unwrap(), []);
+    let concerns = serde_json::json!(after(11).1.own_concerns().await.unwrap());
+    assert_eq!(
+        (&concerns[0]["cause"]["kind"], &concerns[0]["cause"]["tasks"]),
+        (&"agent_lost".into(), &1.into())
+    );
+}
+
 #[test]
 fn unchanged_topics_are_not_marked() {
     let core = master();

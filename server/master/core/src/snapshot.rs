@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
+use model::roster::Presence;
 use model::{AgentId, ExecutorId, FrameworkId, OfferId, Role, TaskId, Timestamp};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::FrameworkInfo;
@@ -60,6 +61,23 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
+    /// The agents whose machines are suspect or seem lost, and which are not unreachable yet.
+    pub fn absences(&self) -> impl Iterator<Item = (&AgentId, Presence)> {
+        let all = self.doubts.iter().map(|(id, it)| (id, it.presence));
+        all.filter(|(_, it)| *it != Presence::Present)
+    }
+
+    /// Whether an agent's machine answers.
+    pub fn presence_of(&self, id: &AgentId) -> Presence {
+        self.doubts.get(id).map(|it| it.presence).unwrap_or_default()
+    }
+
+    /// Whether an agent has a link, and its machine has not fallen silent behind it.
+    pub fn is_in_touch(&self, id: &AgentId) -> bool {
+        self.agents.get(id).is_some_and(|it| it.link.is_some())
+            && self.presence_of(id) == Presence::Present
+    }
+
     /// Looks up a task. A task can be found until it has ended and its final update has been acknowledged.
     pub fn task(&self, framework: &FrameworkId, task: &TaskId) -> Option<&Arc<Task>> {
         self.frameworks.get(framework)?.tasks.get(task)

@@ -2,6 +2,7 @@
 
 use master_core::{Machine, Snapshot};
 use model::AgentId;
+use model::roster::Presence;
 use proto::agent_list::{AgentList, AgentState, ListedAgent};
 use proto::link::AgentDescription;
 
@@ -10,8 +11,9 @@ pub(crate) fn agent_list(snapshot: &Snapshot) -> AgentList {
         id: id.to_string(),
         machine: description.map(|it| Machine::of(it).id()).unwrap_or_default(),
         state: state(snapshot, id),
-        connected: snapshot.agents.get(id).is_some_and(|agent| agent.link.is_some()),
-        lost: snapshot.unreachable_agents.contains_key(id),
+        connected: snapshot.is_in_touch(id),
+        lost: snapshot.unreachable_agents.contains_key(id)
+            || snapshot.presence_of(id) == Presence::Lost,
         tasks: snapshot.agents.get(id).map(|agent| agent.tasks.len()),
     };
     let known = |id: &AgentId, description: &AgentDescription| listed(id, Some(description));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use console_data::app_of_task;
 use master_core::{Agent, LinkId, Snapshot, view};
+use model::roster::Presence;
 use model::{AgentId, FrameworkId, TaskId};
 use proto::link::UseReport;
 use wire::attention::{Cause, Concern, Fix, Resource, Severity, Shortage, Subject};
@@ -21,6 +22,7 @@ pub fn concerns(snapshot: &Snapshot, reports: &BTreeMap<LinkId, Arc<UseReport>>)
         .flat_map(|it| disk(it, it.link.and_then(|link| reports.get(&link)).map(AsRef::as_ref)));
     lost(snapshot)
         .into_iter()
+        .chain(silent(snapshot))
         .chain(drains(snapshot))
         .chain(disks)
         .chain(guarantees(snapshot))
@@ -98,6 +100,18 @@ fn lost(snapshot: &Snapshot) -> Vec<Concern> {
         })
     });
     concerns.collect()
+}
+
+/// Machines that seem lost before their agents are unreachable. It is too early to suggest giving them up.
+fn silent(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
+    snapshot.absences().filter(|(_, it)| *it == Presence::Lost).filter_map(|(id, _)| {
+        let agent = snapshot.agents.get(id);
+        let awaited = || Some(&*snapshot.recovered_agents.get(id)?.description.info.hostname);
+        let host = agent.map(|it| it.hostname()).or_else(awaited)?.to_owned();
+        let tasks = Vec::from_iter(agent.iter().flat_map(|it| &it.tasks).map(|(_, task)| task));
+        let cause = Cause::AgentLost { tasks: tasks.len(), apps: apps(tasks) };
+        Some(Concern::new(Severity::Warning, Subject::Agent { id: id.to_string(), host }, cause))
+    })
 }
 
 fn drains(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
