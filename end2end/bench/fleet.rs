@@ -1,7 +1,7 @@
 //! Thousands of simulated agents, each with a real agent link to a real master.
 //!
 //! This program is built without optimisation and shares the CPUs with the master. To keep its overhead low, it encodes
-//! registrations before the clock starts, decodes replies after the clock stops, and does not answer pings.
+//! registrations before the clock starts, decodes replies after the clock stops, and answers pings only on request.
 
 pub(crate) mod messages;
 
@@ -18,6 +18,7 @@ use proto::link::{self, AgentFrame, MasterFrame, agent_frame, master_frame};
 use proto::recordio::{self, Decoder};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpSocket;
 use tokio::process::Child;
 use tokio::time::Instant;
@@ -157,6 +158,25 @@ impl Link {
             ensure!(length > 0, "the master closed a link");
             self.decoder.feed(&buffer[..length]);
         }
+    }
+
+    /// Goes on until the master closes the link.
+    pub(crate) async fn answer_pings(self) -> Result<()> {
+        let Self { socket, mut decoder, epoch, id } = self;
+        socket.set_nonblocking(true)?;
+        let (mut socket, mut buffer) = (tokio::net::TcpStream::from_std(socket)?, [0; 256]);
+        while let length @ 1.. = socket.read(&mut buffer).await? {
+            decoder.feed(&buffer[..length]);
+            while let Some(frame) = decoder.next_frame()? {
+                if let Some(master_frame::Body::Ping(ping)) = MasterFrame::decode(frame)?.body {
+                    let pong = link::Pong { sequence: ping.sequence, ..Default::default() };
+                    let frame =
+                        AgentFrame { epoch, link: id, body: Some(agent_frame::Body::Pong(pong)) };
+                    socket.write_all(&recordio::encode(&frame.encode_to_vec())).await?;
+                }
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn send(&mut self, body: agent_frame::Body) -> Result<()> {

@@ -22,6 +22,7 @@ mod first_visit;
 mod fleet;
 mod generated_data;
 mod groups;
+mod idle_agents;
 mod jobs;
 mod journeys;
 mod log_tail;
@@ -86,6 +87,7 @@ fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
         ("master", restarts::master().boxed_local()),
         ("state", state::rows().boxed_local()),
         ("reregister", reregister::rows().boxed_local()),
+        ("idle-agents", idle_agents::rows().boxed_local()),
         ("groups", groups::rows().boxed_local()),
         ("failover", failover::rows().boxed_local()),
         ("bundle", first_visit::bytes().boxed_local()),

@@ -34,6 +34,13 @@ impl Nodes {
         Ok(Self { program: cluster::program()?, network: Network::take()?, folder, label })
     }
 
+    /// Runs another build than the one under test.
+    #[must_use]
+    pub fn with_program(mut self, program: PathBuf) -> Self {
+        self.program = program;
+        self
+    }
+
     /// Starts the master with additional arguments. The master stops when the returned handle is dropped.
     pub fn master(&self, extra_args: &[&str]) -> Result<Child> {
         self.start("master", 1, extra_args)

@@ -36,12 +36,13 @@ const PACKAGES: [(&str, &[&str]); 17] = [
     ("open-tab", BROWSER),
     ("soak", BROWSER),
 ];
-const WITHOUT_DOCKER: [&str; 12] = [
+const WITHOUT_DOCKER: [&str; 13] = [
     "autoscale",
     "zookeeper",
     "state",
     "spark",
     "reregister",
+    "idle-agents",
     "executors",
     "placement",
     "find",
