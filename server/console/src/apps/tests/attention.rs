@@ -133,6 +133,8 @@ async fn a_check_is_starting_during_its_grace_period_and_failing_afterwards() {
     let check = json!({"path": "/up", "gracePeriodSeconds": 60, "intervalSeconds": 5, "timeoutSeconds": 1, "maxConsecutiveFailures": 1});
     create(&core, "/a", 1, json!({"healthChecks": [check]}));
     let task = core.run_on("S0").remove(0);
+    // The failure of the early one does not count.
+    refuse_a_probe(&core);
     refuse_a_probe(&core);
     let concern = only(&core).await;
     assert_eq!(concern["severity"], "notice");

@@ -4,6 +4,7 @@ use axum::{Extension, Router};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use web::auth::{Caller, Identity, Role};
+use wire::network::{ENCRYPTION_PATH, ISOLATION_PATH};
 
 use super::description::{document, example_path, routes};
 use super::streams::open;
@@ -56,7 +57,8 @@ async fn every_described_operation_respects_every_role() {
                 let is_reserved = reserved.iter().any(|word| template.contains(word))
                     || template == "/ekiden/v1/volumes/{volume}/key"
                     || template == "/ekiden/v1/release/{app}"
-                    || (template == wire::network::ISOLATION_PATH && method != "GET")
+                    || ([ISOLATION_PATH, ENCRYPTION_PATH].contains(&&**template)
+                        && method != "GET")
                     || (matches!(&**template, "/v2/leader" | "/ekiden/v1/default-protection")
                         && method != "GET");
                 let is_ruled_out = match role {
