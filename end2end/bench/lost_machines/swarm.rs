@@ -11,7 +11,8 @@ use serde_json::Value;
 
 use crate::engine::Engine;
 
-/// Seconds from the cut until Swarm has created a new task: for machines that did not lead, and for those that did.
+/// Seconds from the cut until Swarm has created a new task: for machines that did not lead, and for those that did. None counts
+/// as more than [`TIMEOUT`].
 pub(super) async fn replacements(trio: &mut Trio, rounds: usize) -> Result<[Vec<f64>; 2]> {
     docker(trio, 0, &format!("swarm init --advertise-addr {} --data-path-port 4790", address(0)))
         .await?;
@@ -42,6 +43,10 @@ async fn list(trio: &Trio, machine: usize, path: &str) -> Result<Vec<Value>> {
 }
 
 async fn leader(trio: &Trio) -> Result<usize> {
+    // Each manager must have caught up, or the loss of another would end the quorum.
+    for machine in 1..3 {
+        list(trio, machine, "/nodes").await?;
+    }
     let nodes = list(trio, 0, "/nodes").await?;
     let is_up = |it: &Value| {
         it["Status"]["State"] == "ready" && it["ManagerStatus"]["Reachability"] == "reachable"
@@ -76,8 +81,12 @@ async fn lose(trio: &mut Trio, lost: usize) -> Result<f64> {
         let times = tasks.iter().filter_map(|it| Timestamp::parse(it["CreatedAt"].as_str()?).ok());
         times.filter(|it| *it > cut).min().context("there is no new task")
     });
-    let created = created.await?;
-    docker(trio, living, &format!("service rm {name}")).await?;
+    // Now and then Swarm takes longer, which must not cost the other rounds.
+    let seconds = created
+        .await
+        .map_or(TIMEOUT.as_secs_f64(), |it| (it.as_millis() - cut.as_millis()) as f64 / 1e3);
     trio.set_plugged(lost, true).await?;
-    Ok((created.as_millis() - cut.as_millis()) as f64 / 1e3)
+    let remove = async || docker(trio, living, &format!("service rm {name}")).await;
+    until("the service is removed", TIMEOUT, remove).await?;
+    Ok(seconds)
 }

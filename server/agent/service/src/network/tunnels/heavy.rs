@@ -122,7 +122,8 @@ fn switch() {
     let mut map = Map::default();
     let mut hosts = [1, 2].map(|it| Host::new(it, &mut map));
     hosts.iter_mut().for_each(|it| drop(it.set_up(&map)));
-    let capture = "ip netns exec m1 tcpdump -Z root -U --immediate-mode -i eth0 -w /tmp/wire >/tmp/log 2>&1 &";
+    // Through the function, a subshell would stay behind and keep the pipes open.
+    let capture = "/usr/local/bin/ip netns exec m1 tcpdump -Z root -U --immediate-mode -i eth0 -w /tmp/wire >/tmp/log 2>&1 &";
     shell(&format!("{capture} until grep -q listening /tmp/log; do kill -0 $!; sleep 0.1; done"));
     let gateway = Ipv4Addr::new(10, 64, 2, 1);
     let listener = hosts[1].inside(|| TcpListener::bind((gateway, 80)).unwrap());
