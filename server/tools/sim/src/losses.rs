@@ -21,6 +21,8 @@ use crate::{Failure, Options, Report};
 const WRITER: &str = "/batch";
 /// The sixteen rounds, less the first, which may have begun before the cut.
 const LEAST_SILENCE: Duration = Duration::from_millis(3_750);
+/// Lost packets can silence a few rounds on either side of a cut.
+const LEAST_LOSSY_SILENCE: Duration = Duration::from_millis(2_750);
 
 /// How often the master has acted.
 #[derive(Debug, Clone, Copy, Default)]
@@ -184,9 +186,11 @@ impl World {
             if loss.message.ends_with("its machine does not answer")
                 && losses.given_up.insert(loss.task.clone())
             {
-                let silence =
-                    machine_named(&loss.host).map(|it| losses.machines[&it].longest_silence);
-                if app.as_str() == WRITER || silence < Some(LEAST_SILENCE) {
+                let cable = machine_named(&loss.host).map(|it| &losses.machines[&it]);
+                let silence = cable.map(|it| it.longest_silence);
+                let is_lossy = cable.is_some_and(|it| it.loss > 0);
+                let least = if is_lossy { LEAST_LOSSY_SILENCE } else { LEAST_SILENCE };
+                if app.as_str() == WRITER || silence < Some(least) {
                     found = Some(format!(
                         "task {} was given up after a silence of {silence:?}",
                         loss.task

@@ -116,9 +116,15 @@ impl Agent {
         mut program: TaskInfo,
     ) -> Vec<Effect> {
         let limits_cpu = self.settings.limits_cpu;
+        // The agent's previous process may have created the container, with the limits of fewer tasks.
+        let is_resumed = self.live(name).is_some_and(|it| it.container_may_exist);
         if let Some(custom) = self.custom_mut(name).filter(|it| it.holding.is_none()) {
-            custom.sizing =
-                Sizing::Set { limits: custom.demand.limits(limits_cpu), is_shrink_planned: false };
+            let limits = custom.demand.limits(limits_cpu);
+            custom.sizing = if is_resumed {
+                Sizing::Unknown
+            } else {
+                Sizing::Set { limits, is_shrink_planned: false }
+            };
             // The container may publish the ports, and mount the volumes, of the tasks that it starts with.
             program
                 .resources

@@ -79,6 +79,15 @@ fn needed_content_is_never_swept_and_returns_to_two_copies() {
 
 mod heavy {
     #[test]
+    fn seeds_16_to_299_pass_while_links_flap() {
+        for seed in 16..300 {
+            if let Err(failure) = sim::run_with_losses(seed, sim::Options::default()) {
+                panic!("{failure} (cargo xtask sim losses --seed {seed})");
+            }
+        }
+    }
+
+    #[test]
     fn needed_content_survives_for_seeds_6_to_99() {
         super::assert_content_survives(6..100);
     }
@@ -214,7 +223,8 @@ fn seeds_pass_while_links_flap_and_are_cut_in_one_direction() {
             .unwrap_or_else(|failure| panic!("{failure}"))
             .1
     };
-    let all = Vec::from_iter((0..16).map(run));
+    // In the last, an agent crashes while it creates an executor's container, and more tasks come.
+    let all = Vec::from_iter((0..16).chain([146]).map(run));
     let (suspected, given_up) =
         all.iter().fold((0, 0), |sum, it| (sum.0 + it.suspected, sum.1 + it.given_up));
     assert!(suspected >= 8 && given_up >= 8, "{all:?}");
