@@ -180,7 +180,12 @@ impl Cluster {
                 is_single || self.printed().matches("Ctrl-C").count() > starts,
                 "not all masters are ready"
             );
-            let slaves = curl::get_from_leader(&self.master("/slaves")).await?.expect(200)?;
+            let slaves = curl::get_from_leader(&self.master("/slaves")).await?;
+            if slaves.status == 401 && self.printed().matches("Ctrl-C").count() > starts {
+                // The cluster has accounts, and `ekiden local` has seen its agents.
+                return Ok(None);
+            }
+            let slaves = slaves.expect(200)?;
             let active = slaves["slaves"]
                 .as_array()
                 .map_or(0, |slaves| slaves.iter().filter(|slave| slave["active"] == true).count());

@@ -4,6 +4,7 @@
 //! that the cluster reported at that time. `cargo xtask data-folder NAME` adds an archive ([`make`]); see the
 //! `README.md` next to the archives.
 
+pub mod accounts;
 mod additions;
 mod alerts;
 mod content;
@@ -242,6 +243,7 @@ pub async fn make(name: &str) -> Result<()> {
     state["running"] = json!({
         DOCKER_APP: tasks(&cluster, DOCKER_APP).await?, COMMAND_APP: tasks(&cluster, COMMAND_APP).await?,
     });
+    state["accounts"] = accounts::lock(&cluster).await?;
     cluster.stop().await?;
     commands::end_all(cluster.data());
     let packed = TempDir::with_prefix("ekiden-")?;

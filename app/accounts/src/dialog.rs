@@ -117,7 +117,7 @@ fn change(
         }
         Form::Remove if is_own => vec![warning(words.own_removal), fields.typed_name()],
         Form::Remove => vec![fields.typed_name()],
-        Form::Token => vec![fields.label()],
+        Form::Token => vec![fields.label(), Fields::validity()],
         Form::Revoke if user.tokens.iter().any(|it| it == label) => vec![hidden("label", label)],
         Form::Add | Form::Revoke => return None,
     };

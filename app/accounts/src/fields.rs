@@ -1,12 +1,13 @@
 //! The inputs of the forms. The server checks them, and its objection appears below the input that it names.
 
 use console_data::forms::Rejected;
+use kit::boot::Boot;
 use kit::components::Icon;
 use kit::i18n::AccountWords;
 use leptos::prelude::*;
 use wire::accounts::Role;
 
-use crate::i18n::UserWords;
+use crate::i18n::{self, UserWords};
 
 /// Makes the inputs of one open form.
 #[derive(Clone, Copy, Default)]
@@ -35,6 +36,21 @@ impl Fields {
 
     pub(crate) fn label(self) -> AnyView {
         self.input("label", UserWords::here().label, UserWords::here().label_hint, EMPTY)
+    }
+
+    pub(crate) fn validity() -> AnyView {
+        let (words, lang) = (UserWords::here(), Boot::here().lang);
+        let option = |days: u64| view! { <option value=(days * 24 * 60 * 60).to_string()>{i18n::days(lang, days)}</option> };
+        view! {
+            <div class="field">
+                <label for="field-valid_for_seconds">{words.valid_for}</label>
+                <select class="in" id="field-valid_for_seconds" name="valid_for_seconds">
+                    <option value="">{words.no_limit}</option>
+                    {Vec::from([1, 7, 30, 90, 365].map(option))}
+                </select>
+            </div>
+        }
+        .into_any()
     }
 
     pub(crate) fn old_password(self) -> AnyView {

@@ -28,7 +28,7 @@ words! {
         groups: "Groups", "应用组";
         groups_hint: "Such as /shop, /blog. Their subgroups are included.", "例如 /shop, /blog，包括其下的子组。";
         tokens: "Tokens", "令牌";
-        about_tokens: "A token lets a script or program act as this user, until it is revoked.", "脚本或程序可凭令牌以此用户的身份操作，直到令牌被吊销。";
+        about_tokens: "A token lets a script or program act as this user, until the token expires or is revoked.", "脚本或程序可凭令牌以此用户的身份操作，直到令牌过期或被吊销。";
         no_tokens: "No tokens yet", "还没有令牌";
         new_token: "New token", "新令牌";
         copy_now: "Copy this token now. It will not be shown again.", "请立即复制此令牌，之后将无法再次查看。";
@@ -53,6 +53,10 @@ words! {
         password_hint: "At least 8 characters", "至少 8 个字符";
         label: "Label", "名称";
         label_hint: "Says what uses the token, such as ci or lb-1.", "用于说明令牌的用途，例如 ci 或 lb-1。";
+        valid_for: "Valid for", "有效期";
+        no_limit: "No limit", "永久";
+        expires: "Expires", "到期时间";
+        expired: "Expired", "已过期";
         type_name: "Type the user name to confirm", "请输入用户名以确认";
         first_user: "The first user is an operator, and from then on everybody needs credentials. Scripts, frameworks, load balancers and name servers without any are locked out until you give them a token.", "第一个用户的角色是运维人员，此后所有访问都需要凭据。没有凭据的脚本、框架、负载均衡器和域名服务器将被拒绝，直到为其配置令牌。";
         last_user: "This is the last user. Without it, nobody needs an account to control the cluster.", "这是最后一个用户。删除后，无需账户即可控制本集群。";
@@ -93,6 +97,10 @@ impl UserWords {
     }
 }
 
+pub(crate) fn days(lang: Lang, days: u64) -> String {
+    if days == 1 { say!(lang, "1 day", "1 天") } else { say!(lang, "{days} days", "{days} 天") }
+}
+
 /// What a form does to an existing user.
 pub(crate) fn effect(lang: Lang, form: Form, name: &str, label: &str) -> Option<String> {
     Some(match form {
@@ -112,11 +120,9 @@ pub(crate) fn effect(lang: Lang, form: Form, name: &str, label: &str) -> Option<
             "All sessions and tokens of {name} end at once. Applications keep running.",
             "{name} 的所有会话和令牌将立即失效，应用继续运行。"
         ),
-        Form::Token => say!(
-            lang,
-            "The token has all the rights of {name}, and does not expire.",
-            "令牌拥有 {name} 的全部权限，且不会过期。"
-        ),
+        Form::Token => {
+            say!(lang, "The token has all the rights of {name}.", "令牌拥有 {name} 的全部权限。")
+        }
         Form::Revoke => say!(
             lang,
             "Whatever uses the token {label} of {name} is locked out at once. This cannot be undone.",

@@ -1,8 +1,9 @@
 //! A user's tokens, and the one time that a new token is shown.
 
 use console_data::accounts::User;
-use kit::boot::Boot;
-use kit::components::{Command, CopyButton, focus_on};
+use kit::boot::{Boot, Now};
+use kit::components::{Command, CopyButton, focus_on, zone};
+use kit::format;
 use leptos::prelude::*;
 
 use crate::i18n::UserWords;
@@ -10,9 +11,10 @@ use crate::{Form, dialog, layout};
 
 pub(crate) fn panel(user: Memo<User>, new_token: RwSignal<Option<String>>) -> AnyView {
     let words = UserWords::here();
-    let row = |label: String| {
+    let row = move |label: String| {
+        let expiry = user.with(|it| it.expires_ms.get(&label).copied()).map(expiry);
         let (revoke, key) = (dialog::opener(Form::Revoke, "btn sm danger", &label), label.clone());
-        view! { <li data-testid="row" data-key=key><span class="mono grow">{label}</span>{revoke}</li> }
+        view! { <li data-testid="row" data-key=key><span class="mono grow">{label}</span>{expiry}{revoke}</li> }
     };
     let list = move || {
         let labels = user.get().tokens;
@@ -28,6 +30,28 @@ pub(crate) fn panel(user: Memo<User>, new_token: RwSignal<Option<String>>) -> An
             <div class="panel-body"><p class="dim">{words.about_tokens}</p>{move || new_token.get().map(shown_once)}</div>
             {list}
         </section>
+    }
+    .into_any()
+}
+
+fn expiry(at: u64) -> AnyView {
+    let (words, now) = (UserWords::here(), Now::here());
+    let is_over = move || at <= now.get();
+    let zone = zone();
+    // To the minute: "2026-11-22T22:02:11+0800" becomes "2026-11-22 22:02".
+    let time = move || {
+        let exact = format::local_iso(at, zone.get().unwrap_or(0));
+        format!(
+            "{} {}{}",
+            &exact[..10],
+            &exact[11..16],
+            if zone.get().is_some() { "" } else { " UTC" }
+        )
+    };
+    view! {
+        <span class=move || if is_over() { "expiry over" } else { "expiry" } data-testid="expiry">
+            {move || if is_over() { words.expired } else { words.expires }}" "<span class="nowrap">{time}</span>
+        </span>
     }
     .into_any()
 }

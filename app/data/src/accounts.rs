@@ -1,11 +1,15 @@
 //! Users, and why a change to one is refused.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use wire::accounts::Role;
 
 pub const MAX_USERS: usize = 1_000;
 /// How many tokens one user may have.
 pub const MAX_TOKENS: usize = 32;
+/// For how many days a token that expires may be valid.
+pub const MAX_TOKEN_DAYS: u64 = 3_650;
 /// How many groups one deployer may have.
 pub const MAX_GROUPS: usize = 100;
 
@@ -17,6 +21,9 @@ pub struct User {
     pub role: Role,
     /// The labels of the user's tokens.
     pub tokens: Vec<String>,
+    /// When tokens expire or have expired, by label, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub expires_ms: BTreeMap<String, u64>,
 }
 
 /// `/ui/api/v1/users/NAME`.
@@ -69,6 +76,8 @@ pub enum Problem {
     TokenExists { name: String, label: String },
     #[error("a user can have at most {MAX_TOKENS} tokens; revoke one first")]
     TooManyTokens,
+    #[error("a token can be valid for 1 second to {MAX_TOKEN_DAYS} days, or else without a limit")]
+    Validity,
 }
 
 const NAME_RULE: &str =

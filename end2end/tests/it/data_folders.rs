@@ -107,6 +107,7 @@ async fn starts_and_keeps_working(name: &str) -> Result<()> {
     let recorded = data_folders::recorded_state(name)?;
     let mut cluster = data_folders::unpack(name).await?;
     cluster.run().await?;
+    data_folders::accounts::unlock(&cluster, &recorded).await?;
     is_unchanged(&cluster, &recorded).await?;
     for id in [DOCKER_APP, COMMAND_APP] {
         is_replaced(&cluster, &recorded, id).await?;

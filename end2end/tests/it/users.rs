@@ -85,6 +85,7 @@ async fn a_deployer_gets_a_token(host: &str, browser: &Browser) -> Result<()> {
     fill(browser, "groups", "/shop\n").await?;
     browser.text(&hook("user-role"), |text| text == "Deployer · /shop").await?;
     let token = new_token(browser).await?;
+    browser.text(&hook("expiry"), |text| text.starts_with("Expires 2")).await?;
     axe::check(browser).await?;
     create_script(host, &token).await?.expect(403)?;
     browser.click(&hook("open-user-revoke")).await?;
@@ -159,6 +160,7 @@ async fn keys(browser: &Browser, text: &str) -> Result<()> {
 
 async fn new_token(browser: &Browser) -> Result<String> {
     browser.click(&hook("open-user-token")).await?;
+    browser.choose("[name=valid_for_seconds]", "604800").await?;
     fill(browser, "label", "ci\n").await?;
     browser.text(&hook("new-token"), |text| text.starts_with("ekiden_")).await
 }

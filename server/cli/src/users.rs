@@ -3,16 +3,19 @@
 
 use std::io::{IsTerminal as _, stdin};
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use console_data::escape;
+use host::clock::Clock;
 use http::Method;
+use model::formats;
 use web::auth::Redacted;
-use web::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
+use web::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, TokenRequest, User, Users};
 
 use wire::consumers::{Consumer, Kind};
 
 use crate::Client;
 use crate::flags::UserCommand;
+use crate::output::note;
 use crate::switches::consumers;
 
 /// Runs a command, and returns what to print.
@@ -62,14 +65,27 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
             client.send(Method::PUT, &format!("{PATH}/{}/password", escape(&name)), &body).await?;
             Ok(format!("changed the password of {name} and signed them out; tokens stay valid\n"))
         }
-        UserCommand::Token { name, label, revoke } => {
+        UserCommand::Token { name, label, valid_for, revoke } => {
             let path = format!("{PATH}/{}/tokens/{}", escape(&name), escape(&label));
             if revoke {
                 client.call(Method::DELETE, &path, Vec::new()).await?;
                 return Ok(format!("revoked the token {label} of {name}\n"));
             }
-            let body = client.call(Method::POST, &path, Vec::new()).await?;
-            Ok(serde_json::from_slice::<NewToken>(&body)?.token.0 + "\n")
+            let wish = TokenRequest { valid_for_seconds: valid_for.map(|it| it.as_secs()) };
+            let body = client.call(Method::POST, &path, serde_json::to_vec(&wish)?).await?;
+            let new: NewToken = serde_json::from_slice(&body)?;
+            // Earlier masters do not read the body.
+            if valid_for.is_some() && new.expires_ms.is_none() {
+                client.call(Method::DELETE, &path, Vec::new()).await?;
+                bail!(
+                    "no token was created, because these masters cannot let one expire; upgrade them to {} or later",
+                    formats::EXPIRY.since
+                );
+            }
+            if let Some(at) = new.expires_ms {
+                note(&format!("the token expires at {}", minute(at.unsigned_abs())));
+            }
+            Ok(new.token.0 + "\n")
         }
     }
 }
@@ -102,9 +118,24 @@ fn new_password(name: &str) -> Result<Redacted> {
     Ok(password)
 }
 
+/// "2026-11-22T14:02Z".
+fn minute(ms: u64) -> String {
+    format!("{}Z", &wording::format::iso(ms)[..16])
+}
+
+fn tokens(user: &User, now_ms: u64) -> String {
+    let described = |label: &String| match user.expires_ms.get(label) {
+        None => label.clone(),
+        Some(&at) if at <= now_ms => format!("{label} (expired)"),
+        Some(&at) => format!("{label} (until {})", minute(at)),
+    };
+    Vec::from_iter(user.tokens.iter().map(described)).join(",")
+}
+
 fn table(users: &[User]) -> String {
+    let now_ms = Clock.wall().as_millis().unsigned_abs();
     let rows =
-        users.iter().map(|user| [user.name.clone(), user.role.to_string(), user.tokens.join(",")]);
+        users.iter().map(|user| [user.name.clone(), user.role.to_string(), tokens(user, now_ms)]);
     let rows: Vec<_> =
         std::iter::once(["NAME", "ROLE", "TOKENS"].map(str::to_owned)).chain(rows).collect();
     let [names, roles] =
@@ -113,4 +144,17 @@ fn table(users: &[User]) -> String {
         format!("{name:names$}  {role:roles$}  {tokens}").trim_end().to_owned() + "\n"
     };
     rows.iter().map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_is_listed_with_its_expiry() {
+        let user = serde_json::json!({"name": "bob", "role": "viewer", "tokens": ["a", "b", "c"],
+            "expires_ms": {"b": 60_000, "c": 120_000}});
+        let listed = tokens(&serde_json::from_value(user).unwrap(), 60_000);
+        assert_eq!(listed, "a,b (expired),c (until 1970-01-01T00:02Z)");
+    }
 }

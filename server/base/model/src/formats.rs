@@ -166,8 +166,12 @@ pub const DOMAINS: Format =
 pub const ENCRYPTION: Format =
     Format { level: 22, since: "0.31.0", feature: "encrypting the network", data_folder: "0.31.0" };
 
+/// Users' tokens that expire. Masters of earlier versions would accept them for ever.
+pub const EXPIRY: Format =
+    Format { level: 23, since: "0.32.0", feature: "a token that expires", data_folder: "0.32.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 22] = [
+pub const ALL: [Format; 23] = [
     RECORDS,
     CHUNKS,
     ZNODES,
@@ -190,6 +194,7 @@ pub const ALL: [Format; 22] = [
     WATCHING,
     DOMAINS,
     ENCRYPTION,
+    EXPIRY,
 ];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];

@@ -1,5 +1,7 @@
 //! Flags of `ekiden user`.
 
+use std::time::Duration;
+
 use clap::Subcommand;
 
 use super::Format;
@@ -58,6 +60,9 @@ pub enum UserCommand {
         /// A label that distinguishes this token from the user's other tokens.
         #[arg(default_value = "default")]
         label: String,
+        /// Lets the token expire after this time, such as 12h or 90d.
+        #[arg(long, aliases = ["valid_for", "expires"], conflicts_with = "revoke", value_parser = super::daily::duration)]
+        valid_for: Option<Duration>,
         /// Revokes the token instead.
         #[arg(long)]
         revoke: bool,

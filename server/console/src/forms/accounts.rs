@@ -10,13 +10,14 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Redirect, Response};
+use console_data::accounts::Problem;
 use console_data::escape;
 use console_data::forms::{Accepted, Rejected};
 use kit::boot::{Boot, Lang};
 use kit::i18n::AccountWords;
 use web::ApiError;
 use web::audit::{self, Note};
-use web::auth::users::{NewPassword, NewRole, NewUser};
+use web::auth::users::{NewPassword, NewRole, NewUser, TokenRequest};
 use web::auth::{Caller, Redacted, Refusal, Registrar, Stored};
 use wire::accounts::{SIGN_IN_PAGE, USERS_PAGE};
 
@@ -111,8 +112,12 @@ async fn apply(
         }
         Form::Revoke => registrar.revoke_token(&caller, name, label).await?,
         Form::Token => {
-            let (stored, token) = registrar.add_token(&caller, name, label).await?;
-            return Ok((stored, Some(token)));
+            let seconds = Some(fields.get("valid_for_seconds")).filter(|it| !it.is_empty());
+            let valid_for_seconds =
+                seconds.map(str::parse).transpose().map_err(|_| Problem::Validity)?;
+            let (stored, new) =
+                registrar.add_token(head, name, label, &TokenRequest { valid_for_seconds }).await?;
+            return Ok((stored, Some(new.token)));
         }
     };
     Ok((stored, None))

@@ -37,7 +37,7 @@ use crate::machines::{BalancerSeal, Machines};
 
 /// How long the response to an account change may be delayed while this master's replica catches up.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
-/// How often to check whether the session of an open stream has expired.
+/// How often at least to check whether the credentials of an open stream have expired, since the clock can be set.
 const EXPIRY_CHECK: Duration = Duration::from_secs(60);
 
 /// Authentication for one port.
@@ -215,7 +215,13 @@ async fn revoked(accounts: Accounts, basis: Basis, admitted: Identity) {
     let is_revoked = |records: &Records| {
         records.identity(&basis, Clock.wall().as_millis()).as_ref() != Some(&admitted)
     };
-    while timeout(EXPIRY_CHECK, accounts.until(is_revoked)).await.is_err() {}
+    let patience = || {
+        let left = accounts.records().expires_ms(&basis).map(|at| at - Clock.wall().as_millis());
+        left.map_or(EXPIRY_CHECK, |ms| {
+            Duration::from_millis(ms.max(1).unsigned_abs()).min(EXPIRY_CHECK)
+        })
+    };
+    while timeout(patience(), accounts.until(is_revoked)).await.is_err() {}
 }
 
 pub(super) fn client(head: &Parts) -> IpAddr {

@@ -10,6 +10,7 @@ use model::RecordWrite;
 use serde::{Deserialize, Serialize};
 use tracing::error;
 
+use super::users::NewToken;
 use super::{Identity, Redacted, Role};
 
 pub(super) const PREFIX: &str = "/accounts";
@@ -41,6 +42,34 @@ pub(super) struct Account {
     pub(super) hash: Redacted,
     /// The digest of each token, by its label.
     pub(super) tokens: BTreeMap<String, String>,
+    /// When those of the tokens expire that do, by label.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) expires_ms: BTreeMap<String, i64>,
+}
+
+impl Account {
+    fn remove_token(&mut self, label: &str) -> Option<String> {
+        self.expires_ms.remove(label);
+        self.tokens.remove(label)
+    }
+
+    /// Removes the expired tokens that would keep a new one with `label` out. The others stay listed, so that their
+    /// owner can see why a script is refused.
+    fn make_room(&mut self, label: &str, now_ms: i64) {
+        let is_full = self.tokens.len() >= MAX_TOKENS;
+        for (other, expires_ms) in self.expires_ms.clone() {
+            if expires_ms <= now_ms && (is_full || other == label) {
+                self.remove_token(&other);
+            }
+        }
+    }
+}
+
+/// Whose a token is, and until when.
+#[derive(Debug)]
+struct Grant {
+    owner: String,
+    expires_ms: Option<i64>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -78,8 +107,8 @@ pub(super) struct Records {
     pub(super) key: Option<Redacted>,
     pub(super) users: BTreeMap<String, Account>,
     sessions: BTreeMap<String, SignIn>,
-    /// The owner of each token, by its digest.
-    owners: BTreeMap<String, String>,
+    /// By the digests of the tokens.
+    grants: BTreeMap<String, Grant>,
     has_unreadable: bool,
 }
 
@@ -100,9 +129,12 @@ impl Records {
             match serde_json::from_slice(value) {
                 Ok(Record::Key(key)) => records.key = Some(key),
                 Ok(Record::User(account)) => {
-                    records.owners.extend(
-                        account.tokens.values().map(|digest| (digest.clone(), name.clone())),
-                    );
+                    for (label, digest) in &account.tokens {
+                        let expires_ms = account.expires_ms.get(label).copied();
+                        records
+                            .grants
+                            .insert(digest.clone(), Grant { owner: name.clone(), expires_ms });
+                    }
                     records.users.insert(name, account);
                 }
                 Ok(Record::Session(session)) => {
@@ -129,7 +161,10 @@ impl Records {
         let name = match basis {
             Basis::Fixed(identity) => return Some(identity.clone()),
             Basis::Password(password) => self.is_current(password).then_some(&password.name)?,
-            Basis::Token(digest) => self.owners.get(digest)?,
+            Basis::Token(digest) => {
+                let Grant { owner, expires_ms } = self.grants.get(digest)?;
+                expires_ms.is_none_or(|it| now_ms < it).then_some(owner)?
+            }
             Basis::Session(digest) => {
                 &self
                     .sessions
@@ -140,6 +175,15 @@ impl Records {
             }
         };
         Some(Identity::User { name: name.clone(), role: self.users.get(name)?.role.clone() })
+    }
+
+    /// When `basis` ends by itself.
+    pub(super) fn expires_ms(&self, basis: &Basis) -> Option<i64> {
+        match basis {
+            Basis::Fixed(_) | Basis::Password(_) => None,
+            Basis::Token(digest) => self.grants.get(digest)?.expires_ms,
+            Basis::Session(digest) => Some(self.sessions.get(digest)?.expires_ms),
+        }
     }
 
     pub(super) fn is_current(&self, password: &Checked) -> bool {
@@ -167,7 +211,8 @@ impl Records {
         if self.users.len() >= MAX_USERS {
             return Err(Problem::TooManyUsers);
         }
-        Ok(store(name, Account { role, hash, tokens: BTreeMap::new() }))
+        let (tokens, expires_ms) = Default::default();
+        Ok(store(name, Account { role, hash, tokens, expires_ms }))
     }
 
     pub(super) fn remove(&self, name: &str, may_open_cluster: bool) -> Writes {
@@ -194,12 +239,14 @@ impl Records {
         Ok(store(name, Account { hash, ..self.account(name)? }))
     }
 
-    pub(super) fn add_token(&self, name: &str, label: &str, token: &Redacted) -> Writes {
+    pub(super) fn add_token(&self, name: &str, label: &str, new: &NewToken, now_ms: i64) -> Writes {
         if !is_name(label) {
             return Err(Problem::Label(label.to_owned()));
         }
         let mut account = self.account(name)?;
-        if account.tokens.insert(label.to_owned(), token.digest()).is_some() {
+        account.make_room(label, now_ms);
+        account.expires_ms.extend(new.expires_ms.map(|it| (label.to_owned(), it)));
+        if account.tokens.insert(label.to_owned(), new.token.digest()).is_some() {
             return Err(Problem::TokenExists { name: name.to_owned(), label: label.to_owned() });
         }
         if account.tokens.len() > MAX_TOKENS {
@@ -211,7 +258,7 @@ impl Records {
     pub(super) fn revoke_token(&self, name: &str, label: &str) -> Writes {
         let mut account = self.account(name)?;
         let unknown = || Problem::NoToken { name: name.to_owned(), label: label.to_owned() };
-        account.tokens.remove(label).ok_or_else(unknown)?;
+        account.remove_token(label).ok_or_else(unknown)?;
         Ok(store(name, account))
     }
 

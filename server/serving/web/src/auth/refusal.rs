@@ -57,7 +57,8 @@ fn status(problem: &Problem) -> StatusCode {
         | Problem::Role(_)
         | Problem::NeedlessGroups
         | Problem::Group(_)
-        | Problem::GroupCount => StatusCode::UNPROCESSABLE_ENTITY,
+        | Problem::GroupCount
+        | Problem::Validity => StatusCode::UNPROCESSABLE_ENTITY,
         Problem::WrongOldPassword => StatusCode::FORBIDDEN,
         Problem::NoUser(_) | Problem::NoToken { .. } => StatusCode::NOT_FOUND,
         Problem::UserExists(_)

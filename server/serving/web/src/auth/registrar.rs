@@ -2,18 +2,19 @@
 //!
 //! Invariant: the API and the consoles' forms both come here, so they have the same rules and the same audit entries.
 
-use console_data::accounts::{MAX_GROUPS, Problem, User};
+use console_data::accounts::{MAX_GROUPS, MAX_TOKEN_DAYS, Problem, User};
 use coordination::{Cluster, Election};
+use host::clock::Clock;
 use http::request::Parts;
 use model::formats::{self, Format};
-use model::{PathId, RecordWrite};
+use model::{PathId, RecordWrite, Timestamp};
 
 use super::accounts::Stored;
 use super::credentials::Presented;
 use super::gate::{Denied, client};
 use super::policy::{Action, Forbidden};
 use super::records::{Account, Basis, Checked, Records, is_name};
-use super::users::{NewPassword, NewRole, NewUser};
+use super::users::{NewPassword, NewRole, NewToken, NewUser, TokenRequest};
 use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, Refusal, Role};
 use crate::audit::{self, Note};
 
@@ -110,19 +111,39 @@ impl Registrar {
     }
 
     /// Returns the new token. Only its digest is kept.
+    ///
+    /// If the request itself is made with a token that expires, the new token expires no later. Otherwise whoever
+    /// holds a token for an hour could keep its rights for ever.
     pub async fn add_token(
         &self,
-        caller: &Caller,
+        head: &Parts,
         name: &str,
         label: &str,
-    ) -> Result<(Stored, Redacted), Refusal> {
+        wish: &TokenRequest,
+    ) -> Result<(Stored, NewToken), Refusal> {
         audit::note(Note::new("ADD_TOKEN").with_subject(name));
-        check_owner(caller, name)?;
+        let (caller, now_ms) = (Caller::of(&head.extensions), Clock.wall().as_millis());
+        check_owner(&caller, name)?;
+        let wished = wish.valid_for_seconds.map(|it| expiry(it, now_ms)).transpose()?;
+        let inherited = match Presented::of(&head.headers) {
+            Some(Presented::Token(own)) => {
+                self.accounts.records().expires_ms(&Basis::Token(own.digest()))
+            }
+            _ => None,
+        };
+        let expires_ms = wished.into_iter().chain(inherited).min();
+        if let Some(at) = expires_ms {
+            self.cluster.require(formats::EXPIRY).map_err(|error| Refusal::Other(error.into()))?;
+            let at = Timestamp::from_millis(at).to_rfc3339_millis();
+            audit::note(Note::default().with_subject(format!("expires={at}")));
+        }
         // The prefix lets secret scanners recognise a leaked token.
-        let token = Redacted(format!("ekiden_{}", Redacted::random().0));
-        let stored =
-            self.change(caller, |records| Ok(records.add_token(name, label, &token)?)).await?;
-        Ok((stored, token))
+        let new =
+            NewToken { token: Redacted(format!("ekiden_{}", Redacted::random().0)), expires_ms };
+        let stored = self
+            .change(&caller, |records| Ok(records.add_token(name, label, &new, now_ms)?))
+            .await?;
+        Ok((stored, new))
     }
 
     pub async fn revoke_token(
@@ -187,7 +208,19 @@ fn user(name: &str, account: &Account) -> User {
         name: name.to_owned(),
         role: account.role.clone(),
         tokens: account.tokens.keys().cloned().collect(),
+        expires_ms: account
+            .expires_ms
+            .iter()
+            .map(|(label, at)| (label.clone(), at.unsigned_abs()))
+            .collect(),
     }
+}
+
+fn expiry(valid_for_seconds: u64, now_ms: i64) -> Result<i64, Problem> {
+    let is_allowed = (1..=MAX_TOKEN_DAYS * 24 * 60 * 60).contains(&valid_for_seconds);
+    is_allowed
+        .then(|| now_ms.saturating_add_unsigned(valid_for_seconds * 1_000))
+        .ok_or(Problem::Validity)
 }
 
 pub(super) fn check_owner(caller: &Caller, name: &str) -> Result<(), Forbidden> {

@@ -1,6 +1,7 @@
 //! Tests the authentication middleware by sending requests to a master that has a real replicated log.
 
 mod agents;
+mod expiry;
 mod schedulers;
 
 use std::convert::Infallible;
@@ -33,7 +34,7 @@ struct Master {
     accounts: Accounts,
     /// Credentials that use the master's operator token.
     token_login: Login,
-    _running: (Leadership, Node, TempDir),
+    running: (Leadership, Node, TempDir),
 }
 
 impl Master {
@@ -60,7 +61,7 @@ impl Master {
             router,
             token_login: Login::Master(accounts.clone()),
             accounts,
-            _running: (leadership, node, folder),
+            running: (leadership, node, folder),
         }
     }
 

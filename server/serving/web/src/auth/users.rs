@@ -6,6 +6,7 @@ use axum::extract::{Path, Request, State};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post, put};
 use axum::{Extension, Json, RequestExt as _, Router};
+use bytes::Bytes;
 pub use console_data::accounts::User;
 use http::request::Parts;
 use http::{StatusCode, Uri};
@@ -51,9 +52,18 @@ pub struct NewRole {
     pub groups: Vec<String>,
 }
 
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TokenRequest {
+    /// Without it, the token does not expire.
+    pub valid_for_seconds: Option<u64>,
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 pub struct NewToken {
     pub token: Redacted,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_ms: Option<i64>,
 }
 
 type Done = Result<(StatusCode, Stored), ApiError>;
@@ -127,9 +137,19 @@ async fn add_token(
     registrar: State<Registrar>,
     caller: Extension<Caller>,
     Path((name, label)): Path<(String, String)>,
+    head: Parts,
+    request: Request,
 ) -> Result<Response, ApiError> {
-    let (stored, token) = registrar.add_token(&caller, &name, &label).await?;
-    Ok((StatusCode::CREATED, stored, Json(NewToken { token })).into_response())
+    check_owner(&caller, &name)?;
+    let body: Result<Bytes, _> = request.extract().await;
+    let body = body.map_err(|it| ApiError::new(it.status(), it.body_text()))?;
+    let wish = if body.trim_ascii().is_empty() {
+        TokenRequest::default()
+    } else {
+        Json::from_bytes(&body)?.0
+    };
+    let (stored, new) = registrar.add_token(&head, &name, &label, &wish).await?;
+    Ok((StatusCode::CREATED, stored, Json(new)).into_response())
 }
 
 async fn revoke_token(

@@ -1,0 +1,79 @@
+//! Tokens that expire.
+
+use console_data::accounts::{MAX_TOKENS, Problem};
+
+use super::*;
+use crate::auth::users::NewToken;
+
+impl Master {
+    /// Waits for the cluster's feature level, which rises just after the start.
+    async fn create_token(&self, login: &Login, label: &str, body: &str) -> Response {
+        let line = format!("POST /ekiden/v1/users/bob/tokens/{label}");
+        while self.running.1.session().require(model::formats::EXPIRY).is_err() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        self.send(login, &line, &[], body).await
+    }
+
+    async fn token(&self, login: &Login, label: &str, body: &str) -> (Login, Option<i64>) {
+        let answer = read_to_end(self.create_token(login, label, body).await).await;
+        let new: NewToken = serde_json::from_slice(&answer).unwrap();
+        (Login::token(&new.token.0).unwrap(), new.expires_ms)
+    }
+}
+
+#[tokio::test]
+async fn an_expired_token_is_refused_its_stream_ends_and_its_label_is_free() {
+    let master = Master::with_users().await;
+    let (login, expires_ms) =
+        master.token(&master.token_login, "ci", r#"{"valid_for_seconds": 3}"#).await;
+    read_to_end(master.send(&login, "GET /events", &[], "").await).await;
+    assert!(Clock.wall().as_millis() >= expires_ms.unwrap());
+    assert_eq!(master.status(&login, "GET /state").await, 401);
+    let shown = master.send(&master.token_login, "GET /ekiden/v1/users/bob", &[], "").await;
+    let shown: Value = serde_json::from_slice(&read_to_end(shown).await).unwrap();
+    assert_eq!(shown["expires_ms"], json!({"ci": expires_ms}));
+    let (login, expires_ms) = master.token(&master.token_login, "ci", "").await;
+    assert_eq!((master.status(&login, "GET /state").await, expires_ms), (StatusCode::OK, None));
+    assert!(master.accounts.records().users["bob"].expires_ms.is_empty());
+}
+
+#[tokio::test]
+async fn a_token_makes_none_that_outlives_it() {
+    let master = Master::with_users().await;
+    let (login, end) =
+        master.token(&master.token_login, "ci", r#"{"valid_for_seconds": 3600}"#).await;
+    assert_eq!(master.token(&login, "endless", "").await.1, end);
+    assert_eq!(master.token(&login, "longer", r#"{"valid_for_seconds": 7200}"#).await.1, end);
+    let shorter = master.token(&login, "shorter", r#"{"valid_for_seconds": 60}"#).await.1;
+    assert!(shorter.unwrap() < end.unwrap());
+}
+
+#[tokio::test]
+async fn a_mistaken_validity_creates_no_token() {
+    let master = Master::with_users().await;
+    let seconds = ["0", "-1", "315360001", "18446744073709551615", "\"1h\""];
+    let bodies = seconds.map(|it| format!(r#"{{"valid_for_seconds": {it}}}"#));
+    for body in bodies.iter().map(String::as_str).chain([r#"{"expires": 60}"#]) {
+        assert_eq!(
+            master.create_token(&master.token_login, "ci", body).await.status(),
+            422,
+            "{body}"
+        );
+    }
+    assert!(master.accounts.records().users["bob"].tokens.is_empty());
+}
+
+#[test]
+fn only_expired_tokens_make_room() {
+    let read = |value: &Bytes| Records::read(0, [("/accounts/users/bob", value)].into_iter());
+    let tokens = (0..MAX_TOKENS).map(|it| (format!("t{it}"), json!(it.to_string())));
+    let account = json!({"role": Role::Viewer, "hash": "", "tokens": Value::from_iter(tokens), "expires_ms": {"t0": 10}});
+    let full = read(&json!({"User": account}).to_string().into());
+    let new = NewToken { token: Redacted::random(), expires_ms: None };
+    assert_eq!(full.add_token("bob", "new", &new, 9).unwrap_err(), Problem::TooManyTokens);
+    assert!(matches!(full.add_token("bob", "t0", &new, 9), Err(Problem::TokenExists { .. })));
+    let stored = full.add_token("bob", "new", &new, 10).unwrap().remove(0).value.unwrap();
+    let labels = read(&stored).account("bob").unwrap().tokens;
+    assert!(labels.len() == MAX_TOKENS && !labels.contains_key("t0"));
+}
