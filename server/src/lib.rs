@@ -59,7 +59,7 @@ pub fn main(embedded: Embedded) -> ExitCode {
         Err(stop) => return finish(stop),
     };
     let library = (!embedded.libmesos.is_empty()).then_some(JavaLibrary(embedded.libmesos));
-    let matches = cli::flags::with_examples(Cli::command()).get_matches_from(args);
+    let matches = flags::grouped(cli::flags::with_examples(Cli::command())).get_matches_from(args);
     let service = match Cli::from_arg_matches(&matches).unwrap_or_else(|it| it.exit()).command {
         Command::Master(args) => {
             flags::master(&Sources::of_process(args.words)).map(Service::Master)
