@@ -74,7 +74,7 @@ pub use pod::{MAX_CONTAINERS, Pod};
 pub use read::read;
 pub use readiness_check::ReadinessCheck;
 pub use resource_limits::{Limit, ResourceLimits};
-pub use schema::{APP_SCHEMA, MAX_INSTANCES};
+pub use schema::{APP_SCHEMA, GROUP_SCHEMA, MAX_INSTANCES};
 pub use secret_path::{InvalidSecretPath, SecretPath};
 pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;

@@ -18,6 +18,8 @@ use super::{Executor, InvalidDefinition, KillSelection, Message, Protocol, Viola
 
 /// The rules for single fields, published to clients as a JSON Schema. Tests keep the schema in sync with the parser.
 pub const APP_SCHEMA: &str = include_str!("schema/app.json");
+/// JSON Schema of a group. Its references to itself and to the app schema have the form `#/definitions/NAME`.
+pub const GROUP_SCHEMA: &str = include_str!("schema/group.json");
 
 /// The minimum value of `cpus`.
 const MIN_CPUS: f64 = 0.001;

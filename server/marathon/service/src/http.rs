@@ -208,7 +208,7 @@ pub(crate) fn router(api: Api, extra_routes: Router) -> Router {
         .fallback_service(NormalizePath::trim_trailing_slash(all_routes(api, extra_routes)))
 }
 
-/// Builds the router. When you add a route, also add it to `description/openapi.json`. Unless the route is only for
+/// Builds the router. When you add a route, also describe it in `server/serving/openapi/parts`. Unless the route is only for
 /// operators, add it to `access.rs` too.
 fn all_routes(api: Api, extra_routes: Router) -> Router {
     Router::new()

@@ -28,6 +28,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
+use axum::http::header::CONTENT_TYPE;
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::middleware::{from_fn, from_fn_with_state};
@@ -58,6 +59,10 @@ pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
         .route(MESOS_PATHS, any(dispatch))
         .route_layer(from_fn_with_state(Arc::clone(&shared), full_disk::refuse::<Shared>))
         .route(VERSION_PATH, get(classic::own_version))
+        .route(
+            openapi::PATH,
+            get(([(CONTENT_TYPE, "application/json")], openapi::Port::Mesos.json())),
+        )
         .route(wire::directory::PATH, get(directory::stream))
         .route(proto::link::PATH, get(link::open))
         .merge(extra_routes.with_state(()))

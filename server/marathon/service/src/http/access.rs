@@ -86,7 +86,7 @@ const READABLE: &[&str] = &[
     "/ekiden/v1/deployments/{id}/rollback",
     "/ekiden/v1/history/deployments",
     "/ekiden/v1/history/versions",
-    "/ekiden/v1/openapi.json",
+    openapi::PATH,
     wire::content::PATH,
     wire::network::PATH,
     wire::network::ENCRYPTION_PATH,

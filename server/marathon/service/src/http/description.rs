@@ -4,17 +4,17 @@
 
 use axum::extract::Path;
 use axum::http::Method;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
 use axum::routing::any;
 use axum::{Json, Router};
-use marathon_core::run_spec::APP_SCHEMA;
+use marathon_core::run_spec::{APP_SCHEMA, GROUP_SCHEMA};
+use openapi::Port;
 use serde_json::{Value, json};
 
 use super::Api;
 use super::error::ApiError;
 
-const OPENAPI: &str = include_str!("description/openapi.json");
-/// JSON Schema of a group. Its references to itself and to the app schema have the form `#/definitions/NAME`.
-const GROUP_SCHEMA: &str = include_str!("description/group.json");
 const DIALECT: &str = "http://json-schema.org/draft-07/schema#";
 
 pub(super) fn routes() -> Router<Api> {
@@ -24,7 +24,7 @@ pub(super) fn routes() -> Router<Api> {
         )
     };
     Router::new()
-        .route("/ekiden/v1/openapi.json", fixed(openapi))
+        .route(openapi::PATH, any(openapi))
         .route("/help", any(help))
         .route("/v2/plugins", fixed(|| json!({"plugins": []})))
         .route("/v2/schemas", fixed(|| json!(["app", "group"])))
@@ -43,12 +43,9 @@ fn parse(text: &str) -> Value {
     serde_json::from_str(text).expect("tests parse every built-in description")
 }
 
-fn openapi() -> Value {
-    let mut document = parse(OPENAPI);
-    let schemas = &mut document["components"]["schemas"];
-    schemas["App"] = parse(APP_SCHEMA);
-    schemas["Group"] = parse(&GROUP_SCHEMA.replace("#/definitions/", "#/components/schemas/"));
-    document
+async fn openapi(method: Method) -> Result<impl IntoResponse, ApiError> {
+    require_read_method(&method)?;
+    Ok(([(CONTENT_TYPE, "application/json")], Port::Marathon.json()))
 }
 
 async fn schema(method: Method, Path(name): Path<String>) -> Result<Json<Value>, ApiError> {
@@ -72,7 +69,7 @@ async fn schema(method: Method, Path(name): Path<String>) -> Result<Json<Value>,
 /// Lists the operations as plain text, which suits both terminals and browsers.
 async fn help(method: Method) -> Result<String, ApiError> {
     require_read_method(&method)?;
-    let document = parse(OPENAPI);
+    let document = Port::Marathon.description().0;
     let mut text = "Marathon's API. Parameters and bodies: /ekiden/v1/openapi.json\n".to_owned();
     for (path, operations) in document["paths"].as_object().into_iter().flatten() {
         text += &format!("\n{path}\n");

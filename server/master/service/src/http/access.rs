@@ -36,7 +36,9 @@ fn check_route(caller: &Caller, route: &str, request: &Request) -> Result<(), Fo
     match route {
         MESOS_PATHS => paths::endpoint(request.uri().path())
             .map_or(Ok(()), |endpoint| check_endpoint(caller, endpoint, request)),
-        VERSION_PATH | CHECK_PATH | ADMIT_PATH | wire::members::LEADER_PATH => Ok(()),
+        VERSION_PATH | openapi::PATH | CHECK_PATH | ADMIT_PATH | wire::members::LEADER_PATH => {
+            Ok(())
+        }
         // The agent checks the caller's rights.
         agent_calls::PATH => Ok(()),
         // Reading the member list needs no permission, because clients use it to find the masters.

@@ -134,54 +134,52 @@ pub(super) fn endpoint(path: &str) -> Option<Endpoint> {
     }
 }
 
-fn exact(path: &str) -> Option<Endpoint> {
-    let classic = match path {
-        "api/v1" => return Some(Endpoint::Operator),
-        "api/v1/scheduler" => return Some(Endpoint::Scheduler),
-        "teardown" => return Some(Endpoint::Teardown),
-        "state" | "state.json" => Classic::State,
-        "state-summary" => Classic::StateSummary,
-        "slaves" => Classic::Slaves,
-        "frameworks" => Classic::Frameworks,
-        "tasks" | "tasks.json" => Classic::Tasks,
-        "roles" | "roles.json" => Classic::Roles,
-        "flags" => Classic::Flags,
-        "health" => Classic::Health,
-        "version" => Classic::Version,
-        "redirect" => Classic::Redirect,
-        "metrics/snapshot" => Classic::Metrics,
-        "metrics" => Classic::Prometheus,
-        "registrar(1)/registry" => Classic::Registry,
-        "system/stats.json" => Classic::System,
-        "logging/toggle" => Classic::Logging,
-        "help" => Classic::Help,
-        "files/browse" | "files/browse.json" => Classic::Files(Files::Browse),
-        "files/read" | "files/read.json" => Classic::Files(Files::Read),
-        "files/download" | "files/download.json" => Classic::Files(Files::Download),
-        "files/debug" | "files/debug.json" => Classic::Files(Files::Debug),
-        _ => return control(path).map(Endpoint::Control),
-    };
-    Some(Endpoint::Classic(classic))
-}
+/// Each endpoint with its path, and the aliases of that.
+const ENDPOINTS: [(&[&str], Endpoint); 37] = [
+    (&["api/v1"], Endpoint::Operator),
+    (&["api/v1/scheduler"], Endpoint::Scheduler),
+    (&["teardown"], Endpoint::Teardown),
+    (&["state", "state.json"], Endpoint::Classic(Classic::State)),
+    (&["state-summary"], Endpoint::Classic(Classic::StateSummary)),
+    (&["slaves"], Endpoint::Classic(Classic::Slaves)),
+    (&["frameworks"], Endpoint::Classic(Classic::Frameworks)),
+    (&["tasks", "tasks.json"], Endpoint::Classic(Classic::Tasks)),
+    (&["roles", "roles.json"], Endpoint::Classic(Classic::Roles)),
+    (&["flags"], Endpoint::Classic(Classic::Flags)),
+    (&["health"], Endpoint::Classic(Classic::Health)),
+    (&["version"], Endpoint::Classic(Classic::Version)),
+    (&["redirect"], Endpoint::Classic(Classic::Redirect)),
+    (&["metrics/snapshot"], Endpoint::Classic(Classic::Metrics)),
+    (&["metrics"], Endpoint::Classic(Classic::Prometheus)),
+    (&["registrar(1)/registry"], Endpoint::Classic(Classic::Registry)),
+    (&["system/stats.json"], Endpoint::Classic(Classic::System)),
+    (&["logging/toggle"], Endpoint::Classic(Classic::Logging)),
+    (&["help"], Endpoint::Classic(Classic::Help)),
+    (&["files/browse", "files/browse.json"], Endpoint::Classic(Classic::Files(Files::Browse))),
+    (&["files/read", "files/read.json"], Endpoint::Classic(Classic::Files(Files::Read))),
+    (
+        &["files/download", "files/download.json"],
+        Endpoint::Classic(Classic::Files(Files::Download)),
+    ),
+    (&["files/debug", "files/debug.json"], Endpoint::Classic(Classic::Files(Files::Debug))),
+    (&["weights"], Endpoint::Control(Control::Weights)),
+    (&["quota"], Endpoint::Control(Control::Quota)),
+    (&["reserve"], Endpoint::Control(Control::Convert(Convert::Reserve))),
+    (&["unreserve"], Endpoint::Control(Control::Convert(Convert::Unreserve))),
+    (&["create-volumes"], Endpoint::Control(Control::Convert(Convert::Create))),
+    (&["destroy-volumes"], Endpoint::Control(Control::Convert(Convert::Destroy))),
+    (&["maintenance/schedule"], Endpoint::Control(Control::Schedule)),
+    (&["maintenance/status"], Endpoint::Control(Control::Status)),
+    (&["machine/down"], Endpoint::Control(Control::Down)),
+    (&["machine/up"], Endpoint::Control(Control::Up)),
+    (&["ekiden/v1/maintenance/add"], Endpoint::Control(Control::AddWindow)),
+    (&["ekiden/v1/maintenance/cancel"], Endpoint::Control(Control::CancelMaintenance)),
+    (&["ekiden/v1/agents"], Endpoint::Control(Control::Agents)),
+    (&["ekiden/v1/drain/cancel"], Endpoint::Control(Control::CancelDrain)),
+];
 
-fn control(path: &str) -> Option<Control> {
-    Some(match path {
-        "weights" => Control::Weights,
-        "quota" => Control::Quota,
-        "reserve" => Control::Convert(Convert::Reserve),
-        "unreserve" => Control::Convert(Convert::Unreserve),
-        "create-volumes" => Control::Convert(Convert::Create),
-        "destroy-volumes" => Control::Convert(Convert::Destroy),
-        "maintenance/schedule" => Control::Schedule,
-        "maintenance/status" => Control::Status,
-        "machine/down" => Control::Down,
-        "machine/up" => Control::Up,
-        "ekiden/v1/maintenance/add" => Control::AddWindow,
-        "ekiden/v1/maintenance/cancel" => Control::CancelMaintenance,
-        "ekiden/v1/agents" => Control::Agents,
-        "ekiden/v1/drain/cancel" => Control::CancelDrain,
-        _ => return None,
-    })
+fn exact(path: &str) -> Option<Endpoint> {
+    ENDPOINTS.iter().find(|(paths, _)| paths.contains(&path)).map(|(_, endpoint)| *endpoint)
 }
 
 #[cfg(test)]
@@ -195,6 +193,18 @@ mod tests {
         }
         assert_eq!(endpoint("/master/frameworks/"), Some(Endpoint::Classic(Classic::Frameworks)));
         assert_eq!(endpoint("/metrics/snapshot"), Some(Endpoint::Classic(Classic::Metrics)));
+    }
+
+    #[test]
+    fn every_endpoint_is_described() {
+        let description = openapi::Port::Mesos.description();
+        let described = Vec::from_iter(
+            description
+                .operations()
+                .filter_map(|it| endpoint(&it.example_target().replace('?', "/"))),
+        );
+        let missing = Vec::from_iter(ENDPOINTS.iter().filter(|(_, it)| !described.contains(it)));
+        assert!(missing.is_empty(), "describe these in server/serving/openapi/parts: {missing:?}");
     }
 
     #[test]

@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 69] = [
+const MAY_USE: [(&str, &[&str]); 70] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -73,13 +73,14 @@ const MAY_USE: [(&str, &[&str]); 69] = [
     ("executor", &["trimming"]),
     ("store", &[]),
     ("notation", &[]),
+    ("openapi", &[]),
     ("host", &["notation", "runtime"]),
     ("coordination", &["host", "zookeeper-core"]),
     ("content-store", &["host"]),
     ("nameserver", &["host"]),
     ("net", &["coordination", "wire"]),
     ("containerizer", &["agent-core", "executor", "net"]),
-    ("web", &["console-data", "logs", "net", "store", "trimming"]),
+    ("web", &["console-data", "logs", "net", "openapi", "store", "trimming"]),
     ("driver", &["web"]),
     // The services. None knows another, except through its port, but Marathon's serves the routes of jobs.
     ("agent-service", &["containerizer", "content-store", "driver", "nameserver"]),
@@ -99,7 +100,7 @@ const MAY_USE: [(&str, &[&str]); 69] = [
     // Tests and tools. Those that are not listed may use none of ours.
     ("sim", &["agent-core", "coordination", "marathon-messages", "observe-core"]),
     ("xtask", &[]),
-    ("end2end", &["wire", "xtask"]),
+    ("end2end", &["openapi", "wire", "xtask"]),
 ];
 
 /// The crates that may name Leptos.
