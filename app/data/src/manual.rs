@@ -8,6 +8,12 @@ pub const ADDRESS: &str = "/ui/manual";
 pub const PATH: &str = "/ui/api/v1/manual";
 /// `GET` returns the [`Matches`] for `q`.
 pub const FIND_PATH: &str = "/ui/api/v1/manual/find";
+/// The pictures are below it.
+pub const PICTURES_PATH: &str = "/ui/api/v1/manual/pictures";
+/// Stands in the text of a [`Chapter`] for the origin of port 8080, which only the browser knows.
+pub const APPS_ORIGIN: &str = "http://APPS-ORIGIN";
+/// The same for port 5050.
+pub const CLUSTER_ORIGIN: &str = "http://CLUSTER-ORIGIN";
 
 /// A page.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,12 +1,13 @@
 //! The manual and its search, `/ui/manual`. Both consoles have it.
 
-use console_data::manual::{ADDRESS, Chapter};
+use console_data::manual::{ADDRESS, APPS_ORIGIN, CLUSTER_ORIGIN, Chapter};
 use console_data::query_pairs;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use crate::api::Pending;
 use crate::backend::BackendFuture;
+use crate::boot::Boot;
 use crate::components::{Crumb, Crumbs, Icon, PageTitle};
 use crate::i18n::ShellWords;
 use crate::live::{Live, live_page};
@@ -14,8 +15,8 @@ use crate::live::{Live, live_page};
 crate::words! {
     /// Strings around the manual's text.
     ManualWords {
-        search: "Search the manual", "搜索手册（英文）";
-        nothing: "No section has all of these words.", "没有同时包含这些词的章节。手册为英文，请用英文搜索。";
+        search: "Search the manual", "搜索手册";
+        nothing: "No section has all of these words.", "没有同时包含这些词的章节。手册的大部分页面为英文，可以试试英文关键词。";
     }
 }
 
@@ -55,9 +56,30 @@ pub fn ManualPage() -> impl IntoView {
     live_page(query, &[console_data::Topic::Leader], load, move |live| page(live, query))
 }
 
+/// The origin of `url`, as a page from `own` reads it. It goes into HTML and into a command, and comes from the request's
+/// headers, so only the letters of an address stay.
+fn origin(own: &str, url: &str) -> String {
+    let origin = match url.split_once("//") {
+        Some((scheme, rest)) => {
+            let scheme = if scheme.is_empty() { own.split("//").next() } else { Some(scheme) };
+            format!(
+                "{}//{}",
+                scheme.unwrap_or_default(),
+                rest.split('/').next().unwrap_or_default()
+            )
+        }
+        None => own.to_owned(),
+    };
+    origin.replace(|it: char| !it.is_ascii_alphanumeric() && !":/.-_[]".contains(it), "")
+}
+
 fn page(live: Live<Chapter>, query: Memo<Query>) -> AnyView {
     let (words, manual) = (ManualWords::here(), ShellWords::here().manual);
-    let (title, html) = (live.pick(|it| it.title.clone()), live.pick(|it| it.html.clone()));
+    let boot = Boot::here();
+    let [apps, cluster] = [&boot.apps_url, &boot.cluster_url].map(|it| origin(&boot.origin, it));
+    let title = live.pick(|it| it.title.clone());
+    let html =
+        live.pick(move |it| it.html.replace(APPS_ORIGIN, &apps).replace(CLUSTER_ORIGIN, &cluster));
     let crumbs = move || {
         let steps = vec![Crumb::link(manual, ADDRESS), Crumb::here(title.get())];
         query.with(|it| *it != Query::default()).then(|| view! { <Crumbs steps=steps/> })
@@ -85,4 +107,17 @@ fn page(live: Live<Chapter>, query: Memo<Query>) -> AnyView {
         </div>
     }
     .into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_origin_of_either_console_is_found_and_stays_text() {
+        assert_eq!(origin("https://m:8080", "/ui/apps"), "https://m:8080");
+        assert_eq!(origin("https://m:8080", "//m:5050/"), "https://m:5050");
+        assert_eq!(origin("https://m:8443", "http://[::1]:5050/"), "http://[::1]:5050");
+        assert_eq!(origin("http://'<b>", "/"), "http://b");
+    }
 }

@@ -1,13 +1,17 @@
 //! The manual at `/ui/manual`. It is part of the program, so it fits the version and needs no internet.
 
+mod api;
 mod search;
 
 use std::collections::BTreeMap;
 
-use axum::extract::RawQuery;
+use axum::extract::{Path, RawQuery};
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::Redirect;
 use axum::routing::get;
 use axum::{Json, Router};
-use console_data::manual::{ADDRESS, Chapter, FIND_PATH, PATH};
+use console_data::manual::{ADDRESS, Chapter, FIND_PATH, PATH, PICTURES_PATH};
 use console_data::query_pairs;
 use kit::backend::{BackendFuture, ConsoleError};
 use kit::manual::ManualBackend;
@@ -15,6 +19,7 @@ use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 
 /// The name and the Markdown of every page.
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
+const PICTURES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/pictures.rs"));
 /// The former names of pages that have become part of others.
 const MERGED: [(&str, &str); 3] =
     [("changes", "history"), ("moving", "maintenance"), ("overview", "application-console")];
@@ -48,24 +53,44 @@ pub(crate) fn routes() -> Router {
         crate::api::reply(Manual.chapter(value(&query, "page"), value(&query, "q")).await)
     };
     let find = async |query: RawQuery| Json(search::best(&value(&query, "q")));
-    Router::new().route(PATH, get(page)).route(FIND_PATH, get(find))
+    let picture = async |Path(name): Path<String>| {
+        let kind = if name.ends_with(".svg") { "image/svg+xml" } else { "image/png" };
+        let found = PICTURES.iter().find(|(it, _)| *it == name).ok_or(StatusCode::NOT_FOUND);
+        found.map(|(_, bytes)| ([(CONTENT_TYPE, kind)], *bytes))
+    };
+    let router = Router::new()
+        .route(PATH, get(page))
+        .route(FIND_PATH, get(find))
+        .route(&format!("{PICTURES_PATH}/{{name}}"), get(picture));
+    // The browser keeps the fragment, and a merged page keeps the headings of its parts.
+    MERGED.iter().fold(router, |router, (former, now)| {
+        let redirect = get(Redirect::permanent(&format!("{ADDRESS}/{now}")));
+        router
+            .route(&format!("{ADDRESS}/{former}"), redirect.clone())
+            .route(&format!("{ADDRESS}/{former}.md"), redirect)
+    })
 }
 
 /// The page `name`, or without one the table of contents.
 fn chapter(name: &str) -> Option<Chapter> {
-    let markdown = match name {
-        "" => {
+    let name = name.trim_end_matches(".md");
+    let name = MERGED.iter().find(|(it, _)| *it == name).map_or(name, |(_, now)| now);
+    let markdown = match (name, PAGES.iter().find(|(it, _)| *it == name)) {
+        ("", _) => {
             let contents = README.split_once("## Manual\n\n")?.1.split_once("\n\n")?.0;
-            &format!("# Manual\n\n{contents}\n\n{ABOUT}")
+            format!("# Manual\n\n{contents}\n\n{ABOUT}")
         }
-        name => {
-            let name = name.trim_end_matches(".md");
-            let name = MERGED.iter().find(|(it, _)| *it == name).map_or(name, |(_, now)| now);
-            PAGES.iter().find(|(it, _)| *it == name)?.1
-        }
+        ("api", Some((_, page))) => page.replacen('\n', &format!("\n\n{}\n", api::links()), 1),
+        (_, Some((_, page))) => with_index(page),
+        (_, None) => api::page(name)?,
     };
     let title = markdown.lines().next()?.trim_start_matches("# ").replace('`', "");
-    Some(Chapter { title, html: render(&with_index(markdown)) })
+    let html = render(&markdown);
+    let is_chinese = name.ends_with(".zh");
+    Some(Chapter {
+        title,
+        html: if is_chinese { format!("<div lang=\"zh-CN\">{html}</div>") } else { html },
+    })
 }
 
 fn with_index(markdown: &str) -> String {
@@ -85,12 +110,17 @@ fn render(markdown: &str) -> String {
             Event::Start(Tag::Heading { id, .. }) => {
                 *id = Some(anchors.of(&markdown[source]).into());
             }
-            // A link to another file of the repository becomes plain text.
+            // A link to another file of the repository becomes plain text, and so does a picture there.
             Event::Start(Tag::Link { dest_url, .. }) => {
                 leads_out = dest_url.starts_with("../");
                 *dest_url = (!leads_out).then(|| target(dest_url))?.into();
             }
-            Event::End(TagEnd::Link) if leads_out => return None,
+            Event::Start(Tag::Image { dest_url, .. }) => {
+                leads_out = dest_url.starts_with("../");
+                *dest_url =
+                    format!("{PICTURES_PATH}/{}", dest_url.strip_prefix("pictures/")?).into();
+            }
+            Event::End(TagEnd::Link | TagEnd::Image) if leads_out => return None,
             Event::Html(text) | Event::InlineHtml(text) => return Some(Event::Text(text.clone())),
             _ => {}
         }
@@ -138,15 +168,18 @@ fn target(link: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
     use crate::tests::{assert_has, cluster, get};
 
     #[test]
     fn every_link_leads_to_a_page_and_a_heading() {
         let names = PAGES.iter().map(|(name, _)| *name).chain([""]);
-        let address = |name| format!("{ADDRESS}/{name}").trim_end_matches('/').to_owned();
-        let pages: BTreeMap<_, _> =
+        let address = |name: &str| format!("{ADDRESS}/{name}").trim_end_matches('/').to_owned();
+        let mut pages: BTreeMap<_, _> =
             names.map(|it| (address(it), chapter(it).unwrap().html)).collect();
+        pages.extend(api::pages().iter().map(|(name, page)| (address(name), render(page))));
         for (path, html) in &pages {
             let links = html.split(" href=\"").skip(1).filter_map(|it| it.split('"').next());
             for link in links.filter(|it| !it.contains("://")) {
@@ -168,14 +201,57 @@ mod tests {
         }
     }
 
+    #[tokio::test]
+    async fn the_address_of_a_merged_page_redirects() {
+        for (former, now) in MERGED {
+            let answer = get(cluster(), &format!("{ADDRESS}/{former}"), &[]).await;
+            assert_eq!(answer.headers["location"], format!("{ADDRESS}/{now}"));
+            assert!(PAGES.iter().any(|(name, _)| *name == now) && chapter(former) == chapter(now));
+        }
+    }
+
+    #[tokio::test]
+    async fn every_picture_is_shown_and_served() {
+        let html = String::from_iter(PAGES.iter().map(|(_, page)| render(page)));
+        let shown = html.split("<img src=\"").skip(1).filter_map(|it| it.split('"').next());
+        let kept = PICTURES.iter().map(|(name, _)| format!("{PICTURES_PATH}/{name}"));
+        assert_eq!(BTreeSet::from_iter(shown.map(str::to_owned)), BTreeSet::from_iter(kept));
+        let drawing = get(cluster(), &format!("{PICTURES_PATH}/concepts.svg"), &[]).await;
+        assert_eq!(drawing.headers["content-type"], "image/svg+xml");
+        assert_has(
+            &get(cluster(), "/ui/manual/concepts.zh", &[]).await,
+            &["<div lang=\"zh-CN\">", "concepts.zh.svg"],
+        );
+    }
+
     #[test]
-    fn the_address_of_a_merged_page_leads_to_its_text() {
-        for (name, words) in [
-            ("changes", "A record"),
-            ("moving", "How apps leave an agent"),
-            ("overview", "Last log lines"),
-        ] {
-            assert!(chapter(name).unwrap().html.contains(words), "{name}");
+    fn a_page_opens_with_its_purpose_and_an_example() {
+        // These teach by other means, or are for those who change Ekiden.
+        let others =
+            ["concepts", "tutorial", "compose-tutorial", "production", "readme", "internals"];
+        let pages =
+            PAGES.iter().filter(|(name, _)| !others.contains(&name.trim_end_matches(".zh")));
+        let is_good = |page: &str| {
+            let opening = page.split("\n## ").next().unwrap().split("\n| ").next().unwrap();
+            let purpose = opening.split("\n\n").nth(1).unwrap_or_default();
+            purpose.contains(['.', ':']) && !purpose.starts_with("```") && opening.contains("\n```")
+        };
+        let bad = Vec::from_iter(pages.filter(|(_, page)| !is_good(page)).map(|(name, _)| name));
+        assert!(bad.is_empty(), "{bad:?}");
+    }
+
+    #[test]
+    fn only_the_page_on_upgrading_names_versions() {
+        let versions = BTreeSet::from_iter(model::formats::ALL.map(|it| it.since));
+        let pages =
+            PAGES.iter().filter(|(name, _)| *name != "upgrading").chain(&[("README", README)]);
+        for (name, page) in pages {
+            let mut words = page.split(|it: char| !it.is_ascii_digit() && it != '.');
+            assert_eq!(
+                words.find(|it| versions.contains(it.trim_end_matches('.'))),
+                None,
+                "{name}"
+            );
         }
     }
 
@@ -207,10 +283,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_help_menu_leads_to_the_manual_the_api_and_the_version() {
-        assert_has(
-            &get(cluster(), "/", &[]).await,
-            &["/ui/manual/operator-api", "/ui/manual#about"],
-        );
+        assert_has(&get(cluster(), "/", &[]).await, &["/ui/manual/api-5050", "/ui/manual#about"]);
         assert_has(
             &get(cluster(), ADDRESS, &[]).await,
             &["/ui/manual/spark", "id=\"about\"", env!("CARGO_PKG_VERSION")],

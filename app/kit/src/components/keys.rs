@@ -133,8 +133,8 @@ pub(super) fn Keys(kind: ConsoleKind) -> impl IntoView {
 pub(super) fn help_links(kind: ConsoleKind) -> Vec<AnyView> {
     let words = ShellWords::here();
     let api = match kind {
-        ConsoleKind::Cluster => "/ui/manual/operator-api",
-        ConsoleKind::Apps => "/ui/manual/marathon-api",
+        ConsoleKind::Cluster => "/ui/manual/api-5050",
+        ConsoleKind::Apps => "/ui/manual/api-8080",
     };
     [("/ui/manual", words.manual), (api, words.api_reference), ("/ui/manual#about", words.about)]
         .map(|(href, label)| view! { <a href=href rel="external">{label}</a> }.into_any())

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use console_data::manual::{self, ADDRESS, Chapter, Matches};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 
-use super::{Anchors, PAGES, loading_links};
+use super::{Anchors, PAGES, api, loading_links};
 
 /// How many sections Ctrl+K offers.
 const OFFERED: usize = 3;
@@ -20,8 +20,20 @@ const MAX_WORDS: usize = 8;
 /// How many bytes an excerpt has before and after the first word that was found.
 const CONTEXT: (usize, usize) = (70, 170);
 
-static SECTIONS: LazyLock<Vec<Section>> =
-    LazyLock::new(|| PAGES.iter().flat_map(|(name, text)| sections(name, text)).collect());
+static SECTIONS: LazyLock<Vec<Section>> = LazyLock::new(|| {
+    let mut all = Vec::from_iter(PAGES.iter().flat_map(|(name, text)| sections(name, text)));
+    for (name, text) in api::pages() {
+        // The same types stand on many pages.
+        let operations = text.split_once("\n## Types\n").map_or("", |(before, _)| before);
+        all.extend(
+            sections(&name, operations)
+                .into_iter()
+                .skip(1)
+                .map(|it| Section { is_operation: true, ..it }),
+        );
+    }
+    all
+});
 
 /// A heading, and what follows until the next one. Nothing in it is Markdown.
 #[derive(Default)]
@@ -31,6 +43,8 @@ struct Section {
     page: String,
     heading: String,
     text: String,
+    /// Whether it is from the description of the API. Such sections come after the others.
+    is_operation: bool,
 }
 
 impl Section {
@@ -106,7 +120,7 @@ fn matching(words: &[String]) -> Vec<&'static Section> {
         return Vec::new();
     }
     let mut found: Vec<_> = SECTIONS.iter().filter_map(|it| Some((it.score(words)?, it))).collect();
-    found.sort_by_key(|(score, _)| Reverse(*score));
+    found.sort_by_key(|(score, it)| (it.is_operation, Reverse(*score)));
     found.into_iter().map(|(_, section)| section).collect()
 }
 
@@ -178,14 +192,17 @@ mod tests {
     #[test]
     fn the_page_about_a_word_comes_before_those_that_mention_it() {
         for (text, page) in [
-            ("certificate", "/certificates"),
+            ("domain", "/domains"),
+            ("createApp", "/api-8080-apps#createapp"),
+            ("教程", "/tutorial.zh"),
             ("Snapshots", "/snapshots"),
             ("host volumes", "/volumes#host-volumes"),
         ] {
-            let Matches { sections, more } = best(text);
-            assert!(sections[0].path.starts_with(page) && more > 0, "{text}: {sections:?}");
+            let Matches { sections, .. } = best(text);
+            assert!(sections[0].path.starts_with(page), "{text}: {sections:?}");
         }
-        for text in ["", " ? ", "ertificate", "certificate zzz", "证书"] {
+        assert!(best("certificate").more > 0);
+        for text in ["", " ? ", "ertificate", "certificate zzz"] {
             assert_eq!(best(text), Matches::default(), "{text}");
         }
     }
