@@ -10,6 +10,7 @@ mod new_docker;
 mod new_restic;
 mod packages;
 mod pinning;
+mod schemathesis;
 mod spark;
 mod toil;
 mod tutorial;

@@ -6,6 +6,7 @@ mod additions;
 mod agents;
 mod alerts;
 mod alerts_page;
+mod api;
 mod attention;
 mod autoscale;
 mod browser;

@@ -34,6 +34,7 @@ use observe::usage::{Traffic, Usage};
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tracing::debug;
 use web::audit::Trail;
 use web::auth::task_sessions::Admission;
 use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, SchedulerCheck, Source};
@@ -220,6 +221,7 @@ impl<'a> Parts<'a> {
                 let masters =
                     self.machines.iter().map(|it| it.masters_route(self.process.stop.clone()));
                 let router = masters.fold(router, Router::merge);
+                debug!(address = ?listener.local_addr(), "a port has these routes: {router:?}");
                 (listener, Site::new(router, access).audited(Arc::clone(&trail)))
             })
             .collect()

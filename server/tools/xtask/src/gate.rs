@@ -235,6 +235,7 @@ pub(crate) fn heavy_materials(workspace: &Workspace) -> Result<()> {
     install_client(workspace, "compose")?;
     install_client(workspace, "stacks")?;
     install_client(workspace, "rclone")?;
+    install_client(workspace, "schemathesis")?;
     install_client(workspace, "newest")?;
     install_frameworks(workspace)
 }
@@ -246,7 +247,7 @@ pub(crate) fn install_frameworks(workspace: &Workspace) -> Result<()> {
 
 /// Installs the clients of Mesos and Marathon that come from PyPI.
 pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
-    for client in ["pymesos", "marathon", "jobs", "mesos_cli"] {
+    for client in ["pymesos", "marathon", "jobs", "mesos_cli", "api"] {
         install_client(workspace, client)?;
     }
     python::ensure_axe(workspace)

@@ -1,0 +1,25 @@
+#!/usr/bin/env python3
+"""Creates a virtual environment with schemathesis, unless it exists.
+
+python3 end2end/clients/schemathesis_install.py target/clients/schemathesis
+"""
+
+import pathlib
+import subprocess
+import sys
+import venv
+
+PACKAGES = ["schemathesis==4.32.5"]
+
+
+def install(folder: pathlib.Path) -> None:
+    done = folder / "packages"
+    if not done.exists() or done.read_text() != str(PACKAGES):
+        venv.create(folder, with_pip=True, clear=True)
+        pip = [str(folder / "bin" / "python"), "-m", "pip", "--quiet", "--disable-pip-version-check"]
+        subprocess.check_call([*pip, "install", *PACKAGES])
+        done.write_text(str(PACKAGES))
+
+
+if __name__ == "__main__":
+    install(pathlib.Path(sys.argv[1]).absolute())
