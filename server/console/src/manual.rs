@@ -21,8 +21,25 @@ use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
 const PICTURES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/pictures.rs"));
 /// The former names of pages that have become part of others.
-const MERGED: [(&str, &str); 3] =
-    [("changes", "history"), ("moving", "maintenance"), ("overview", "application-console")];
+const MERGED: [(&str, &str); 17] = [
+    ("backups", "disaster"),
+    ("certificates", "domains"),
+    ("changes", "history"),
+    ("deployers", "permissions"),
+    ("early-builds", "upgrading"),
+    ("every-agent", "placement"),
+    ("files", "logs"),
+    ("gpus", "tasks"),
+    ("large-clusters", "masters"),
+    ("lifetimes", "services"),
+    ("moving", "maintenance"),
+    ("overview", "application-console"),
+    ("own-zookeeper", "from-mesos"),
+    ("project-page", "application-console"),
+    ("quota", "roles"),
+    ("service-machines", "services"),
+    ("zk-command", "zookeeper"),
+];
 /// A longer page begins with links to its sections.
 const SHORT_BYTES: usize = 8_000;
 const README: &str = include_str!("../../../README.md");

@@ -181,6 +181,6 @@ the effective values and their sources; secrets are masked. `GET /flags` shows t
 ## The masters
 
 `--zk`, `--quorum`, and the `server.N` lines of `zoo.cfg` with `myid` name the masters: see
-[Three masters](masters.md). They store the state themselves, even with [your own ZooKeeper](own-zookeeper.md). That page
+[Three masters](masters.md). They store the state themselves, even with [your own ZooKeeper](from-mesos.md). That page
 also describes `ekiden marathon`, which takes Marathon's flags, `--work_dir`, `--allowed_hosts` and `--config_root`.
 ";
