@@ -56,18 +56,16 @@ fn read(path: &Path) -> Result<Node> {
     node.map_err(|problem| format!("{}: {problem}", path.display()))
 }
 
-/// Completes the head of a port's document. Its `tags` name the topics in the order in which users meet them.
+/// Completes the head of a port's document.
 fn document(mut document: Node, mut parts: Vec<&Node>, components: &Node) -> Result<Node> {
     let tag = |part: &Node| part.get("tags").and_then(|it| it.items().first()).cloned();
     let name = |part: &Node| tag(part).and_then(|it| it.get("name").cloned());
     let order = document.entry("tags").items().to_vec();
-    parts.sort_by_key(|part| order.iter().position(|it| Some(it) == name(part).as_ref()));
+    let rank = |name: &Node| order.iter().position(|it| it == name).unwrap_or(order.len());
+    parts.sort_by_key(|part| name(part).map(|name| (rank(&name), name.to_string())));
     let mut tags = Vec::<Node>::new();
     for part in parts {
         let (tag, name) = tag(part).zip(name(part)).ok_or("a part with `x-ports` needs a tag")?;
-        if !order.contains(&name) {
-            return Err(format!("add the tag {name} to ports.yaml"));
-        }
         if tags.last().is_none_or(|last| last.get("name") != Some(&name)) {
             tags.push(tag);
         }

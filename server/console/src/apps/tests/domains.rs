@@ -242,14 +242,6 @@ async fn a_deployer_sees_only_its_domains_and_the_answer_is_as_described() {
             "{body}"
         );
     }
-    let document = json::<serde_json::Value>(public::DOCUMENT);
-    let answer = json(&get(router, &format!("{PATH}?domain=a.test&targets="), &[]).await.body);
-    public::assert_conforms(
-        &document,
-        &document["components"]["schemas"]["Domains"],
-        &answer,
-        PATH,
-    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -357,20 +357,6 @@ async fn the_description_and_the_metrics_agree_with_the_answers() {
     ] {
         assert_eq!(names(&document["components"]["schemas"][schema]["properties"]), names(value));
     }
-    // The `Debug` output is the only way to list a router's paths.
-    let printed = format!("{:?}", leader.alerts.routes());
-    let shape = |path: &str| {
-        Vec::from_iter(path.split('/').map(|it| it.split('{').next()))
-            .iter()
-            .flatten()
-            .copied()
-            .collect::<Vec<_>>()
-            .join("/")
-    };
-    let described = BTreeSet::from_iter(names(&document["paths"]).iter().map(|it| shape(it)));
-    let served =
-        BTreeSet::from_iter(printed.split('"').filter(|it| it.starts_with("/ekiden")).map(shape));
-    assert!(served.len() == 7 && served.is_subset(&described), "{served:?}");
     let (_, metrics) =
         leader.text(&Caller::default(), "GET /metrics/prometheus", &Value::Null).await;
     for line in

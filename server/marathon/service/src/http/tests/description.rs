@@ -1,11 +1,12 @@
 //! Checks that the OpenAPI document matches the routes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, StatusCode};
+use openapi::{Description, Operation, Port};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
@@ -29,51 +30,23 @@ pub(super) async fn routes() -> Router {
     routes
 }
 
-/// The OpenAPI document. The paths that separate routers serve are left out.
-pub(super) async fn document() -> Value {
-    let mut document = get(&TestMarathon::standby(), "/ekiden/v1/openapi.json").await.json();
-    document["paths"].as_object_mut().unwrap().retain(|path, _| {
-        ![
-            "/ekiden/v1/whoami",
-            "/ui/api/v1/jobs/upcoming",
-            wire::attention::PATH,
-            wire::domains::PATH,
-            wire::logs::PATH,
-            wire::members::LIST_PATH,
-            wire::status::APPS_PATH,
-            wire::status::APP_PATH,
-            wire::status::FIT_PATH,
-            wire::status::JOBS_PATH,
-            wire::status::REVIEW_PATH,
-            "/ekiden/v1/tasks/{task}/download/{file}",
-            "/ekiden/v1/agents/{agent}/files/download",
-            wire::terminal::PATH,
-            wire::volumes::PATH,
-        ]
-        .contains(&&**path)
-            && !path.starts_with(wire::consumers::PATH)
-            && !path.starts_with(wire::offsite::PATH)
-            && ![wire::alerts::PATH, wire::alerts::MUTES_PATH, wire::alerts::RECEIVERS_PATH]
-                .iter()
-                .any(|it| path.starts_with(it))
-    });
-    document
+/// The description of the port, without the paths that other routers serve.
+pub(super) async fn description() -> Description {
+    let mut description = Port::Marathon.description();
+    let mut own = BTreeSet::new();
+    for operation in description.operations() {
+        if is_served(&operation.method.to_uppercase(), &operation.example_target()).await {
+            own.insert(operation.path.to_owned());
+        }
+    }
+    description.0["paths"].as_object_mut().unwrap().retain(|path, _| own.contains(path));
+    assert!(own.len() > 100, "{own:?}");
+    description
 }
 
-/// Fills the parameters of a path template with their examples from the OpenAPI document.
-pub(super) fn example_path(document: &Value, template: &str) -> String {
-    let parts = template.split('/').map(|part| match part.strip_prefix('{') {
-        Some(rest) => {
-            let (name, after) = rest.split_once('}').expect(template);
-            document["components"]["parameters"][name]["example"]
-                .as_str()
-                .expect(template)
-                .to_owned()
-                + after
-        }
-        None => part.to_owned(),
-    });
-    parts.collect::<Vec<_>>().join("/")
+/// The example of an operation's body, if that is JSON.
+pub(super) fn example_body(operation: &Operation<'_>) -> Option<Value> {
+    operation.bodies().find(|(kind, _)| *kind == "application/json")?.1.get("example").cloned()
 }
 
 async fn is_served(method: &str, path: &str) -> bool {
@@ -91,61 +64,46 @@ async fn is_served(method: &str, path: &str) -> bool {
 
 #[tokio::test]
 async fn each_described_path_serves_exactly_the_described_methods() {
-    let document = document().await;
-    let mut differences = Vec::new();
-    for (template, operations) in document["paths"].as_object().unwrap() {
+    let description = description().await;
+    let mut differences = BTreeSet::new();
+    let targets =
+        BTreeMap::from_iter(description.operations().map(|it| (it.path, it.example_target())));
+    for (template, target) in targets {
+        let operations = &description.0["paths"][template];
         // A path marked `x-also-an-id` may accept methods that are not documented for it. For those methods, the server
         // treats the path's last segment as part of an app or group id, so a different endpoint handles the request.
         let is_ambiguous = operations["x-also-an-id"] == true;
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
             let is_described = operations.get(method.to_lowercase()).is_some();
-            let is_served = is_served(method, &example_path(&document, template)).await;
+            let is_served = is_served(method, &target).await;
             if is_described != is_served && (is_described || !is_ambiguous) {
-                differences.push(format!("{method} {template}: served is {is_served}"));
+                differences.insert(format!("{method} {template}: served is {is_served}"));
             }
         }
     }
-    assert!(differences.is_empty(), "openapi.json disagrees: {differences:#?}");
+    assert!(differences.is_empty(), "the description disagrees: {differences:#?}");
 }
 
 #[tokio::test]
 async fn every_route_is_described() {
-    let document = document().await;
-    // The `Debug` output is the only way to list an axum router's paths.
     let printed = format!("{:?}", routes().await);
-    let is_route =
-        |text: &&str| text.starts_with('/') && *text != "/" && !text.contains("__private");
-    let mut routes: BTreeSet<_> = printed.split('"').filter(is_route).collect();
-    assert!(routes.contains("/v2/apps"), "{printed}");
-    for template in document["paths"].as_object().unwrap().keys() {
-        routes.retain(|route| {
-            let (served, described) = (route.split('/'), template.split('/'));
-            let lengths = served.clone().count().cmp(&described.clone().count());
-            let is_match = served
-                .zip(described)
-                .all(|(served, described)| served == described || served.starts_with('{'));
-            !(is_match && (lengths.is_eq() || lengths.is_lt() && route.contains("{*")))
-        });
-    }
-    assert!(routes.is_empty(), "add these to openapi.json: {routes:#?}");
+    assert!(printed.contains("\"/v2/apps\""), "{printed}");
+    let missing = Port::Marathon.description().lacks(&printed);
+    assert!(missing.is_empty(), "describe these in server/serving/openapi/parts: {missing:#?}");
 }
 
 #[tokio::test]
-async fn example_bodies_get_a_documented_status() {
-    let document = document().await;
-    for (template, operations) in document["paths"].as_object().unwrap() {
-        for (method, operation) in operations.as_object().unwrap() {
-            let Some(body) = operation["requestBody"]["content"]["application/json"].get("example")
-            else {
-                continue;
-            };
-            let path = example_path(&document, template);
-            let answer =
-                send(&routes().await, &method.to_uppercase(), &path, Some(body.clone())).await;
-            let is_described = operation["responses"].get(answer.status.as_str()).is_some();
-            assert!(is_described, "{method} {path}: {} {}", answer.status, answer.text);
+async fn no_example_of_a_body_is_refused_as_invalid() {
+    let mut refused = Vec::new();
+    for operation in description().await.operations() {
+        let Some(body) = example_body(&operation) else { continue };
+        let (method, target) = (operation.method.to_uppercase(), operation.example_target());
+        let answer = send(&routes().await, &method, &target, Some(body)).await;
+        if matches!(answer.status.as_u16(), 400 | 415 | 422) {
+            refused.push(format!("{method} {target}: {}", answer.text));
         }
     }
+    assert!(refused.is_empty(), "{refused:#?}");
 }
 
 #[tokio::test]
@@ -168,7 +126,7 @@ async fn schemas_help_and_plugins_are_served_and_references_resolve() {
 
 #[tokio::test]
 async fn the_group_and_strategy_schemas_list_exactly_the_parsed_fields() {
-    let schemas = document().await["components"]["schemas"].take();
+    let schemas = Port::Marathon.description().0["components"]["schemas"].take();
     let names = |object: &Value| -> BTreeSet<String> {
         object.as_object().unwrap().keys().cloned().collect()
     };

@@ -4,9 +4,8 @@ use axum::{Extension, Router};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use web::auth::{Caller, Identity, Role};
-use wire::network::{ENCRYPTION_PATH, ISOLATION_PATH};
 
-use super::description::{document, example_path, routes};
+use super::description::{description, example_body, routes};
 use super::streams::open;
 use super::{TestMarathon, accepted, get, send};
 use crate::http::{Api, Backend as _, router};
@@ -34,54 +33,31 @@ pub(super) async fn expect(api: &Router, request: &str, body: Value, status: u16
 
 #[tokio::test]
 async fn every_described_operation_respects_every_role() {
-    let document = document().await;
+    let description = description().await;
     for role in [Role::Viewer, deployer("/other"), deployer("/shop"), Role::Operator] {
         let unlimited = routes().await;
         let before = get(&unlimited, "/v2/groups").await.text;
         let api = with_role(&unlimited, role.clone());
-        for (template, operations) in document["paths"].as_object().unwrap() {
-            for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
-                let Some(operation) = operations.get(method.to_lowercase()) else { continue };
-                let body = operation["requestBody"]["content"]["application/json"].get("example");
-                let path = example_path(&document, template);
-                let answer = send(&api, method, &path, body.cloned()).await;
-                let context = format!("{role}: {method} {path}: {} {}", answer.status, answer.text);
+        for operation in description.operations() {
+            let (template, path) = (operation.path, operation.example_target());
+            let method = &*operation.method.to_uppercase();
+            let answer = send(&api, method, &path, example_body(&operation)).await;
+            let context = format!("{role}: {method} {path}: {} {}", answer.status, answer.text);
 
-                let reserved = [
-                    "logging",
-                    "eventSubscriptions",
-                    "certificate",
-                    "balancers",
-                    "domain-settings",
-                ];
-                let is_reserved = reserved.iter().any(|word| template.contains(word))
-                    || template == "/ekiden/v1/volumes/{volume}/key"
-                    || template == "/ekiden/v1/release/{app}"
-                    || ([ISOLATION_PATH, ENCRYPTION_PATH].contains(&&**template)
-                        && method != "GET")
-                    || (matches!(&**template, "/v2/leader" | "/ekiden/v1/default-protection")
-                        && method != "GET");
-                let is_ruled_out = match role {
-                    Role::Balancer => unreachable!("the gate decides for this role"),
-                    Role::Viewer => {
-                        is_reserved
-                            || method != "GET"
-                            || template.ends_with("{blob}")
-                            || template.contains("/projects/")
-                    }
-                    Role::Deployer { .. } => is_reserved,
-                    Role::Operator => false,
-                };
-                let is_refused = answer.status == 403 && answer.text.contains("`dana` is a");
-                assert_eq!(is_refused, is_ruled_out, "{context}");
-                if role == deployer("/other") && answer.status == 200 {
-                    let is_documentation =
-                        ["openapi", "schemas", "help"].iter().any(|word| path.contains(word));
-                    assert!(is_documentation || !answer.text.contains("shop"), "{context}");
-                }
-                if !role.may_deploy("/shop") {
-                    assert_eq!(get(&unlimited, "/v2/groups").await.text, before, "{context}");
-                }
+            let is_ruled_out = match (&role, operation.text("x-role")) {
+                (Role::Viewer, least) => matches!(least, "deployer" | "operator"),
+                (Role::Deployer { .. }, least) => least == "operator",
+                (Role::Operator | Role::Balancer, _) => false,
+            };
+            let is_refused = answer.status == 403 && answer.text.contains("`dana` is a");
+            assert_eq!(is_refused, is_ruled_out, "{context}");
+            if role == deployer("/other") && answer.status == 200 {
+                let is_documentation =
+                    ["openapi", "schemas", "help"].iter().any(|word| path.contains(word));
+                assert!(is_documentation || !answer.text.contains("shop"), "{context}");
+            }
+            if !role.may_deploy("/shop") {
+                assert_eq!(get(&unlimited, "/v2/groups").await.text, before, "{context}");
             }
         }
     }
