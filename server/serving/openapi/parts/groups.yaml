@@ -223,7 +223,7 @@ components:
       type: object
       properties:
         id:
-          {type: string, description: "The id is relative to the enclosing group, or to the request's path. A nested group needs an id."}
+          {type: string, description: The id is relative to the enclosing group or the request's path. Nested groups need one.}
         apps: {type: array, items: {$ref: "#/components/schemas/AppDefinition"}}
         pods: {type: array, items: {$ref: "#/components/schemas/Pod"}, description: An empty list changes nothing.}
         groups: {type: array, items: {$ref: "#/components/schemas/GroupDefinition"}}

@@ -119,6 +119,7 @@ paths:
       description: Passwords are masked in the jobs that the caller may not deploy.
       parameters:
         - {name: q, in: query, schema: {type: string}, description: Lists only the jobs that have this text.}
+        - {name: state, in: query, schema: {$ref: "#/components/schemas/JobStanding"}, description: Lists only such jobs.}
         - {name: page, in: query, schema: {type: integer, minimum: 1, default: 1}, description: The number of the page.}
         - {name: size, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50},
            description: How many jobs a page has.}
@@ -156,14 +157,14 @@ components:
       required: [task]
       properties:
         id:
-          {type: string, description: "An id like that of an app, but without dots. A PUT takes a missing id from the request's path."}
+          {type: string, description: An id like an app's but without dots. A PUT takes a missing id from the request's path.}
         description: {type: string}
         labels: {$ref: "#/components/schemas/TextMap"}
         task: {$ref: "#/components/schemas/JobTask"}
         schedules: {type: array, items: {$ref: "#/components/schemas/JobSchedule"}, maxItems: 32}
         after: {type: array, items: {type: string}, description: The job runs whenever all these jobs have succeeded.}
         dependencies:
-          {type: array, items: {type: string}, description: "The apps, groups and jobs that come before this job in a deployment."}
+          {type: array, items: {type: string}, description: "The apps, groups and jobs that are deployed first."}
         paused: {type: boolean, description: "Suspends `schedules` and `after`. Without this member, the job stays as it is."}
         overlap: {$ref: "#/components/schemas/JobOverlap"}
         retries: {type: integer, minimum: -1, description: How many attempts may follow the first. -1 sets no limit.}
@@ -257,13 +258,21 @@ components:
         jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
     JobStatusList:
       type: object
-      required: [rows, total, matching, page, size]
+      required: [rows, total, matching, page, size, states]
       properties:
         rows: {type: array, items: {$ref: "#/components/schemas/Job"}}
         total: {type: integer, description: How many jobs the caller may see.}
         matching: {type: integer, description: How many jobs pass the filters.}
         page: {type: integer}
         size: {type: integer}
+        states: {type: array, items: {$ref: "#/components/schemas/JobCount"}, description: The counts ignore the filters.}
+    JobStanding: {type: string, enum: [failed, active, paused, idle], description: A job has the first state that applies.}
+    JobCount:
+      type: object
+      required: [state, count]
+      properties:
+        state: {$ref: "#/components/schemas/JobStanding"}
+        count: {type: integer}
     Job:
       description: A job in a list has no `definition`, only its latest 20 runs, and no attempts.
       type: object
@@ -303,7 +312,7 @@ components:
         obstacle: {type: string, description: "What holds the run up: a reason as in `/v2/queue`, or `AgentUnreachable`."}
         reason: {type: string, description: "Why the run waits or has not succeeded, in words."}
         exitStatus: {type: integer, description: The status with which the last attempt has failed.}
-        attempts: {type: array, items: {$ref: "#/components/schemas/JobAttempt"}, description: "The latest attempts, oldest first."}
+        attempts: {type: array, items: {$ref: "#/components/schemas/JobAttempt"}, description: The oldest attempt comes first.}
     JobAttempt:
       description: One task of a run. Its times are in milliseconds since 1970.
       type: object
