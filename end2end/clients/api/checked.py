@@ -85,6 +85,7 @@ class Api:
         self.host = host
         self.description = description
         self.tokens = tokens
+        self.called: set[str] = set()
         self.succeeded: set[str] = set()
 
     def __call__(
@@ -96,11 +97,13 @@ class Api:
         expect: int | None = None,
         as_role: str | None = None,
         headers: Mapping[str, str] | None = None,
+        is_endless: bool = False,
         **parameters: Json,
     ) -> Answer:
         """Calls an operation with its least role, and with the described examples for the body and what is required.
 
-        The answer must be a success, or have the status `expect`. Of a stream, the answer has only the head.
+        The answer must be a success, or have the status `expect`. Of a stream, the answer has only the head;
+        `is_endless` announces a stream that its content type does not give away.
         """
         operation = self.description.operations[operation_id]
         target = self._target(operation, parameters)
@@ -109,13 +112,15 @@ class Api:
         role = operation.facts["x-role"]
         if operation_id not in self.succeeded and role in ROLES[1:]:
             lesser = ROLES[ROLES.index(role) - 1]
-            refused = self._send(operation, target, content, head, lesser)
-            assert refused.status in (401, 403), f"{operation_id} needs {role}, but {lesser} got {refused.status}"
+            refused = self._send(operation, target, content, head, lesser, is_endless)
+            # A WebSocket opens for every role, and carries the refusal as a message.
+            assert refused.status in (101, 401, 403), f"{operation_id} needs {role}, but {lesser} got {refused.status}"
             self._check(operation, refused)
-        answer = self._send(operation, target, content, head, as_role or role)
+        answer = self._send(operation, target, content, head, as_role or role, is_endless)
         is_expected = answer.status == expect if expect else answer.status < 400
         assert is_expected, f"{operation_id} ({target}) answered {answer.status}: {answer.body[:600]!r}"
         self._check(operation, answer)
+        self.called.add(operation_id)
         if answer.status < 400 and as_role is None:
             self.succeeded.add(operation_id)
         return answer
@@ -154,13 +159,16 @@ class Api:
             body = (urllib.parse.urlencode if "urlencoded" in kind else write)(body).encode()
         return body, head | {"Content-Type": kind}
 
-    def _send(self, operation: Operation, target: str, body: bytes | None, head: dict[str, str], role: str) -> Answer:
+    def _send(
+        self, operation: Operation, target: str, body: bytes | None, head: dict[str, str], role: str, is_endless: bool
+    ) -> Answer:
         credentials = {"Authorization": f"Bearer {self.tokens[role]}"} if role in self.tokens else {}
         connection = HTTPConnection(self.host, operation.port, timeout=PATIENCE_SECONDS)
         try:
             connection.request(operation.method, target, body, credentials | head)
             response = connection.getresponse()
-            return Answer(response.status, response.headers, b"" if is_stream(response) else response.read())
+            has_no_end = is_stream(response) or (is_endless and response.status == 200)
+            return Answer(response.status, response.headers, b"" if has_no_end else response.read())
         finally:
             connection.close()
 
@@ -179,7 +187,10 @@ class Api:
 
 
 def is_stream(response: HTTPResponse) -> bool:
-    return response.status == 101 or response.headers.get_content_type() == "text/event-stream"
+    return response.status == 101 or response.headers.get_content_type() in (
+        "text/event-stream",
+        "application/x-ndjson",
+    )
 
 
 def until(what: str, look: Callable[[], Found | None]) -> Found:

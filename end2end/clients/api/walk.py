@@ -4,12 +4,15 @@
 python3 end2end/clients/api/walk.py HOST OPERATOR_TOKEN_FILE [WALK ...]
 
 Each module in `walks` has a function `walk(apps, cluster)`, which gets the APIs of the ports 8080 and 5050.
+A module that disturbs the cluster sets `LAST = True`, and runs after the others. Its `UNREACHABLE` maps the
+operations that cannot succeed on this cluster to the reason; it must still call them, for their refusal.
 """
 
 import importlib
 import json
 import pathlib
 import sys
+import time
 import urllib.request
 from collections.abc import Callable
 
@@ -39,14 +42,20 @@ def add_users(host: str, token: str) -> dict[str, str]:
 
 
 def run(host: str, token: str, names: list[str], describe: Callable[[int], Json]) -> list[str]:
-    """Returns the operations that no walk has called with success."""
+    """Returns the operations that no walk has called with success, or for its refusal if it is unreachable."""
     tokens = add_users(host, token)
     apis = [Api(host, Description(port, describe(port)), tokens) for port in PORTS]
-    for name in names:
-        print("walk", name, flush=True)
-        importlib.import_module(f"walks.{name}").walk(*apis)
+    modules = [importlib.import_module(f"walks.{name}") for name in names]
+    for module in sorted(modules, key=lambda it: getattr(it, "LAST", False)):
+        start = time.monotonic()
+        module.walk(*apis)
+        print(f"{module.__name__}: {time.monotonic() - start:.1f} s", flush=True)
     described = {name for api in apis for name in api.description.operations}
-    return sorted(described - {name for api in apis for name in api.succeeded})
+    called = {name for api in apis for name in api.called}
+    succeeded = {name for api in apis for name in api.succeeded}
+    unreachable = {name for module in modules for name in getattr(module, "UNREACHABLE", {})}
+    assert unreachable <= called, f"no walk asks for the refusal of {sorted(unreachable - called)}"
+    return sorted(described - succeeded - unreachable)
 
 
 def main(host: str, token_file: str, *names: str) -> None:
