@@ -1,0 +1,31 @@
+# Who the caller is.
+x-ports: [8080, 5050]
+tags: [{name: Users, description: "Accounts, their roles and their tokens."}]
+paths:
+  /ekiden/v1/whoami:
+    get:
+      operationId: getCaller
+      x-role: balancer
+      summary: Shows the caller's name, kind, role and groups.
+      responses:
+        "200":
+          description: The caller.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Caller"}
+              example: {name: ann, kind: user, role: deployer, groups: [/shop]}
+components:
+  schemas:
+    Caller:
+      type: object
+      required: [name, kind]
+      properties:
+        name: {type: [string, "null"]}
+        kind:
+          description: >-
+            A `user` has an account, and only a user has a role. A `principal` comes from the server's flags, and `cluster` has
+            sent the operator token. Callers are `anonymous` where the server needs no credentials.
+          type: string
+          enum: [user, principal, cluster, anonymous]
+        role: {$ref: "#/components/schemas/UserRole"}
+        groups: {type: array, items: {type: string}, description: The groups of a deployer.}
