@@ -69,7 +69,7 @@ class Description:
 
 
 def close(schema: Json) -> Json:
-    """Forbids members that are not described. The published schemas allow them, so that old clients read new answers."""
+    """Forbids members that are not described. The published schemas allow them, so old clients read new answers."""
     if isinstance(schema, list):
         return [close(it) for it in schema]
     if not isinstance(schema, dict):
