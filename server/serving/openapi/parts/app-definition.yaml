@@ -9,6 +9,8 @@ components:
         An app, or a change of an app. A new app needs `id`, and `cmd`, `args` or an image. The server ignores unknown members,
         and takes `null` for a missing member. `/v2/apps` accepts `configFiles`, `filePermissions`, `onEveryAgent`, `autoscale`,
         `domains` and `service`, but only `/ekiden/v1/definitions` shows these six.
+        Only an operator may define an app that can reach its agent, such as a command outside Docker, unless the masters
+        have `--trust_deployers`.
       type: object
       properties:
         id: {type: string, description: "A path of lower-case letters, digits, dots and hyphens, such as `/shop/web`."}

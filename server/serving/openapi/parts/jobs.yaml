@@ -194,7 +194,10 @@ components:
         softError: {type: [boolean, "null"]}
         highPriority: {type: [boolean, "null"]}
     JobTask:
-      description: What runs, and where. `AppDefinition` explains the members. A job has no persistent volumes.
+      description: >-
+        What runs, and where. `AppDefinition` explains the members. A job has no persistent volumes.
+        Only an operator may define a task that can reach its agent, such as a command outside Docker, unless the masters
+        have `--trust_deployers`.
       type: object
       additionalProperties: false
       properties:

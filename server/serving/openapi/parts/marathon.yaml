@@ -112,7 +112,7 @@ paths:
         content:
           application/json:
             schema: {$ref: "#/components/schemas/LogLevelChange"}
-            example: {logger: marathon_service, level: debug, durationSeconds: 60}
+            example: {logger: mesosphere.marathon, level: debug, durationSeconds: 60}
       responses:
         "200":
           description: The level is in force.
@@ -147,7 +147,7 @@ components:
       type: object
       required: [logger, level]
       properties:
-        logger: {type: string, minLength: 1, description: A name from the list of log levels.}
+        logger: {type: string, minLength: 1, description: "`ROOT`, `mesosphere.marathon`, or a listed logger."}
         level: {type: string, enum: ["off", fatal, error, warn, info, debug, trace, all]}
         durationSeconds: {type: integer, minimum: 1, maximum: 2147483647, description: The old level returns after this time.}
 

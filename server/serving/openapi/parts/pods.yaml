@@ -172,6 +172,8 @@ components:
       description: >-
         The definition of a pod. `/v2/pods` accepts `onEveryAgent` and the containers' `configFiles`, but only
         `/ekiden/v1/definitions` shows these two.
+        Only an operator may define a pod that can reach its agent, such as a command outside Docker, unless the masters
+        have `--trust_deployers`.
       type: object
       required: [containers]
       properties:
