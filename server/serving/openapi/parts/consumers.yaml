@@ -57,8 +57,8 @@ components:
       additionalProperties: false
       properties:
         problem: {type: [string, "null"], description: Why the consumer cannot do its work.}
-        balancer: {$ref: "#/components/schemas/BalancerReport"}
-    BalancerReport:
+        balancer: {$ref: "#/components/schemas/ReportedBalancer"}
+    ReportedBalancer:
       description: Where a balancer listens, and what passes through it.
       type: object
       required: [ips, groups, http_port, https_port, allows_raw_labels, closed, refused, upgrades]

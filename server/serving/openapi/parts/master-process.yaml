@@ -98,7 +98,8 @@ paths:
     get:
       operationId: browseMasterFiles
       x-role: operator
-      summary: Shows the size, time and owner of this master's log file.
+      summary: Lists a folder, as an agent does for a sandbox.
+      description: A master serves no folder, so the list is empty for its log file.
       parameters: [{$ref: "#/components/parameters/masterFile"}, {$ref: "#/components/parameters/jsonp"}]
       responses:
         "200":
