@@ -44,7 +44,7 @@ def walk_metronome(apps: Api) -> None:
     name = "walk-jobs.huge"
     placement = {"constraints": [{"attribute": "hostname", "operator": "LIKE", "value": ".*"}]}
     restart = {"policy": "ON_FAILURE", "activeDeadlineSeconds": 600}
-    job = {
+    job: Json = {
         "id": name,
         "run": HUGE | BRIDGED | {"placement": placement, "restart": restart, "docker": {"image": "busybox"}},
     }
