@@ -9,7 +9,7 @@ import subprocess
 import sys
 import venv
 
-PACKAGES = ["jsonschema==4.26.0", "openapi-python-client==GEN", "mypy==2.5.0", "types-jsonschema==4.26.0.20261220"]
+PACKAGES = ["jsonschema==4.26.0", "openapi-python-client==0.29.1", "mypy==2.5.0", "types-jsonschema==4.26.0.20261220"]
 
 
 def install(folder: pathlib.Path) -> None:

@@ -11,8 +11,8 @@ def walk(apps: Api, cluster: Api) -> None:
     cluster("deleteUser")
 
     # A viewer may manage only the account of the same name.
-    cluster("createUserToken", name="viewer")
-    assert "ci" in cluster("getUser", name="viewer").json["tokens"]
+    created = cluster("createUserToken", name="viewer").json
+    assert cluster("getUser", name="viewer").json["expires_ms"] == {"ci": created["expires_ms"]}
     cluster("getUser", name="operator", expect=403)
     cluster("deleteUserToken", name="viewer")
     cluster("setUserPassword", {"password": "not a secret", "old_password": "not a secret"}, name="viewer")

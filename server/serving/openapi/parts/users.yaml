@@ -81,7 +81,11 @@ paths:
       operationId: createUserToken
       x-role: viewer
       summary: Makes a token, with which a script acts as the user.
-      description: Users may make tokens for themselves. Tokens for others need an operator.
+      description: >-
+        Users may make tokens for themselves. Tokens for others need an operator. If the request is made with a token that
+        expires, the new token expires no later.
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/UserTokenRequest"}, example: {valid_for_seconds: 86400}}}
       responses:
         "201":
           description: The token. The cluster keeps only its digest, and cannot show it again.
@@ -116,6 +120,15 @@ components:
         role: {$ref: "#/components/schemas/UserRole"}
         groups: {type: array, items: {type: string}, description: The groups of a deployer.}
         tokens: {type: array, items: {type: string}, description: The labels of the user's tokens.}
+        expires_ms:
+          description: When tokens expire or have expired, by label, in milliseconds since 1970.
+          type: object
+          additionalProperties: {type: integer}
+    UserTokenRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        valid_for_seconds: {type: integer, minimum: 1, maximum: 315360000, description: "Without it, the token does not expire."}
     NewUser:
       type: object
       additionalProperties: false
@@ -144,3 +157,4 @@ components:
       required: [token]
       properties:
         token: {type: string, description: "Send it as `Authorization: Bearer TOKEN`."}
+        expires_ms: {type: integer, description: "When the token expires, in milliseconds since 1970."}
