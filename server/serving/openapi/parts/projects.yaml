@@ -1,0 +1,183 @@
+# Groups that change as one, with their jobs, secrets and files.
+x-ports: [8080]
+tags:
+  - name: Projects
+    description: A project is a group that changes as one, with its jobs, its secrets and the files that describe it.
+paths:
+  /ekiden/v1/projects/{group}:
+    parameters:
+      - name: group
+        in: path
+        required: true
+        schema: {type: string}
+        example: shop
+        description: The id of the project's group. Its slashes may be escaped or not.
+    get:
+      operationId: getProject
+      x-role: deployer
+      summary: Shows a project's files, and names its jobs, volumes and secrets.
+      parameters:
+        - name: version
+          in: query
+          schema: {type: string}
+          description: Shows the files as they were after the change with this version.
+      responses:
+        "200":
+          description: What the project has beside its apps.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Project"}}}
+    put:
+      operationId: deployProject
+      x-role: deployer
+      summary: Deploys a group with its jobs, secrets and files as one change.
+      description: This is the request that `ekiden deploy` makes of a compose file.
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/projectDryRun"}
+        - {$ref: "#/components/parameters/revision"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ProjectRequest"}
+            example: {group: {apps: [{id: web, container: {docker: {image: nginx}}}]}, jobs: []}
+      responses:
+        "200": {$ref: "#/components/responses/ProjectChange"}
+    patch:
+      operationId: editProject
+      x-role: deployer
+      summary: Edits some fields of several apps and jobs of a group as one change.
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/projectDryRun"}
+        - {$ref: "#/components/parameters/revision"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ProjectEdits"}
+            example: {members: {web: {mem: 256, env: {LOG_LEVEL: debug}}}}
+      responses:
+        "200": {$ref: "#/components/responses/ProjectChange"}
+    delete:
+      operationId: removeProject
+      x-role: deployer
+      summary: Removes the apps and jobs of a group as one change.
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/projectDryRun"}
+        - {$ref: "#/components/parameters/revision"}
+        - name: volumes
+          in: query
+          schema: {type: boolean, default: false}
+          description: Also ends the project's named volumes, which are then kept for some days.
+      responses:
+        "200": {$ref: "#/components/responses/ProjectChange"}
+components:
+  parameters:
+    projectDryRun:
+      name: dryRun
+      in: query
+      schema: {type: boolean, default: false}
+      description: Only answers with the plan, and changes nothing.
+    revision:
+      name: revision
+      in: query
+      schema: {type: string, pattern: "^[0-9a-f]{16}$"}
+      description: The revision from a dry run. The request is refused with 409 if the group has changed since.
+  responses:
+    ProjectChange:
+      description: The deployment has begun. A dry run answers with its plan instead.
+      content:
+        application/json:
+          schema: {oneOf: [{$ref: "#/components/schemas/Deploying"}, {$ref: "#/components/schemas/ProjectPlan"}]}
+  schemas:
+    Project:
+      type: object
+      required: [jobs, volumes, secrets, source]
+      properties:
+        jobs: {type: array, items: {type: string}}
+        volumes:
+          {type: array, items: {type: string}, description: Includes the volumes of other groups that the project's apps mount.}
+        secrets:
+          {type: array, items: {type: string}, description: Includes the secrets of enclosing groups that the project's apps use.}
+        source: {oneOf: [{$ref: "#/components/schemas/ProjectSource"}, {type: "null"}]}
+    ProjectSource:
+      description: The files from which a project was deployed, with their variables not filled in. They may have 200 KiB in all.
+      type: object
+      required: [files, given]
+      additionalProperties: false
+      properties:
+        files: {type: object, additionalProperties: {type: string}, description: "The text of each file, by its relative path."}
+        given:
+          description: The files that were given to `ekiden deploy`, in their order. They refer to the other files.
+          type: array
+          items: {type: string}
+          minItems: 1
+        profiles: {type: array, items: {type: string}, description: The compose profiles that were given.}
+    ProjectRequest:
+      type: object
+      required: [group]
+      additionalProperties: false
+      properties:
+        group: {$ref: "#/components/schemas/GroupDefinition"}
+        jobs:
+          description: >-
+            All jobs of the project. Jobs that it had and that are missing here are removed. Without the list, all jobs
+            stay.
+          type: array
+          items: {$ref: "#/components/schemas/JobDefinition"}
+        formerJobs:
+          description: The jobs that the project has, if it has not been deployed by this operation before.
+          type: array
+          items: {type: string}
+        run:
+          description: >-
+            The jobs to run after the apps, one at a time, unless they have succeeded since they last changed. A migration
+            with `service.dockerDefaults` runs each time.
+          type: array
+          items: {type: string}
+        secrets:
+          description: The values in Base64, by the paths of their secrets. The paths must lie within the group.
+          type: object
+          additionalProperties: {type: string}
+        source: {$ref: "#/components/schemas/ProjectSource"}
+    ProjectEdits:
+      type: object
+      required: [members]
+      additionalProperties: false
+      properties:
+        members:
+          description: The edits by the ids of apps and jobs, which may be relative to the group.
+          type: object
+          additionalProperties: {$ref: "#/components/schemas/MemberEdit"}
+    MemberEdit:
+      description: The fields of an app or a job that get other values.
+      type: object
+      additionalProperties: false
+      properties:
+        image: {type: string}
+        instances: {type: integer, minimum: 0}
+        cpus: {type: number, minimum: 0}
+        mem: {type: number, minimum: 0, description: In MiB.}
+        env:
+          description: Null removes a variable. Variables that are not named stay.
+          type: object
+          additionalProperties: {type: [string, "null"]}
+    ProjectPlan:
+      type: object
+      required: [isEmpty, apps, jobs, secrets, runs, volumes, lockedBy, revision]
+      properties:
+        isEmpty: {type: boolean, description: Whether the request would do nothing at all.}
+        apps: {type: array, items: {$ref: "#/components/schemas/AppPreview"}}
+        jobs: {type: array, items: {$ref: "#/components/schemas/ItemPreview"}}
+        secrets: {type: array, items: {$ref: "#/components/schemas/ItemPreview"}}
+        runs: {type: array, items: {type: string}, description: The jobs that would run after the apps.}
+        volumes:
+          description: The volumes that would be ended. The volumes of an app's instances go by the app's id.
+          type: array
+          items: {type: string}
+        lockedBy:
+          description: The running deployments that stand in the way, unless the request has `force=true`.
+          type: array
+          items: {type: string}
+        revision: {type: string, description: "The group's present revision, for the parameter `revision`."}
