@@ -19,21 +19,14 @@ from walk import PORTS, ask
 
 APP = "generated/greeter"
 GREETING = "hello from a generated client"
-CONFIG = {
-    # The default hooks only format the code.
-    "post_hooks": [],
-    # The generator knows only one type for files.
-    "content_type_overrides": dict.fromkeys(
-        ["application/x-pem-file", "application/x-tar"], "application/octet-stream"
-    ),
-}
 
 
 def generate(description: Json, package: pathlib.Path) -> None:
     """Fails on any warning, because the generator warns when it leaves out a schema or an operation."""
     document, config = package.with_suffix(".json"), package.with_suffix(".yaml")
     document.write_text(json.dumps(description))
-    config.write_text(json.dumps(CONFIG))
+    # The default hooks only format the code.
+    config.write_text("post_hooks: []")
     generator = [sys.executable, "-m", "openapi_python_client", "generate", "--meta=none", "--fail-on-warning"]
     subprocess.run([*generator, f"--path={document}", f"--config={config}", f"--output-path={package}"], check=True)
     importlib.invalidate_caches()

@@ -11,6 +11,7 @@ use tokio::process::Command;
 async fn the_descriptions_have_every_route_and_fit_every_answer() -> Result<()> {
     let mut cluster = Cluster::prepare(2, &["--lb", "--high_ports"])?;
     cluster.set("RUST_LOG", "info,ekiden::nodes::parts=debug");
+    cluster.set("MARATHON_EVENT_SUBSCRIBER", "http_callback");
     cluster.run().await?;
     every_route_is_described(&cluster)?;
     the_consoles_commands_work(&cluster).await.context("curl")?;

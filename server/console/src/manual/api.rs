@@ -285,8 +285,8 @@ mod tests {
             &[
                 "id=\"createapp\"",
                 "curl -X POST 'http://m.test:8080/v2/apps'",
-                "href=\"#type-app\"",
-                "id=\"type-app\"",
+                "href=\"#type-appdefinition\"",
+                "id=\"type-appdefinition\"",
             ],
         );
         assert_eq!(get(cluster(), "/ui/manual/api-8080-nothing", &[]).await.status, 404);

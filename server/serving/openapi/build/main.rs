@@ -9,18 +9,9 @@ use node::Node;
 
 type Result<T> = std::result::Result<T, String>;
 
-/// The JSON Schemas that `/v2/schemas` serves. They refer to each other as `#/definitions/NAME`.
-const DEFINITIONS: [(&str, &str); 2] = [
-    ("App", "../../definitions/run-spec/src/schema/app.json"),
-    ("Group", "../../definitions/run-spec/src/schema/group.json"),
-];
-
 fn main() -> Result<()> {
     println!("cargo::rerun-if-changed=parts");
     let mut components = Node::Map(Vec::new());
-    for (name, path) in DEFINITIONS {
-        components.entry("schemas").add(name, read(Path::new(path))?);
-    }
     let files = fs::read_dir("parts").map_err(|error| format!("parts: {error}"))?.flatten();
     let mut files = Vec::from_iter(files.map(|it| it.path()));
     files.retain(|it| it.extension().is_some_and(|it| it == "yaml"));
@@ -51,8 +42,7 @@ fn main() -> Result<()> {
 fn read(path: &Path) -> Result<Node> {
     println!("cargo::rerun-if-changed={}", path.display());
     let text = fs::read_to_string(path).map_err(|error| error.to_string());
-    let node =
-        text.and_then(|it| Node::parse(&it.replace("#/definitions/", "#/components/schemas/")));
+    let node = text.and_then(|it| Node::parse(&it));
     node.map_err(|problem| format!("{}: {problem}", path.display()))
 }
 

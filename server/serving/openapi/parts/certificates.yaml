@@ -33,7 +33,7 @@ paths:
       summary: Stores a certificate with its chain and its private key.
       requestBody:
         required: true
-        content: {application/x-pem-file: {schema: {type: string, format: binary}, example: "@shop.pem"}}
+        content: {application/octet-stream: {schema: {type: string, format: binary}, example: "@shop.pem"}}
       responses:
         "200":
           description: The certificate is stored.

@@ -45,7 +45,7 @@ paths:
       description: The data that the volume had before is kept.
       requestBody:
         required: true
-        content: {application/x-tar: {schema: {type: string, format: binary}, example: "@files.tar"}}
+        content: {application/octet-stream: {schema: {type: string, format: binary}, example: "@files.tar"}}
       responses:
         "204": {description: The files are the volume's data now.}
   /ekiden/v1/volumes/{volume}/export:
@@ -57,7 +57,9 @@ paths:
       responses:
         "200":
           description: A tar archive of the files.
-          content: {application/x-tar: {schema: {type: string, format: binary}}}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+            application/x-tar: {schema: {type: string, format: binary}}
   /ekiden/v1/volumes/{volume}/wipe:
     parameters: [{$ref: "#/components/parameters/volume"}]
     post:

@@ -71,7 +71,6 @@ impl Operation<'_> {
                         .join("&")
                 }
                 _ if kind.ends_with("json") => example.to_string(),
-                _ if is_binary(kind) => "@body".to_owned(),
                 _ => plain(example),
             };
             lines.push(format!("{} --data-binary {}", header("Content-Type", kind), quoted(&data)));
@@ -80,7 +79,7 @@ impl Operation<'_> {
     }
 }
 
-pub(crate) fn is_binary(media_type: &str) -> bool {
+fn is_binary(media_type: &str) -> bool {
     ["octet-stream", "tar", "zip"].iter().any(|it| media_type.ends_with(it))
 }
 

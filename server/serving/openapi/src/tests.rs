@@ -44,8 +44,8 @@ fn faults(operation: &Operation<'_>) -> Vec<String> {
     for parameter in operation.parameters().filter(|it| it["required"] == true) {
         require(parameter.get("example").is_some(), "example of a parameter");
     }
-    if let Some((kind, body)) = operation.bodies().next() {
-        require(body.get("example").is_some() || curl::is_binary(kind), "example of its body");
+    if let Some((_, body)) = operation.bodies().next() {
+        require(body.get("example").is_some(), "example of its body");
     }
     let answers = operation.responses().flat_map(|(_, it)| members(&it["content"]));
     let typed =
