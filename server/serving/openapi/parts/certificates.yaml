@@ -31,6 +31,7 @@ paths:
       operationId: uploadCertificate
       x-role: operator
       summary: Stores a certificate with its chain and its private key.
+      description: The body is PEM text. Its content type does not matter.
       requestBody:
         required: true
         content: {application/octet-stream: {schema: {type: string, format: binary}, example: "@shop.pem"}}

@@ -62,6 +62,7 @@ paths:
       operationId: removeProject
       x-role: deployer
       summary: Removes the apps and jobs of a group as one change.
+      description: The secrets that the project has set are removed too, unless the group still has a volume.
       parameters:
         - {$ref: "#/components/parameters/force"}
         - {$ref: "#/components/parameters/projectDryRun"}
