@@ -130,14 +130,13 @@ async fn the_group_and_strategy_schemas_list_exactly_the_parsed_fields() {
     let names = |object: &Value| -> BTreeSet<String> {
         object.as_object().unwrap().keys().cloned().collect()
     };
-    let upgrades = &schemas["Strategy"]["properties"]["upgrade"]["oneOf"];
     let canary = Upgrade::Canary { steps: Vec::new(), timeout_seconds: 1 };
     let blue_green = Upgrade::BlueGreen { wait_seconds: None, keep_seconds: 0, timeout_seconds: 1 };
     for (schema, read) in [
         (&schemas["GroupDefinition"], json!(PostedGroup::default())),
         (&schemas["Strategy"], json!(Strategy::default())),
-        (&upgrades[1], json!(canary)),
-        (&upgrades[2], json!(blue_green)),
+        (&schemas["CanaryUpgrade"], json!(canary)),
+        (&schemas["BlueGreenUpgrade"], json!(blue_green)),
     ] {
         assert_eq!(names(&schema["properties"]), names(&read));
     }

@@ -45,9 +45,11 @@ async fn every_described_operation_respects_every_role() {
             let context = format!("{role}: {method} {path}: {} {}", answer.status, answer.text);
 
             let is_ruled_out = match (&role, operation.text("x-role")) {
-                (Role::Viewer, least) => matches!(least, "deployer" | "operator"),
-                (Role::Deployer { .. }, least) => least == "operator",
-                (Role::Operator | Role::Balancer, _) => false,
+                (Role::Operator, _) => false,
+                // Of what a balancer may do, users may only read the routes.
+                (_, "balancer") => template != "/ekiden/v1/routes",
+                (Role::Viewer, "deployer") | (_, "operator") => true,
+                _ => false,
             };
             let is_refused = answer.status == 403 && answer.text.contains("`dana` is a");
             assert_eq!(is_refused, is_ruled_out, "{context}");
