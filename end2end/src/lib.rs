@@ -41,6 +41,7 @@ pub mod spark;
 pub mod stage;
 pub mod terminal;
 pub mod trio;
+pub mod tutorial;
 pub mod upgrade;
 pub mod visitor;
 pub mod waiting;

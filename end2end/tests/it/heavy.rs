@@ -2,6 +2,7 @@
 
 mod adoption;
 mod comparison;
+mod compose_tutorial;
 mod databases;
 mod disaster;
 mod java_drivers;

@@ -46,6 +46,7 @@ mod load_balancer;
 mod log_viewer;
 mod logs;
 mod losses;
+mod manual;
 mod master_killed;
 mod masters;
 mod names;

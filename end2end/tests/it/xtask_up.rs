@@ -90,20 +90,6 @@ async fn a_fresh_start_is_empty_and_removes_only_its_own_containers() -> Result<
     Ok(())
 }
 
-#[test]
-fn the_readme_and_the_tutorial_print_their_files_as_they_are_in_the_repository() -> Result<()> {
-    let root = Workspace::locate()?.root().to_owned();
-    let clock = ["clock/compose.yaml", "clock/nginx.conf", "clock/tick.sh", "clock/.env"];
-    for (page, files) in [("README.md", &["web.yaml"][..]), ("server/docs/tutorial.md", &clock)] {
-        let printed = fs::read_to_string(root.join(page))?;
-        for file in files {
-            let text = fs::read_to_string(root.join("server/docs/examples").join(file))?;
-            ensure!(printed.contains(&format!("\n{text}```")), "{page} differs from {file}");
-        }
-    }
-    Ok(())
-}
-
 #[tokio::test]
 async fn a_port_in_use_is_reported_in_one_line_with_its_address() -> Result<()> {
     let cluster = Cluster::prepare(1, &[])?;

@@ -60,7 +60,7 @@ usage: cargo xtask <command>
                                            server/docs/figures.md has their names, and explains
                                            --program FILE, --earlier REV|FILE and --nomad FILE
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
-  pictures                                 take the README's screenshots again, from a running cluster
+  pictures [tutorial]                      take the README's or the tutorial's screenshots again
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
   package [--out DIR] [--program FILE]     make a Debian package and an archive, in target/package by default; FILE is a program that
                                            is built already
@@ -102,8 +102,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             print!("{USAGE}");
             Ok(())
         }
-        "bundle" | "libmesos" | "parts" | "check" | "images" | "pictures" | "proto" | "tidy"
-        | "fix"
+        "bundle" | "libmesos" | "parts" | "check" | "images" | "proto" | "tidy" | "fix"
             if !rest.is_empty() =>
         {
             Err(Failure::new(format!(

@@ -1,11 +1,13 @@
 //! `cargo xtask pictures`: takes the README's screenshots of a cluster that runs a small shop. It needs a quarter of an hour,
-//! because the charts show real requests.
+//! because the charts show real requests. `cargo xtask pictures tutorial` takes those of the tutorial.
 
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
-use std::{fs, path::Path, time::Duration};
+mod tutorial;
 
-use anyhow::{Context as _, Result, ensure};
+use std::{env, fs, path::Path, time::Duration};
+
+use anyhow::{Context as _, Result, bail, ensure};
 use end2end::{
     balancer::Balancer,
     browser::{Browser, BrowserProfile, hook},
@@ -20,8 +22,17 @@ const MAX_BYTES: u64 = 200 * 1024;
 const TIMEOUT: Duration = Duration::from_secs(120);
 const LIGHT: BrowserProfile = BrowserProfile { window: (1280, 900), ..BrowserProfile::ENGLISH };
 
-#[tokio::main]
+// The browser's client enters the network namespace of the tutorial's host together with this one thread.
+#[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
+    match &Vec::from_iter(env::args().skip(1))[..] {
+        [] => Box::pin(take_those_of_the_readme()).await,
+        [only] if only == "tutorial" => Box::pin(tutorial::take_all()).await,
+        other => bail!("expected `tutorial` or no argument, got `{}`", other.join(" ")),
+    }
+}
+
+async fn take_those_of_the_readme() -> Result<()> {
     let mut cluster = Cluster::prepare(3, &["--containerizers=mesos"])?;
     cluster.set("MESOS_RESOURCES", "cpus:2;mem:2048");
     cluster.run().await?;
