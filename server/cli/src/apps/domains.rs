@@ -139,12 +139,26 @@ async fn add(api: &Api, flags: AddFlags) -> Result<()> {
     if let Some(upload) = upload {
         upload.send(api).await?;
     }
-    let row = check(api, domain.as_str()).await?;
+    let mut row = check(api, domain.as_str()).await?;
+    for _ in 0..ROUNDS {
+        if !is_opening_https(&row) {
+            break;
+        }
+        tokio::time::sleep(PAUSE).await;
+        row = check(api, domain.as_str()).await?;
+    }
     print(&way(&row))?;
     if row.checks.is_pending() {
         note(&format!("`ekiden domain check {domain}` shows how far it is."));
     }
     Ok(())
+}
+
+/// A balancer opens its port for HTTPS with its first certificate, and says so a moment later. Until then the domain's
+/// address would be printed with `http`.
+fn is_opening_https(row: &DomainRow) -> bool {
+    matches!(row.checks.certificate, CertificateCheck::Present { .. })
+        && matches!(row.checks.balancers, BalancerCheck::Serving { https_port: None, .. })
 }
 
 fn is_given(flags: &AuthorityFlags) -> bool {

@@ -139,6 +139,12 @@ pub(super) async fn carry_out(
         is_meant && all.iter().all(|old| old.id != it.id) && it.state != State::Deleting
     });
     ensure!(!now.is_empty(), "it has been cancelled");
+    if let Some(app) = now.iter().find_map(|it| it.mounted_by.first()) {
+        let app = inert(app);
+        crate::output::note(&format!(
+            "The data is in place. `ekiden app status {app}` shows when the app runs on it."
+        ));
+    }
     Ok(tables::volumes(&now))
 }
 

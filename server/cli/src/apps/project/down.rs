@@ -5,6 +5,7 @@ use http::Method;
 use model::PathId;
 use wire::changes::Kind::Delete;
 use wire::projects::{PATH, Plan, Project};
+use wire::volumes::{self, Reason, State, Volume};
 use wording::format::clipped;
 
 use super::{check_unlocked, find};
@@ -59,8 +60,27 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
             );
         }
     }
+    if *volumes {
+        let all = api.get::<volumes::List>(volumes::PATH).await?.volumes;
+        earlier_data(id, &all).iter().for_each(|it| note(it));
+    }
     find(api, id).await?.iter().flat_map(|it| leftovers(id, it, *volumes)).for_each(|it| note(&it));
     Ok(())
+}
+
+/// Names the data that a restore or a move has replaced. It is in no plan, because no app mounts it.
+fn earlier_data(id: &PathId, all: &[Volume]) -> Option<String> {
+    let is_earlier = |it: &&Volume| {
+        let is_within = it.path.as_ref().is_some_and(|path| path.starts_with(&format!("{id}/")));
+        is_within && matches!(it.state, State::Kept { reason, .. } if reason != Reason::Destroyed)
+    };
+    let ids = Vec::from_iter(all.iter().filter(is_earlier).map(|it| format!("{:.8}", it.id)));
+    (!ids.is_empty()).then(|| {
+        format!(
+            "Earlier data of its volumes is kept too; `ekiden volume remove ID` deletes it: {}",
+            clipped(&ids.join(", "), MAX_LISTED)
+        )
+    })
 }
 
 fn describe(plan: &Plan) -> String {
@@ -93,4 +113,28 @@ fn leftovers(id: &PathId, project: &Project, was_with_volumes: bool) -> Vec<Stri
     let some = all.into_iter().filter(|(names, _)| !names.is_empty());
     some.map(|(names, head)| format!("{head}: {}", clipped(&names.join(", "), MAX_LISTED)))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn data_that_a_restore_has_replaced_is_named() {
+        let kept = |id: &str, path: &str, reason: &str| {
+            let json = json!({"id": id, "name": "data", "path": path, "persistence_id": id, "app": "/shop", "instance": id,
+                "agent": "S", "host": "h", "size": 1.0, "used": null, "state": "kept", "reason": reason, "since_ms": 0, "until_ms": 1});
+            serde_json::from_value::<Volume>(json).unwrap()
+        };
+        let all = [
+            kept("a", "/shop/data", "restored"),
+            kept("b", "/shop/data", "destroyed"),
+            kept("c", "/shop2/data", "restored"),
+        ];
+        let shop = PathId::parse("/shop").unwrap();
+        assert!(earlier_data(&shop, &all).unwrap().ends_with("deletes it: a"));
+        assert_eq!(earlier_data(&shop, &all[1..]), None);
+    }
 }
