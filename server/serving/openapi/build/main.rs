@@ -1,4 +1,5 @@
 //! Merges the files in `parts` into one OpenAPI document for each port.
+#![expect(clippy::print_stdout, reason = "a build script talks to cargo on stdout")]
 
 mod node;
 

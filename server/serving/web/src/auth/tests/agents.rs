@@ -29,7 +29,7 @@ async fn agent_of(master: &Master, admission: Admission, recorder: &Recorder) ->
     let listener = listen::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(listen::serve(listener, site, TaskTracker::new(), CancellationToken::new()));
-    let agent = MasterCheck::new(master._running.2.path());
+    let agent = MasterCheck::new(master.running.2.path());
     let notice = Notices::new(Some(master.accounts.clone())).changed().await;
     agent.learn(&address, Notice::decode(&notice).unwrap()).await;
     agent
