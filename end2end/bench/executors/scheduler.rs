@@ -144,8 +144,13 @@ impl Scheduler {
             return Ok(());
         }
         let mut free = resources_from_v1(&offer.resources)?;
-        if self.agents.insert(offer.agent_id.value.clone()) {
-            free = free.checked_sub(&self.executor_size).context("no room for the executor")?;
+        if !self.agents.contains(&offer.agent_id.value) {
+            // While another framework considers most of an agent, only what has just become free is offered.
+            let Some(rest) = free.checked_sub(&self.executor_size) else {
+                return self.give_back(offer);
+            };
+            free = rest;
+            self.agents.insert(offer.agent_id.value.clone());
         }
         let room =
             |name| free.scalar(name).thousandths() / self.task_size.scalar(name).thousandths();
@@ -171,6 +176,18 @@ impl Scheduler {
         let mut call = self.accept_start.clone();
         put(&mut call, CALL_ACCEPT, &accept);
         self.first_accept.get_or_insert_with(Instant::now);
+        self.pool.send(vec![self.endpoint.request(&call)])
+    }
+
+    /// Accepts an offer without operations, which declines it.
+    fn give_back(&mut self, offer: &pb::Offer) -> Result<()> {
+        let accept = call::Accept {
+            offer_ids: vec![offer.id.clone()],
+            operations: Vec::new(),
+            filters: Some(pb::Filters { refuse_seconds: Some(1.0) }),
+        };
+        let mut call = self.accept_start.clone();
+        put(&mut call, CALL_ACCEPT, &accept.encode_to_vec());
         self.pool.send(vec![self.endpoint.request(&call)])
     }
 
