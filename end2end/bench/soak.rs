@@ -1,12 +1,16 @@
 //! Half an hour of steady churn, to show what keeps growing.
 //!
-//! History, charts and sandboxes are normally kept for days. Their limits are lowered here, so that they are reached in the
-//! first third of the run. The means of the other two thirds are compared; two leaders are killed in each.
+//! History, charts, sandboxes and deleted volumes are normally kept for days. Their limits are lowered here, so that they
+//! are reached in the first third of the run. The means of the other two thirds are compared; two leaders are killed in each.
+//! Nothing lives for more than 200 steps of a second, so ten minutes are the shortest run that can be judged.
 
 mod agent;
+mod census;
 mod churn;
 mod footprint;
 mod link;
+mod projects;
+mod receiver;
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -20,7 +24,9 @@ use serde_json::Value;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep, sleep_until};
 
+use self::census::Census;
 use self::footprint::Footprints;
+use self::receiver::Receiver;
 use crate::client::request;
 use crate::{Row, executors, fleet, say};
 
@@ -31,7 +37,8 @@ const SAMPLES_PER_KILL: u32 = 30;
 /// Of each framework with a custom executor.
 const TASKS: u32 = 100;
 const FRAMEWORK_PAUSE: Duration = Duration::from_secs(5);
-const LIMITS: [(&str, &str); 5] = [
+const LIMITS: [(&str, &str); 6] = [
+    ("MARATHON_KEEP_VOLUMES_FOR", "20secs"),
     ("MESOS_HISTORY_MAX_MB", "16"),
     ("MESOS_HISTORY_USE_MAX_MB", "16"),
     ("MESOS_GC_DELAY", "1mins"),
@@ -48,10 +55,13 @@ pub(crate) async fn rows(minutes: Option<usize>) -> Result<Vec<Row>> {
     let mut agents =
         JoinSet::from_iter((0..AGENTS).map(|it| agent::run(it, masters(&cluster, 5050))));
     let length = Duration::from_mins(minutes.unwrap_or(MINUTES) as u64);
+    let receiver = Receiver::bind(cluster.network().address(1)).await?;
     let rows = tokio::select! {
-        rows = Box::pin(observe(&cluster, length)) => rows,
+        rows = Box::pin(observe(&cluster, &receiver, length)) => rows,
         Err(error) = Box::pin(run_frameworks(&cluster)) => Err(error),
         Err(error) = churn::run(masters(&cluster, 8080)) => Err(error),
+        Err(error) = Box::pin(projects::run(&cluster, receiver.url())) => Err(error),
+        Err(error) = receiver.serve() => Err(error),
         Err(error) = Box::pin(watch(cluster.master("/"))) => Err(error),
         Err(error) = Box::pin(watch(cluster.marathon("/ui/"))) => Err(error),
         Some(ended) = agents.join_next() => ended?.map(|never: Infallible| match never {}),
@@ -72,8 +82,9 @@ async fn watch(url: String) -> Result<()> {
     .await
 }
 
-async fn observe(cluster: &Cluster, length: Duration) -> Result<Vec<Row>> {
+async fn observe(cluster: &Cluster, receiver: &Receiver, length: Duration) -> Result<Vec<Row>> {
     let (start, mut footprints) = (Instant::now(), Footprints::default());
+    let mut census = Census::default();
     let pause = length / (KILLS * SAMPLES_PER_KILL);
     for sample in 1..=KILLS * SAMPLES_PER_KILL {
         sleep_until(start + pause * sample).await;
@@ -81,7 +92,8 @@ async fn observe(cluster: &Cluster, length: Duration) -> Result<Vec<Row>> {
             until("the cluster is whole", TIMEOUT, async || survey(cluster).await).await?;
         let line = footprints.sample(cluster).await?;
         if sample % 6 == 0 {
-            say(&format!("{} s: {tasks} tasks; {line}", start.elapsed().as_secs()))?;
+            let counts = census.take(cluster, receiver).await?;
+            say(&format!("{} s: {tasks} tasks, {counts}; {line}", start.elapsed().as_secs()))?;
         }
         if sample % SAMPLES_PER_KILL == SAMPLES_PER_KILL / 2 {
             let is_even = (sample / SAMPLES_PER_KILL).is_multiple_of(2);
@@ -92,7 +104,7 @@ async fn observe(cluster: &Cluster, length: Duration) -> Result<Vec<Row>> {
             cluster.control("start", &victim).await?;
         }
     }
-    Ok(footprints.rows())
+    Ok(footprints.rows().into_iter().chain(census.rows()).collect())
 }
 
 /// Returns the leaders and the number of running tasks. Fails unless all masters and agents are there.

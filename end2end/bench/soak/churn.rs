@@ -10,7 +10,7 @@ use end2end::ensemble::TIMEOUT;
 use end2end::waiting::until;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::agent::BRIEF;
 use crate::client::exchange;
@@ -20,30 +20,56 @@ const BALLAST_BYTES: usize = 400_000;
 /// The same for the agent's journal, which is compacted only when it is long.
 const TASK_BALLAST_BYTES: usize = 100_000;
 
+/// A request for what was created so many steps ago: that age, its method, its path and its body. In the path and the
+/// body, `#` stands for the number of that earlier step.
+pub(super) type Planned<'a> = (usize, &'static str, &'a str, Value);
+
 pub(super) async fn run(mut marathons: [String; 3]) -> Result<Infallible> {
-    let (mut seconds, mut step) = (interval(Duration::from_secs(1)), 0);
-    seconds.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    let (mut seconds, mut step) = (pace(Duration::from_secs(1)), 0);
     loop {
         seconds.tick().await;
-        for (method, path, body) in requests(step) {
-            let body = if body.is_null() { String::new() } else { body.to_string() };
-            let mut is_repeated = false;
-            until(&format!("{method} {path} succeeds"), TIMEOUT, async || {
-                let may_be_done = std::mem::replace(&mut is_repeated, true) && method == "DELETE";
-                marathons.rotate_left(1);
-                let socket = TcpStream::connect(&marathons[0]).await?;
-                let (status, text) = exchange(socket, &marathons[0], method, &path, &body).await?;
-                ensure!(status < 300 || (status == 404 && may_be_done), "{status}: {text}");
-                Ok(())
-            })
-            .await?;
-        }
+        take_step(&mut marathons, step).await?;
         step += 1;
     }
 }
 
-fn requests(step: usize) -> Vec<(&'static str, String, Value)> {
-    let on = |operator| json!([["hostname", operator, ".*[.]invalid"]]);
+/// Ticks at this period, and does not make up for lost time.
+pub(super) fn pace(period: Duration) -> Interval {
+    let mut pace = interval(period);
+    pace.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    pace
+}
+
+/// Sends the requests that are due at `step`. Each goes to the masters in turn until it succeeds.
+pub(super) async fn send(
+    marathons: &mut [String; 3],
+    step: usize,
+    plan: &[Planned<'_>],
+) -> Result<()> {
+    for (age, method, path, body) in plan {
+        let Some(number) = step.checked_sub(*age) else { continue };
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        let [path, body] = [*path, &body].map(|it| it.replace('#', &number.to_string()));
+        let mut is_repeated = false;
+        until(&format!("{method} {path} succeeds"), TIMEOUT, async || {
+            let may_be_done = std::mem::replace(&mut is_repeated, true) && *method == "DELETE";
+            marathons.rotate_left(1);
+            let socket = TcpStream::connect(&marathons[0]).await?;
+            let (status, text) = exchange(socket, &marathons[0], method, &path, &body).await?;
+            ensure!(status < 300 || (status == 404 && may_be_done), "{status}: {text}");
+            Ok(())
+        })
+        .await?;
+    }
+    Ok(())
+}
+
+/// The constraints for the simulated agents with `LIKE`, and for the real one with `UNLIKE`.
+pub(super) fn on(operator: &str) -> Value {
+    json!([["hostname", operator, ".*[.]invalid"]])
+}
+
+async fn take_step(marathons: &mut [String; 3], step: usize) -> Result<()> {
     let container = json!({"type": "DOCKER", "docker": {"image": "nginx"}});
     let app = json!({"cpus": 0.1, "mem": 16, "instances": 5, "container": container, "constraints": on("LIKE")});
     let member = |name| json!({"name": name, "resources": {"cpus": 0.1, "mem": 16}, "image": {"kind": "DOCKER", "id": "nginx"}});
@@ -55,7 +81,6 @@ fn requests(step: usize) -> Vec<(&'static str, String, Value)> {
         "labels": {"ballast": "x".repeat(TASK_BALLAST_BYTES)}});
     let ballast = json!({"cmd": format!("echo {step}"), "instances": 0, "labels": {"ballast": "x".repeat(BALLAST_BYTES)}});
     let jobs = format!("{}/{BRIEF}-#", wire::jobs::PATH);
-    // Each request is for what was created so many seconds ago.
     let plan = [
         (0, "PUT", "/v2/apps/team-#/web?force=true", app),
         (20, "PUT", "/v2/apps/team-#/web?force=true", json!({"instances": 10})),
@@ -69,9 +94,5 @@ fn requests(step: usize) -> Vec<(&'static str, String, Value)> {
         (20, "DELETE", "/v2/apps/command-#?force=true", Value::Null),
         (0, "PUT", "/v2/apps/ballast?force=true", ballast),
     ];
-    let due = plan.into_iter().filter(|(age, ..)| *age <= step);
-    due.map(|(age, method, path, body)| {
-        (method, path.replace('#', &(step - age).to_string()), body)
-    })
-    .collect()
+    send(marathons, step, &plan).await
 }

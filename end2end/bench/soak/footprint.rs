@@ -37,22 +37,28 @@ impl Footprints {
     pub(super) fn rows(&self) -> Vec<Row> {
         let mut rows = Vec::new();
         for ((group, _), samples) in GROUPS.into_iter().zip(&self.0) {
-            let third = samples.len() / 3;
             for (index, measure) in MEASURES.into_iter().enumerate() {
-                let [before, last] = [third, 2 * third].map(|start| {
-                    samples[start..][..third].iter().map(|it| it[index]).sum::<f64>() / third as f64
-                });
-                let growth = 100.0 * (last / before - 1.0);
-                let verdict = if growth > MAX_GROWTH_PERCENT { ", **still growing**" } else { "" };
-                rows.push(Row {
-                    what: format!("{measure} of {group}, in the last third"),
-                    ours: format!("{last:.1}"),
-                    floor: format!("in the third before {before:.1}: {growth:+.1} %{verdict}"),
-                });
+                let values = Vec::from_iter(samples.iter().map(|it| it[index]));
+                rows.push(trend(&format!("{measure} of {group}"), &values));
             }
         }
         rows
     }
+}
+
+/// Compares the means of the last two thirds of the samples.
+pub(super) fn trend(what: &str, samples: &[f64]) -> Row {
+    let third = samples.len() / 3;
+    let [before, last] = [third, 2 * third]
+        .map(|start| samples[start..][..third].iter().sum::<f64>() / third as f64);
+    let growth = 100.0 * (last / before - 1.0);
+    let verdict = if growth > MAX_GROWTH_PERCENT { ", **still growing**" } else { "" };
+    let floor = if last > 0.0 {
+        format!("in the third before {before:.1}: {growth:+.1} %{verdict}")
+    } else {
+        "**none, so this was not tried**".to_owned()
+    };
+    Row { what: format!("{what}, in the last third"), ours: format!("{last:.1}"), floor }
 }
 
 async fn measure(cluster: &Cluster, node: &str) -> Result<[f64; 4]> {
