@@ -4,7 +4,7 @@ use model::content::Digest;
 use model::docker::{HOLDER_IMAGE, VOLUME_PREFIX};
 use model::{AppId, PathId, VolumePath};
 
-use crate::{Body, Disk, Persistent, RunSpec, Storage, Volume};
+use crate::{Body, Disk, Persistent, RunSpec, Storage, UnreachableStrategy, Volume};
 
 /// A volume of the definition's own group, or one that it names by its id.
 #[derive(Debug, Clone, PartialEq)]
@@ -98,6 +98,26 @@ impl RunSpec {
             }
         }
         Some(converted)
+    }
+
+    /// Compat: the other services of such a project borrowed those volumes, and depended on a holder. Returns a borrower
+    /// of `lender` as its compose file is translated today, and `None` for any other definition.
+    pub fn without_loans_from(&self, lender: &Self) -> Option<Self> {
+        let lent = |mount: &Mount| {
+            mount.app(self.id()).filter(|it| it == lender.id())?;
+            let (_, demand) = lender.persistent_volumes().find(|(name, _)| *name == mount.name)?;
+            Some(Mount { app: None, demand: Some(demand.clone()), ..mount.clone() })
+        };
+        let is_borrower = self.has_docker_defaults() && self.mounts().any(|it| lent(it).is_some());
+        let mut converted = is_borrower.then(|| self.clone())?;
+        if lender.is_volume_holder() {
+            converted.dependencies.remove(lender.id());
+        }
+        if converted.unreachable_strategy == UnreachableStrategy::default() {
+            // That is the default beside a mount with a size.
+            converted.unreachable_strategy = UnreachableStrategy::Disabled;
+        }
+        converted.with_mounts(|it| lent(it).unwrap_or_else(|| it.clone()))
     }
 
     /// The same app with other volumes in place of those that it names; `None` for a pod.

@@ -304,6 +304,7 @@ impl Marathon {
                 Timer::Balancer(name) => self.forget_balancer(&name),
                 Timer::Vacating => self.review_vacating(),
                 Timer::InverseOffers => self.stop_vacating_unconfirmed(),
+                Timer::Holder(app) => self.destroy_holder(&app),
                 Timer::Confirm => self.confirm_tasks(),
                 Timer::WriteBehind => self.write_behind(),
                 Timer::Postponed => self.pending.resume_postponed(),

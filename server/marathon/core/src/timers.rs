@@ -48,6 +48,8 @@ pub(crate) enum Timer {
     /// After a new subscription, Marathon waits a while for the master to resend its inverse offers. This timer ends
     /// that wait.
     InverseOffers,
+    /// The volumes of a holder have got names in an earlier command.
+    Holder(AppId),
 }
 
 pub(crate) type Timers = runtime::Deadlines<Timer>;

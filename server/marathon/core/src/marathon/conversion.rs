@@ -1,8 +1,10 @@
 //! Compat: follows the core of volumes when that has given names to the volumes of a compose project from before 0.25.0.
 //!
-//! The definitions are rewritten under the versions that they have, so nothing restarts.
+//! The definitions are rewritten under the versions that they have, so nothing restarts, neither then nor at the next
+//! deploy of the same file.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::AppId;
 
@@ -12,20 +14,22 @@ use crate::command::AppChange;
 use crate::edit::Edit;
 use crate::instance::Instance;
 use crate::records;
-use crate::run_spec::VersionedRunSpec;
+use crate::run_spec::{RunSpec, VersionedRunSpec};
+use crate::timers::Timer;
+
+/// From the conversion of a holder's volumes until it is destroyed.
+const HOLDER_GRACE: Duration = Duration::from_secs(1);
 
 impl Marathon {
     pub(super) fn follow_conversion(&mut self, app: &AppId) {
         let Some(current) = self.state.tree.get(app).cloned() else { return };
         if self.state.volumes.converted(&current.spec).is_some() {
-            // The present version is the newest, so a failover leaves it to begin this again.
-            self.state
-                .versions
-                .get(app)
-                .cloned()
-                .unwrap_or_default()
-                .values()
-                .for_each(|it| self.rewrite(it));
+            // The present version of `app` comes last, so a failover leaves it to begin this again.
+            for borrower in self.borrowers_of(&current.spec) {
+                self.rewrite_versions(&borrower, |it| it.without_loans_from(&current.spec));
+                self.pending.touch(&borrower);
+            }
+            self.rewrite_versions(app, RunSpec::with_named_volumes);
             for it in self.instances_of(app).values() {
                 self.put(
                     Instance { volumes: Vec::new(), data_since: None, ..Instance::clone(it) },
@@ -33,9 +37,20 @@ impl Marathon {
                 );
             }
             self.pending.touch(app);
-        } else if current.spec.is_volume_holder()
+        } else if self.is_spare_holder(app) {
+            // A change is committed ahead of the other writes of its command, and the conversion may be among those.
+            self.timers.arm(self.now + HOLDER_GRACE, Timer::Holder(app.clone()));
+        }
+    }
+
+    fn is_spare_holder(&self, app: &AppId) -> bool {
+        self.state.tree.get(app).is_some_and(|it| it.spec.is_volume_holder())
             && self.state.volumes.is_alias(app)
             && !self.state.locks.contains_key(app)
+    }
+
+    pub(super) fn destroy_holder(&mut self, app: &AppId) {
+        if self.is_spare_holder(app)
             && let Err(refusal) =
                 self.start_change(&Edit::of_apps(vec![AppChange::Delete(app.clone())]), true, None)
         {
@@ -43,8 +58,23 @@ impl Marathon {
         }
     }
 
-    fn rewrite(&mut self, old: &VersionedRunSpec) {
-        let Some(spec) = old.spec.with_named_volumes() else { return };
+    fn borrowers_of(&self, lender: &RunSpec) -> Vec<AppId> {
+        let Some(group) = lender.id().parent() else { return Vec::new() };
+        let all = self.state.tree.apps_within(&group);
+        let borrowers = all.filter(|(_, it)| it.spec.without_loans_from(lender).is_some());
+        borrowers.map(|(id, _)| id.clone()).collect()
+    }
+
+    /// The oldest first.
+    fn rewrite_versions(&mut self, app: &AppId, convert: impl Fn(&RunSpec) -> Option<RunSpec>) {
+        for old in self.state.versions.get(app).cloned().unwrap_or_default().values() {
+            if let Some(spec) = convert(&old.spec) {
+                self.rewrite(old, spec);
+            }
+        }
+    }
+
+    fn rewrite(&mut self, old: &VersionedRunSpec, spec: RunSpec) {
         let (app, new) = (old.spec.id(), Arc::new(VersionedRunSpec { spec, ..*old }));
         self.persist(records::put_version(&new));
         self.state.versions.entry(app.clone()).or_default().insert(old.version, Arc::clone(&new));

@@ -2,7 +2,7 @@
 
 use model::docker::HOLDER_IMAGE;
 use model::protocol::OwnLabel;
-use serde_json::json;
+use serde_json::{Value, json};
 use wire::volumes::Protection;
 
 use super::copying::MOVE;
@@ -10,6 +10,7 @@ use super::residents::with_volume;
 use super::world::{World, app, id};
 use crate::Command;
 use crate::command::{CopyChange, Restore, VolumeChange};
+use crate::run_spec::RunSpec;
 
 /// `/shop/db` has two volumes with snapshots, and two instances of `/shop/web` borrow one.
 fn project(image: &str) -> World {
@@ -23,12 +24,7 @@ fn project(image: &str) -> World {
     let volumes = ["data", "log"].map(own).concat();
     let container = json!({"docker": {"image": image}, "volumes": volumes});
     world.roll_out(app("/shop/db", 1, json!({"container": container, "taskKillGracePeriodSeconds": 10, "labels": {OwnLabel::DockerDefaults.key(): "true"}})));
-    world.roll_out(with_volume(
-        "/shop/web",
-        2,
-        json!({"containerPath": "/log", "hostPath": "volume:db/log", "mode": "RW"}),
-        json!({}),
-    ));
+    world.roll_out(web(json!({"hostPath": "volume:db/log"}), &["/shop/db"]));
     let protection = Protection { every_seconds: Some(3_600), ..Protection::default() };
     world.send_request(|request| Command::SetProtection {
         request,
@@ -37,6 +33,15 @@ fn project(image: &str) -> World {
     });
     world.rest();
     world
+}
+
+/// A service of a compose file that mounts a volume from `source`.
+fn web(mut source: Value, dependencies: &[&str]) -> RunSpec {
+    (source["containerPath"], source["mode"]) = ("/log".into(), "RW".into());
+    let labels = json!({OwnLabel::DockerDefaults.key(): "true"});
+    let strategy = json!({"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0});
+    let more = json!({"labels": labels, "dependencies": dependencies, "upgradeStrategy": strategy});
+    with_volume("/shop/web", 2, source, more)
 }
 
 impl World {
@@ -79,6 +84,43 @@ fn a_holder_goes_and_its_borrowers_stay() {
     world.restart();
     world.fail_tasks();
     assert_eq!((world.running_on().len(), world.in_use()), (2, world.uuids(&["log"])));
+}
+
+#[test]
+fn borrowers_keep_the_data_of_a_holder_despite_a_crash_after_any_effect() {
+    for effects in 0.. {
+        let mut world = project(HOLDER_IMAGE);
+        let volumes = world.stored_volumes();
+        world.crashes_after = Some(world.performed + effects);
+        world.enable_names();
+        let has_crashed = world.crashes_after.take().is_none();
+        world.fail_tasks();
+        assert!(world.core.state.tree.get(&id("/shop/db")).is_none(), "{effects}");
+        assert_eq!((world.running_on().len(), world.stored_volumes()), (2, volumes), "{effects}");
+        assert_eq!(world.in_use(), world.uuids(&["log"]), "{effects}");
+        if !has_crashed {
+            break;
+        }
+    }
+}
+
+#[test]
+fn the_next_deploy_restarts_no_borrower_despite_a_crash_after_any_effect() {
+    for (image, dependencies) in [("db", &["/shop/db"][..]), (HOLDER_IMAGE, &[])] {
+        for effects in 0.. {
+            let mut world = project(image);
+            world.crashes_after = Some(world.performed + effects);
+            world.enable_names();
+            let has_crashed = world.crashes_after.take().is_none();
+            let before = world.live_tasks();
+            let source = json!({"hostPath": "volume:log", "persistent": {"size": 100}});
+            world.roll_out(web(source, dependencies));
+            assert_eq!(world.live_tasks(), before, "{image}, {effects}");
+            if !has_crashed {
+                break;
+            }
+        }
+    }
 }
 
 #[test]
