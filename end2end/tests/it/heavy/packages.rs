@@ -1,5 +1,5 @@
-//! Tests the Debian package on a machine with systemd: installs the package, upgrades it while tasks are running,
-//! removes it and purges it.
+//! Tests the Debian package and the RPM on a machine with systemd: installs them, upgrades them while tasks are running,
+//! and removes them.
 
 use std::time::Duration;
 
@@ -14,17 +14,13 @@ use end2end::{
 };
 use serde_json::json;
 
-use crate::packages::pack;
+mod data;
+mod format;
+mod names;
+
+use format::Format;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The service names used in the guide, and the systemd units they refer to.
-const ALIASES: [(&str, &str); 4] = [
-    ("zookeeper", "ekiden-master"),
-    ("mesos-master", "ekiden-master"),
-    ("marathon", "ekiden-master"),
-    ("mesos-slave", "ekiden-agent"),
-];
 
 /// Writes the settings as an administrator would, in files and variables, using the test's own addresses.
 fn settings(machine: &DebianMachine) -> String {
@@ -164,14 +160,14 @@ async fn start_balancer_and_name_server(machine: &DebianMachine) -> Result<()> {
     .await
 }
 
-#[tokio::test]
-async fn tasks_keep_running_when_the_package_is_upgraded_and_removed() -> Result<()> {
-    let machine = DebianMachine::start().await?;
+/// Installs a package, starts tasks, upgrades it and removes it. Returns the machine with what is left.
+async fn upgrade_and_remove(format: Format) -> Result<DebianMachine> {
+    let machine = format.machine().await?;
     let earlier = Installed::earlier()?;
-    let earlier = pack(earlier.path(), "0.1.0+9.gaaaaaaa", machine.folder()).await?;
-    let later = pack(cluster::program()?, "0.1.0+10.gbbbbbbb", machine.folder()).await?;
+    let earlier = format.pack(earlier.path(), "0.1.0+9.gaaaaaaa", &machine).await?;
+    let later = format.pack(cluster::program()?, "0.1.0+10.gbbbbbbb", &machine).await?;
 
-    let output = machine.run(&format!("dpkg --install {earlier}")).await?;
+    let output = machine.run(&format.install(&earlier)).await?;
     ensure!(output.contains("systemctl enable --now ekiden-master"), "{output}");
     for unit in ["ekiden-master", "ekiden-agent", "ekiden-lb", "ekiden-dns"] {
         machine.run(&format!("systemd-analyze verify --man=no {unit}.service")).await?;
@@ -187,8 +183,14 @@ async fn tasks_keep_running_when_the_package_is_upgraded_and_removed() -> Result
     ensure!(before.containers.len() == 1 && !before.commands.is_empty(), "{before:?}");
 
     let master = main_pid(&machine, "ekiden-master").await?;
-    machine.run(&format!("dpkg --install {later}")).await?;
-    ensure!(main_pid(&machine, "ekiden-master").await? != master, "the master was not restarted");
+    let output = machine.run(&format.install(&later)).await?;
+    ensure!(
+        !output.contains("ekiden:"),
+        "the upgrade speaks as an installation or removal: {output}"
+    );
+    machine.run("systemctl is-enabled ekiden-master; grep ^MESOS_CLUSTER_LABEL /etc/default/ekiden-agent").await?;
+    let restarted = main_pid(&machine, "mesos-master").await?;
+    ensure!(restarted != master && restarted != 0, "the master was not restarted");
     let nginx = serves(&machine).await?;
     ensure!(
         running(&machine).await? == before,
@@ -196,11 +198,25 @@ async fn tasks_keep_running_when_the_package_is_upgraded_and_removed() -> Result
     );
     start_balancer_and_name_server(&machine).await?;
 
-    machine.run("dpkg --remove ekiden").await?;
+    machine.run(format.remove()).await?;
     ensure!(get(&url(&machine, 5050, "/health")).await.is_err(), "the master still runs");
     ensure!(get(&nginx).await?.status == 200 && running(&machine).await? == before, "{before:?}");
     machine.run("test -d /var/lib/ekiden/master && test -f /etc/mesos-master/ip").await?;
+    Ok(machine)
+}
 
+#[tokio::test]
+async fn tasks_keep_running_when_the_rpm_is_upgraded_and_erased() -> Result<()> {
+    let machine = upgrade_and_remove(Format::Rpm).await?;
+    let left = "find /usr /etc/systemd -name '*ekiden*' -o -name '*mesos*' -o -name 'marathon*' -o -name 'zookeeper*'";
+    let left = machine.run(left).await?;
+    ensure!(left.trim().is_empty(), "{left}");
+    machine.run("grep ^MESOS_CLUSTER_LABEL /etc/default/ekiden-agent.rpmsave").await.map(drop)
+}
+
+#[tokio::test]
+async fn tasks_keep_running_when_the_debian_package_is_upgraded_and_removed() -> Result<()> {
+    let machine = upgrade_and_remove(Format::Debian).await?;
     machine.run("dpkg --purge ekiden").await?;
     let find_leftovers = "find / -xdev -path '*ekiden*' ! -path '/proc/*' ! -path '/tmp/*'; \
                           ls -d /etc/mesos* /etc/marathon* || true";
@@ -218,7 +234,7 @@ async fn init_and_join_start_the_units_and_leave_undoes_it() -> Result<()> {
     let switch = Switch::start().await?;
     let (first, second) =
         tokio::try_join!(DebianMachine::start_at(&switch, 1), DebianMachine::start_at(&switch, 2))?;
-    let package = pack(cluster::program()?, "0.1.0", first.folder()).await?;
+    let package = Format::Debian.pack(cluster::program()?, "0.1.0", &first).await?;
     for machine in [&first, &second] {
         std::fs::hard_link(&package, machine.folder().join("a.deb"))?;
         machine.run(&format!("dpkg --install {}/a.deb", machine.folder().display())).await?;
@@ -268,87 +284,17 @@ async fn init_and_join_start_the_units_and_leave_undoes_it() -> Result<()> {
         .map(drop)
 }
 
-/// Makes both units slow to stop, so that the test notices if a command returns before they have stopped.
-const SLOW_STOPS: &str = "
-    for unit in ekiden-master ekiden-agent; do
-        mkdir -p /etc/systemd/system/$unit.service.d
-        printf '[Service]\\nExecStop=sleep 0.5\\n' > /etc/systemd/system/$unit.service.d/slow.conf
-    done
-    systemctl daemon-reload";
-
-#[tokio::test]
-async fn the_original_service_names_control_the_new_units() -> Result<()> {
-    let machine = DebianMachine::start().await?;
-    let package = pack(cluster::program()?, "0.1.0", machine.folder()).await?;
-    machine.run(&format!("dpkg --install {package}")).await?;
-    machine.run(&settings(&machine)).await?;
-    machine.run(SLOW_STOPS).await?;
-    for (name, unit) in ALIASES {
-        machine.run(&format!("systemctl start {name}")).await?;
-        let first = main_pid(&machine, unit).await?;
-        machine.run(&format!("systemctl restart {name}")).await?;
-        let second = main_pid(&machine, unit).await?;
-        ensure!(first != 0 && second != 0 && first != second, "{name}: {first}, {second}");
-        machine.run(&format!("systemctl restart {unit}")).await?;
-        let stop = format!("systemctl stop {name}; systemctl is-active {unit} || true");
-        let state = machine.run(&stop).await?;
-        ensure!(state.trim() == "inactive", "{name} has stopped, but {unit} is {state}");
-    }
-
-    // If the settings are invalid, `systemctl start` itself must fail.
-    machine.run("echo 2 > /etc/mesos-master/quorum").await?;
-    ensure!(machine.run("systemctl start mesos-master").await.is_err(), "it starts with quorum 2");
-    until("the journal has the reason", TIMEOUT, async || {
-        let log = machine.run("journalctl --no-pager --unit=ekiden-master").await?;
-        ensure!(log.contains("does not match the number of masters"), "{log}");
-        Ok(())
-    })
-    .await
-}
-
 #[tokio::test]
 async fn an_agent_that_is_marked_gone_is_not_restarted() -> Result<()> {
-    let machine = DebianMachine::start().await?;
-    let package = pack(cluster::program()?, "0.1.0", machine.folder()).await?;
-    machine.run(&format!("dpkg --install {package}")).await?;
+    let (machine, _) = Format::Debian.installed().await?;
     machine.run(&settings(&machine)).await?;
     machine.run("systemctl start ekiden-master ekiden-agent").await?;
     let gone = format!("ekiden agents gone {} --force", machine.network().address(11));
     until("the agent is marked gone", TIMEOUT, async || machine.run(&gone).await).await?;
     until("its unit has stopped for good", TIMEOUT, async || {
-        let state = machine.run("systemctl is-active ekiden-agent || true").await?;
+        let state = machine.run("systemctl is-active mesos-slave || true").await?;
         ensure!(state.trim() == "inactive", "the unit is {state}");
         Ok(())
     })
     .await
-}
-
-/// Builds a stand-in for Debian's `zookeeperd` package, without its dependencies. Its service has an init script but no
-/// systemd unit.
-const ZOOKEEPERD: &str = "
-    mkdir -p /root/zookeeperd/DEBIAN /root/zookeeperd/etc/init.d
-    cd /root/zookeeperd
-    printf '#!/bin/sh\\n### BEGIN INIT INFO\\n# Provides: zookeeper\\n### END INIT INFO\\n' > etc/init.d/zookeeper
-    chmod 755 etc/init.d/zookeeper
-    printf 'Package: zookeeperd\\nVersion: 1\\nArchitecture: all\\nMaintainer: a <a@b.example>\\nDescription: a\\n' > DEBIAN/control
-    dpkg-deb --build . /root/zookeeperd.deb";
-
-#[tokio::test]
-async fn another_packages_zookeeper_service_is_not_shadowed() -> Result<()> {
-    let machine = DebianMachine::start().await?;
-    let package = pack(cluster::program()?, "0.1.0", machine.folder()).await?;
-    let has_our_unit = async || -> Result<bool> {
-        let path = machine.run("systemctl show --property=FragmentPath --value zookeeper").await?;
-        Ok(path.contains("/lib/systemd/system/"))
-    };
-    machine.run(ZOOKEEPERD).await?;
-
-    machine.run(&format!("dpkg --install {package}")).await?;
-    ensure!(has_our_unit().await?, "the name is free, but not used");
-    machine.run("dpkg --install /root/zookeeperd.deb").await?;
-    ensure!(!has_our_unit().await?, "the unit hides the service that was installed later");
-    machine.run("dpkg --purge ekiden").await?;
-    machine.run(&format!("dpkg --install {package}")).await?;
-    ensure!(!has_our_unit().await?, "the unit hides the service that was there before");
-    Ok(())
 }

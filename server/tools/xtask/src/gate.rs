@@ -33,7 +33,8 @@ use run::Run;
 use test_costs::TestCosts;
 
 /// Debian packages for the tests with a browser or with containers.
-const HEAVY_PACKAGES: [&str; 11] = [
+const HEAVY_PACKAGES: [&str; 12] = [
+    "rpm",
     "conntrack",
     "keepalived",
     "tcpdump",

@@ -19,6 +19,7 @@ mod crates;
 mod engine;
 mod failure;
 mod fix;
+mod flags;
 mod gate;
 pub mod images;
 mod kernel;
@@ -30,6 +31,7 @@ mod packages;
 mod processor_time;
 mod promtool;
 mod python;
+pub mod release;
 mod side_by_side;
 mod simulation;
 mod some_tests;
@@ -64,6 +66,9 @@ usage: cargo xtask <command>
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
   package [--out DIR] [--program FILE]     make a Debian package and an archive, in target/package by default; FILE is a program that
                                            is built already
+  release [--out DIR] [--program FILE]     make those two, an RPM and SHA256SUMS, in target/release-files by default. Fails if the
+          [--tag TAG]                      program would not run on RHEL 9, or if TAG is not `v` and the version
+  publish --tag TAG --from DIR             create the tag's release on GitHub, from the files of both processors in DIR
   bundle                                   build the files that browsers load and print their folder; `cargo install --path` runs this
   libmesos                                 build libmesos.so alone and print its path; `cargo install --path` runs this too
   parts                                    both, and all of the server but its last link; `cargo install --git` runs this
@@ -110,9 +115,11 @@ fn dispatch(arguments: &[String]) -> Result<()> {
                 rest.join(" ")
             )))
         }
-        "package" => package::run(&workspace, &package::Options::parse(rest)?),
+        "package" => package::run(&workspace, rest),
+        "release" => release::run(&workspace, rest),
+        "publish" => release::publish(&workspace, rest),
         "bundle" => {
-            println!("{}", web::build(&workspace)?.display());
+            println!("{}", web::build(&workspace, up::Profile::Release)?.display());
             Ok(())
         }
         "libmesos" => {

@@ -1,8 +1,9 @@
 //! `cargo xtask package`: creates a Debian package and a tar archive of the program, including its systemd units,
 //! configuration files and manual.
 //!
-//! Both contain the same files. Files that are not generated come from `server/packaging`: `root` mirrors the installed
-//! file tree, and `debian` contains the maintainer scripts.
+//! Both contain the same files, and so does the RPM of a release. Files that are not generated come from
+//! `server/packaging`: `root` mirrors the installed file tree, `debian` and `rpm` contain the scripts of the two formats,
+//! and `scripts` has what these share.
 
 use std::{
     fs,
@@ -13,18 +14,20 @@ use std::{
 use crate::{
     Failure, Result, Workspace,
     command::{capture, exists},
-    machine, up, web,
+    flags, machine, up, web,
     workspace::Profile,
 };
 
 mod budget;
-mod control;
+mod debian;
 mod notices;
 mod requirements;
+mod rpm;
+mod scripts;
 mod tree;
 mod version;
 
-use requirements::Requirements;
+pub(crate) use requirements::Requirements;
 use tree::Tree;
 
 /// Configuration folders that are empty in the package. They must be created explicitly, because git does not store
@@ -41,63 +44,51 @@ const COMPLETIONS: [(&str, &str); 3] = [
 
 const MANUAL: &str = "usr/share/doc/ekiden";
 
-/// What to pack, and where to put it.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Options {
-    /// Folder for the packages; `None` means `package` in the target folder.
-    out: Option<PathBuf>,
-    /// A program that is already built; `None` means a new release build.
-    program: Option<PathBuf>,
-}
+/// What a package manager shows about the package.
+const DESCRIPTION: &str = "\
+Ekiden is a cluster in one program: the Mesos master and its agents, the
+scheduler Marathon, and two web consoles. Files, scripts and clients that
+were written for Mesos and Marathon keep working.
 
-impl Options {
-    /// Parses the arguments after `cargo xtask package`.
-    pub(crate) fn parse(arguments: &[String]) -> Result<Self> {
-        let mut options = Self::default();
-        let mut rest = arguments.iter();
-        while let Some(argument) = rest.next() {
-            let (flag, value) = match argument.split_once('=') {
-                Some((flag, value)) => (flag, Some(value.to_owned())),
-                None => (argument.as_str(), None),
-            };
-            let path = match flag {
-                "--out" => &mut options.out,
-                "--program" => &mut options.program,
-                unknown => {
-                    return Err(Failure::new(format!(
-                        "`cargo xtask package` has no option `{unknown}`; it takes --out DIR and --program FILE"
-                    )));
-                }
-            };
-            let value = value.or_else(|| rest.next().cloned());
-            *path =
-                Some(value.ok_or_else(|| Failure::new(format!("`{flag}` needs a path")))?.into());
-        }
-        Ok(options)
-    }
-}
+This package contains the units ekiden-master, ekiden-agent, ekiden-lb and
+ekiden-dns, which are not started by the installation.
+";
 
 /// Builds the program unless one is given. Then packs the program and prints where the packages are.
-pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
-    let program = match &options.program {
-        Some(program) => program.clone(),
+pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
+    let [out, program] = flags::parse("package", ["--out DIR", "--program FILE"], arguments)?;
+    let out = out.map_or_else(|| workspace.target().join("package"), PathBuf::from);
+    with_staged(workspace, program.map(PathBuf::from), &out, |staged| {
+        if exists("dpkg-deb") {
+            println!("{}", staged.debian(Compression::Best)?.display());
+        } else {
+            println!("there is no Debian package, because `dpkg-deb` is missing on this machine");
+        }
+        println!("{}", staged.archive(Compression::Best)?.display());
+        Ok(())
+    })
+}
+
+/// Gathers the files of the `given` program, or else of a new build, and lets `pack` write the packages.
+pub(crate) fn with_staged(
+    workspace: &Workspace,
+    given: Option<PathBuf>,
+    out: &Path,
+    pack: impl FnOnce(&Staged) -> Result<()>,
+) -> Result<()> {
+    let is_built_here = given.is_none();
+    let program = match given {
+        Some(program) => program,
         None => {
             machine::check_compilers()?;
             up::build(workspace, Profile::Package)?
         }
     };
-    let out = options.out.clone().unwrap_or_else(|| workspace.target().join("package"));
-    let staged = Staged::new(workspace, &program, &version::current(workspace), &out)?;
-    let program_bytes = budget::bytes(&staged.tree.root().join("usr/bin/ekiden"))?;
-    let archive = staged.archive()?;
-    if exists("dpkg-deb") {
-        println!("{}", staged.into_package(Compression::Best)?.display());
-    } else {
-        println!("there is no Debian package, because `dpkg-deb` is missing on this machine");
-    }
-    println!("{}", archive.display());
+    let staged = Staged::new(workspace, &program, &version::current(workspace), out)?;
+    pack(&staged)?;
     // The packages are written in any case, since another compiler may make larger code of the same source.
-    if options.program.is_none() {
+    if is_built_here {
+        let program_bytes = budget::bytes(&staged.tree.root().join("usr/bin/ekiden"))?;
         budget::check(program_bytes, &web::folder(workspace, Profile::Package))?;
     }
     Ok(())
@@ -118,7 +109,8 @@ pub struct Staged {
     tree: Tree,
     requirements: Requirements,
     version: String,
-    templates: PathBuf,
+    /// The folder `server/packaging`.
+    packaging: PathBuf,
     out: PathBuf,
 }
 
@@ -127,36 +119,49 @@ impl Staged {
     pub fn new(workspace: &Workspace, program: &Path, version: &str, out: &Path) -> Result<Self> {
         let program =
             fs::canonicalize(program).map_err(|error| Failure::file("find", program, &error))?;
-        let requirements = Requirements::of(&program)?;
-        fs::create_dir_all(out).map_err(|error| Failure::file("create", out, &error))?;
+        let out = fs::create_dir_all(out)
+            .and_then(|()| fs::canonicalize(out))
+            .map_err(|error| Failure::file("create", out, &error))?;
+        // A program that cannot be packed is refused before it is run.
+        let of_program = Requirements::of(&program)?;
         let tree = Tree::new(&out.join(format!("tree.{}", std::process::id())))?;
         fill(&tree, workspace, &program)?;
-        let templates = workspace.root().join("server/packaging/debian");
-        Ok(Self { tree, requirements, version: version.to_owned(), templates, out: out.to_owned() })
+        let requirements =
+            of_program.and(Requirements::of(&tree.root().join("usr/lib/libmesos.so"))?);
+        let packaging = workspace.root().join("server/packaging");
+        Ok(Self { tree, requirements, version: version.to_owned(), packaging, out })
+    }
+
+    /// Fails unless the program and its library run on the oldest systems that a release is for.
+    pub fn check_oldest_system(&self) -> Result<()> {
+        self.requirements.check_oldest_system()
+    }
+
+    /// Writes the Debian package, and returns its path.
+    pub fn debian(&self, compression: Compression) -> Result<PathBuf> {
+        debian::write(self, compression)
+    }
+
+    /// Writes the RPM, and returns its path.
+    pub fn rpm(&self, compression: Compression) -> Result<PathBuf> {
+        rpm::write(self, compression)
     }
 
     /// Writes the archive, which is to be unpacked in `/`, and returns its path.
-    fn archive(&self) -> Result<PathBuf> {
-        let (version, architecture) = (&self.version, self.requirements.architecture);
-        let archive = self.out.join(format!("ekiden-{version}-linux-{architecture}.tar.gz"));
-        self.tree.archive(&archive).map(|()| archive)
+    pub(crate) fn archive(&self, compression: Compression) -> Result<PathBuf> {
+        let (label, architecture) = (self.label(), self.requirements.processor.debian_name());
+        let archive = self.out.join(format!("ekiden-{label}-linux-{architecture}.tar.gz"));
+        self.tree.archive(&archive, compression).map(|()| archive)
     }
 
-    /// Writes the Debian package, and returns its path. It comes last, since it adds files that no archive may have.
-    pub fn into_package(self, compression: Compression) -> Result<PathBuf> {
-        let Self { tree, requirements, version, templates, out } = self;
-        let package = out.join(format!("ekiden_{version}_{}.deb", requirements.architecture));
-        let files = tree.files()?;
-        tree.add_folder(&templates, "DEBIAN")?;
-        let control = control::text(&version, &requirements, tree::kibibytes(&files));
-        tree.write("DEBIAN/control", &control)?;
-        tree.write("DEBIAN/conffiles", &control::conffiles(&files))?;
-        let mut build = Command::new("dpkg-deb");
-        if compression == Compression::Fast {
-            build.arg("-Znone");
-        }
-        build.args(["--root-owner-group", "--build"]).arg(tree.root()).arg(&package);
-        capture(&mut build).map(|_| package)
+    /// The folder into which the packages go.
+    pub(crate) fn out(&self) -> &Path {
+        &self.out
+    }
+
+    /// The version in the names of files. GitHub would rename a file with a `~`, which the checksums would then miss.
+    fn label(&self) -> String {
+        self.version.replace('~', "-")
     }
 }
 
@@ -181,22 +186,4 @@ fn fill(tree: &Tree, workspace: &Workspace, program: &Path) -> Result<()> {
         tree.write(path, &capture(Command::new(program).args(["completions", shell]))?)?;
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn parse(line: &str) -> Result<Options> {
-        Options::parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
-    }
-
-    #[test]
-    fn only_out_and_program_are_accepted() {
-        let wanted = Options { out: Some("there".into()), program: Some("here".into()) };
-        assert_eq!(parse("--out there --program=here").unwrap(), wanted);
-        assert_eq!(parse("").unwrap(), Options::default());
-        assert!(parse("--out").unwrap_err().to_string().contains("needs a path"));
-        assert!(parse("--version 2").unwrap_err().to_string().contains("--program FILE"));
-    }
 }

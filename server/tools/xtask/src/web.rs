@@ -51,13 +51,13 @@ pub(crate) fn sources(workspace: &Workspace) -> Result<OsString> {
         })
 }
 
-/// Builds the bundle of a release without the server, and returns the folder to embed.
-pub(crate) fn build(workspace: &Workspace) -> Result<PathBuf> {
-    let wasm = compile(workspace, Profile::Release, &run)?;
+/// Builds a profile's bundle without the server, and returns the folder to embed.
+pub(crate) fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
+    let wasm = compile(workspace, profile, &run)?;
     let mut cargo = workspace.cargo();
     cargo.args(["run", "--package", "bundle", "--profile", Profile::Quick.name(), "--"]);
-    run(&mut bundle(workspace, Profile::Release, cargo, &wasm))?;
-    Ok(folder(workspace, Profile::Release))
+    run(&mut bundle(workspace, profile, cargo, &wasm))?;
+    Ok(folder(workspace, profile))
 }
 
 /// Adds the arguments with which `bundler` makes the profile's bundle from the compiled browser code.

@@ -29,12 +29,12 @@ pub(crate) enum Contents {
 /// All stand-in images.
 pub(crate) const ALL: &[Recipe] = &[BUSYBOX, NGINX, TOMCAT];
 
-/// Debian with systemd, for tests that install packages.
+/// Debian with systemd and `rpm`, for tests that install packages.
 pub(crate) const DEBIAN: Recipe = Recipe {
     name: "debian",
     image: "ekiden-test-debian",
-    edition: 1,
-    packages: &["systemd"],
+    edition: 2,
+    packages: &["systemd", "rpm"],
     changes: &["ENV container=docker", DEBIAN_COMMAND],
     contents: Contents::System,
 };

@@ -1,12 +1,14 @@
 //! A staging folder that contains a package's files, laid out as they will be installed under `/`.
 
 use std::{
+    collections::BTreeSet,
     fs,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::Command,
 };
 
+use super::Compression;
 use crate::{Failure, Result, command::capture};
 
 /// The staging folder, removed on drop.
@@ -61,6 +63,11 @@ impl Tree {
         set_mode(&file, 0o644)
     }
 
+    pub(super) fn write_program(&self, path: &str, text: &str) -> Result<()> {
+        self.write(path, text)?;
+        set_mode(&self.0.join(path), 0o755)
+    }
+
     /// Compresses all files in a folder, as Debian requires for manual pages.
     pub(super) fn compress_all(&self, folder: &str) -> Result<()> {
         let files = entries(&self.0.join(folder))?;
@@ -79,6 +86,17 @@ impl Tree {
         let mut found = Vec::new();
         self.walk(&self.0, &mut found)?;
         Ok(found.into_iter().filter(|(path, _)| !path.ends_with('/')).collect())
+    }
+
+    /// Paths of all files and folders, sorted. Those of folders end in a slash.
+    pub(super) fn paths(&self) -> Result<Vec<String>> {
+        let (mut found, mut paths) = (Vec::new(), BTreeSet::new());
+        self.walk(&self.0, &mut found)?;
+        for (path, _) in found {
+            paths.extend(path.match_indices('/').map(|(at, _)| path[..=at].to_owned()));
+            paths.insert(path);
+        }
+        Ok(paths.into_iter().collect())
     }
 
     /// Lists files and empty folders.
@@ -102,11 +120,12 @@ impl Tree {
     ///
     /// Only empty folders get an archive entry of their own. Other folders get none, because unpacking a folder's entry
     /// changes the mode and mtime of that folder if it already exists.
-    pub(super) fn archive(&self, archive: &Path) -> Result<()> {
+    pub(super) fn archive(&self, archive: &Path, compression: Compression) -> Result<()> {
         let mut found = Vec::new();
         self.walk(&self.0, &mut found)?;
         let mut tar = Command::new("tar");
-        tar.args(["--create", "--use-compress-program", "gzip --best"]);
+        let gzip = if compression == Compression::Best { "gzip --best" } else { "gzip --fast" };
+        tar.args(["--create", "--use-compress-program", gzip]);
         tar.args(["--owner=0", "--group=0", "--numeric-owner"]);
         tar.arg("--no-recursion").arg("--file").arg(archive).arg("--directory").arg(&self.0);
         capture(tar.args(found.into_iter().map(|(path, _)| path))).map(drop)
@@ -150,7 +169,7 @@ mod tests {
         let (tree, archive) = (Tree::new(&root).unwrap(), root.with_extension("tar.gz"));
         tree.write("etc/mesos/zk", "zk://localhost:2181/mesos").unwrap();
         tree.make_folder("etc/mesos-slave").unwrap();
-        tree.archive(&archive).unwrap();
+        tree.archive(&archive, Compression::Fast).unwrap();
         let listed = capture(Command::new("tar").arg("-tzvf").arg(&archive)).unwrap();
         fs::remove_file(archive).unwrap();
         let entries = listed.lines().map(|line| {
