@@ -79,11 +79,14 @@ impl Status {
             error.kind() == ErrorKind::NotFound
                 || error.raw_os_error() == Some(Errno::SRCH.raw_os_error())
         };
-        match fs::read(format!("/proc/{pid}/stat")) {
+        // The main thread's file has the same values as `/proc/PID/stat`. QEMU makes that one up for the process that
+        // it emulates, with a later start time, so an executor would record an identity that nobody else can confirm.
+        let path = format!("/proc/{pid}/task/{pid}/stat");
+        match fs::read(&path) {
             // The kernel truncates process names to 15 bytes, which can split a UTF-8 character.
             Ok(bytes) => Self::parse(&String::from_utf8_lossy(&bytes))
                 .map(Some)
-                .ok_or_else(|| io::Error::other(format!("/proc/{pid}/stat could not be parsed"))),
+                .ok_or_else(|| io::Error::other(format!("{path} could not be parsed"))),
             Err(error) if gone(&error) => Ok(None),
             Err(error) => Err(error),
         }
