@@ -23,6 +23,8 @@ mod root;
 mod system;
 
 use recipes::{Contents, Recipe};
+pub(crate) use root::Packages;
+pub(crate) use system::origin;
 
 /// Docker label on the images that this command creates; its value is the recipe's version (`edition`).
 const LABEL: &str = "ekiden.stand-in";
@@ -104,7 +106,7 @@ fn make(recipe: &Recipe, cache: &Path, work: &Path, archive: &Path) -> Result<()
     match recipe.contents {
         Contents::Files(fill) => {
             let (downloads, unpacked) = (cache.join("packages"), work.join("packages"));
-            let packages = root::Packages::unpack(recipe.packages, &downloads, &unpacked)?;
+            let packages = Packages::unpack(recipe.packages, &downloads, &unpacked)?;
             fill(&root::Root::new(&folder, &packages)?)?;
         }
         Contents::System => system::install(recipe.packages, &folder)?,

@@ -11,6 +11,7 @@
 
 use std::process::ExitCode;
 
+mod arm64;
 pub mod bench;
 mod command;
 mod compiler;
@@ -69,6 +70,8 @@ usage: cargo xtask <command>
   release [--out DIR] [--program FILE]     make those two, an RPM and SHA256SUMS, in target/release-files by default. Fails if the
           [--tag TAG]                      program would not run on RHEL 9, or if TAG is not `v` and the version
   publish --tag TAG --from DIR             create the tag's release on GitHub, from the files of both processors in DIR
+  arm64 [--bundle DIR]                     cross-build for ARM64, and run a master, an agent and a command under emulation; DIR has
+                                           the browsers' files, if they are built already
   bundle                                   build the files that browsers load and print their folder; `cargo install --path` runs this
   libmesos                                 build libmesos.so alone and print its path; `cargo install --path` runs this too
   parts                                    both, and all of the server but its last link; `cargo install --git` runs this
@@ -118,6 +121,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
         "package" => package::run(&workspace, rest),
         "release" => release::run(&workspace, rest),
         "publish" => release::publish(&workspace, rest),
+        "arm64" => arm64::run(&workspace, rest),
         "bundle" => {
             println!("{}", web::build(&workspace, up::Profile::Release)?.display());
             Ok(())

@@ -15,6 +15,15 @@ const EXCLUDED: [&str; 5] =
 /// Installs this machine's Debian release plus the packages in `names`, using this machine's mirror.
 pub(crate) fn install(names: &[&str], folder: &Path) -> Result<()> {
     packages::ensure(&["debootstrap"], "installing a Debian system for tests")?;
+    let (release, mirror) = origin()?;
+    let mut install = Command::new("debootstrap");
+    install.arg("--variant=minbase").arg(format!("--include={}", names.join(",")));
+    capture(install.arg(release).arg(folder).arg(mirror))?;
+    run(Command::new("rm").arg("-rf").args(EXCLUDED.map(|path| folder.join(path))))
+}
+
+/// The code name of this machine's Debian release, and the address of its mirror.
+pub(crate) fn origin() -> Result<(String, String)> {
     let os_release = Path::new("/etc/os-release");
     let os_release = fs::read_to_string(os_release)
         .map_err(|error| Failure::file("read", os_release, &error))?;
@@ -29,10 +38,7 @@ pub(crate) fn install(names: &[&str], folder: &Path) -> Result<()> {
             "could not find the release of this machine in `{os_release}` and its mirror in `{url}`"
         )));
     };
-    let mut install = Command::new("debootstrap");
-    install.arg("--variant=minbase").arg(format!("--include={}", names.join(",")));
-    capture(install.arg(release).arg(folder).arg(mirror))?;
-    run(Command::new("rm").arg("-rf").args(EXCLUDED.map(|path| folder.join(path))))
+    Ok((release.to_owned(), mirror.to_owned()))
 }
 
 /// The code name in `/etc/os-release`.
