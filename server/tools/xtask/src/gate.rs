@@ -20,7 +20,7 @@ use crate::{
     crate_costs,
     crates::Crate,
     engine::{self, Engine},
-    images, kernel, libmesos, machine, packages, processor_time, promtool, python,
+    images, kernel, libmesos, linters, machine, packages, processor_time, promtool, python,
     side_by_side::side_by_side,
     tidy, web,
     workspace::Profile,
@@ -171,6 +171,7 @@ fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
     })?;
     if scope == Scope::All {
         run.step("links in comments", || run.execute(&documentation(workspace)))?;
+        run.step("actionlint and shellcheck", || linters::lint(workspace))?;
         run.step("heavy programs", || heavy_materials(workspace))?;
         costs.measure(|| run.step("heavy tests", || run.execute(&tests("heavy"))))?;
         let newest = workspace.target().join("clients/newest");
@@ -254,7 +255,7 @@ pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
     python::ensure_axe(workspace)
 }
 
-fn install_client(workspace: &Workspace, client: &str) -> Result<()> {
+pub(crate) fn install_client(workspace: &Workspace, client: &str) -> Result<()> {
     let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
     let folder = workspace.target().join("clients").join(client);
     let install = || execute(Command::new("python3").arg(&script).arg(&folder));

@@ -26,6 +26,7 @@ pub mod images;
 mod kernel;
 mod libmesos;
 mod linker;
+mod linters;
 mod machine;
 pub mod package;
 mod packages;
