@@ -65,7 +65,7 @@ struct Row {
 type Journey = LocalBoxFuture<'static, Result<Vec<Row>>>;
 
 /// These need another program or half an hour, so they run only when they are named.
-const ON_REQUEST: [&str; 4] = ["false-alarms", "nomad", "soak", "upgrade"];
+const ON_REQUEST: [&str; 5] = ["false-alarms", "nomad", "soak", "upgrade", "upgrade-hosts"];
 
 /// All benchmarks by name. `size` follows the name after `=`.
 fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
@@ -104,6 +104,7 @@ fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
         ("compose", compose::rows().boxed_local()),
         ("autoscale", autoscale::rows().boxed_local()),
         ("upgrade", upgrade::rows().boxed_local()),
+        ("upgrade-hosts", upgrade::hosts::rows().boxed_local()),
         ("soak", soak::rows(size).boxed_local()),
         ("zookeeper", zookeeper::print_tables().map_ok(|()| Vec::new()).boxed_local()),
     ]

@@ -1,4 +1,9 @@
-//! The rolling upgrade that `cargo xtask upgrade-test` runs.
+//! The rolling upgrades that `cargo xtask upgrade-test` runs.
+
+pub(crate) mod hosts;
+mod machine;
+
+use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 
@@ -6,15 +11,15 @@ use crate::Row;
 
 /// Number of writes in each phase: before a node stops, while it is down, and after it is back.
 const WRITES: usize = 100;
+const NO_COMPOSE: &str = "not tried, since the earlier version has no compose projects";
 
 /// Upgrades a cluster from the older binary named by `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.
 pub(crate) async fn rows() -> Result<Vec<Row>> {
-    let earlier = crate::earlier_program()
-        .context("EKIDEN_EARLIER_PROGRAM is not set; run `cargo xtask upgrade-test REV|PROGRAM`")?;
+    let earlier = earlier_program()?;
     let project = if Box::pin(end2end::upgrade::project::from(&earlier)).await? {
         "the same containers, volumes and files"
     } else {
-        "not tried, since the earlier version has none"
+        NO_COMPOSE
     };
     let writes = Box::pin(end2end::upgrade::from(&earlier, WRITES)).await?;
     Ok(vec![
@@ -29,4 +34,9 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
             floor: String::new(),
         },
     ])
+}
+
+fn earlier_program() -> Result<PathBuf> {
+    crate::earlier_program()
+        .context("EKIDEN_EARLIER_PROGRAM is not set; run `cargo xtask upgrade-test REV|PROGRAM`")
 }

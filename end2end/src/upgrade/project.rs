@@ -28,14 +28,19 @@ volumes: {data: {}, log: {}, pages: {}}
 
 /// Checks that no container restarts and no volume is copied. Returns false if `earlier` knows no compose files.
 pub async fn from(earlier: &Path) -> Result<bool> {
-    let help = Command::new(earlier).args(["deploy", "--help"]).output().await?.stdout;
-    if !String::from_utf8_lossy(&help).contains("compose") {
+    if !knows_compose(earlier).await? {
         return Ok(false);
     }
     let (installed, mut cluster) = (Installed::of(earlier)?, Cluster::prepare(2, &[])?);
     cluster.start_from(installed.path());
     cluster.run().await?;
     Box::pin(upgrade(&cluster, &installed)).await.with_context(|| cluster.logs()).map(|()| true)
+}
+
+/// Whether a program deploys compose files.
+pub async fn knows_compose(program: &Path) -> Result<bool> {
+    let help = Command::new(program).args(["deploy", "--help"]).output().await?.stdout;
+    Ok(String::from_utf8_lossy(&help).contains("compose"))
 }
 
 async fn upgrade(cluster: &Cluster, installed: &Installed) -> Result<()> {

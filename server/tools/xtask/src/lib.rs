@@ -63,8 +63,8 @@ usage: cargo xtask <command>
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables; all by default.
                                            server/docs/figures.md has their names, and explains
                                            --program FILE, --earlier REV|FILE and --nomad FILE
-  upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures [tutorial]                      take the README's or the tutorial's screenshots again
+  upgrade-test REV|PROGRAM                 upgrade clusters node by node under load, from that commit or program to this checkout
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
   package [--out DIR] [--program FILE]     make a Debian package and an archive, in target/package by default; FILE is a program that
                                            is built already

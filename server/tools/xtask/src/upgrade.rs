@@ -6,21 +6,26 @@ use std::{
     process::Command,
 };
 
-use crate::{Failure, Result, Workspace, command, up, workspace::Profile};
+use crate::{Failure, Result, Workspace, command, images, packages, up, workspace::Profile};
 
-/// Runs the `upgrade` benchmark, starting from the git revision or binary given in `arguments`.
+const PACKAGES: &[&str] =
+    &["conntrack", "curl", "haproxy", "iproute2", "nftables", "python3", "restic"];
+
+/// Runs the benchmarks `upgrade` and `upgrade-hosts`, starting from the git revision or binary given in `arguments`.
 pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     let [earlier] = arguments else {
         return Err(Failure::new(
             "`cargo xtask upgrade-test` takes one argument: the revision or the program to upgrade from",
         ));
     };
+    packages::ensure(PACKAGES, "the upgrade test")?;
+    images::run()?;
     // In commits up to version 0.1.0, only `ci` has the settings that make a cluster fast enough.
     let earlier = program(workspace, earlier, "ci")?;
     let program = up::build(workspace, Profile::Dev)?;
     let mut cargo = workspace.cargo();
     cargo.args(["run", "--package", "end2end", "--example", "bench"]);
-    cargo.args(["--profile", Profile::Dev.name(), "--", "upgrade"]);
+    cargo.args(["--profile", Profile::Dev.name(), "--", "upgrade", "upgrade-hosts"]);
     command::run(cargo.env("EKIDEN_PROGRAM", program).env(crate::bench::EARLIER, earlier))
 }
 
