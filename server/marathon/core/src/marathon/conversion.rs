@@ -25,8 +25,11 @@ impl Marathon {
         let Some(current) = self.state.tree.get(app).cloned() else { return };
         if self.state.volumes.converted(&current.spec).is_some() {
             // The present version of `app` comes last, so a failover leaves it to begin this again.
-            for borrower in self.borrowers_of(&current.spec) {
-                self.rewrite_versions(&borrower, |it| it.without_loans_from(&current.spec));
+            let convert = |it: &RunSpec| it.without_loans_from(&current.spec);
+            let group = app.parent().into_iter().flat_map(|it| self.state.tree.apps_within(&it));
+            let borrowers = group.filter_map(|(id, it)| convert(&it.spec).map(|_| id.clone()));
+            for borrower in Vec::from_iter(borrowers) {
+                self.rewrite_versions(&borrower, convert);
                 self.pending.touch(&borrower);
             }
             self.rewrite_versions(app, RunSpec::with_named_volumes);
@@ -56,13 +59,6 @@ impl Marathon {
         {
             tracing::warn!("{app} has no volumes any more, but cannot be destroyed: {refusal}");
         }
-    }
-
-    fn borrowers_of(&self, lender: &RunSpec) -> Vec<AppId> {
-        let Some(group) = lender.id().parent() else { return Vec::new() };
-        let all = self.state.tree.apps_within(&group);
-        let borrowers = all.filter(|(_, it)| it.spec.without_loans_from(lender).is_some());
-        borrowers.map(|(id, _)| id.clone()).collect()
     }
 
     /// The oldest first.
