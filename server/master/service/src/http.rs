@@ -28,7 +28,6 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::header::CONTENT_TYPE;
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::middleware::{from_fn, from_fn_with_state};
@@ -61,7 +60,7 @@ pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
         .route(VERSION_PATH, get(classic::own_version))
         .route(
             openapi::PATH,
-            get(([(CONTENT_TYPE, "application/json")], openapi::Port::Mesos.json())),
+            get(([(http::header::CONTENT_TYPE, "application/json")], openapi::Port::Mesos.json())),
         )
         .route(wire::directory::PATH, get(directory::stream))
         .route(proto::link::PATH, get(link::open))
