@@ -58,10 +58,7 @@ pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
         .route(MESOS_PATHS, any(dispatch))
         .route_layer(from_fn_with_state(Arc::clone(&shared), full_disk::refuse::<Shared>))
         .route(VERSION_PATH, get(classic::own_version))
-        .route(
-            openapi::PATH,
-            get(([(http::header::CONTENT_TYPE, "application/json")], openapi::Port::Mesos.json())),
-        )
+        .route(openapi::PATH, get(description))
         .route(wire::directory::PATH, get(directory::stream))
         .route(proto::link::PATH, get(link::open))
         .merge(extra_routes.with_state(()))
@@ -100,6 +97,10 @@ impl StoringApi for Shared {
     fn error(status: StatusCode, message: String) -> Response {
         responses::text(status, message)
     }
+}
+
+async fn description() -> ([(&'static str, &'static str); 1], &'static str) {
+    ([("content-type", "application/json")], openapi::Port::Mesos.json())
 }
 
 async fn dispatch(State(shared): Server, request: Request) -> Response {
