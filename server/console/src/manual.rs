@@ -116,7 +116,15 @@ fn with_index(markdown: &str) -> String {
     }
     let sections = markdown.lines().filter_map(|it| it.strip_prefix("## "));
     let links = Vec::from_iter(sections.map(|it| format!("[{it}](#{})", anchor(it))));
-    markdown.replacen('\n', &format!("\n\n{}\n", links.join(" · ")), 1)
+    // A page that exists in two languages names the other one first.
+    let opening = if markdown.contains("\n\nEnglish · [") || markdown.contains(") · 中文\n") {
+        2
+    } else {
+        1
+    };
+    let mut blocks = Vec::from_iter(markdown.splitn(opening + 1, "\n\n").map(str::to_owned));
+    blocks.insert(opening, links.join(" · "));
+    blocks.join("\n\n")
 }
 
 fn render(markdown: &str) -> String {
@@ -129,7 +137,7 @@ fn render(markdown: &str) -> String {
             }
             // A link to another file of the repository becomes plain text, and so does a picture there.
             Event::Start(Tag::Link { dest_url, .. }) => {
-                leads_out = dest_url.starts_with("../");
+                leads_out = dest_url.starts_with("../") || dest_url.starts_with("examples/");
                 *dest_url = (!leads_out).then(|| target(dest_url))?.into();
             }
             Event::Start(Tag::Image { dest_url, .. }) => {

@@ -139,7 +139,13 @@ const INTRODUCTION: &str = "\
 `ekiden master` accepts the flags of the Mesos master and of Marathon, and `ekiden agent` those of the Mesos agent. Each
 of these flags works, is accepted with a warning, or keeps the program from starting; the tables below say which. If the
 program is started through a link named `mesos-master`, `mesos-slave` or `mesos-agent`, it runs the matching subcommand,
-so existing service files keep working.
+so existing service files keep working. These three lines give a master the same setting, as a flag, a variable and a file:
+
+```sh
+ekiden master --cluster=shop
+MESOS_CLUSTER=shop ekiden master
+echo shop > /etc/mesos-master/cluster
+```
 
 ## Where values come from
 
@@ -181,6 +187,6 @@ the effective values and their sources; secrets are masked. `GET /flags` shows t
 ## The masters
 
 `--zk`, `--quorum`, and the `server.N` lines of `zoo.cfg` with `myid` name the masters: see
-[Three masters](masters.md). They store the state themselves, even with [your own ZooKeeper](from-mesos.md). That page
-also describes `ekiden marathon`, which takes Marathon's flags, `--work_dir`, `--allowed_hosts` and `--config_root`.
+[Three masters](masters.md). They store the state themselves, even with [your own ZooKeeper](from-mesos.md#your-own-zookeeper).
+That section also describes `ekiden marathon`, which takes Marathon's flags, `--work_dir`, `--allowed_hosts` and `--config_root`.
 ";

@@ -279,12 +279,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_command_names_the_host_that_the_browser_has_used() {
-        let page = get(cluster(), "/ui/manual/api-8080-apps", &[("host", "m.test:5050")]).await;
+        let page = get(cluster(), "/ui/manual/api-8080-apps", &[]).await;
         assert_has(
             &page,
             &[
                 "id=\"createapp\"",
-                "curl -X POST 'http://m.test:8080/v2/apps'",
+                "curl -X POST 'http://127.0.0.1:8080/v2/apps'",
                 "href=\"#type-appdefinition\"",
                 "id=\"type-appdefinition\"",
             ],

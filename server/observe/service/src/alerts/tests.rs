@@ -349,7 +349,7 @@ async fn the_description_and_the_metrics_agree_with_the_answers() {
     for (schema, value) in [
         ("AlertList", &list),
         ("Alert", &list["alerts"][0]),
-        ("AlertConcern", &list["alerts"][0]["concern"]),
+        ("Concern", &list["alerts"][0]["concern"]),
         ("Receiver", &leader.send("PUT receivers/a", beat).await),
         ("ReceiverSettings", &json!(Settings::default())),
         ("Mute", &leader.send("POST mutes", json!({"host": "n", "seconds": 1})).await),

@@ -391,7 +391,8 @@ async fn users_manage_only_their_own_password_and_tokens() {
     ] {
         let line = format!("{method} /ekiden/v1/users/{path}");
         let body = json!({"password": "another one", "old_password": old}).to_string();
-        assert_eq!(master.send(&bob, &line, &[], &body).await.status(), status, "{line}");
+        let body = if method == "PUT" { &body } else { "" };
+        assert_eq!(master.send(&bob, &line, &[], body).await.status(), status, "{line}");
     }
     assert_eq!(master.status(&Login::password("bob", "another one"), "GET /state").await, 200);
 }

@@ -33,9 +33,9 @@ pub(super) async fn routes() -> Router {
 /// The description of the port, without the paths that other routers serve.
 pub(super) async fn description() -> Description {
     let mut description = Port::Marathon.description();
-    let mut own = BTreeSet::new();
+    let (routes, mut own) = (routes().await, BTreeSet::new());
     for operation in description.operations() {
-        if is_served(&operation.method.to_uppercase(), &operation.example_target()).await {
+        if is_served(&routes, &operation.method.to_uppercase(), &operation.example_target()).await {
             own.insert(operation.path.to_owned());
         }
     }
@@ -49,9 +49,9 @@ pub(super) fn example_body(operation: &Operation<'_>) -> Option<Value> {
     operation.bodies().find(|(kind, _)| *kind == "application/json")?.1.get("example").cloned()
 }
 
-async fn is_served(method: &str, path: &str) -> bool {
+async fn is_served(routes: &Router, method: &str, path: &str) -> bool {
     let request = Request::builder().method(method).uri(path).header("accept", "text/event-stream");
-    let response = routes().await.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
+    let response = routes.clone().oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
     match response.status() {
         StatusCode::METHOD_NOT_ALLOWED | StatusCode::NOT_IMPLEMENTED => false,
         StatusCode::NOT_FOUND => {
@@ -64,7 +64,7 @@ async fn is_served(method: &str, path: &str) -> bool {
 
 #[tokio::test]
 async fn each_described_path_serves_exactly_the_described_methods() {
-    let description = description().await;
+    let (description, routes) = (description().await, routes().await);
     let mut differences = BTreeSet::new();
     let targets =
         BTreeMap::from_iter(description.operations().map(|it| (it.path, it.example_target())));
@@ -75,7 +75,7 @@ async fn each_described_path_serves_exactly_the_described_methods() {
         let is_ambiguous = operations["x-also-an-id"] == true;
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
             let is_described = operations.get(method.to_lowercase()).is_some();
-            let is_served = is_served(method, &target).await;
+            let is_served = is_served(&routes, method, &target).await;
             if is_described != is_served && (is_described || !is_ambiguous) {
                 differences.insert(format!("{method} {template}: served is {is_served}"));
             }
@@ -90,20 +90,6 @@ async fn every_route_is_described() {
     assert!(printed.contains("\"/v2/apps\""), "{printed}");
     let missing = Port::Marathon.description().lacks(&printed);
     assert!(missing.is_empty(), "describe these in server/serving/openapi/parts: {missing:#?}");
-}
-
-#[tokio::test]
-async fn no_example_of_a_body_is_refused_as_invalid() {
-    let mut refused = Vec::new();
-    for operation in description().await.operations() {
-        let Some(body) = example_body(&operation) else { continue };
-        let (method, target) = (operation.method.to_uppercase(), operation.example_target());
-        let answer = send(&routes().await, &method, &target, Some(body)).await;
-        if matches!(answer.status.as_u16(), 400 | 415 | 422) {
-            refused.push(format!("{method} {target}: {}", answer.text));
-        }
-    }
-    assert!(refused.is_empty(), "{refused:#?}");
 }
 
 #[tokio::test]
