@@ -22,7 +22,8 @@ async fn ask(cluster: &Cluster, method: &str, path: &str, body: &Value) -> Resul
 pub(super) async fn lock(cluster: &Cluster) -> Result<Value> {
     let password = fs::read_to_string("/proc/sys/kernel/random/uuid")?;
     let user = json!({"name": "ann", "role": "operator", "password": password});
-    ask(cluster, "POST", "", &user).await?.expect(201)?;
+    let added = ask(cluster, "POST", "", &user).await?;
+    ensure!(added.status == 201, "{}", added.body);
     for (label, seconds) in [("ended", Some(1)), ("ending", Some(300_000_000)), ("endless", None)] {
         let wish = json!({"valid_for_seconds": seconds});
         ask(cluster, "POST", &format!("/ann/tokens/{label}"), &wish).await?.expect(201)?;
