@@ -2,6 +2,7 @@
 
 use console_data::Page;
 use console_data::accounts::User;
+use kit::boot::Now;
 use kit::components::{Find, ListLinks, Pager, StateChips};
 use kit::i18n::AccountWords;
 use kit::live::{Live, live_page};
@@ -74,12 +75,18 @@ fn row(user: &User) -> AnyView {
         let text = console_data::shortened(&names.join(", "));
         view! { <td data-l=label class:none=names.is_empty()>{text}</td> }.into_any()
     };
+    let now = Now::here().get_untracked();
+    let marked = |label: &String| match user.expires_ms.get(label) {
+        Some(&at) if at <= now => format!("{label} ({})", words.expired),
+        _ => label.clone(),
+    };
+    let tokens = Vec::from_iter(user.tokens.iter().map(marked));
     view! {
         <tr data-testid="row" data-key=user.name.clone()>
             <td class="head"><a href=user_url(&user.name)>{user.name.clone()}{you}</a></td>
             <td class="nowrap" data-l=words.role>{AccountWords::here().role(user.role.name())}</td>
             {list(words.groups, user.role.groups())}
-            {list(words.tokens, &user.tokens)}
+            {list(words.tokens, &tokens)}
         </tr>
     }
     .into_any()

@@ -2,6 +2,7 @@
 //! arguments.
 
 use std::io::{IsTerminal as _, stdin};
+use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use console_data::escape;
@@ -83,7 +84,14 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
                 );
             }
             if let Some(at) = new.expires_ms {
-                note(&format!("the token expires at {}", minute(at.unsigned_abs())));
+                let left =
+                    Duration::from_millis((at - Clock.wall().as_millis()).max(0).unsigned_abs());
+                // The clocks of this machine and the master may differ a little.
+                let is_cut =
+                    valid_for.is_none_or(|wished| left + Duration::from_secs(300) < wished);
+                let why =
+                    if is_cut { ", because the token that you are using expires then" } else { "" };
+                note(&format!("the token expires at {}{why}", minute(at.unsigned_abs())));
             }
             Ok(new.token.0 + "\n")
         }

@@ -95,7 +95,7 @@ fn chapter(name: &str) -> Option<Chapter> {
     let markdown = match (name, PAGES.iter().find(|(it, _)| *it == name)) {
         ("", _) => {
             let contents = README.split_once("## Manual\n\n")?.1.split_once("\n\n")?.0;
-            format!("# Manual\n\n{contents}\n\n{ABOUT}")
+            format!("# Manual\n\nEnglish · [中文](readme.zh.md)\n\n{contents}\n\n{ABOUT}")
         }
         ("api", Some((_, page))) => page.replacen('\n', &format!("\n\n{}\n", api::links()), 1),
         (_, Some((_, page))) => with_index(page),

@@ -19,4 +19,5 @@
       does not lead redirects the requests of Mesos to the leader with 307. Once there are accounts, a request without
       credentials gets 401, and a request that the user's role does not allow gets 403.
   security: [{token: []}, {password: []}, {session: []}, {}]
+  x-redirects: true
   tags: [Users, Machines, Masters, Maintenance, Backups]

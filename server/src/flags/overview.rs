@@ -51,7 +51,8 @@ pub(crate) fn grouped(program: Command) -> Command {
     }
     program.help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{lists}{header}Options:{header:#}\n{{options}}\n\n\
-         `ekiden COMMAND --help` has the flags and examples of a command."
+         `ekiden COMMAND --help` has the flags and examples of a command.\n\
+         The manual and the reference of the API are in both consoles, at /ui/manual."
     ))
 }
 

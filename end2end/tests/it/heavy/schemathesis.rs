@@ -35,10 +35,11 @@ async fn no_request_to_the_masters_port_gets_a_500() -> Result<()> {
 
 /// Its answer has no end.
 fn is_stream(operation: &Operation<'_>) -> bool {
-    operation.responses().any(|(status, answer)| {
-        status == "101"
-            || members(&answer["content"]).next().is_some_and(|it| it.0 == "text/event-stream")
-    })
+    operation.facts["x-streams"] == true
+        || operation.responses().any(|(status, answer)| {
+            status == "101"
+                || members(&answer["content"]).next().is_some_and(|it| it.0 == "text/event-stream")
+        })
 }
 
 async fn fuzz(port: Port) -> Result<()> {

@@ -12,7 +12,7 @@ use crate::flags::whole_number;
 #[derive(Debug, Subcommand)]
 #[command(rename_all = "snake_case")]
 pub enum ClusterCommand {
-    /// Creates, lists and revokes the tokens with which machines join.
+    /// Creates, lists and revokes the tokens with which machines join; those of scripts are in `user`.
     Token {
         #[command(subcommand)]
         command: super::TokenCommand,

@@ -60,11 +60,37 @@ pub enum UserCommand {
         /// A label that distinguishes this token from the user's other tokens.
         #[arg(default_value = "default")]
         label: String,
-        /// Lets the token expire after this time, such as 12h or 90d.
-        #[arg(long, aliases = ["valid_for", "expires"], conflicts_with = "revoke", value_parser = super::daily::duration)]
+        /// Lets the token expire after this time, such as 12h, 90d or 1y. It never outlives a token that you are using now.
+        #[arg(long, aliases = ["valid_for", "expires"], conflicts_with = "revoke", value_parser = validity)]
         valid_for: Option<Duration>,
         /// Revokes the token instead.
         #[arg(long)]
         revoke: bool,
     },
+}
+
+/// Unlike a timeout, this needs a unit: whoever types 30 hardly means seconds.
+fn validity(text: &str) -> Result<Duration, &'static str> {
+    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+    let text = text.to_ascii_lowercase().replace(' ', "");
+    let days = |unit, days: u32| {
+        DAY.checked_mul(text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(days)?)
+    };
+    let short =
+        || super::daily::duration(&text).ok().filter(|_| text.ends_with(char::is_alphabetic));
+    (days("y", 365).or_else(|| days("w", 7)).or_else(short).filter(|it| !it.is_zero()))
+        .ok_or("expected a number with a unit, such as 12h, 30d or 1y; without this flag, the token does not expire")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_validity_needs_a_unit() {
+        for (text, days) in [("1y", 365), ("2w", 14), ("90D", 90), ("30 days", 30), ("48h", 2)] {
+            assert_eq!(validity(text), Ok(Duration::from_secs(days * 86_400)), "{text}");
+        }
+        assert!(["30", "0", "0y", "3mo", "99999999999y"].iter().all(|it| validity(it).is_err()));
+    }
 }

@@ -9,6 +9,9 @@ use serde_json::Value;
 
 use super::anchor;
 
+const BEFORE_PASTING: &str = "If the cluster has accounts, the commands need [a token](api.md) in the variable `EKIDEN_TOKEN`. \
+    If it has TLS from `ekiden init`, run `export CURL_CA_BUNDLE=/etc/ekiden/ca.pem` first, so that `curl` trusts the cluster.";
+
 /// The Markdown of the page `name`, if it is one of these.
 pub(super) fn page(name: &str) -> Option<String> {
     let port = Port::ALL.into_iter().find(|it| name.starts_with(&index_name(*it)))?;
@@ -74,8 +77,8 @@ fn origin(port: Port) -> &'static str {
 fn index(port: Port, description: &Description) -> String {
     let mut page = format!(
         "# The API on port {}\n\n{}\n\n[The REST API](api.md) explains tokens, errors and generated clients. {}\n\n\
-         This command saves the description in the format of OpenAPI:\n\n\
-         ```curl\ncurl '{}{}' -H \"Authorization: Bearer $EKIDEN_TOKEN\" --output openapi.json\n```\n",
+         {BEFORE_PASTING} This command saves the description in the format of OpenAPI:\n\n\
+         ```curl\ncurl '{}{}' -H \"Authorization: Bearer $EKIDEN_TOKEN\" --fail --output openapi.json\n```\n",
         port.number(),
         text(&description.0["info"]["description"]),
         links(),
@@ -106,7 +109,7 @@ fn listing<'a>(operations: impl Iterator<Item = Operation<'a>>, file: &str) -> S
 fn topic(port: Port, description: &Description, tag: &Value) -> String {
     let mut writer = Writer { description, page: String::new(), types: Vec::new() };
     writer.page = format!(
-        "# {}: the API on port {number}\n\n{} [All operations of port {number}]({}.md)\n\n{}",
+        "# {}: the API on port {number}\n\n{} [All operations of port {number}]({}.md)\n\n{BEFORE_PASTING}\n\n{}",
         text(&tag["name"]),
         text(&tag["description"]),
         index_name(port),

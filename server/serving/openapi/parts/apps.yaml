@@ -42,7 +42,7 @@ paths:
         content:
           application/json:
             schema: {type: array, items: {$ref: "#/components/schemas/AppDefinition"}}
-            example: [{id: /sleeper, cmd: sleep 1000}]
+            example: [{id: /sleeper, cmd: sleep 1000, cpus: 0.1}]
       responses:
         "200": {$ref: "#/components/responses/Deploying"}
     patch:

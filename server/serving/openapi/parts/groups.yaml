@@ -20,7 +20,7 @@ paths:
         content:
           application/json:
             schema: {$ref: "#/components/schemas/GroupDefinition"}
-            example: {id: reports, groups: [{id: night, apps: [{id: sleeper, cmd: sleep 1000}]}]}
+            example: {id: reports, groups: [{id: night, apps: [{id: sleeper, cmd: sleep 1000, cpus: 0.1}]}]}
       responses:
         "201": {$ref: "#/components/responses/Deploying"}
         "200": {$ref: "#/components/responses/GroupSteps"}
@@ -109,7 +109,7 @@ paths:
         content:
           application/json:
             schema: {$ref: "#/components/schemas/GroupDefinition"}
-            example: {id: reports, apps: [{id: sleeper, cmd: sleep 1000}]}
+            example: {id: reports, apps: [{id: sleeper, cmd: sleep 1000, cpus: 0.1}]}
       responses:
         "201": {$ref: "#/components/responses/Deploying"}
         "200": {$ref: "#/components/responses/GroupSteps"}

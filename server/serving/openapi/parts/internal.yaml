@@ -102,6 +102,7 @@ paths:
   /ekiden/v1/directory:
     get:
       operationId: followDirectory
+      x-streams: true
       x-role: balancer
       summary: Streams the addresses of the leader, the agents, the frameworks and the tasks, for `ekiden dns`.
       responses:

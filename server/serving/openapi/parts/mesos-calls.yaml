@@ -23,6 +23,7 @@ paths:
   /api/v1/scheduler:
     post:
       operationId: callSchedulerApi
+      x-streams: true
       x-role: operator
       summary: Makes a call of Mesos' scheduler API, as a framework.
       description: >-

@@ -8,6 +8,13 @@ use crate::{Operation, items, members};
 const IN_VALUES: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b':').remove(b'/').remove(b'*');
 
+const WEBSOCKET: [(&str, &str); 4] = [
+    ("Connection", "Upgrade"),
+    ("Upgrade", "websocket"),
+    ("Sec-WebSocket-Version", "13"),
+    ("Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA=="),
+];
+
 impl Operation<'_> {
     /// The path and the query, with an example for each required parameter.
     pub fn example_target(&self) -> String {
@@ -58,10 +65,20 @@ impl Operation<'_> {
                 Some(kind @ "text/event-stream") => {
                     lines.push(format!("-N {}", header("Accept", kind)))
                 }
-                Some(kind) if is_binary(kind) => lines.push("--output answer".to_owned()),
+                Some(kind) if is_binary(kind) => lines.push("--fail --output answer".to_owned()),
+                _ if status == "101" && !lines.iter().any(|it| it.contains("Upgrade:")) => {
+                    lines.extend(WEBSOCKET.map(|(name, value)| header(name, value)));
+                }
                 _ if status.starts_with('3') => lines.push("--include".to_owned()),
                 _ => {}
             }
+        }
+        // Only the leader answers the requests of Mesos, and curl would not take the token there by itself.
+        if self.description.0["x-redirects"] == true
+            && self.responses().all(|(status, _)| !status.starts_with('1'))
+            && !lines.iter().any(|it| it == "--include")
+        {
+            lines.insert(1, "--location-trusted".to_owned());
         }
         if let Some((kind, body)) = self.bodies().next() {
             let example = &body["example"];

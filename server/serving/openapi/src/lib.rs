@@ -2,7 +2,7 @@
 //!
 //! They are written by hand, one topic a file, in `parts`. The build merges the parts that name a port in `x-ports`
 //! with that port's head in `ports.yaml`. Each operation names the least role that may use it in `x-role`. A value that
-//! has no fixed members is marked `x-free-form`.
+//! has no fixed members is marked `x-free-form`, and an operation whose JSON has no end `x-streams`.
 //!
 //! Invariant: a description is true. `end2end/clients/api` calls every operation on a real cluster, and fails on a
 //! member, a status or a role that differs.

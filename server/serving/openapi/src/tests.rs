@@ -89,6 +89,15 @@ fn a_route_without_a_described_path_is_found() {
 }
 
 #[test]
+fn a_curl_line_of_mesos_follows_the_redirect_to_the_leader() {
+    let description = Port::Mesos.description();
+    let line = |path| description.operations().find(|it| it.path == path).unwrap().curl("");
+    assert!(
+        line("/state").contains("--location-trusted") && !line("/redirect").contains("--location")
+    );
+}
+
+#[test]
 fn a_curl_line_has_the_examples_and_quotes_them() {
     let parameter = |name, place, example| json!({"name": name, "in": place, "required": true, "example": example});
     let description = Description(json!({"paths": {"/a/{id}": {"put": {

@@ -156,6 +156,12 @@ impl Accounts {
         self.records().identity(basis, Clock.wall().as_millis())
     }
 
+    pub(super) fn has_expired(&self, presented: &Presented) -> bool {
+        let Presented::Token(token) = presented else { return false };
+        let expires_ms = self.records().expires_ms(&Basis::Token(token.digest()));
+        expires_ms.is_some_and(|it| it <= Clock.wall().as_millis())
+    }
+
     /// Checks credentials against the accounts, and against `principals` if no account has that name.
     pub(super) async fn check(
         &self,

@@ -61,6 +61,9 @@ pub enum Denied {
     Missing,
     #[error("the credentials are wrong or no longer valid")]
     Wrong,
+    /// Only the gate of a master says this, since an older agent could not read it in a verdict.
+    #[error("the token has expired; create a new one with `ekiden user token`")]
+    Expired,
     #[error("too many wrong passwords have come from this address; wait for a minute")]
     Throttled,
     #[error("credentials cannot be checked right now; try again")]
@@ -70,7 +73,7 @@ pub enum Denied {
 impl From<Denied> for ApiError {
     fn from(denied: Denied) -> Self {
         let status = match denied {
-            Denied::Missing | Denied::Wrong => StatusCode::UNAUTHORIZED,
+            Denied::Missing | Denied::Wrong | Denied::Expired => StatusCode::UNAUTHORIZED,
             Denied::Throttled => StatusCode::TOO_MANY_REQUESTS,
             Denied::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         };
@@ -126,6 +129,9 @@ impl Gate {
                         .await
                         .map(|(identity, basis)| {
                             (identity.clone(), revoked(accounts.clone(), basis, identity).boxed())
+                        })
+                        .map_err(|denied| {
+                            if accounts.has_expired(&presented) { Denied::Expired } else { denied }
                         }),
                     None => Err(Denied::Missing),
                 }

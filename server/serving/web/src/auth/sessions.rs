@@ -96,7 +96,9 @@ async fn sign_in(
             audit::admitted(&identity);
             password
         }
-        Ok(_) | Err(Denied::Missing | Denied::Wrong) => return Ok(back_to_form("wrong")),
+        Ok(_) | Err(Denied::Missing | Denied::Wrong | Denied::Expired) => {
+            return Ok(back_to_form("wrong"));
+        }
         Err(Denied::Throttled) => return Ok(back_to_form("throttled")),
         Err(Denied::Unavailable) => return Ok(back_to_form("unavailable")),
     };

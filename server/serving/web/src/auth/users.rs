@@ -141,12 +141,25 @@ async fn add_token(
     request: Request,
 ) -> Result<Response, ApiError> {
     check_owner(&caller, &name)?;
+    // Whoever gives the time in the wrong place must not get a token without one.
+    if let Some(name) =
+        Query::of(&head.uri).names().find(|it| it.starts_with("valid") || it.starts_with("expir"))
+    {
+        let problem = format!(
+            "there is no parameter `{name}`; send {{\"valid_for_seconds\": N}} as the body"
+        );
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem));
+    }
     let body: Result<Bytes, _> = request.extract().await;
     let body = body.map_err(|it| ApiError::new(it.status(), it.body_text()))?;
     let wish = if body.trim_ascii().is_empty() {
         TokenRequest::default()
     } else {
-        Json::from_bytes(&body)?.0
+        serde_json::from_slice(&body).map_err(|error| {
+            let problem =
+                format!("the body must be empty or like {{\"valid_for_seconds\": 3600}}: {error}");
+            ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, problem)
+        })?
     };
     let (stored, new) = registrar.add_token(&head, &name, &label, &wish).await?;
     Ok((StatusCode::CREATED, stored, Json(new)).into_response())

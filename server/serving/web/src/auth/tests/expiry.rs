@@ -29,7 +29,10 @@ async fn an_expired_token_is_refused_its_stream_ends_and_its_label_is_free() {
         master.token(&master.token_login, "ci", r#"{"valid_for_seconds": 3}"#).await;
     read_to_end(master.send(&login, "GET /events", &[], "").await).await;
     assert!(Clock.wall().as_millis() >= expires_ms.unwrap());
-    assert_eq!(master.status(&login, "GET /state").await, 401);
+    let refused = master.send(&login, "GET /state", &[], "").await;
+    assert_eq!(refused.status(), 401);
+    let why = to_bytes(refused.into_body(), 1_000).await.unwrap();
+    assert!(String::from_utf8_lossy(&why).contains("the token has expired"), "{why:?}");
     let shown = master.send(&master.token_login, "GET /ekiden/v1/users/bob", &[], "").await;
     let shown: Value = serde_json::from_slice(&read_to_end(shown).await).unwrap();
     assert_eq!(shown["expires_ms"], json!({"ci": expires_ms}));
@@ -61,6 +64,8 @@ async fn a_mistaken_validity_creates_no_token() {
             "{body}"
         );
     }
+    let misplaced = master.create_token(&master.token_login, "ci?valid_for_seconds=60", "").await;
+    assert_eq!(misplaced.status(), 422);
     assert!(master.accounts.records().users["bob"].tokens.is_empty());
 }
 
