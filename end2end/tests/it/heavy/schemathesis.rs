@@ -18,6 +18,11 @@ const NOBODY: u32 = 65_534;
 const SETTINGS: &str = r#"
 [checks.not_a_server_error]
 expected-statuses = ["1xx", "2xx", "3xx", "4xx", "501", "502", "503", "504"]
+
+# Followed logs have no end.
+[[operations]]
+include-operation-id = "getLogs"
+parameters = {"query.follow" = false}
 "#;
 const FLAGS: &str = "--checks=not_a_server_error,response_schema_conformance --phases=examples,coverage,fuzzing \
     --seed=1 --max-examples=20 --generation-database=none --max-redirects=0 --request-timeout=60 \
