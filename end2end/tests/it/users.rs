@@ -160,8 +160,9 @@ async fn keys(browser: &Browser, text: &str) -> Result<()> {
 
 async fn new_token(browser: &Browser) -> Result<String> {
     browser.click(&hook("open-user-token")).await?;
-    browser.choose("[name=valid_for_seconds]", "604800").await?;
-    fill(browser, "label", "ci\n").await?;
+    // The key 7 chooses "7 days".
+    fill(browser, "label", "ci\t7").await?;
+    browser.press_in("#field-label", &char::from(Key::Enter).to_string()).await?;
     browser.text(&hook("new-token"), |text| text.starts_with("ekiden_")).await
 }
 

@@ -209,6 +209,8 @@ mod tests {
             let links = html.split(" href=\"").skip(1).filter_map(|it| it.split('"').next());
             for link in links.filter(|it| !it.contains("://")) {
                 let (to, id) = link.split_once('#').unwrap_or((link, ""));
+                // Chinese headings are escaped in links.
+                let id = String::from_iter(query_pairs(&format!("id={id}")).map(|(_, id)| id));
                 let page = pages.get(if to.is_empty() { path.as_str() } else { to });
                 assert!(
                     page.is_some_and(|it| it.contains(&format!(" id=\"{id}"))),
