@@ -266,6 +266,7 @@ async fn a_cluster_that_was_set_up_by_hand_grows_with_tokens() -> Result<()> {
     }
     let (_, _, warnings) = second.attempt(&line).await?;
     ensure!(warnings.contains("apt install docker.io"), "{warnings}");
+    ensure!(warnings.contains("RHEL family, install `docker-ce`"), "{warnings}");
     second.set_up(&line).await?;
     third.set_up(&line).await?;
     has_nodes(&first, &[1, 2, 3], &[2, 3, 4]).await?;

@@ -149,7 +149,7 @@ async fn engine(machine: &Machine) -> Result<Finding> {
             None => ok("engine", format!("a Docker Engine answers on {socket}")),
         }
     } else {
-        let cure = "run `systemctl restart docker`, or `apt install docker.io`";
+        let cure = "run `systemctl restart docker`, or install Docker with `apt install docker.io` (on the RHEL family, `docker-ce`)";
         problem("engine", format!("no Docker Engine answers on {socket}"), cure)
     })
 }

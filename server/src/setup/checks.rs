@@ -38,7 +38,7 @@ pub(super) fn machine(machine: &Machine, plan: &Plan, is_resumed: bool) -> Resul
         let haproxy = machine.lb()?.flags.haproxy;
         ensure!(
             haproxy.exists(),
-            "--lb needs {}; install it with `apt install haproxy`",
+            "--lb needs {}; install it with `apt install haproxy` or `dnf install haproxy`",
             haproxy.display()
         );
     }
@@ -62,7 +62,7 @@ pub(super) async fn engine(machine: &Machine, plan: &mut Plan) -> Result<()> {
     } else {
         let file = file_of(Service::Agent, "containerizers");
         tell(format_args!(
-            "warning: no Docker Engine answers on {}, so this machine will run only commands; for containers, run `apt install docker.io`, delete {} and restart the agent",
+            "warning: no Docker Engine answers on {}, so this machine will run only commands; for containers, run `apt install docker.io` (on the RHEL family, install `docker-ce`), delete {} and restart the agent",
             flags.docker_socket.display(),
             machine.root.join(&file).display()
         ));

@@ -247,6 +247,7 @@ async fn init_and_join_start_the_units_and_leave_undoes_it() -> Result<()> {
         (second.run(settings).await?, format!("{} --lb --dns", join_line(&output, true)?));
     let refusal = second.run(&join).await.err().context("it has joined without HAProxy")?;
     ensure!(format!("{refusal:#}").contains("apt install haproxy"), "{refusal:#}");
+    ensure!(format!("{refusal:#}").contains("dnf install haproxy"), "{refusal:#}");
     install_haproxy(&second).await?;
     second.run(&join).await?;
 

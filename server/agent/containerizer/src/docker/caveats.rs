@@ -44,7 +44,7 @@ fn of(version: &Value, info: &Value) -> Option<Caveat> {
     let (problem, cure) = if version["Components"][0]["Name"] == "Podman Engine" {
         (
             "Podman is not supported: exec, compose files and the filling of volumes fail with it",
-            "run `apt install docker.io`",
+            "run `apt install docker.io`, or install `docker-ce` on the RHEL family",
         )
     } else if has("name=rootless") {
         (

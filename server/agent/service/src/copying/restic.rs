@@ -58,7 +58,7 @@ impl SnapshotConfig {
             || search_path().split(':').any(|it| Path::new(it).join(&self.restic).is_file());
         ensure!(
             is_there,
-            "the agent has no program `{}`; run `apt install restic` there, or set --restic",
+            "the agent has no program `{}`; install the package `restic` there, or set --restic",
             self.restic.display()
         );
         Ok(())

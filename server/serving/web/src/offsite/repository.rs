@@ -127,7 +127,7 @@ impl Repository {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut process = command
             .spawn()
-            .context("cannot start restic; run `apt install restic` on every master")?;
+            .context("cannot start restic; install the package `restic` on every master")?;
         let (mut pipe, errors) =
             process.stdout.take().zip(process.stderr.take()).context("no pipes")?;
         let mut output = Vec::new();
