@@ -2,7 +2,7 @@
 //!
 //! History, charts, sandboxes and deleted volumes are normally kept for days. Their limits are lowered here, so that they
 //! are reached in the first third of the run. The means of the other two thirds are compared; two leaders are killed in each.
-//! Nothing lives for more than 200 steps of a second, so ten minutes are the shortest run that can be judged.
+//! The raft log needs six minutes to reach its full size, so 18 minutes are the shortest run that can be judged.
 
 mod agent;
 mod census;
@@ -90,6 +90,7 @@ async fn observe(cluster: &Cluster, receiver: &Receiver, length: Duration) -> Re
         sleep_until(start + pause * sample).await;
         let (leaders, tasks) =
             until("the cluster is whole", TIMEOUT, async || survey(cluster).await).await?;
+        projects::age_cache(cluster).await?;
         let line = footprints.sample(cluster).await?;
         if sample % 6 == 0 {
             let counts = census.take(cluster, receiver).await?;

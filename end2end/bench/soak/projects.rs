@@ -7,12 +7,13 @@ use std::convert::Infallible;
 use std::fs;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use end2end::cluster::Cluster;
 use end2end::ensemble::TIMEOUT;
 use end2end::waiting::until;
 use serde_json::{Value, json};
+use tokio::process::Command;
 use wire::{alerts, domains, projects, secrets};
 
 use super::agent::BRIEF;
@@ -33,6 +34,17 @@ pub(super) async fn run(cluster: &Cluster, receiver: &str) -> Result<Infallible>
         deploy_site(cluster, step).await?;
         step += 1;
     }
+}
+
+/// The agent caches unused files for an hour, which no flag shortens. So whatever it last used a minute ago is dated back.
+pub(super) async fn age_cache(cluster: &Cluster) -> Result<()> {
+    let store = cluster.data().join("agent-1/content");
+    let mut find = Command::new("find");
+    find.args([store.join("roots"), store.join("stages")]);
+    find.args(["-type", "f", "-mmin", "+1", "-mmin", "-60"]);
+    find.args(["-exec", "touch", "--no-create", "--date=2 hours ago", "{}", "+"]);
+    // It fails before the first upload, and if the agent removes a file at the same time.
+    find.output().await.map(drop).context("could not start `find`")
 }
 
 async fn take_step(marathons: &mut [String; 3], step: usize, receiver: &str) -> Result<()> {
