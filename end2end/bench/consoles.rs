@@ -1,4 +1,7 @@
 //! What the charts of use cost: the agent that samples, the tab that shows them, and the master that keeps them.
+//!
+//! Processor time is counted once, for a minute; of the tab, that of its main thread. The stored week is one recorded step
+//! of simulated agents, copied to all other steps.
 
 use std::time::Duration;
 

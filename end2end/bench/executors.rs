@@ -1,5 +1,10 @@
 //! Benchmark of tasks that do nothing, sent through a custom executor on each of two agents.
 //!
+//! The framework checkpoints, and its executors answer each LAUNCH with TASK_RUNNING and TASK_FINISHED. Scheduler and
+//! executors each speak protobuf over 32 kept-alive connections. The time runs from the first ACCEPT until the last
+//! TASK_FINISHED is acknowledged, and each task must finish exactly once. For the floor, the same client makes the four
+//! calls of each task to a server that only answers them.
+//!
 //! The scheduler and the executors are this program. It is built without optimisation and shares the CPUs with the
 //! cluster, so it reads and writes only the few protobuf fields that differ between tasks.
 

@@ -1,4 +1,7 @@
 //! Pulls the cable of each of three machines in turn, under steady requests through the balancers and by name.
+//!
+//! Each machine is a network namespace with a master, an agent, a balancer and `keepalived`, and the app has three
+//! instances. One visitor asks the shared address, and one app asks by name, each 50 times a second on a new connection.
 
 pub(crate) mod false_alarms;
 mod swarm;

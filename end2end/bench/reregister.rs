@@ -1,6 +1,7 @@
 //! 20,000 simulated agents re-register with a restarted master, while Marathon launches one app after another.
 //!
-//! The simulated agents have no free resources. The apps run on one additional agent, which registers first.
+//! The simulated agents connect in waves of 2,000 without TLS, have no free resources, and do not answer pings. The apps
+//! run on one additional agent, which registers first. There are fewer agents if `ulimit -Hn` is below 20,150.
 
 use std::cell::Cell;
 

@@ -1,5 +1,8 @@
 //! Half an hour of steady churn, to show what keeps growing.
 //!
+//! Apps, pods, jobs and frameworks come and go. Every five seconds two projects are deployed and two are taken down, with
+//! volumes, stored files, secrets, jobs, domains, autoscaling, alerts, receivers and mutes.
+//!
 //! History, charts, sandboxes and deleted volumes are normally kept for days. Their limits are lowered here, so that they
 //! are reached in the first third of the run. The means of the other two thirds are compared; two leaders are killed in each.
 //! The raft log needs six minutes to reach its full size, so 18 minutes are the shortest run that can be judged.

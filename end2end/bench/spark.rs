@@ -1,4 +1,6 @@
 //! Benchmark of one Spark job on Ekiden and on Spark's own master, in turns, each with two executors of one core.
+//!
+//! The job is `end2end/clients/spark_job.py` in coarse mode. Each round gets two new executors with 512 MiB.
 
 use std::fs;
 use std::process::Stdio;

@@ -1,5 +1,8 @@
 //! Compares two ways to fetch the `/state` of a large, busy cluster: from the master, and from nginx serving the same
 //! bytes. Also measures how much these reads slow down writes.
+//!
+//! A hundred tasks change every second. While apps are posted, the readers stand for other machines, so they get only
+//! processor time that nobody else wants.
 
 mod connection;
 mod nginx;

@@ -1,5 +1,5 @@
 //! Measures what a move and a destroyed machine cost the clients of a database under `pgbench`, and the pause of a
-//! snapshot.
+//! snapshot. The machine is destroyed just as a snapshot begins, which is the worst moment.
 
 use std::time::Duration;
 
