@@ -89,7 +89,8 @@ pub(crate) fn with_staged(
     // The packages are written in any case, since another compiler may make larger code of the same source.
     if is_built_here {
         let program_bytes = budget::bytes(&staged.tree.root().join("usr/bin/ekiden"))?;
-        budget::check(program_bytes, &web::folder(workspace, Profile::Package))?;
+        let bundle = web::folder(workspace, Profile::Package);
+        budget::check(staged.requirements.processor, program_bytes, &bundle)?;
     }
     Ok(())
 }

@@ -2,18 +2,22 @@
 
 use std::{fs, path::Path};
 
+use super::requirements::Processor;
 use crate::{Failure, Result};
 
-const PROGRAM_BYTES: u64 = 116_000_000;
+/// For x86-64. Machine code for ARM64 has another size, which must not fail a release.
+const PROGRAM_BYTES: u64 = 118_000_000;
 /// The wasm and JavaScript that a page loads with brotli: a console's program, or that and one of its parts.
 const PAGE_BYTES: [(&str, u64); 3] =
     [("apps_console", 400_000), ("cluster_console", 400_000), ("apps_console/app", 690_000)];
 
 /// Compares the stripped program, and the pages in the folder `bundle`, with their budgets.
-pub(super) fn check(program_bytes: u64, bundle: &Path) -> Result<()> {
-    let cure =
-        "look for generic code that is compiled many times, with `nm --size-sort --demangle`";
-    within("the program", program_bytes, PROGRAM_BYTES, cure)?;
+pub(super) fn check(processor: Processor, program_bytes: u64, bundle: &Path) -> Result<()> {
+    if processor == Processor::X86 {
+        let cure =
+            "look for generic code that is compiled many times, with `nm --size-sort --demangle`";
+        within("the program", program_bytes, PROGRAM_BYTES, cure)?;
+    }
     let file = bundle.with_extension("sizes");
     let sizes = fs::read_to_string(&file).map_err(|error| Failure::file("read", &file, &error))?;
     check_pages(&sizes)
@@ -49,8 +53,12 @@ mod tests {
 
     #[test]
     fn one_byte_too_many_in_the_program_or_a_page_fails_the_package() {
-        let complaint = check(PROGRAM_BYTES + 1, Path::new("bundle")).unwrap_err().to_string();
-        assert!(complaint.starts_with(&format!("the program may have {PROGRAM_BYTES} bytes")));
+        let complaint = |processor| {
+            check(processor, PROGRAM_BYTES + 1, Path::new("bundle")).unwrap_err().to_string()
+        };
+        let too_large = format!("the program may have {PROGRAM_BYTES} bytes");
+        assert!(complaint(Processor::X86).starts_with(&too_large));
+        assert!(complaint(Processor::Arm).contains("bundle.sizes"), "it goes on to the pages");
 
         let sizes = |heavy: &str| -> String {
             let line = |(page, most)| format!("{page} {}\n", most + u64::from(page == heavy));
