@@ -29,3 +29,4 @@ components:
           enum: [user, principal, cluster, anonymous]
         role: {$ref: "#/components/schemas/UserRole"}
         groups: {type: array, items: {type: string}, description: The groups of a deployer.}
+        expires_ms: {type: integer, description: "When the token of this request expires, if it does, in milliseconds since 1970."}

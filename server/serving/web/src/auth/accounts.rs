@@ -156,10 +156,14 @@ impl Accounts {
         self.records().identity(basis, Clock.wall().as_millis())
     }
 
+    /// When the presented token expires; `None` for any other credentials, and for a token without an end.
+    pub(super) fn token_expires_ms(&self, presented: &Presented) -> Option<i64> {
+        let Presented::Token(token) = presented else { return None };
+        self.records().expires_ms(&Basis::Token(token.digest()))
+    }
+
     pub(super) fn has_expired(&self, presented: &Presented) -> bool {
-        let Presented::Token(token) = presented else { return false };
-        let expires_ms = self.records().expires_ms(&Basis::Token(token.digest()));
-        expires_ms.is_some_and(|it| it <= Clock.wall().as_millis())
+        self.token_expires_ms(presented).is_some_and(|it| it <= Clock.wall().as_millis())
     }
 
     /// Checks credentials against the accounts, and against `principals` if no account has that name.

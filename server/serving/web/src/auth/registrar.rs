@@ -125,12 +125,8 @@ impl Registrar {
         let (caller, now_ms) = (Caller::of(&head.extensions), Clock.wall().as_millis());
         check_owner(&caller, name)?;
         let wished = wish.valid_for_seconds.map(|it| expiry(it, now_ms)).transpose()?;
-        let inherited = match Presented::of(&head.headers) {
-            Some(Presented::Token(own)) => {
-                self.accounts.records().expires_ms(&Basis::Token(own.digest()))
-            }
-            _ => None,
-        };
+        let inherited =
+            Presented::of(&head.headers).and_then(|it| self.accounts.token_expires_ms(&it));
         let expires_ms = wished.into_iter().chain(inherited).min();
         if let Some(at) = expires_ms {
             self.cluster.require(formats::EXPIRY).map_err(|error| Refusal::Other(error.into()))?;

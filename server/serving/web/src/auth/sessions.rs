@@ -52,7 +52,11 @@ pub fn routes(accounts: Accounts, election: Election) -> Router {
         .with_state((accounts, election))
 }
 
-async fn whoami(Extension(caller): Extension<Caller>) -> Json<Value> {
+async fn whoami(
+    State((accounts, _)): Server,
+    Extension(caller): Extension<Caller>,
+    headers: HeaderMap,
+) -> Json<Value> {
     let mut body = caller.role().map_or_else(|| json!({}), |role| json!(role));
     body["name"] = json!(caller.name());
     body["kind"] = Value::from(match caller.identity {
@@ -61,6 +65,9 @@ async fn whoami(Extension(caller): Extension<Caller>) -> Json<Value> {
         Identity::User { .. } => "user",
         Identity::Cluster => "cluster",
     });
+    if let Some(at) = Presented::of(&headers).and_then(|it| accounts.token_expires_ms(&it)) {
+        body["expires_ms"] = Value::from(at);
+    }
     Json(body)
 }
 

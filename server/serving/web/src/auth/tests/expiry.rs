@@ -53,6 +53,17 @@ async fn a_token_makes_none_that_outlives_it() {
 }
 
 #[tokio::test]
+async fn the_holder_of_a_token_can_ask_when_it_expires() {
+    let master = Master::with_users().await;
+    for (label, body) in [("ci", r#"{"valid_for_seconds": 3600}"#), ("endless", "")] {
+        let (login, expires_ms) = master.token(&master.token_login, label, body).await;
+        let caller = master.send(&login, "GET /ekiden/v1/whoami", &[], "").await;
+        let caller: Value = serde_json::from_slice(&read_to_end(caller).await).unwrap();
+        assert_eq!(caller.get("expires_ms"), expires_ms.map(Value::from).as_ref());
+    }
+}
+
+#[tokio::test]
 async fn a_mistaken_validity_creates_no_token() {
     let master = Master::with_users().await;
     let seconds = ["0", "-1", "315360001", "18446744073709551615", "\"1h\""];
