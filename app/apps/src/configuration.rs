@@ -7,7 +7,7 @@ use kit::format;
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 use serde_json::Value;
-use wire::hidden::is_secret;
+use wire::hidden::holds_secret;
 use wire::marathon::additions::FILE_PERMISSIONS;
 use wire::marathon::{App, HealthCheck};
 use wire::strategy::Upgrade;
@@ -323,7 +323,7 @@ fn Hidden(
     move || {
         let app = app.get();
         definition.with(|it| it.masked(it) != *it).then(|| {
-            let plain = app.env.into_iter().filter(|(name, value)| value.is_string() && is_secret(name));
+            let plain = app.env.into_iter().filter(|(name, value)| value.is_string() && holds_secret(name, value));
             view! {
                 <p class="row panel-body scripted hidden-values">
                     <button type="button" class="btn sm" data-testid="btn-reveal" on:click=move |_| is_revealed.update(|it| *it = !*it)>{label}</button>

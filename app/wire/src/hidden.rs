@@ -46,7 +46,7 @@ pub fn without_secrets(path: &str, value: &Value) -> Value {
         return serde_json::json!({"secret": name});
     }
     let of_hook = || Some(path.strip_prefix("service.hooks.")?.split_once(".env.")?.1);
-    if variable_of(path).or_else(of_hook).is_some_and(is_secret) {
+    if variable_of(path).or_else(of_hook).is_some_and(|it| holds_secret(it, value)) {
         return Value::from(HIDDEN);
     }
     match value {
@@ -132,6 +132,12 @@ pub fn is_secret(name: &str) -> bool {
     SECRETS.iter().any(|part| name.contains(part))
 }
 
+/// Whether a variable probably holds a secret. By the convention of many images, `PASSWORD_FILE` only says where one is.
+pub fn holds_secret(name: &str, value: &Value) -> bool {
+    let is_path = value.as_str().is_some_and(|it| it.starts_with('/'));
+    is_secret(name) && !(is_path && name.to_uppercase().ends_with("_FILE"))
+}
+
 /// A definition with its secrets hidden. One that has another value in `other` gets a fourth dot, so that a comparison of the
 /// two still shows that it has changed.
 pub fn masked<T: Serialize + DeserializeOwned + Default>(definition: &T, other: &T) -> T {
@@ -174,6 +180,14 @@ mod tests {
     fn the_password_of_a_hook_is_hidden() {
         let service = |password| json!({"hooks": {"preStop": [{"env": {"A": "a", "DB_PASSWORD": password}}]}});
         assert_eq!(without_secrets("service", &service("tiger")), service(HIDDEN));
+    }
+
+    #[test]
+    fn the_path_of_a_file_with_a_password_is_shown() {
+        let env = json!({"DB_PASSWORD_FILE": "/run/secrets/db", "KEY_FILE": "hunter2", "KEY": "/hunter2"});
+        let shown =
+            json!({"DB_PASSWORD_FILE": "/run/secrets/db", "KEY_FILE": HIDDEN, "KEY": HIDDEN});
+        assert_eq!(without_secrets("env", &env), shown);
     }
 
     #[test]
