@@ -51,7 +51,7 @@ words! {
         silent: "A balancer is out of contact. Start it again:", "负载均衡器已失联，请重新启动：";
         no_balancer_text: "Domains can be added now, and work as soon as one does.", "现在即可添加域名，负载均衡器启动后便会生效。";
         ask_for_balancer: "Ask an operator to start one.", "请联系运维人员启动。";
-        on_founder: "Run this as root on the machine that founded the cluster. This page notices it by itself.", "请在创建集群的机器上以 root 身份运行以下命令，本页会自动更新。";
+        on_founder: "Run this as root on the machine that founded the cluster, on RHEL with dnf in place of apt. This page notices it by itself.", "请在创建集群的机器上以 root 身份运行以下命令（在 RHEL 上将 apt 换成 dnf），本页会自动更新。";
         other_ways: "On another machine, or in a local cluster", "在其他机器上，或在本地集群中";
         on_joined: "A machine that has joined: run its line ekiden join again, with --lb.", "已加入的机器：加上 --lb 再次运行它的 ekiden join 命令。";
         on_local: "A local cluster: start ekiden local again with --lb. Its applications keep running.", "本地集群：加上 --lb 重新启动 ekiden local，应用会继续运行。";
