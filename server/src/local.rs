@@ -15,6 +15,7 @@ mod published;
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -226,6 +227,12 @@ impl LocalCluster {
         }
         for line in self.nodes.values().filter_map(|node| node.plan().announcement()) {
             print_line(&line);
+        }
+        // Commands ask 127.0.0.1 unless told otherwise, where they would find another cluster or none.
+        if master != Ipv4Addr::LOCALHOST {
+            let urls = self.flags.master_hosts().map(|it| format!("{scheme}://{it}:8080"));
+            let urls = Vec::from_iter(urls).join(",");
+            print_line(&format!("for commands          export EKIDEN_URL={urls}"));
         }
         if self.flags.tls {
             let folder = certificates::admin_folder(&self.data);

@@ -19,6 +19,12 @@ async fn an_app_and_its_container_survive_a_cluster_restart() -> Result<()> {
         Ok(())
     })
     .await?;
+    until("the variable for commands is printed", Duration::from_secs(60), async || {
+        let line = format!("export EKIDEN_URL={}\n", cluster.marathon(""));
+        ensure!(cluster.printed().contains(&line), "{}", cluster.printed());
+        Ok(())
+    })
+    .await?;
     until("the path of libmesos.so is printed", Duration::from_secs(60), async || {
         let line = format!("export MESOS_NATIVE_JAVA_LIBRARY={}", cluster.libmesos().display());
         ensure!(
