@@ -87,8 +87,13 @@ impl Store {
     /// If the disk fails. The next sweep then goes on.
     pub fn sweep(&self, in_use: &BTreeSet<Digest>, idle: Duration) -> io::Result<()> {
         in_use.iter().for_each(|it| _ = self.touch(*it));
+        // Only its second link tells that a staged file has been committed, so it goes before the blob does.
+        self.sweep_stages(idle)?;
         self.sweep_roots(in_use, idle)?;
-        self.sweep_trees(in_use)?;
+        self.sweep_trees(in_use)
+    }
+
+    fn sweep_stages(&self, idle: Duration) -> io::Result<()> {
         for stage in entries(&self.folder.join(STAGES))? {
             for path in entries(&stage)? {
                 let Some(facts) = if_found(fs::metadata(&path))? else { continue };

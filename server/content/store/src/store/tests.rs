@@ -170,3 +170,16 @@ fn a_mounted_tree_is_as_on_the_client_and_shares_its_unchanged_files() {
     let [before, after] = [first, second].map(|it| disk.shell(it, "stat -c %i 图片/a.png"));
     assert_eq!(before, after);
 }
+
+#[test]
+fn a_swept_root_frees_its_space_and_an_interrupted_upload_stays_longer() {
+    let disk = Disk::new();
+    disk.upload("echo a > a", "finished", &[]);
+    disk.store.receive("interrupted", &mut &bundle_of(&[whole(b"b")])[..]).unwrap();
+    disk.shell("content", "find roots stages -type f -exec touch --date='2 hours ago' {} +");
+    disk.store.sweep(&BTreeSet::new(), Duration::from_hours(1)).unwrap();
+    assert_eq!(
+        [BLOBS, "stages/finished", "stages/interrupted"].map(|it| disk.count(it)),
+        [0, 0, 1]
+    );
+}
