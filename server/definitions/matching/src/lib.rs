@@ -1,6 +1,6 @@
 //! Whether an offer can host one more instance of an app and on which ports, and which app may try next.
 //!
-//! It knows definitions and offers, but no instances and no deployments.
+//! It knows definitions and offers, but of instances only their ids, and no deployments.
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
@@ -9,6 +9,7 @@ mod constraints;
 pub mod disks;
 pub mod entropy;
 mod home;
+pub mod launches;
 pub mod numbers;
 pub mod offer;
 pub mod pass;

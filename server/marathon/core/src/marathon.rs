@@ -20,7 +20,6 @@ mod instances;
 mod job_gates;
 mod jobs;
 mod kills;
-mod launches;
 mod machine_ports;
 mod machines;
 mod mounts;
@@ -60,6 +59,7 @@ use crate::settings::Settings;
 use crate::snapshot::Snapshot;
 use crate::timers::{Timer, Timers};
 use matching::backoff::Backoffs;
+use matching::launches::Launches;
 
 pub use recovery::Start;
 
@@ -77,7 +77,7 @@ pub struct Marathon {
     /// The time requested by the last `Effect::WakeAt`.
     wakes_at: Option<Instant>,
     tallies: BTreeMap<AppId, instances::Tally>,
-    launches: launches::Launches,
+    launches: Launches,
     rollouts: rollouts::Rollouts,
     pending: pending::Pending,
     backoffs: Backoffs,

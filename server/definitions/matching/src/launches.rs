@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use matching::pass::Turns;
 use model::{AppId, InstanceId, Role};
 
+use crate::pass::Turns;
 use crate::queue::OfferStatistics;
 
 /// The state from which the launch queue is derived. Every change marks the app's queue entry as stale.
 #[derive(Debug, Default)]
-pub(super) struct Launches {
+pub struct Launches {
     waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,
     /// Apps in `waiting` whose back-off is over, by the role whose offers they use.
     launchable: BTreeMap<Role, Turns>,
@@ -22,12 +22,14 @@ pub(super) struct Launches {
 }
 
 impl Launches {
-    pub(super) fn add(&mut self, app: &AppId, instance: &InstanceId) {
+    /// Lets an instance wait for an offer.
+    pub fn add(&mut self, app: &AppId, instance: &InstanceId) {
         self.waiting.entry(app.clone()).or_default().insert(instance.clone());
         self.mark_stale(app);
     }
 
-    pub(super) fn remove(&mut self, app: &AppId, instance: &InstanceId) {
+    /// Ends the wait of an instance.
+    pub fn remove(&mut self, app: &AppId, instance: &InstanceId) {
         let Some(waiting) = self.waiting.get_mut(app) else { return };
         waiting.remove(instance);
         if waiting.is_empty() {
@@ -38,16 +40,17 @@ impl Launches {
     }
 
     /// The apps with instances that wait.
-    pub(super) fn apps(&self) -> impl Iterator<Item = &AppId> {
+    pub fn apps(&self) -> impl Iterator<Item = &AppId> {
         self.waiting.keys()
     }
 
-    pub(super) fn waiting(&self, app: &AppId) -> impl Iterator<Item = &InstanceId> {
+    /// The instances of `app` that wait.
+    pub fn waiting(&self, app: &AppId) -> impl Iterator<Item = &InstanceId> {
         self.waiting.get(app).into_iter().flatten()
     }
 
     /// Records whose offers `app` can use now. Returns true if it could not use all of those before.
-    pub(super) fn set_launchable(&mut self, app: &AppId, roles: BTreeSet<Role>) -> bool {
+    pub fn set_launchable(&mut self, app: &AppId, roles: BTreeSet<Role>) -> bool {
         self.mark_stale(app);
         for old in self.roles.remove(app).unwrap_or_default().difference(&roles) {
             self.turns(old).apps.remove(app);
@@ -60,35 +63,38 @@ impl Launches {
     }
 
     /// The apps that could use the offers of some role now.
-    pub(super) fn launchable(&self) -> impl Iterator<Item = &AppId> {
+    pub fn launchable(&self) -> impl Iterator<Item = &AppId> {
         self.roles.keys()
     }
 
-    pub(super) fn turns(&mut self, role: &Role) -> &mut Turns {
+    /// Which app may try the offers for `role` next.
+    pub fn turns(&mut self, role: &Role) -> &mut Turns {
         self.launchable.entry(role.clone()).or_default()
     }
 
     /// Returns true if no app could use an offer for `role` now.
-    pub(super) fn is_idle(&self, role: &Role) -> bool {
+    pub fn is_idle(&self, role: &Role) -> bool {
         self.launchable.get(role).is_none_or(|it| it.apps.is_empty())
     }
 
     /// The roles whose offers some app could use now.
-    pub(super) fn busy_roles(&self) -> impl Iterator<Item = &Role> {
+    pub fn busy_roles(&self) -> impl Iterator<Item = &Role> {
         self.launchable.iter().filter(|(_, it)| !it.apps.is_empty()).map(|(role, _)| role)
     }
 
-    pub(super) fn statistics(&self, app: &AppId) -> Arc<OfferStatistics> {
+    /// How the offers have suited `app` so far.
+    pub fn statistics(&self, app: &AppId) -> Arc<OfferStatistics> {
         self.statistics.get(app).cloned().unwrap_or_default()
     }
 
-    pub(super) fn statistics_mut(&mut self, app: &AppId) -> &mut OfferStatistics {
+    /// The statistics of `app`, to count an offer in them.
+    pub fn statistics_mut(&mut self, app: &AppId) -> &mut OfferStatistics {
         self.mark_stale(app);
         Arc::make_mut(self.statistics.entry(app.clone()).or_default())
     }
 
     /// Forgets what an agent that no longer takes tasks has offered to the apps that wait.
-    pub(super) fn forget_offers_of(&mut self, agent: &model::AgentId) {
+    pub fn forget_offers_of(&mut self, agent: &model::AgentId) {
         for app in self.waiting.keys() {
             let statistics = self.statistics.get_mut(app);
             if let Some(statistics) = statistics.filter(|it| it.last_unused.contains_key(agent)) {
@@ -98,15 +104,18 @@ impl Launches {
         }
     }
 
-    pub(super) fn forget_statistics(&mut self, app: &AppId) {
+    /// Forgets an app that no longer exists.
+    pub fn forget_statistics(&mut self, app: &AppId) {
         self.statistics.remove(app);
     }
 
-    pub(super) fn mark_stale(&mut self, app: &AppId) {
+    /// Notes that the queue entry of `app` may have changed.
+    pub fn mark_stale(&mut self, app: &AppId) {
         self.stale.insert(app.clone());
     }
 
-    pub(super) fn take_stale(&mut self) -> BTreeSet<AppId> {
+    /// The apps that were marked since the last call.
+    pub fn take_stale(&mut self) -> BTreeSet<AppId> {
         std::mem::take(&mut self.stale)
     }
 }
