@@ -104,6 +104,14 @@ impl Launches {
         }
     }
 
+    /// Keeps only the counts of an app that waits no more. Otherwise every app would hold an offer of every agent that it
+    /// has ever refused, and would show those at its next launch.
+    pub fn forget_offers_to(&mut self, app: &AppId) {
+        if let Some(statistics) = self.statistics.get_mut(app) {
+            Arc::make_mut(statistics).last_unused.clear();
+        }
+    }
+
     /// Forgets an app that no longer exists.
     pub fn forget_statistics(&mut self, app: &AppId) {
         self.statistics.remove(app);

@@ -426,6 +426,7 @@ impl Marathon {
             };
             if count == 0 {
                 self.state.queue.remove(&app);
+                self.launches.forget_offers_to(&app);
                 continue;
             }
             let since = self.state.queue.get(&app).map(|entry| entry.since);

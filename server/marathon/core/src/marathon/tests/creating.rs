@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::world::{app, id, world, world_of};
+use crate::command::AppChange;
 use crate::effect::{Call, Effect, Refusal};
 use crate::instance::Condition;
 use crate::queue::RejectReason;
@@ -47,7 +48,7 @@ fn a_new_app_runs_after_an_offer_and_publishes_its_events_in_order() {
 fn writes_come_before_the_reply_and_the_revive() {
     let mut world = world(1);
     let request = model::RequestId(99);
-    let changes = vec![crate::command::AppChange::Create(app("/a", 1, json!({})))];
+    let changes = vec![AppChange::Create(app("/a", 1, json!({})))];
     let change = crate::command::ChangeApps { request, changes, force: false, caller: None };
     let effects = world.core.apply(world.now, crate::Command::ChangeApps(change));
     let position =
@@ -147,6 +148,21 @@ fn the_queue_shows_which_resources_are_insufficient() {
 }
 
 #[test]
+fn an_app_that_has_left_the_queue_keeps_its_counts_but_no_offers() {
+    let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31001]"]);
+    world.create(app("/big", 1, json!({"cpus": 2, "mem": 32}))).unwrap();
+    world.settle();
+    assert_eq!(world.reasons("/big"), [[RejectReason::InsufficientCpus]]);
+    world.change(vec![AppChange::Scale { app: id("/big"), instances: 0 }], true).unwrap();
+    world.settle();
+    world.lose_agent("S0");
+    world.scale("/big", 1).unwrap();
+    world.settle();
+    let offers = &world.core.snapshot().queue[&id("/big")].offers;
+    assert_eq!((offers.unused, offers.last_unused.len()), (1, 0));
+}
+
+#[test]
 fn several_apps_share_one_pass_over_the_offers() {
     let mut world = world(2);
     world.holds_tasks = true;
@@ -188,7 +204,7 @@ fn changes_too_large_to_store_are_refused() {
     let text = "x".repeat(900_000);
     let many = (0..50).map(|n| {
         let more = json!({"labels": {"TEXT": text}});
-        crate::command::AppChange::Create(app(&format!("/many/{n}"), 0, more))
+        AppChange::Create(app(&format!("/many/{n}"), 0, more))
     });
     let refusal = world.change(many.collect(), false).unwrap_err();
     assert!(refusal.to_string().starts_with("The change as a whole takes"), "{refusal}");
@@ -215,8 +231,8 @@ fn dependencies_are_started_first() {
     let mut world = world(1);
     world.holds_tasks = true;
     let both = vec![
-        crate::command::AppChange::Create(app("/web", 1, json!({"dependencies": ["/db"]}))),
-        crate::command::AppChange::Create(app("/db", 1, json!({}))),
+        AppChange::Create(app("/web", 1, json!({"dependencies": ["/db"]}))),
+        AppChange::Create(app("/db", 1, json!({}))),
     ];
     world.change(both, false).unwrap();
     world.settle();
@@ -233,7 +249,7 @@ fn an_app_that_fails_after_starting_does_not_block_the_step() {
     let mut world = world(1);
     world.holds_tasks = true;
     let both = ["/first", "/second"].map(|name| app(name, 1, json!({"backoffSeconds": 600})));
-    world.change(both.map(crate::command::AppChange::Create).into(), false).unwrap();
+    world.change(both.map(AppChange::Create).into(), false).unwrap();
     world.settle();
     let task_of = |world: &super::world::World, name: &str| {
         world.instances(name)[0].run.as_ref().unwrap().lead().clone()
@@ -254,7 +270,7 @@ fn a_new_leader_waits_for_the_rest_of_a_deployment() {
     let mut world = world(1);
     world.holds_tasks = true;
     let both = ["/first", "/second"].map(|name| app(name, 1, json!({})));
-    world.change(both.map(crate::command::AppChange::Create).into(), false).unwrap();
+    world.change(both.map(AppChange::Create).into(), false).unwrap();
     world.settle();
     let tasks = world.live_tasks();
     world.set_state(&tasks[0], model::TaskState::Running);
