@@ -12,9 +12,15 @@ const STEPS: u64 = Spark::STEPS as u64;
 const SLOTS_PER_STEP: u64 = UsePeriod::Hour.steps() / STEPS;
 /// For so many of the shortest steps a value counts as the present one.
 pub(super) const FRESH_SLOTS: u64 = 3;
+/// For so many steps of a small curve, even the youngest subject may be silent and keep its curve.
+const MIN_SILENT_STEPS: usize = 2;
 
 #[derive(Debug, Default)]
-pub(super) struct Recent(BTreeMap<Key, Trail>);
+pub(super) struct Recent {
+    trails: BTreeMap<Key, Trail>,
+    /// The step of a small curve in which the trails of ended subjects were last dropped.
+    swept: u64,
+}
 
 #[derive(Debug, Default)]
 struct Trail {
@@ -34,8 +40,12 @@ struct Line {
 impl Recent {
     /// Points may come twice, and in any order.
     pub(super) fn add(&mut self, slot: u64, points: impl Iterator<Item = (Key, Point)>) {
+        // This goes by the points' time, not by the clock, so that reading a past hour drops the same trails.
+        if std::mem::replace(&mut self.swept, slot / SLOTS_PER_STEP) != self.swept {
+            self.trails.retain(|_, trail| !trail.has_ended(slot));
+        }
         for (key, point) in points {
-            let trail = self.0.entry(key).or_default();
+            let trail = self.trails.entry(key).or_default();
             for (line, metric) in trail.lines.iter_mut().zip(METRICS) {
                 let value = point.span(metric).map(|span| span.high);
                 if slot >= trail.slot {
@@ -52,18 +62,18 @@ impl Recent {
 
     /// Forgets the subjects that have nothing left to show.
     pub(super) fn forget(&mut self, now: u64) {
-        self.0.retain(|_, trail| {
+        self.trails.retain(|_, trail| {
             age(trail.slot, now) < Spark::STEPS && trail.slot <= now + FRESH_SLOTS
         });
     }
 
     pub(super) fn latest(&self, key: Key, metric: Metric, now: u64) -> Option<u64> {
-        let trail = self.0.get(&key).filter(|it| it.slot + FRESH_SLOTS >= now)?;
+        let trail = self.trails.get(&key).filter(|it| it.slot + FRESH_SLOTS >= now)?;
         trail.lines.get(metric as usize)?.latest
     }
 
     pub(super) fn used(&self, key: Key, now: u64) -> Option<Used> {
-        let trail = self.0.get(&key)?;
+        let trail = self.trails.get(&key)?;
         let is_fresh = trail.slot + FRESH_SLOTS >= now;
         let [cpus, mem] = METRICS.map(|metric| {
             let line = &trail.lines[metric as usize];
@@ -80,6 +90,15 @@ impl Recent {
 fn age(then: u64, now: u64) -> usize {
     usize::try_from((now / SLOTS_PER_STEP).saturating_sub(then / SLOTS_PER_STEP))
         .unwrap_or(usize::MAX)
+}
+
+impl Trail {
+    /// No report says that a subject has ended, and no list shows one that has. So a subject counts as ended once it has
+    /// been silent for longer than it was heard. Memory then follows what runs, not what the last hour has started.
+    fn has_ended(&self, now: u64) -> bool {
+        let heard = self.lines.iter().map(|line| line.peaks.iter().flatten().count());
+        age(self.slot, now) > heard.fold(MIN_SILENT_STEPS, usize::max)
+    }
 }
 
 impl Line {

@@ -197,6 +197,30 @@ async fn old_figures_are_not_shown_as_present_and_the_small_curves_outlast_a_res
 }
 
 #[tokio::test]
+async fn a_small_curve_is_dropped_after_a_silence_that_is_longer_than_the_curve() {
+    let bench = Bench::new();
+    let every_three_minutes = async |times: usize, tasks: &[&str]| {
+        for _ in 0..times {
+            bench.pass(180_000 - STEP_MS);
+            bench.step(tasks.iter().map(|task| container("F", task, 50, 20)).collect()).await;
+        }
+    };
+    let kept = |usage: &Usage| WEB.map(|task| usage.used(Key::instance("F", task)).is_some());
+    every_three_minutes(4, &WEB[..1]).await;
+    every_three_minutes(1, &WEB).await;
+    every_three_minutes(2, &[]).await;
+    assert_eq!(kept(&bench.usage), [true, true]);
+    every_three_minutes(3, &[]).await;
+    assert_eq!(kept(&bench.usage), [true, false]);
+    let restarted = Usage::new(bench.folder.path(), 1 << 30, Arc::clone(&bench.usage.0.now_ms));
+    restarted.recall().await.unwrap();
+    assert_eq!(kept(&restarted), [true, false]);
+    every_three_minutes(1, &[]).await;
+    assert_eq!(kept(&bench.usage), [false, false]);
+    assert_eq!(bench.peaks(UsePeriod::Hour).await.len(), 5);
+}
+
+#[tokio::test]
 async fn a_new_master_copies_all_tiers_and_goes_on_where_the_leader_stopped() {
     let leader = Bench::new();
     for millicpus in [700, 200] {
