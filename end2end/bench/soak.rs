@@ -4,8 +4,8 @@
 //! volumes, stored files, secrets, jobs, domains, autoscaling, alerts, receivers and mutes.
 //!
 //! History, charts, sandboxes and deleted volumes are normally kept for days. Their limits are lowered here, so that they
-//! are reached in the first third of the run. The means of the other two thirds are compared; two leaders are killed in each.
-//! The raft log needs six minutes to reach its full size, so 18 minutes are the shortest run that can be judged.
+//! are reached in the first third of the run. The means of the other two thirds are compared; two masters are killed in each.
+//! The raft log and the small curves of use need up to nine minutes to reach their full size, so a run needs 27 to be judged.
 
 mod agent;
 mod census;
@@ -101,7 +101,7 @@ async fn observe(cluster: &Cluster, receiver: &Receiver, length: Duration) -> Re
         }
         if sample % SAMPLES_PER_KILL == SAMPLES_PER_KILL / 2 {
             let is_even = (sample / SAMPLES_PER_KILL).is_multiple_of(2);
-            let victim = format!("master-{}", if is_even { leaders.mesos } else { leaders.raft });
+            let victim = format!("master-{}", if is_even { leaders.mesos } else { other(leaders) });
             cluster.kill_process(&victim).await?;
             // It stays away until the others have taken over.
             sleep(Duration::from_secs(2)).await;
@@ -109,6 +109,12 @@ async fn observe(cluster: &Cluster, receiver: &Receiver, length: Duration) -> Re
         }
     }
     Ok(footprints.rows().into_iter().chain(census.rows()).collect())
+}
+
+/// The raft leader, or another master if that one leads Mesos too. A new leader of Mesos needs minutes to fill its lists of
+/// completed tasks, so thirds can be compared only if each has equally many.
+fn other(leaders: Leaders) -> usize {
+    if leaders.raft == leaders.mesos { leaders.mesos % 3 + 1 } else { leaders.raft }
 }
 
 /// Returns the leaders and the number of running tasks. Fails unless all masters and agents are there.
