@@ -1,5 +1,6 @@
 //! `cargo xtask bench`: builds the program of the package, then benchmarks it and the systems that it is compared with.
 
+use std::fs;
 use std::path::{self, Path, PathBuf};
 
 use crate::up::{self, Profile};
@@ -104,6 +105,18 @@ fn existing(flag: &str, file: &str) -> Result<PathBuf> {
     found.ok_or_else(|| Failure::new(format!("`{flag}` needs a program, but `{file}` is no file")))
 }
 
+/// Returns the program, or its copy in `folder` if it has another name. The test hosts look for `ekiden` in the program's
+/// folder, and would otherwise find nothing or an installed version.
+fn with_usual_name(program: &Path, folder: &Path) -> Result<PathBuf> {
+    if program.ends_with("ekiden") {
+        return Ok(program.to_owned());
+    }
+    let copy = folder.join("ekiden");
+    fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
+    fs::copy(program, &copy).map_err(|error| Failure::file("write", &copy, &error))?;
+    Ok(copy)
+}
+
 fn has_cluster(journey: &str) -> bool {
     ALONE.iter().all(|[name, ..]| *name != journey)
 }
@@ -142,8 +155,10 @@ fn run_with_clusters(workspace: &Workspace, options: &Options) -> Result<()> {
     if let Some(earlier) = &options.earlier {
         cargo.env(EARLIER, upgrade::program(workspace, earlier, Profile::Package.name())?);
     }
-    let program =
-        options.program.clone().map_or_else(|| up::build(workspace, Profile::Package), Ok)?;
+    let program = match &options.program {
+        Some(program) => with_usual_name(program, &workspace.target().join("measured"))?,
+        None => up::build(workspace, Profile::Package)?,
+    };
     cargo.env("EKIDEN_PROGRAM", program);
     command::run(cargo.env("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Package)))
 }
@@ -165,6 +180,16 @@ mod tests {
             (options.earlier, options.nomad),
             (Some("HEAD~1".into()), Some("/bin/sh".into()))
         );
+    }
+
+    #[test]
+    fn a_program_of_any_name_is_measured_as_ekiden() {
+        let folder = std::env::temp_dir().join(format!("ekiden-measured-{}", std::process::id()));
+        let copy = with_usual_name(Path::new("/bin/sh"), &folder).unwrap();
+        assert_eq!(copy, folder.join("ekiden"));
+        assert_eq!(with_usual_name(&copy, Path::new("/nowhere")).unwrap(), copy);
+        command::run(std::process::Command::new(copy).args(["-c", "true"])).unwrap();
+        fs::remove_dir_all(&folder).unwrap();
     }
 
     #[test]
