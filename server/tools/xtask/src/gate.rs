@@ -12,6 +12,7 @@ use std::{
     fs::{self, File},
     path::PathBuf,
     process::Command,
+    time::Duration,
 };
 
 use crate::{
@@ -88,9 +89,20 @@ pub(crate) enum Scope {
     All,
 }
 
+impl Scope {
+    /// Ends a run that hangs. CI's tests have a budget of 60 minutes, and the heavy ones take about as long again.
+    fn time_limit(self) -> Duration {
+        let minutes = match self {
+            Self::Ci => 85,
+            Self::All => 170,
+        };
+        Duration::from_secs(minutes * 60)
+    }
+}
+
 /// Runs the steps, and stops at the first that fails.
 pub(crate) fn run(workspace: &Workspace, scope: Scope) -> Result<()> {
-    let run = Run::start(workspace, environment(workspace)?);
+    let run = Run::start(workspace, environment(workspace)?, scope.time_limit());
     let (file, mut tests) = (crate_costs_file(workspace), TestCosts::default());
     fs::write(&file, "").map_err(|error| Failure::file("create", &file, &error))?;
     let busy_before = processor_time::of_machine();

@@ -9,13 +9,11 @@ use std::{
 
 use crate::{Failure, Result, Workspace, command::line, waiting::Stopwatch};
 
-/// Ends a run that hangs. A run should stay well below its budget of 60 minutes.
-const TIME_LIMIT: Duration = Duration::from_secs(85 * 60);
-
 /// The state that the steps share. Steps may run side by side.
 pub(super) struct Run<'a> {
     pub(super) workspace: &'a Workspace,
     environment: Vec<(&'static str, OsString)>,
+    time_limit: Duration,
     watch: Stopwatch,
     steps: Mutex<Vec<Step>>,
 }
@@ -31,8 +29,10 @@ impl<'a> Run<'a> {
     pub(super) fn start(
         workspace: &'a Workspace,
         environment: Vec<(&'static str, OsString)>,
+        time_limit: Duration,
     ) -> Self {
-        Self { workspace, environment, watch: Stopwatch::start(), steps: Mutex::default() }
+        let watch = Stopwatch::start();
+        Self { workspace, environment, time_limit, watch, steps: Mutex::default() }
     }
 
     pub(super) fn elapsed(&self) -> Duration {
@@ -77,7 +77,7 @@ impl<'a> Run<'a> {
         command: &Command,
         redirect: impl FnOnce(&mut Command),
     ) -> Result<()> {
-        let remaining = TIME_LIMIT.saturating_sub(self.elapsed()).as_secs().max(1);
+        let remaining = self.time_limit.saturating_sub(self.elapsed()).as_secs().max(1);
         let mut limited = Command::new("timeout");
         // Run in the foreground, so that Ctrl-C still reaches the command.
         limited.args(["--foreground", "--kill-after=30s", &format!("{remaining}s")]);
@@ -95,10 +95,10 @@ impl<'a> Run<'a> {
             .map_err(|error| Failure::new(format!("could not start `timeout`: {error}")))?;
         match status.code() {
             Some(0) => Ok(()),
-            Some(124 | 137) if self.elapsed() >= TIME_LIMIT => Err(Failure::new(format!(
+            Some(124 | 137) if self.elapsed() >= self.time_limit => Err(Failure::new(format!(
                 "`{}` was stopped: the run has reached its limit of {} minutes",
                 line(command),
-                TIME_LIMIT.as_secs() / 60
+                self.time_limit.as_secs() / 60
             ))),
             _ => Err(Failure::new(format!("`{}` failed ({status})", line(command)))),
         }
@@ -148,11 +148,19 @@ mod tests {
     #[test]
     fn a_failed_step_is_named_and_still_listed() {
         let workspace = Workspace::locate().unwrap();
-        let run = Run::start(&workspace, vec![("STATUS", "3".into())]);
+        let run = Run::start(&workspace, vec![("STATUS", "3".into())], Duration::from_secs(60));
         let failed =
             run.step("lints", || run.execute(Command::new("sh").args(["-c", "exit $STATUS"])));
         let failure = failed.unwrap_err().to_string();
         assert_eq!(failure, "lints: `sh -c exit $STATUS` failed (exit status: 3)");
         assert!(run.minutes().contains("  lints\n"), "{}", run.minutes());
+    }
+
+    #[test]
+    fn a_command_is_stopped_at_the_limit_of_its_run() {
+        let workspace = Workspace::locate().unwrap();
+        let run = Run::start(&workspace, Vec::new(), Duration::ZERO);
+        let failure = run.execute(Command::new("sleep").arg("60")).unwrap_err().to_string();
+        assert_eq!(failure, "`sleep 60` was stopped: the run has reached its limit of 0 minutes");
     }
 }
