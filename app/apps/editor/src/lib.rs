@@ -55,11 +55,15 @@ pub fn NewApp(
     move || {
         let kind = kind.get();
         // The last is the name that older links have.
-        matches!(&*kind, "new-app" | "new-compose" | "new-job" | "new-database" | "create-job").then(|| {
-            let (group, name, close) =
-                (group.get_untracked(), name.get_untracked(), modal.closing());
-            lazy_dialog!(editor, new_app(kind: String, group: String, name: String, close: Callback<()>))
-        })
+        matches!(&*kind, "new-app" | "new-compose" | "new-job" | "new-database" | "create-job")
+            .then(|| {
+                let (group, name, close) =
+                    (group.get_untracked(), name.get_untracked(), modal.closing());
+                lazy_dialog!(
+                    editor,
+                    new_app(kind: String, group: String, name: String, close: Callback<()>)
+                )
+            })
     }
 }
 
@@ -125,9 +129,16 @@ pub fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     move || {
         let (is_applied, version, fix) = request.get()?;
         let close = modal.closing();
-        Some(
-            lazy_dialog!(editor, edit_app(detail: Memo<AppDetail>, is_applied: bool, version: String, fix: String, close: Callback<()>)),
-        )
+        Some(lazy_dialog!(
+            editor,
+            edit_app(
+                detail: Memo<AppDetail>,
+                is_applied: bool,
+                version: String,
+                fix: String,
+                close: Callback<()>,
+            )
+        ))
     }
 }
 

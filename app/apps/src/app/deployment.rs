@@ -29,9 +29,16 @@ pub(super) fn CurrentDeployment(detail: Memo<AppDetail>) -> impl IntoView {
     });
     move || {
         let (app, is_compared) = shape.get()?;
-        Some(
-            lazy_view!(Inline, rollout, deployment_panel(detail: Memo<AppDetail>, row: Memo<DeploymentRow>, app: String, is_compared: bool)),
-        )
+        Some(lazy_view!(
+            Inline,
+            rollout,
+            deployment_panel(
+                detail: Memo<AppDetail>,
+                row: Memo<DeploymentRow>,
+                app: String,
+                is_compared: bool,
+            )
+        ))
     }
 }
 

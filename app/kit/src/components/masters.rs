@@ -31,9 +31,13 @@ pub fn Masters(
         serving < voters || (is_open && voters > 0)
     });
     move || {
-        is_shown
-            .get()
-            .then(|| crate::lazy_view!(Inline, masters, panel(masters: Memo<Vec<Member>>, leads: Leads, is_open: bool)))
+        is_shown.get().then(|| {
+            crate::lazy_view!(
+                Inline,
+                masters,
+                panel(masters: Memo<Vec<Member>>, leads: Leads, is_open: bool)
+            )
+        })
     }
 }
 
