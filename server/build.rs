@@ -9,6 +9,7 @@
 //! `erase_components`, Leptos takes far longer to compile and writes other HTML than our browser code expects. So in
 //! such a build this package has no dependencies, and this script builds them with the right flags.
 
+use std::os::unix::process::parent_id;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -43,8 +44,8 @@ fn main() -> io::Result<()> {
     let scratch = out.join("parts");
     let is_nested = env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_none();
     let (bundle, library) = if is_nested {
-        let (bundle, libraries) = build_parts(&scratch)?;
-        (Some(bundle), Some(libraries.join("libmesos.so")))
+        let [library, bundle] = build_parts(&scratch)?;
+        (Some(bundle), Some(library))
     } else {
         (
             part("EKIDEN_BUNDLE_DIR", "bundle", &scratch)?,
@@ -68,7 +69,7 @@ fn part(variable: &str, command: &str, scratch: &Path) -> io::Result<Option<Path
         return Ok(Some(given.into()));
     }
     let is_optimised = env::var("PROFILE").as_deref() == Ok("release");
-    is_optimised.then(|| run(xtask(command, scratch))).transpose()
+    is_optimised.then(|| run(xtask(command, scratch)).map(|[path]| path)).transpose()
 }
 
 /// Records the build time, user and commit. The commit is taken from `EKIDEN_GIT_SHA`, and any change to that variable
@@ -121,8 +122,8 @@ fn copy(from: &Path, to: &Path) -> io::Result<Vec<String>> {
 }
 
 /// Builds the crate `program`, `libmesos.so` and the browser assets, and tells the compiler where the crate is. Returns
-/// the folders of the assets and of the libraries.
-fn build_parts(scratch: &Path) -> io::Result<(PathBuf, PathBuf)> {
+/// the library and the folder of the assets.
+fn build_parts(scratch: &Path) -> io::Result<[PathBuf; 2]> {
     let variable = |name| env::var(name).unwrap_or_default();
     let target = variable("TARGET");
     if target != variable("HOST") {
@@ -135,13 +136,8 @@ fn build_parts(scratch: &Path) -> io::Result<(PathBuf, PathBuf)> {
         variable("CARGO_ENCODED_RUSTFLAGS").replace('\x1f', " ") + " --cfg erase_components";
     let mut parts = xtask("parts", scratch);
     parts.env(format!("CARGO_TARGET_{}_RUSTFLAGS", target.to_uppercase().replace('-', "_")), flags);
-    let libraries = scratch.join(target).join("release");
-    println!("cargo::rustc-link-search=crate={}", libraries.display());
-    for folder in [&libraries, &scratch.join("release")] {
-        println!("cargo::rustc-link-search=dependency={}", folder.join("deps").display());
-    }
     println!("cargo::rerun-if-changed=.");
-    Ok((run(parts)?, libraries))
+    run(parts)
 }
 
 /// A command of `cargo xtask`. It uses a separate target folder, because the outer cargo has locked the usual one.
@@ -153,19 +149,33 @@ fn xtask(command: &str, scratch: &Path) -> Command {
     }
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.current_dir(&root).args(["run", "--quiet", "--package", "xtask", "--", command]);
-    cargo.env("CARGO_TARGET_DIR", scratch).stderr(Stdio::inherit());
+    cargo.env("CARGO_TARGET_DIR", scratch).stderr(progress());
     for name in FOREIGN {
         cargo.env_remove(name);
     }
     cargo
 }
 
-/// Runs a build, and returns the path that it prints last.
-fn run(mut build: Command) -> io::Result<PathBuf> {
-    let output = build.output()?;
-    let printed = String::from_utf8_lossy(&output.stdout);
-    match printed.lines().last() {
-        Some(path) if output.status.success() => Ok(PathBuf::from(path)),
-        _ => Err(io::Error::other(format!("the nested build failed: {printed}"))),
+/// Where the nested build says what it compiles. Cargo holds back a build script's output, so this is Cargo's own
+/// terminal or pipe. In an ordinary file, the two would write over each other.
+fn progress() -> Stdio {
+    let of_cargo = PathBuf::from(format!("/proc/{}/fd/2", parent_id()));
+    match fs::File::options().write(true).open(&of_cargo) {
+        Ok(stream) if !of_cargo.is_file() => stream.into(),
+        Ok(_) | Err(_) => Stdio::inherit(),
     }
+}
+
+/// Runs a build, passes its instructions on to Cargo, and returns the paths that it prints last.
+fn run<const N: usize>(mut build: Command) -> io::Result<[PathBuf; N]> {
+    let output = build.output()?;
+    let printed = String::from_utf8_lossy_owned(output.stdout);
+    let lines = Vec::from_iter(printed.lines());
+    let Some(paths) = lines.last_chunk().filter(|_| output.status.success()) else {
+        return Err(io::Error::other(format!("the nested build failed: {printed}")));
+    };
+    for line in lines.iter().filter(|line| line.starts_with("cargo::")) {
+        println!("{line}");
+    }
+    Ok(paths.map(PathBuf::from))
 }

@@ -16,20 +16,20 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     # A program that is linked on the runner itself would need a newer C library than RHEL 9 has.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     env:
       # The container's user does not own the checkout, so git would refuse to count its commits.
       GIT_CONFIG_COUNT: 1
       GIT_CONFIG_KEY_0: safe.directory
       GIT_CONFIG_VALUE_0: "*"
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The version of a package contains the number of commits.
           fetch-depth: 0
           persist-credentials: false
       - run: cargo xtask release --tag "$GITHUB_REF_NAME" --out target/release-files
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
           # The next job writes one list for both processors.
@@ -44,10 +44,10 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           path: target/release-files
           merge-multiple: true

@@ -30,7 +30,7 @@ macro_rules! lazy_dialog {
 /// A view whose code is in `part`, with the placeholder of a [`Kind`]: `lazy_view!(Page, folder, quota(role: Role))`.
 #[macro_export]
 macro_rules! lazy_view {
-    ($kind:ident, $part:ident, $view:ident($($name:ident: $type:ty),*)) => {{
+    ($kind:ident, $part:ident, $view:ident($($name:ident: $type:ty),* $(,)?)) => {{
         // The module keeps a component's name from the lint for functions; that name makes the symbol unique.
         #[allow(non_snake_case)]
         mod part {

@@ -29,6 +29,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
         ));
     }
     packages::ensure(&["curl", "iproute2"], "running the program for ARM64")?;
+    machine::ensure_target(workspace, toolchain::TARGET, "a build for ARM64 needs")?;
     let folder = workspace.target().join("arm64");
     let toolchain = Toolchain::ensure(&folder.join("toolchain"))?;
     let program = build(workspace, &toolchain, &folder, bundle.map(PathBuf::from))?;

@@ -22,7 +22,7 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
 pub(crate) fn capture(command: &mut Command) -> Result<String> {
     let output = output(command)?;
     if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+        return Ok(String::from_utf8_lossy_owned(output.stdout));
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
     Err(Failure::new(format!("`{}` failed ({}): {}", line(command), output.status, stderr.trim())))

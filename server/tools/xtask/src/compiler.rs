@@ -4,7 +4,7 @@
 //! Clippy's driver is a whole compiler, so here it builds each crate's tests, which contain all of the crate, and lints
 //! in the same pass. Any warning is an error.
 
-use std::{path::Path, process::Command};
+use std::{env, ffi::OsString, path::Path, process::Command};
 
 use crate::crate_costs::{self, Purpose};
 use crate::{Failure, Result};
@@ -14,6 +14,17 @@ const FIXED_ADDRESS: &str = "-Crelocation-model=static";
 /// A cluster with many tasks and a long simulation need these optimised. That takes longer than it saves in one run of the tests.
 const UNOPTIMISED: [&str; 5] =
     ["agent_core", "marathon_core", "master_core", "matching", "run_spec"];
+/// Our programs. Cargo does not tell the compiler whether a binary is an example, so every other one is.
+const PROGRAMS: [&str; 5] = ["bundle", "ekiden", "ekiden-executor", "sim", "xtask"];
+
+/// The variables with which Cargo compiles through `wrapper`, which is this program, and fails on any warning.
+pub fn environment(wrapper: &Path) -> [(&'static str, OsString); 3] {
+    [
+        ("RUSTC_WRAPPER", wrapper.into()),
+        ("RUSTC_WORKSPACE_WRAPPER", wrapper.into()),
+        ("CARGO_BUILD_WARNINGS", "deny".into()),
+    ]
+}
 
 /// Whether cargo has started this program as a wrapper. It then names the compiler first, or for our own crates the
 /// workspace's wrapper, which is this program too.
@@ -68,17 +79,17 @@ enum Target {
 
 impl Target {
     fn of(arguments: &[String]) -> Self {
-        let (Some(name), Some(folder)) =
+        let (Some(name), Some(_)) =
             (value(arguments, "--crate-name"), value(arguments, "--out-dir"))
         else {
             return Self::Question;
         };
         if arguments.iter().any(|argument| argument == "--test") {
             Self::Test
-        } else if Path::new(folder).ends_with("examples") {
-            Self::Example
         } else if name.starts_with("build_script_") || is_for_browsers(arguments) {
             Self::Untested
+        } else if env::var("CARGO_BIN_NAME").is_ok_and(|it| !PROGRAMS.contains(&&*it)) {
+            Self::Example
         } else {
             Self::Shipped
         }
@@ -86,13 +97,13 @@ impl Target {
 }
 
 fn linting(rustc: &str, arguments: &[String]) -> Command {
-    let strict = |program: &[&str], arguments: &[String], more: &[&str]| {
+    let compiler = |program: &[&str], arguments: &[String], more: &[&str]| {
         let mut compiler = Command::new(program[0]);
-        compiler.args(&program[1..]).args(arguments).arg("--deny=warnings").args(more);
+        compiler.args(&program[1..]).args(arguments).args(more);
         compiler
     };
     let clippy =
-        |arguments: &[String], more: &[&str]| strict(&["clippy-driver", rustc], arguments, more);
+        |arguments: &[String], more: &[&str]| compiler(&["clippy-driver", rustc], arguments, more);
     match Target::of(arguments) {
         Target::Question => unchanged(rustc, arguments),
         // The cores are optimised for the simulation. Cargo would optimise their own tests too, which takes much longer
@@ -101,7 +112,7 @@ fn linting(rustc: &str, arguments: &[String]) -> Command {
         Target::Untested => clippy(arguments, &[]),
         // No test runs an example, so it needs no machine code.
         Target::Example => clippy(&without(arguments, &["--emit="]), &["--emit=dep-info,metadata"]),
-        Target::Shipped => strict(&[rustc], arguments, shortcuts(arguments)),
+        Target::Shipped => compiler(&[rustc], arguments, shortcuts(arguments)),
     }
 }
 
@@ -135,45 +146,8 @@ fn without(arguments: &[String], prefixes: &[&str]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::{env, fs, process};
-
     use super::*;
-    use crate::command::{capture, line};
-
-    /// Compiles `source` as cargo would ask for it. Returns the files that were made, or what the linters said.
-    fn compile(source: &str, kind: &str, out: &str) -> std::result::Result<Vec<String>, String> {
-        let thread = std::thread::current().id();
-        let root = env::temp_dir().join(format!("ekiden-compiler-{}-{thread:?}", process::id()));
-        fs::create_dir_all(root.join(out)).unwrap();
-        fs::write(root.join("a.rs"), source).unwrap();
-        let line = format!("rustc --crate-name a a.rs {kind} --emit=dep-info,link --out-dir {out}");
-        let line: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        assert!(is_called_for(&line));
-        let outcome = capture(linting(&line[0], &line[1..]).current_dir(&root)).map(drop);
-        let files = fs::read_dir(root.join(out)).unwrap();
-        let mut files: Vec<_> =
-            files.map(|file| file.unwrap().file_name().into_string().unwrap()).collect();
-        files.sort();
-        fs::remove_dir_all(root).unwrap();
-        outcome.map(|()| files).map_err(|failure| failure.to_string())
-    }
-
-    #[test]
-    fn a_library_is_built_and_an_example_is_only_checked() {
-        let library = compile("pub fn a() {}", "--crate-type lib", "deps");
-        assert_eq!(library.unwrap(), ["a.d", "liba.rlib"]);
-        let example = compile("fn main() {}", "--crate-type bin", "examples");
-        assert_eq!(example.unwrap(), ["a.d", "liba.rmeta"]);
-    }
-
-    #[test]
-    fn a_warning_of_clippy_fails_tests_and_examples() {
-        let source = "#![allow(dead_code)] fn main() { return; }";
-        for (kind, out) in [("--test", "deps"), ("--crate-type bin", "examples")] {
-            let said = compile(source, kind, out).unwrap_err();
-            assert!(said.contains("unneeded `return`"), "{kind} in {out}: {said}");
-        }
-    }
+    use crate::command::line;
 
     #[test]
     fn browser_code_and_build_scripts_go_to_clippy_too() {
@@ -184,12 +158,6 @@ mod tests {
             let command = linting("rustc", &line.split(' ').map(str::to_owned).collect::<Vec<_>>());
             assert_eq!(command.get_program(), "clippy-driver", "{target}");
         }
-    }
-
-    #[test]
-    fn code_that_only_tests_use_fails_the_library() {
-        let said = compile("fn unused() {}", "--crate-type lib", "deps").unwrap_err();
-        assert!(said.contains("never used"), "{said}");
     }
 
     #[test]

@@ -39,7 +39,7 @@ impl<'a> Crate<'a> {
             if let Some(heading) = line.strip_prefix('[') {
                 is_inside =
                     heading.ends_with("dependencies]") && !heading.contains("dev-dependencies");
-                return heading.strip_prefix("dependencies.")?.strip_suffix(']');
+                return heading.strip_circumfix("dependencies.", ']');
             }
             let name = line.split(['=', '.', ' ']).next()?;
             (is_inside && name.starts_with(char::is_alphabetic)).then_some(name)

@@ -18,7 +18,7 @@ use std::{
 use crate::{
     Failure, Result, Workspace,
     command::{run as execute, succeeds},
-    crate_costs,
+    compiler, crate_costs,
     crates::Crate,
     engine::{self, Engine},
     images, kernel, libmesos, linters, machine, packages, processor_time, promtool, python,
@@ -121,19 +121,17 @@ fn crate_costs_file(workspace: &Workspace) -> PathBuf {
 fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
     let this = env::current_exe()
         .map_err(|error| Failure::new(format!("could not find the path of `xtask`: {error}")))?;
-    Ok(vec![
+    let own = [
         // Everything is compiled only once, so incremental compilation would just add overhead.
         ("CARGO_INCREMENTAL", "0".into()),
-        // See `crate::compiler`.
-        ("RUSTC_WRAPPER", this.clone().into()),
-        ("RUSTC_WORKSPACE_WRAPPER", this.into()),
         (crate_costs::VARIABLE, crate_costs_file(workspace).into()),
         (NO_BACKTRACES.0, NO_BACKTRACES.1.into()),
         ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Dev).into()),
         (libmesos::VARIABLE, libmesos::path(workspace, Profile::Dev).into()),
         ("EKIDEN_PROGRAM", workspace.program(Profile::Dev, "ekiden").into()),
         ("EKIDEN_TEST_KERNEL", kernel::path(workspace).into()),
-    ])
+    ];
+    Ok(own.into_iter().chain(compiler::environment(&this)).collect())
 }
 
 fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
@@ -226,8 +224,7 @@ pub(crate) fn ensure_nextest(workspace: &Workspace) -> Result<()> {
     }
     println!("testing needs cargo-nextest: installing it with cargo");
     let mut install = workspace.cargo();
-    // Omit `--locked`, because a registry mirror that is out of date may not have the exact versions in nextest's lock
-    // file. Run outside the checkout, so that the workspace's compiler flags and target do not apply to nextest.
+    // Run outside the checkout, so that the workspace's compiler flags and target do not apply to nextest.
     install.current_dir(env::temp_dir()).args(["install", "cargo-nextest"]);
     execute(&mut install)
 }
@@ -278,7 +275,7 @@ pub(crate) fn install_client(workspace: &Workspace, client: &str) -> Result<()> 
 /// Compiles and lints these targets of the workspace.
 fn build(run: &Run<'_>, targets: &[&str]) -> Result<()> {
     let mut cargo = run.workspace.build(Profile::Dev);
-    cargo.arg("--timings").args(WORKSPACE).args(targets);
+    cargo.args(["--timings", "--keep-going"]).args(WORKSPACE).args(targets);
     run.execute(&cargo)
 }
 

@@ -12,9 +12,10 @@
 use std::process::ExitCode;
 
 mod arm64;
+mod artifacts;
 pub mod bench;
 mod command;
-mod compiler;
+pub mod compiler;
 mod crate_costs;
 mod crates;
 mod engine;
@@ -131,10 +132,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             println!("{}", libmesos::build(&workspace)?.display());
             Ok(())
         }
-        "parts" => {
-            println!("{}", up::build_parts(&workspace, up::Profile::Release)?.display());
-            Ok(())
-        }
+        "parts" => up::print_parts(&workspace),
         "sim" => simulation::run(&workspace, rest),
         "test" if rest.is_empty() => gate::run(&workspace, gate::Scope::Ci),
         "test" if rest == ["--all"] => gate::run(&workspace, gate::Scope::All),

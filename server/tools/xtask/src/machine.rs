@@ -1,14 +1,14 @@
 //! Checks this machine's prerequisites before a build starts, and says how to install what is missing.
 
-use std::process::Command;
+use std::{path::Path, process::Command};
 
 use crate::{
-    Failure, Result,
+    Failure, Result, Workspace,
     command::{capture, exists, succeeds},
 };
 
 /// Oldest compiler that builds this workspace; the same as `rust-version` in the root manifest.
-const OLDEST_RUST: (u32, u32) = (1, 95);
+const OLDEST_RUST: (u32, u32) = (1, 100);
 
 /// Whether this process may install packages and start an engine.
 pub(crate) fn is_root() -> bool {
@@ -40,6 +40,24 @@ pub(crate) fn check_compilers() -> Result<()> {
             "Rust needs a C compiler for linking, but none was found; run `apt-get install gcc libc6-dev`",
         ))
     }
+}
+
+/// Adds the standard library for `target` if it is missing. `who_needs` begins the messages, as in "the consoles need".
+pub(crate) fn ensure_target(workspace: &Workspace, target: &str, who_needs: &str) -> Result<()> {
+    let is_installed = || {
+        let mut ask = Command::new("rustc");
+        ask.current_dir(workspace.root()).args(["--print", "target-libdir", "--target", target]);
+        capture(&mut ask).is_ok_and(|folder| Path::new(folder.trim()).is_dir())
+    };
+    if is_installed() {
+        return Ok(());
+    }
+    println!("{who_needs} the Rust target {target}: adding it with rustup");
+    let mut add = Command::new("rustup");
+    add.current_dir(workspace.root()).args(["target", "add", target]);
+    capture(&mut add).map(drop).map_err(|failure| {
+        Failure::new(format!("{who_needs} the Rust target {target}, but {failure}"))
+    })
 }
 
 /// Whether a Docker Engine responds on `DOCKER_HOST` or the default socket.

@@ -13,7 +13,7 @@ use std::{
 };
 
 use crate::{
-    Failure, Result, Workspace,
+    Failure, Result, Workspace, artifacts,
     command::{capture, run as execute},
     libmesos, linker, machine, packages,
     side_by_side::side_by_side,
@@ -178,14 +178,30 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     Ok(workspace.program(profile, "ekiden"))
 }
 
+/// For the build script of `cargo install --git`: builds the parts, and prints where the compiler finds the crate
+/// `program`, then the path of `libmesos.so`, and last the folder of the bundle.
+pub(crate) fn print_parts(workspace: &Workspace) -> Result<()> {
+    let profile = Profile::Release;
+    let bundle = build_parts(workspace, profile)?;
+    let paths = artifacts::search_paths(libraries(workspace, profile).arg("--quiet"), "program")
+        .map_err(|error| Failure::new(format!("could not list the libraries: {error}")))?;
+    println!("{paths}{}\n{}", libmesos::path(workspace, profile).display(), bundle.display());
+    Ok(())
+}
+
+fn libraries(workspace: &Workspace, profile: Profile) -> Command {
+    let mut cargo = workspace.build(profile);
+    cargo.args(["--profile", profile.name(), "--package", "program", "--lib"]);
+    cargo.args(["--package", "libmesos", "--package", "bundle", "--bin", "bundle"]);
+    cargo
+}
+
 /// Builds the crate `program`, `libmesos.so` and the browser bundle, from which `ekiden` is linked. Returns the bundle's
 /// folder.
-pub(crate) fn build_parts(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
+fn build_parts(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     // In a terminal, cargo's progress bar appears below each of these step messages.
     println!("step 1 of 3: the server and the consoles' scripts (nearly all of a first build)");
-    let mut libraries = workspace.build(profile);
-    libraries.args(["--profile", profile.name(), "--package", "program", "--lib"]);
-    libraries.args(["--package", "libmesos", "--package", "bundle", "--bin", "bundle"]);
+    let mut libraries = libraries(workspace, profile);
     // Two progress bars would overwrite each other.
     let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));
     // The build of the browser code is largely single-threaded, so it leaves cores free for the libraries.

@@ -20,8 +20,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     };
     packages::ensure(PACKAGES, "the upgrade test")?;
     images::run()?;
-    // In commits up to version 0.1.0, only `ci` has the settings that make a cluster fast enough.
-    let earlier = program(workspace, earlier, "ci")?;
+    let earlier = program(workspace, earlier, Profile::Dev.name())?;
     let program = up::build(workspace, Profile::Dev)?;
     let mut cargo = workspace.cargo();
     cargo.args(["run", "--package", "end2end", "--example", "bench"]);
@@ -68,7 +67,7 @@ fn build(workspace: &Workspace, commit: &str, profile: &str) -> Result<PathBuf> 
     fs::create_dir_all(&no_bundle).map_err(|error| Failure::file("create", &no_bundle, &error))?;
     cargo.env("EKIDEN_BUNDLE_DIR", no_bundle).env_remove(crate::libmesos::VARIABLE);
     command::run(cargo.env("CARGO_TARGET_DIR", earlier.target()))?;
-    let built = earlier.output(profile).join("ekiden");
+    let built = earlier.output(if profile == "dev" { "debug" } else { profile }).join("ekiden");
     fs::rename(&built, &cached).map_err(|error| Failure::file("move", &built, &error))?;
     Ok(cached)
 }

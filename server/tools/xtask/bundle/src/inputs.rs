@@ -33,8 +33,7 @@ impl Inputs {
         let mut public = Vec::new();
         for path in files_below(&options.public)? {
             let content = read(&path)?;
-            let name =
-                path.strip_prefix(&options.public).unwrap_or(&path).to_string_lossy().into_owned();
+            let name = path.trim_prefix(&options.public).to_string_lossy().into_owned();
             public.push((name, content));
         }
         let settings = format!("{EDITION} {}", options.quick);

@@ -1,11 +1,10 @@
-//! Debian's Rust compiler with its standard library for ARM64, and an emulator for that processor.
+//! The compilers for ARM64, and an emulator for that processor.
 //!
-//! They are unpacked into the target folder and never installed: Debian's Rust would compete with rustup's, and the
-//! emulator's package would register itself for the whole machine.
+//! The emulator is unpacked into the target folder and never installed, since its package would register itself for the
+//! whole machine.
 
 use std::{
     fs,
-    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -13,7 +12,7 @@ use std::{
 use crate::{
     Failure, Result,
     command::{capture, succeeds},
-    images::{self, Packages},
+    images,
     kernel::find_file,
     packages,
 };
@@ -21,12 +20,6 @@ use crate::{
 pub(super) const TARGET: &str = "aarch64-unknown-linux-gnu";
 /// Where the C compiler's package has the C library for ARM64.
 pub(super) const LIBRARIES: &str = "/usr/aarch64-linux-gnu";
-
-/// Starts the unpacked compiler, which would otherwise look for its libraries in `/usr`.
-const RUSTC: &str = r#"#!/bin/sh
-usr=${0%/*}/root/usr
-LD_LIBRARY_PATH=$usr/lib/x86_64-linux-gnu:$usr/lib exec "$usr/bin/rustc" --sysroot "$usr" "$@"
-"#;
 
 /// The folder with the unpacked packages.
 pub(super) struct Toolchain(PathBuf);
@@ -37,33 +30,27 @@ impl Toolchain {
         let compiler = ["gcc-aarch64-linux-gnu", "libc6-dev-arm64-cross"];
         packages::ensure(&compiler, "building for ARM64")?;
         let toolchain = Self(folder.to_owned());
-        // This file is written last, so it marks a complete folder.
-        let rustc = toolchain.rustc();
-        if rustc.exists() {
+        // The emulator is unpacked last, so it marks a complete folder.
+        if toolchain.emulator().exists() {
             return Ok(toolchain);
         }
-        println!("building for ARM64 needs Debian's Rust: unpacking it into {}", folder.display());
+        println!(
+            "running the program for ARM64 needs QEMU: unpacking it into {}",
+            folder.display()
+        );
         let _ = fs::remove_dir_all(folder);
         let (downloads, root) = (folder.join("downloads"), folder.join("root"));
-        Packages::unpack(&["rustc-web"], &downloads, &root)?;
         let arm64 = ["APT::Architecture=arm64", "APT::Architectures=arm64"];
-        unpack(
-            &["libstd-rust-web-dev", "busybox-static"],
-            &arm64,
-            &downloads.join("arm64"),
-            &root,
-        )?;
+        unpack(&["busybox-static"], &arm64, &downloads.join("arm64"), &root)?;
         unpack_emulator(&downloads, &root)?;
         fs::remove_dir_all(&downloads)
-            .and_then(|()| fs::write(&rustc, RUSTC))
-            .and_then(|()| fs::set_permissions(&rustc, fs::Permissions::from_mode(0o755)))
-            .map_err(|error| Failure::file("complete", folder, &error))?;
+            .map_err(|error| Failure::file("remove", &downloads, &error))?;
         Ok(toolchain)
     }
 
     /// Makes a `cargo build` compile for ARM64.
     pub(super) fn select(&self, cargo: &mut Command) {
-        cargo.args(["--target", TARGET]).env("RUSTC", self.rustc());
+        cargo.args(["--target", TARGET]);
         cargo.env("CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER", "aarch64-linux-gnu-gcc");
         // The profile optimises some crates for the tests. That takes far longer than this one run gains.
         cargo.env("CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUSTFLAGS", "-Copt-level=0");
@@ -76,10 +63,6 @@ impl Toolchain {
     /// A shell and its tools for ARM64.
     pub(super) fn busybox(&self) -> PathBuf {
         self.0.join("root/bin/busybox")
-    }
-
-    fn rustc(&self) -> PathBuf {
-        self.0.join("rustc")
     }
 }
 

@@ -102,7 +102,7 @@ impl Tree {
     /// Lists files and empty folders.
     fn walk(&self, folder: &Path, found: &mut Vec<(String, u64)>) -> Result<()> {
         for entry in entries(folder)? {
-            let path = entry.strip_prefix(&self.0).unwrap_or(&entry).display().to_string();
+            let path = entry.trim_prefix(&self.0).display().to_string();
             let read = |error| Failure::file("read", &entry, &error);
             let size = fs::metadata(&entry).map_err(read)?.len();
             if !entry.is_dir() {

@@ -94,7 +94,7 @@ pub(super) fn header(file: &File) -> Option<Finding> {
 /// Rejects file and folder names that say nothing about their content.
 pub(super) fn banned_name(file: &File) -> Option<Finding> {
     let found = file.path.split('/').find(|part| {
-        let stem = part.strip_suffix(".rs").unwrap_or(part);
+        let stem = part.trim_suffix(".rs");
         BANNED_NAMES.contains(&stem)
     })?;
     Some(Finding::Violation(format!(

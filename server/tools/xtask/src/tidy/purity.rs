@@ -93,7 +93,7 @@ const BANNED: [(&str, &str); 21] = [
     ("Instant::now", "the machine's clock"),
     ("SystemTime", "the machine's clock"),
     ("Timestamp::now", "the machine's clock"),
-    ("Zoned::now", "the machine's clock"),
+    ("ZonedDateTime::now", "the machine's clock"),
     ("HashMap", "an order that differs from run to run"),
     ("HashSet", "an order that differs from run to run"),
     ("tokio::", "a runtime"),
