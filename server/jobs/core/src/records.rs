@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use model::cause::EndCause;
+use model::stored;
 use model::{FrameworkId, RecordWrite, Timestamp};
 use run_spec::{InvalidDefinition, spell_out_relative_paths};
 use serde::{Deserialize, Serialize};
@@ -54,8 +55,8 @@ impl Record {
         let ends = attempts.iter().filter_map(|it| it.end.as_ref());
         let causes = Vec::from_iter(ends.map(|it| it.cause.as_ref().map(EndCause::to_string)));
         let value = match causes.is_empty() {
-            true => postcard::to_stdvec(self),
-            false => postcard::to_stdvec(&(self, causes)),
+            true => postcard::to_vec(self),
+            false => postcard::to_vec(&(self, causes)),
         };
         RecordWrite::put(self.path(), value.expect("every list in a record has a length"))
     }
@@ -86,7 +87,7 @@ impl Snapshot {
             return Ok(()); // A folder.
         }
         let orphan = "its job has no definition";
-        let (record, rest) = postcard::take_from_bytes(value)?;
+        let (record, rest) = stored::decode_first(value)?;
         match record {
             Record::Framework(id) => self.framework = Some(id),
             Record::FormerDefinition(it) => self.load_definition(it, Definition::parse_former)?,
@@ -95,7 +96,7 @@ impl Snapshot {
                 Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).ledger = ledger
             }
             Record::Run(job, mut run) => {
-                let causes: Vec<Option<&str>> = postcard::from_bytes(rest).unwrap_or_default();
+                let causes: Vec<Option<&str>> = stored::decode(rest).unwrap_or_default();
                 let ends =
                     Arc::make_mut(&mut run).attempts.iter_mut().filter_map(|it| it.end.as_mut());
                 for (at, end) in ends.enumerate() {
@@ -114,6 +115,10 @@ impl Snapshot {
         parse: fn(json::Definition, Defaults, Timestamp) -> Result<Definition, InvalidDefinition>,
     ) -> Result<(), Box<dyn std::error::Error>> {
         let Stored { job, json, defaults, version } = stored;
+        let parse = |mut json: json::Definition, defaults, version| {
+            json.schedules.iter_mut().for_each(crate::schedule::respell);
+            parse(json, defaults, version)
+        };
         let mut definition = parse(serde_json::from_str(&json)?, defaults.clone(), version);
         if definition.is_err() {
             let mut former: serde_json::Value = serde_json::from_str(&json)?;

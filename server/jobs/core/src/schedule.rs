@@ -1,15 +1,17 @@
 //! The times at which a schedule is due.
 
 mod cron;
+mod respelling;
 mod zone;
 
 use jiff::civil::{DateTime, Time, date};
 use jiff::tz::TimeZone;
-use jiff::{Span, SpanFieldwise, Zoned};
+use jiff::{Span, SpanFieldwise, ZonedDateTime};
 use model::Timestamp;
 use wire::jobs::{self as json, Overlap};
 
 use self::cron::Line;
+pub(crate) use self::respelling::respell;
 
 /// As in Metronome.
 const STARTING_DEADLINE_SECONDS: u32 = 900;
@@ -37,7 +39,7 @@ pub struct Schedule {
 #[derive(Debug, Clone, PartialEq)]
 enum Rule {
     Cron { line: Line, zone: TimeZone },
-    Series { first: Zoned, period: SpanFieldwise, times: u32 },
+    Series { first: ZonedDateTime, period: SpanFieldwise, times: u32 },
 }
 
 impl Schedule {
@@ -121,7 +123,7 @@ impl Schedule {
         let all = std::iter::successors(self.next_after(time), |it| self.next_after(*it));
         let all =
             all.take(UPCOMING).flat_map(|it| jiff::Timestamp::from_millisecond(it.as_millis()));
-        all.map(|it| iso(&it.to_zoned(zone.clone()))).collect()
+        all.map(|it| iso(&it.to_zoned_datetime(zone.clone()))).collect()
     }
 
     pub fn is_enabled(&self) -> bool {
@@ -218,7 +220,7 @@ fn first_where(mut low: i64, mut high: i64, holds: impl Fn(i64) -> bool) -> i64 
     low
 }
 
-fn iso(time: &Zoned) -> String {
+fn iso(time: &ZonedDateTime) -> String {
     time.strftime("%FT%T%:z").to_string().replace("+00:00", "Z")
 }
 
@@ -242,7 +244,7 @@ fn series(json: &json::Schedule, zone: &TimeZone) -> Result<Rule, Mistake> {
                 ),
             )
         })?;
-    let first = first.to_zoned(zone.clone());
+    let first = first.to_zoned_datetime(zone.clone());
     let Some(text) = &json.every else {
         return Ok(Rule::Series { first, period: Span::new().fieldwise(), times: 1 });
     };

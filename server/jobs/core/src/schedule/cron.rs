@@ -51,8 +51,8 @@ impl Line {
             unwrapped(fields.hour, Unit::Hour),
             unwrapped(fields.month, Unit::Month),
             if fields.days() == Days::Both { "+" } else { "" },
-            unwrapped(fields.weekday, Unit::Weekday),
-            fields.year.unwrap_or("*"),
+            steps_up_to_sunday(&unwrapped(fields.weekday, Unit::Weekday)),
+            steps_from_year_one(fields.year.unwrap_or("*")),
         );
         let cron = parser()
             .parse(&line)
@@ -69,7 +69,7 @@ impl Line {
     pub(super) fn next_after(&self, time: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
         let is_hourly = (0..24).all(|hour| self.cron.pattern.hour_match(hour).unwrap_or(false));
         if is_hourly && self.days_early == 0 {
-            let next = self.cron.find_next_occurrence(&time.to_zoned(zone.clone()), false);
+            let next = self.cron.find_next_occurrence(&time.to_zoned_datetime(zone.clone()), false);
             return Some(next.ok()?.timestamp());
         }
         let early = i32::from(self.days_early).days();
@@ -118,6 +118,24 @@ fn unwrapped(field: &str, unit: Unit) -> String {
     Vec::from_iter(field.split(',').map(|it| listed(it).unwrap_or_else(|| it.to_owned()))).join(",")
 }
 
+/// `5/2` is Friday and Sunday, which also has the number 7. The library would stop at Saturday.
+fn steps_up_to_sunday(weekdays: &str) -> String {
+    let bounded = |item: &str| match item.split_once('/') {
+        Some((from, step)) if Unit::Weekday.value(from).is_some() => format!("{from}-7/{step}"),
+        Some(_) | None => item.to_owned(),
+    };
+    Vec::from_iter(weekdays.split(',').map(bounded)).join(",")
+}
+
+/// `*/2` counts from the first year, as it does from the first day and month. The library would count from 0.
+fn steps_from_year_one(years: &str) -> String {
+    let bounded = |item: &str| match item.split_once('/') {
+        Some(("*" | "", step)) => format!("1-{}/{step}", croner::YEAR_UPPER_LIMIT),
+        Some(_) | None => item.to_owned(),
+    };
+    Vec::from_iter(years.split(',').map(bounded)).join(",")
+}
+
 /// When the clocks first show `time`, or jump past it.
 fn first_showing(zone: &TimeZone, time: DateTime) -> Option<Timestamp> {
     let readings = zone.to_ambiguous_timestamp(time);
@@ -158,5 +176,12 @@ mod tests {
             wording::schedules::words(wording::Lang::En, &json),
             days.join(", ") + " at 00:00"
         );
+    }
+
+    #[test]
+    fn a_step_over_all_years_counts_from_the_first() {
+        let line = Line::parse("0 0 1 1 * */2").unwrap();
+        let next = line.next_after("2029-06-01T00:00Z".parse().unwrap(), &TimeZone::UTC);
+        assert_eq!(next, "2031-01-01T00:00Z".parse().ok());
     }
 }
