@@ -230,7 +230,7 @@ impl Cluster {
     /// time proportional to the size of the state.
     pub fn digest(&self) -> (Zxid, [u8; 32]) {
         let state = self.published.state();
-        let pieces = state.pieces().map(|piece| postcard::to_stdvec(&piece).unwrap_or_default());
+        let pieces = state.pieces().map(|piece| postcard::to_vec(&piece).unwrap_or_default());
         (state.zxid(), pieces.fold(Sha256::new(), Sha256::chain_update).finalize().into())
     }
 

@@ -16,6 +16,7 @@ use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use host::durable;
+use model::stored;
 use rustix::fs::{FlockOperation, flock};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -217,17 +218,14 @@ impl DataDir {
     }
 
     fn load<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, DataDirError> {
-        let decoded = self.read(name)?.map(|bytes| postcard::from_bytes(&bytes));
+        let decoded = self.read(name)?.map(|bytes| stored::decode(&bytes));
         decoded
             .transpose()
             .map_err(|_| DataDirError::Identity { path: self.path.join(name), what: "is damaged" })
     }
 
     fn store(&self, name: &str, value: &impl Serialize) -> Result<(), DataDirError> {
-        self.write(
-            name,
-            &postcard::to_stdvec(value).expect("numbers and text can always be encoded"),
-        )
+        self.write(name, &postcard::to_vec(value).expect("numbers and text can always be encoded"))
     }
 
     fn read(&self, name: &str) -> Result<Option<Vec<u8>>, DataDirError> {

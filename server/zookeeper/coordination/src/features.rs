@@ -52,7 +52,7 @@ pub(crate) fn supported_by(members: &[Member]) -> Option<u16> {
 
 pub(crate) fn record(level: u16) -> RecordWrite {
     // Encoding one small number cannot fail.
-    RecordWrite::put(CLUSTER_RECORD, postcard::to_stdvec(&Stored::V1 { level }).unwrap_or_default())
+    RecordWrite::put(CLUSTER_RECORD, postcard::to_vec(&Stored::V1 { level }).unwrap_or_default())
 }
 
 #[cfg(test)]

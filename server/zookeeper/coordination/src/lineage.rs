@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use model::stored;
 use model::{RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 use zookeeper_core::lease::Timing;
@@ -34,7 +35,7 @@ enum Stored {
 impl Lineage {
     pub(crate) fn read(state: &StateMachine) -> Self {
         let Some(record) = state.platform().get(PATH) else { return Self::default() };
-        let Stored::V1(lineage) = postcard::from_bytes(&record.value)
+        let Stored::V1(lineage) = stored::decode(&record.value)
             .expect("a newer form of the lineage is written only once all members can read it");
         lineage
     }
@@ -48,7 +49,7 @@ impl Lineage {
     }
 
     pub(crate) fn into_record(self) -> RecordWrite {
-        let value = postcard::to_stdvec(&Stored::V1(self)).expect("numbers can always be encoded");
+        let value = postcard::to_vec(&Stored::V1(self)).expect("numbers can always be encoded");
         RecordWrite::put(PATH, value)
     }
 }

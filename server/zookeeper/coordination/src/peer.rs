@@ -15,6 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 use host::trouble::Trouble;
+use model::stored;
 use serde::de::DeserializeOwned;
 use tracing::{info, warn};
 use zookeeper_core::NodeId;
@@ -76,7 +77,7 @@ pub(crate) async fn request<T: DeserializeOwned>(
     timeout: Duration,
 ) -> Result<T, CallError> {
     let reply = network.call(address, message::encode(request), timeout).await?;
-    match postcard::from_bytes(&reply).map_err(io::Error::other)? {
+    match stored::decode(&reply).map_err(io::Error::other)? {
         Ok(value) => Ok(value),
         Err(message::Failure::Declined(reason)) => Err(CallError::Declined(reason)),
         Err(message::Failure::Mismatch(reason)) => Err(io::Error::other(reason).into()),

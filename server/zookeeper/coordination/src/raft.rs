@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::formats;
+use model::stored;
 use openraft::{Config, SnapshotPolicy, StepDownPolicy};
 use serde::{Deserialize, Serialize};
 use zookeeper_core::lease::Timing;
@@ -68,8 +69,8 @@ pub(crate) struct Proposal {
 pub(crate) struct Applied(pub(crate) Option<Outcome>);
 
 impl Proposal {
-    pub(crate) fn new(entry: &Entry) -> Result<Self, postcard::Error> {
-        Ok(Self { format: entry.command.format(), body: postcard::to_stdvec(entry)?.into() })
+    pub(crate) fn new(entry: &Entry) -> Result<Self, postcard::SerializerError<!, !>> {
+        Ok(Self { format: entry.command.format(), body: postcard::to_vec(entry)?.into() })
     }
 
     /// Decodes the entry. An error is fatal to the node.
@@ -81,8 +82,7 @@ impl Proposal {
                 self.format
             ));
         }
-        postcard::from_bytes(&self.body)
-            .map_err(|error| format!("cannot decode a log entry: {error}"))
+        stored::decode(&self.body).map_err(|error| format!("cannot decode a log entry: {error}"))
     }
 }
 
@@ -116,7 +116,7 @@ pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
         // No automatic step-down is needed, because a leader transfers its leadership before it is removed.
         removed_leader_step_down: StepDownPolicy::Never,
         install_snapshot_timeout: 120_000,
-        backoff: "50ms 100ms 200ms ..500ms".to_owned(),
+        backoff: Some("50ms 100ms 200ms ..500ms".to_owned()),
         // Snapshots and purges are triggered by the size of the log, not by the number of entries in it; see
         // `crate::snapshot`.
         snapshot_policy: SnapshotPolicy::Never,

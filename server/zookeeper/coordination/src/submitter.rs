@@ -13,6 +13,7 @@ use std::sync::Arc;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use openraft::raft::AppendEntriesRequest;
+use openraft::raft::WriteOption;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 use tracing::debug;
@@ -214,7 +215,7 @@ impl Replica {
         proposals: Vec<Proposal>,
     ) -> Result<Committed, Unavailable> {
         // This is a single message to raft, which appends all of the proposals or none.
-        let mut results = self.raft.client_write_many(proposals).await?;
+        let mut results = self.raft.client_write_many(proposals, WriteOption::default()).await?;
         let mut committed = Committed::default();
         while let Some(result) = results.next().await {
             let written = result??;

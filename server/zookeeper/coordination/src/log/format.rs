@@ -10,6 +10,7 @@
 //! grows by one from group to group across all segments, so a lost group is detected. A length of zero means
 //! that no group was written here yet, because segments are filled with zeros when they are created.
 
+use model::stored;
 use openraft::type_config::alias::{EntryOf, LogIdOf};
 use serde::{Deserialize, Serialize};
 
@@ -80,7 +81,7 @@ impl Seed {
 }
 
 /// Appends one item to `payload`. If encoding fails, `payload` is left unchanged.
-pub(crate) fn encode_item(item: &Item, payload: &mut Vec<u8>) -> Result<(), postcard::Error> {
+pub(crate) fn encode_item(item: &Item, payload: &mut Vec<u8>) -> Result<(), String> {
     match item {
         Item::Entries(entries) => encode(1, entries, payload),
         Item::Truncate(after) => encode(2, after, payload),
@@ -89,13 +90,14 @@ pub(crate) fn encode_item(item: &Item, payload: &mut Vec<u8>) -> Result<(), post
     }
 }
 
-fn encode(kind: u8, value: &impl Serialize, payload: &mut Vec<u8>) -> Result<(), postcard::Error> {
+fn encode(kind: u8, value: &impl Serialize, payload: &mut Vec<u8>) -> Result<(), String> {
     let start = payload.len();
     payload.extend([kind, 0, 0, 0, 0]);
     let body = payload.len();
-    let length = postcard::to_io(value, &mut *payload).and_then(|payload| {
-        u32::try_from(payload.len() - body).map_err(|_| postcard::Error::SerializeBufferFull)
-    });
+    let length =
+        postcard::to_extend(value, payload).map_err(|error| error.to_string()).and_then(|()| {
+            u32::try_from(payload.len() - body).map_err(|_| "it takes more than 4 GiB".to_owned())
+        });
     match length {
         Ok(length) => payload[start + 1..body].copy_from_slice(&length.to_le_bytes()),
         Err(_) => payload.truncate(start),
@@ -128,7 +130,7 @@ pub(crate) fn decode_items(mut payload: &[u8]) -> Result<Vec<Item>, String> {
 }
 
 fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
-    postcard::from_bytes(bytes).map_err(|error| format!("cannot decode an item: {error}"))
+    stored::decode(bytes).map_err(|error| format!("cannot decode an item: {error}"))
 }
 
 /// Adds a header, an end mark and padding to a payload.

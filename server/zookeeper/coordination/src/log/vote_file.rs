@@ -92,7 +92,7 @@ impl VoteFile {
         // The file's two slots are written alternately. After a failed write, the next attempt uses the same slot
         // again, because the other slot holds the previous vote and must not be overwritten.
         let sequence = self.sequence + 1;
-        let body = postcard::to_stdvec(vote).map_err(|error| damaged(self.path.clone(), error))?;
+        let body = postcard::to_vec(vote).map_err(|error| damaged(self.path.clone(), error))?;
         let mut slot = Vec::with_capacity(SLOT);
         slot.extend(sequence.to_le_bytes());
         slot.extend(u32::try_from(body.len()).unwrap_or(u32::MAX).to_le_bytes());

@@ -96,7 +96,7 @@ impl Replica {
         let ready: BTreeSet<_> =
             wanted.iter().copied().filter(|id| voters.contains(id) || is_promotable(*id)).collect();
         let missing = wanted.iter().copied().find(|id| membership.get_node(id).is_none());
-        let surplus = membership.learner_ids().find(|id| !wanted.contains(id));
+        let surplus = membership.non_write_voter_ids().find(|id| !wanted.contains(id));
         missing
             .map(Step::AddLearner)
             .or(surplus.map(Step::DropLearner))

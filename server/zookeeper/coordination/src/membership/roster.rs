@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::RecordWrite;
+use model::stored;
 use serde::{Deserialize, Serialize};
 use zookeeper_core::{NodeId, StateMachine};
 
@@ -95,14 +96,14 @@ impl Roster {
 
     pub(crate) fn read(state: &StateMachine) -> Self {
         let Some(record) = state.platform().get(Self::PATH) else { return Self::default() };
-        let Stored::V1(seats) = postcard::from_bytes(&record.value)
+        let Stored::V1(seats) = stored::decode(&record.value)
             .expect("a newer form of the roster is written only once all members can read it");
         Self(seats)
     }
 
     pub(crate) fn into_record(self) -> RecordWrite {
-        let value = postcard::to_stdvec(&Stored::V1(self.0))
-            .expect("numbers and text can always be encoded");
+        let value =
+            postcard::to_vec(&Stored::V1(self.0)).expect("numbers and text can always be encoded");
         RecordWrite::put(Self::PATH, value)
     }
 

@@ -95,8 +95,8 @@ pub(crate) enum Status {
 pub(crate) enum VoteKind {
     PreVote,
     Election,
-    /// The leader has asked the candidate to take over.
-    Transfer,
+    /// The leader with this vote has asked the candidate to take over. Only that leader's followers disregard its lease.
+    Transfer(Vote),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -115,5 +115,5 @@ pub(crate) enum Appended {
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Bytes {
-    postcard::to_stdvec(value).expect("messages hold only types that postcard can encode").into()
+    postcard::to_vec(value).expect("messages hold only types that postcard can encode").into()
 }

@@ -5,9 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest,
-};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use serde::Serialize;
 use tracing::info;
 
@@ -138,10 +136,9 @@ impl Replica {
             self.log.admit_replicated(request.entries.iter().map(weight).sum()).await?;
         }
         let appended = match self.raft.append_entries(request).await? {
-            AppendEntriesResponse::HigherVote(vote) => return Ok(Appended::HigherVote(vote)),
-            AppendEntriesResponse::Success => Appended::All,
-            AppendEntriesResponse::PartialSuccess(last) => Appended::UpTo(last),
-            AppendEntriesResponse::Conflict => Appended::Conflict,
+            Ok(_) => Appended::All,
+            Err(AppendError::Conflict { log_id: _, hint: _ }) => Appended::Conflict,
+            Err(AppendError::HigherVote(vote)) => return Ok(Appended::HigherVote(vote)),
         };
         self.note_leader_contact();
         Ok(appended)
@@ -153,14 +150,17 @@ impl Replica {
         last: Option<LogId>,
         kind: VoteKind,
     ) -> Result<Ballot, Unavailable> {
-        let leadership_transfer = kind == VoteKind::Transfer;
-        if !leadership_transfer && !self.may_vote() {
+        let leadership_transfer_from = match kind {
+            VoteKind::Transfer(leader) => Some(leader),
+            VoteKind::PreVote | VoteKind::Election => None,
+        };
+        if leadership_transfer_from.is_none() && !self.may_vote() {
             return Err(Unavailable::new("the lease of the last leader may still be valid"));
         }
-        let request = VoteRequest { vote, last_log_id: last, leadership_transfer };
+        let request = VoteRequest { vote, last_log_id: last, leadership_transfer_from };
         let response = match kind {
             VoteKind::PreVote => self.raft.pre_vote(request).await?,
-            VoteKind::Election | VoteKind::Transfer => self.raft.vote(request).await?,
+            VoteKind::Election | VoteKind::Transfer(_) => self.raft.vote(request).await?,
         };
         Ok(Ballot {
             vote: response.vote,

@@ -8,8 +8,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{AnyError, BasicNode, OptionalSend};
@@ -22,7 +22,7 @@ use crate::snapshot::Snapshots;
 /// How long a follower may take to check and install a snapshot after receiving the last part.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-type Replies<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
+type Replies<'a> = BoxStream<'a, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>;
 
 /// Creates a [`Client`] for each member.
 #[derive(Clone)]
@@ -93,15 +93,23 @@ impl RaftNetworkV2<TypeConfig> for Client {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let AppendEntriesRequest { vote, prev_log_id, entries, leader_commit } = request;
+        let last = entries.last().map(|entry| entry.log_id).or(prev_log_id);
         let message =
             Message::Append { vote, previous: prev_log_id, entries, committed: leader_commit };
         Ok(match self.peers.call(self.target, message).await.map_err(unreachable)? {
-            Appended::All => AppendEntriesResponse::Success,
-            Appended::UpTo(last) => AppendEntriesResponse::PartialSuccess(last),
-            Appended::Conflict => AppendEntriesResponse::Conflict,
-            Appended::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote),
+            Appended::All => Ok(last),
+            Appended::UpTo(last) => Ok(last),
+            Appended::Conflict => {
+                let log_id = prev_log_id.ok_or_else(|| {
+                    Unreachable::new(&AnyError::error(
+                        "the follower reports a conflict before the first entry",
+                    ))
+                })?;
+                Err(AppendError::Conflict { log_id, hint: None })
+            }
+            Appended::HigherVote(vote) => Err(AppendError::HigherVote(vote)),
         })
     }
 
@@ -122,8 +130,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         request: VoteRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let kind =
-            if request.leadership_transfer { VoteKind::Transfer } else { VoteKind::Election };
+        let kind = request.leadership_transfer_from.map_or(VoteKind::Election, VoteKind::Transfer);
         self.ask_for_vote(request, kind).await
     }
 

@@ -12,6 +12,7 @@
 use std::io::{self, Read, Write};
 use std::path::Path;
 
+use model::stored;
 use openraft::type_config::alias::{LogIdOf, StoredMembershipOf};
 use serde::{Deserialize, Serialize};
 use zookeeper_core::{Restorer, Stored};
@@ -59,7 +60,9 @@ impl<W: Write> Frames<W> {
 }
 
 fn encoded(kind: u8, value: &impl Serialize) -> io::Result<Vec<u8>> {
-    postcard::to_extend(value, vec![kind]).map_err(io::Error::other)
+    let mut frame = vec![kind];
+    postcard::to_extend(value, &mut frame).map_err(io::Error::other)?;
+    Ok(frame)
 }
 
 /// Writes `image` in the snapshot format. `check_cancelled` is called before each full frame and can abort the write by
@@ -82,7 +85,7 @@ pub(crate) fn write(
     let mut payload = vec![PIECES];
     let mut count: u64 = 0;
     for piece in image.state.pieces() {
-        payload = postcard::to_extend(&piece, payload).map_err(io::Error::other)?;
+        postcard::to_extend(&piece, &mut payload).map_err(io::Error::other)?;
         count += 1;
         if payload.len() >= FRAME {
             check_cancelled()?;
@@ -118,7 +121,7 @@ pub(crate) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image,
         match payload.split_first() {
             Some((&PIECES, mut body)) => {
                 while !body.is_empty() {
-                    let (piece, rest) = postcard::take_from_bytes::<Stored>(body)
+                    let (piece, rest) = stored::decode_first::<Stored>(body)
                         .map_err(|error| reader.damaged(format!("invalid state data: {error}")))?;
                     restoring.take(piece).map_err(|error| reader.damaged(error))?;
                     count += 1;
@@ -208,6 +211,6 @@ impl<R: Read> Reader<'_, R> {
     }
 
     fn decode<'b, T: Deserialize<'b>>(&self, body: &'b [u8]) -> Result<T, LogError> {
-        postcard::from_bytes(body).map_err(|error| self.damaged(format!("invalid frame: {error}")))
+        stored::decode(body).map_err(|error| self.damaged(format!("invalid frame: {error}")))
     }
 }

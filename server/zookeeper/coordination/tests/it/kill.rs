@@ -26,7 +26,7 @@ async fn write_until_killed(folder: &Path) {
     // Number the new records after the ones already stored. If numbers were reused, a record from an earlier round
     // could hide a lost write.
     let stored = session.load("/killed").iter().count();
-    for index in stored.. {
+    for index in stored..usize::MAX {
         let write = vec![RecordWrite::put(format!("/killed/{index:06}"), index.to_string())];
         pending.push_back((index, session.propose(&leadership.fence, write).await));
         if pending.len() == 8

@@ -57,7 +57,7 @@ async fn write_until_killed(folder: &Path) {
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let last = session.load("/large").iter().next().map_or(0, |(_, value)| value[0]);
-    for round in last + 1.. {
+    for round in last + 1..u8::MAX {
         println!("proposing {round}");
         std::io::stdout().flush().unwrap();
         session.write(&leadership.fence, change(round)).await.unwrap();

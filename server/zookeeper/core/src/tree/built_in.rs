@@ -106,5 +106,5 @@ impl Tree {
 
 /// The subtree that a node under `/zookeeper/quota` refers to.
 fn quota_subtree<'a>(path: &'a str, suffix: &str) -> Option<&'a str> {
-    path.strip_prefix(QUOTAS)?.strip_suffix(suffix).filter(|subtree| subtree.starts_with('/'))
+    path.strip_circumfix(QUOTAS, suffix).filter(|subtree| subtree.starts_with('/'))
 }

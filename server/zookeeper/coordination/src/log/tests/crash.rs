@@ -37,7 +37,7 @@ impl Disk for FailingDisk {
 
 async fn write_forever(disk: impl Disk, folder: &Path) {
     let mut log = LogStore::open(disk, folder, CLUSTER, SEGMENT, ()).unwrap();
-    for index in 1.. {
+    for index in 1..u64::MAX {
         append(&mut log, vec![entry(index, 100)]).await;
         println!("acknowledged {index}");
     }
