@@ -15,7 +15,6 @@ mod link;
 mod projects;
 mod receiver;
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -67,7 +66,7 @@ pub(crate) async fn rows(minutes: Option<usize>) -> Result<Vec<Row>> {
         Err(error) = receiver.serve() => Err(error),
         Err(error) = Box::pin(watch(cluster.master("/"))) => Err(error),
         Err(error) = Box::pin(watch(cluster.marathon("/ui/"))) => Err(error),
-        Some(ended) = agents.join_next() => ended?.map(|never: Infallible| match never {}),
+        Some(ended) = agents.join_next() => ended?.map(|never: !| match never {}),
     };
     rows.with_context(|| cluster.logs())
 }
@@ -133,7 +132,7 @@ async fn survey(cluster: &Cluster) -> Result<(Leaders, f64)> {
 }
 
 /// Lets one framework after the other come, run its tasks on the real agent, and go.
-async fn run_frameworks(cluster: &Cluster) -> Result<Infallible> {
+async fn run_frameworks(cluster: &Cluster) -> Result<!> {
     let masters = masters(cluster, 5050);
     loop {
         until("a framework finishes its tasks", TIMEOUT, async || {

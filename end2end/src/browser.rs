@@ -135,6 +135,7 @@ impl Browser {
         // `reqwest` is built without a default TLS provider, because the server's crates enable `rustls-no-provider`.
         // The tests share that build, so they must install a provider too. This call does nothing if a provider is
         // already installed.
+        #[expect(deprecated, reason = "the program uses ring too; see `net::tls::algorithms`")]
         let _ = rustls::crypto::ring::default_provider().install_default();
         let driver =
             WebDriver::new(format!("http://127.0.0.1:{port}"), capabilities(profile, hosts)?)

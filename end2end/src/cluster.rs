@@ -232,7 +232,7 @@ impl Cluster {
         let mut command = Command::new(&self.program);
         command.args(args).arg(self.data.path()).stdin(Stdio::null());
         let output = command.output().await?;
-        let text = String::from_utf8_lossy(&output.stdout).into_owned()
+        let text = String::from_utf8_lossy_owned(output.stdout)
             + String::from_utf8_lossy(&output.stderr).as_ref();
         ensure!(output.status.success(), "`ekiden {}`: {text}", args.join(" "));
         Ok(text)

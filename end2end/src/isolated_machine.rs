@@ -127,7 +127,7 @@ impl IsolatedMachine {
         let mut command = self.command("curl");
         command.args(["--silent", "--max-time", "10", "--write-out", "\n%{http_code}"]);
         let output = command.args(args).arg(url).stdin(Stdio::null()).output().await?;
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        let text = String::from_utf8_lossy_owned(output.stdout);
         let (body, status) = text.rsplit_once('\n').context("curl printed no status code")?;
         Ok((status.to_owned(), body.to_owned()))
     }

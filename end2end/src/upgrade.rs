@@ -7,7 +7,6 @@ pub mod project;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
 
@@ -85,7 +84,7 @@ struct Load {
 
 impl Load {
     /// Writes until the future is dropped.
-    async fn write(&self) -> Infallible {
+    async fn write(&self) -> ! {
         let app = json!({"cmd": "true", "instances": 0, "portDefinitions": []});
         let mut pace = interval(PACE);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);

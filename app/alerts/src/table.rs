@@ -99,7 +99,7 @@ pub(crate) fn look(alert: &Alert) -> (&'static str, &'static str) {
 pub(crate) fn predicate(clock: Clock, alert: &Alert) -> String {
     let name = attention::subject(clock.lang, &alert.concern.subject);
     let headline = alerts::headline(clock.lang, alert, clock.now_ms);
-    headline.strip_prefix(&name).unwrap_or(&headline).to_owned()
+    headline.trim_prefix(&name).to_owned()
 }
 
 fn cells(page: Page, period: Period, alert: &Alert) -> AnyView {

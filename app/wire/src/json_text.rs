@@ -100,13 +100,13 @@ impl std::error::Error for Mistake {}
 ///
 /// When the text is not valid JSON. The error describes the first mistake.
 pub fn read(body: &[u8]) -> Result<Value, Mistake> {
-    let body = body.strip_prefix(BYTE_ORDER_MARK.as_bytes()).unwrap_or(body);
+    let body = body.trim_prefix(BYTE_ORDER_MARK.as_bytes());
     serde_json::from_slice(body).map_err(|error| explain(body, &error))
 }
 
 /// The text with all recognised mistakes corrected; `None` if it is still not valid JSON.
 pub fn repair(text: &str) -> Option<String> {
-    let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
+    let text = text.trim_prefix(BYTE_ORDER_MARK);
     let is_json = |text: &str| serde_json::from_str::<IgnoredAny>(text).is_ok();
     // Two passes may be needed. The first pass replaces full-width commas with ordinary ones. That may produce a
     // trailing comma, which the second pass removes.

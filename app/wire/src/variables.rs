@@ -92,7 +92,7 @@ pub fn fill<S: Scope>(scope: &mut S, mut rest: &str) -> Result<String, S::Error>
         } else if let Some((name, after)) = leading_name(after) {
             (evaluate(scope, name)?, after)
         } else {
-            ("$".to_owned(), after.strip_prefix('$').unwrap_or(after))
+            ("$".to_owned(), after.trim_prefix('$'))
         };
         scope.spend(value.len())?;
         filled.extend([before, &value]);

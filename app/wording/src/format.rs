@@ -126,7 +126,7 @@ pub fn clipped(text: &str, max_chars: usize) -> String {
 
 /// A task state without `TASK_`: "RUNNING".
 pub fn short_state(state: &str) -> &str {
-    state.strip_prefix("TASK_").unwrap_or(state)
+    state.trim_prefix("TASK_")
 }
 
 fn decimals(value: f64, places: usize) -> String {

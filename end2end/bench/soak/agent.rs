@@ -1,7 +1,6 @@
 //! A simulated agent: the real core and a real link, but no disk, and an engine that only says yes.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use agent_core::container::{Exit, FoundContainer, FoundState, Inspection};
@@ -21,7 +20,7 @@ pub(super) const BRIEF: &str = "brief";
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);
 const SUCCESS: Exit = Exit::Exited { status: 0, out_of_memory: false };
 
-pub(super) async fn run(number: usize, masters: [String; 3]) -> Result<Infallible> {
+pub(super) async fn run(number: usize, masters: [String; 3]) -> Result<!> {
     let mut settings = sim::agent_settings(number, 0, 0);
     // Nothing listens there, so a master that calls this agent is refused at once.
     let ip = format!("127.200.{}.{}", number / 250, number % 250 + 1);
@@ -44,7 +43,7 @@ async fn drive(
     mut commands: mpsc::Receiver<Command>,
     outbox: mpsc::UnboundedSender<link::Order>,
     first_report: Instant,
-) -> Result<Infallible> {
+) -> Result<!> {
     let (mut reports, mut running) = (interval_at(first_report, REPORT_INTERVAL), BTreeSet::new());
     let _journal = pipeline.begin_with(pipeline.core().start());
     loop {

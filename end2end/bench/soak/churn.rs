@@ -2,7 +2,6 @@
 //!
 //! No name is used twice, so whatever is kept by name shows as growth.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -24,7 +23,7 @@ const TASK_BALLAST_BYTES: usize = 100_000;
 /// body, `#` stands for the number of that earlier step.
 pub(super) type Planned<'a> = (usize, &'static str, &'a str, Value);
 
-pub(super) async fn run(mut marathons: [String; 3]) -> Result<Infallible> {
+pub(super) async fn run(mut marathons: [String; 3]) -> Result<!> {
     let (mut seconds, mut step) = (pace(Duration::from_secs(1)), 0);
     loop {
         seconds.tick().await;

@@ -1,6 +1,5 @@
 //! The link of a simulated agent. It tries the masters in turn until one leads.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use agent_core::{Command, ConnectionId};
@@ -21,7 +20,7 @@ pub(super) async fn keep(
     mut masters: [String; 3],
     inbox: mpsc::Sender<Command>,
     mut orders: mpsc::UnboundedReceiver<Order>,
-) -> Result<Infallible> {
+) -> Result<!> {
     let mut connection = ConnectionId(0);
     loop {
         if let Ok(socket) = open(&masters[0]).await {
@@ -49,7 +48,7 @@ async fn carry(
     connection: ConnectionId,
     inbox: &mpsc::Sender<Command>,
     orders: &mut mpsc::UnboundedReceiver<Order>,
-) -> Result<Infallible> {
+) -> Result<!> {
     let (mut decoder, mut buffer) = (Decoder::new(MAX_FRAME), vec![0; 4_096]);
     loop {
         tokio::select! {

@@ -3,7 +3,6 @@
 //! A shop runs on the simulated agents. It scales itself, and has secrets, domains, a receiver, a mute, and a job whose
 //! failure is an alert. A site runs on the real agent, with a named volume, and with files in the cluster's store.
 
-use std::convert::Infallible;
 use std::fs;
 use std::time::Duration;
 
@@ -26,7 +25,7 @@ const SITE_LIFETIME: usize = 6;
 /// Of each site's file, so that the agent's disk shows a file or a volume that stays.
 const FILE_BYTES: usize = 200_000;
 
-pub(super) async fn run(cluster: &Cluster, receiver: &str) -> Result<Infallible> {
+pub(super) async fn run(cluster: &Cluster, receiver: &str) -> Result<!> {
     let (mut marathons, mut steps, mut step) = (super::masters(cluster, 8080), pace(PERIOD), 0);
     loop {
         steps.tick().await;

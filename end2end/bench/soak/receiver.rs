@@ -1,7 +1,6 @@
 //! A webhook that accepts every message about alerts, and counts them.
 
 use std::cell::Cell;
-use std::convert::Infallible;
 use std::net::Ipv4Addr;
 
 use anyhow::{Result, ensure};
@@ -30,7 +29,7 @@ impl Receiver {
         self.messages.take()
     }
 
-    pub(super) async fn serve(&self) -> Result<Infallible> {
+    pub(super) async fn serve(&self) -> Result<!> {
         loop {
             // The sender may be killed in the middle of a message.
             if accept_message(self.listener.accept().await?.0).await.is_ok() {

@@ -104,7 +104,7 @@ async fn a_port_in_use_is_reported_in_one_line_with_its_address() -> Result<()> 
     let start = cluster.command()?.stdin(Stdio::null()).output();
     let output =
         tokio::time::timeout(Duration::from_secs(60), start).await.context("it did not exit")??;
-    let message = String::from_utf8_lossy(&output.stdout).into_owned()
+    let message = String::from_utf8_lossy_owned(output.stdout)
         + String::from_utf8_lossy(&output.stderr).as_ref();
     ensure!(!output.status.success() && message.contains(&format!("{agent}:5051")), "{message}");
     ensure!(message.trim().lines().count() == 1, "more than one sentence: {message}");

@@ -48,7 +48,7 @@ fn value(file: Option<&Path>) -> Result<Vec<u8>> {
             .into_bytes());
     }
     let piped = read(stdin())?;
-    Ok(piped.strip_suffix(b"\n").unwrap_or(&piped).to_vec())
+    Ok(piped.trim_suffix(b"\n").to_vec())
 }
 
 fn read(source: impl Read) -> Result<Vec<u8>> {

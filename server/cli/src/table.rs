@@ -41,7 +41,7 @@ fn aligned<const N: usize>(rows: impl Iterator<Item = [(Style, String); N]>) -> 
         // Writing to memory cannot fail.
         let _ = writeln!(writer, "{}", row.map(cell).concat().trim_end());
     }
-    String::from_utf8_lossy(&writer.into_inner().unwrap_or_default()).into_owned()
+    String::from_utf8_lossy_owned(writer.into_inner().unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -144,7 +144,7 @@ impl Reading {
         let app = match target {
             Target::Alert {
                 subject: Subject::App { id, .. } | Subject::Job { id }, key, ..
-            } => Some(id).filter(|_| !is_of_machine(key)),
+            } => (!is_of_machine(key)).then_some(id),
             Target::App { id } => Some(id).filter(|it| *it != "/"),
             Target::Alert { .. } | Target::Host { .. } => None,
         };

@@ -46,5 +46,5 @@ pub(super) async fn tag(request: Request, next: Next) -> Response {
 /// Strips the weak prefix `W/` from an ETag. A cache or a compressing proxy may have added the prefix.
 fn strip_weak_prefix(tag: &str) -> &str {
     let tag = tag.trim();
-    tag.strip_prefix("W/").unwrap_or(tag)
+    tag.trim_prefix("W/")
 }

@@ -4,7 +4,6 @@
 //! marked topic, no matter how often the topic was marked in the meantime, and sends it at most once per [`SPACING`]. A
 //! slow reader therefore misses only intermediate states.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use axum::Router;
@@ -111,7 +110,7 @@ fn events(
     mut changes: Changes,
     last: Option<u64>,
     stop: CancellationToken,
-) -> impl Stream<Item = Result<Event, Infallible>> {
+) -> impl Stream<Item = Result<Event, !>> {
     let seen = *changes.borrow_and_update();
     // A reconnecting client cannot know what it missed, so tell it to reload everything.
     let missed = last.filter(|last| *last != seen.revision).map(|_| event(RESYNC, seen.revision));
@@ -156,7 +155,7 @@ mod tests {
     use super::*;
 
     async fn names(
-        stream: &mut (impl Stream<Item = Result<Event, Infallible>> + Unpin),
+        stream: &mut (impl Stream<Item = Result<Event, !>> + Unpin),
         count: usize,
     ) -> Vec<String> {
         let mut names = Vec::new();

@@ -124,7 +124,7 @@ fn master_address(given: &str) -> Result<MasterAddress, String> {
                 .into(),
         );
     }
-    let text = text.strip_prefix("master@").unwrap_or(text);
+    let text = text.trim_prefix("master@");
     MasterAddress::parse(text)
         .map_err(|problem| format!("the master's address is invalid: {problem}"))
 }
@@ -132,6 +132,7 @@ fn master_address(given: &str) -> Result<MasterAddress, String> {
 /// Returns the scheme of URLs too.
 fn client(is_https: bool, environment: &Environment) -> Result<(&'static str, Client), String> {
     // It fails only if it has been done before.
+    #[expect(deprecated, reason = "the program uses ring too; see `net::tls::algorithms`")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     // Calls carry credentials, so they go to the cluster and nowhere else.
     let builder = Client::builder().no_proxy().redirect(redirect::Policy::none());

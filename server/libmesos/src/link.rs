@@ -181,7 +181,7 @@ impl<R: Role> Link<'_, R> {
     }
 
     /// Sends each call after the answer to the one before, because nothing else keeps requests in order.
-    async fn send(&self, server: &str, stream: Option<HeaderValue>) -> std::convert::Infallible {
+    async fn send(&self, server: &str, stream: Option<HeaderValue>) -> ! {
         loop {
             self.shared.until(Driver::has_call).await;
             let Some(call) = self.shared.update(Driver::next_call) else { continue };

@@ -67,7 +67,7 @@ impl Servers {
     }
 
     /// Follows the announcements for the length of one session.
-    async fn watch(&self, url: &ZkUrl) -> Result<std::convert::Infallible, Error> {
+    async fn watch(&self, url: &ZkUrl) -> Result<!, Error> {
         let (client, folder) = (connect(url).await?, url.path());
         loop {
             let (names, watcher) = match client.list_and_watch_children(folder).await {

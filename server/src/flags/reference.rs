@@ -54,7 +54,7 @@ const FISH_IDS: &str = "complete -c ekiden -n '__fish_seen_subcommand_from app c
 pub(crate) fn completions(shell: Shell) -> String {
     let mut text = Vec::new();
     clap_complete::generate(shell, &mut command_line(), "ekiden", &mut text);
-    let text = String::from_utf8_lossy(&text).into_owned();
+    let text = String::from_utf8_lossy_owned(text);
     let beginning_with = |lines| text.replacen("_ekiden() {\n", &format!("_ekiden() {{{lines}"), 1);
     match shell {
         Shell::Bash => beginning_with(BASH_IDS),

@@ -32,7 +32,7 @@ pub(super) fn parse(text: &str, outside: &impl Surroundings) -> Vec<Line> {
         following.take().or_else(|| lines.next().map(|(line, number)| (line.to_owned(), number)))
     {
         let line = line.trim();
-        let bare = line.strip_prefix("export ").unwrap_or(line).trim_start();
+        let bare = line.trim_prefix("export ").trim_start();
         if line.is_empty() || line.starts_with(['#', ';']) || (bare != line && !bare.contains('='))
         {
             continue;
@@ -95,9 +95,8 @@ fn evaluate(
     while let Some(c) = chars.next() {
         if !is_quoted && matches!(c, ' ' | '\t' | ';') {
             let rest: String = chars.clone().collect();
-            let is_assignment = rest
-                .split_once('=')
-                .is_some_and(|(name, _)| is_name(name.strip_prefix("export ").unwrap_or(name)));
+            let is_assignment =
+                rest.split_once('=').is_some_and(|(name, _)| is_name(name.trim_prefix("export ")));
             if is_assignment || (c == ';' && rest.chars().next().is_none_or(char::is_whitespace)) {
                 return Ok((value, rest));
             }

@@ -76,7 +76,7 @@ impl FlagValue for PathBuf {
     const IS_PATH: bool = true;
 
     fn parse(text: &str) -> Result<Self, String> {
-        match text.strip_prefix("file://").unwrap_or(text) {
+        match text.trim_prefix("file://") {
             "" => Err("the path is missing".to_owned()),
             path => Ok(path.into()),
         }

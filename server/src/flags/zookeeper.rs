@@ -72,7 +72,7 @@ pub(super) fn read(
     // Read `myid` only if there are `server.N` lines. Without them it is meaningless, and packages install a
     // placeholder `myid` that contains no number.
     files.myid = folder.filter(|_| !files.servers.is_empty()).and_then(|folder| {
-        let myid = root.join(folder.strip_prefix("/").unwrap_or(&folder)).join("myid");
+        let myid = root.join(folder.trim_prefix("/")).join("myid");
         own_number(&myid, &path, &files.servers, problems)
     });
     files
@@ -134,7 +134,7 @@ pub(super) fn refusal(name: &str, value: &str) -> Option<&'static str> {
 fn setting(line: &str) -> Option<(&str, &str)> {
     let (name, rest) = line.split_at(line.find(['=', ':', ' ', '\t'])?);
     let rest = rest.trim_start();
-    Some((name, rest.strip_prefix(['=', ':']).unwrap_or(rest).trim()))
+    Some((name, rest.trim_prefix(['=', ':']).trim()))
 }
 
 /// ZooKeeper counts from 0, and masters from 1. The other servers keep their numbers.

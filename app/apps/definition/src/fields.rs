@@ -82,7 +82,7 @@ impl Kind {
             // Arrays and objects are shown on one line, however they are laid out in the JSON text.
             (_, Ok(value @ (Value::Array(_) | Value::Object(_)))) => value.to_string(),
             // Marathon returns whole numbers as floats (`32.0`), so strip the `.0`.
-            _ => value.strip_suffix(".0").unwrap_or(value).to_owned(),
+            _ => value.trim_suffix(".0").to_owned(),
         }
     }
 

@@ -61,7 +61,7 @@ pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
 }
 
 fn is_path(text: &str) -> bool {
-    !text.strip_prefix('/').unwrap_or(text).split('/').any(str::is_empty)
+    !text.trim_prefix('/').split('/').any(str::is_empty)
 }
 
 /// Whether `text` is a valid app id: slash-separated segments of lowercase letters, digits, hyphens and dots.

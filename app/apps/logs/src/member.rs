@@ -13,7 +13,7 @@ pub(super) fn of_task(query: &LogQuery, task: &str) -> (String, String) {
         return (format::task_tag(task), urls::task(&query.app, task));
     };
     let id = format!("/{}", path.replace('_', "/"));
-    let name = id.strip_prefix(&query.app).unwrap_or(&id).trim_start_matches('/').to_owned();
+    let name = id.trim_prefix(&query.app).trim_start_matches('/').to_owned();
     (name, if is_job { urls::job(&id) } else { urls::task(&id, task) })
 }
 

@@ -36,8 +36,7 @@ pub fn fates(group: String, down: RwSignal<Down>, attempts: Signal<usize>) -> An
             return view! { <p>{words.fates_in_general}</p> }.into_any();
         };
         let part = |(fate, ids): (PartFate, Vec<String>)| {
-            let names = Vec::from_iter(ids.iter().map(|it| it.strip_prefix(&prefix).unwrap_or(it)))
-                .join(", ");
+            let names = Vec::from_iter(ids.iter().map(|it| it.trim_prefix(&prefix))).join(", ");
             let (icon, goes) = match fate {
                 PartFate::AppStops => ("app", true),
                 PartFate::JobGoes => ("clock", true),

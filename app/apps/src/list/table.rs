@@ -137,9 +137,7 @@ fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> im
         })
     });
     let name = move || {
-        id.with(|id| {
-            id_prefix.with(|id_prefix| id.strip_prefix(id_prefix.as_str()).unwrap_or(id).to_owned())
-        })
+        id.with(|id| id_prefix.with(|id_prefix| id.trim_prefix(id_prefix.as_str()).to_owned()))
     };
     view! {
         <td class="head" data-testid="cell-name">

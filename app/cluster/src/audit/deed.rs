@@ -112,7 +112,7 @@ fn route(request: &str) -> Option<(&'static str, Option<String>)> {
     ROUTES.iter().find_map(|&(pattern, action)| match pattern.split_once('*') {
         None => (pattern == line).then_some((action, None)),
         Some((before, after)) => {
-            let subject = line.strip_prefix(before)?.strip_suffix(after)?;
+            let subject = line.strip_circumfix(before, after)?;
             Some((action, (!subject.is_empty()).then(|| subject.to_owned())))
         }
     })

@@ -1,7 +1,5 @@
 //! Compares the search with a naive implementation that holds the whole file in memory and tries every position.
 
-use std::convert::Infallible;
-
 use proptest::prelude::*;
 
 use super::*;
@@ -48,7 +46,7 @@ fn search(
         let rest = &file[usize::try_from(at).unwrap().min(file.len())..];
         let length = rest.len().min(buffer.len());
         buffer[..length].copy_from_slice(&rest[..length]);
-        Ok::<_, Infallible>(length)
+        Ok::<_, !>(length)
     };
     let mut responses = Vec::new();
     loop {
@@ -132,7 +130,7 @@ fn a_search_stops_at_the_new_end_of_a_truncated_file() {
     let read = |at: u64, buffer: &mut [u8]| {
         let length = usize::try_from(25_u64.saturating_sub(at)).unwrap().min(buffer.len());
         buffer[..length].fill(b'.');
-        Ok::<_, Infallible>(length)
+        Ok::<_, !>(length)
     };
     let mut reader = read;
     let Ok(found) = search.in_pieces(10, 1 << 40, &mut reader, |_| true);

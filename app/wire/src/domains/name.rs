@@ -55,8 +55,8 @@ impl Name {
         let is_web = |it: &str| ["http", "https"].iter().any(|web| it.eq_ignore_ascii_case(web));
         let text = text.split_once("://").filter(|it| is_web(it.0)).map_or(text, |it| it.1);
         let (host, path) = text.split_at(text.find('/').unwrap_or(text.len()));
-        let host = host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase();
-        let path = path.strip_suffix('/').unwrap_or(path);
+        let host = host.trim_suffix('.').to_ascii_lowercase();
+        let path = path.trim_suffix('/');
         let is_made_of = |text: &str, signs: &str| {
             text.chars().all(|it| it.is_ascii_alphanumeric() || signs.contains(it))
         };
@@ -70,9 +70,7 @@ impl Name {
             Err(InvalidName::Address)
         } else if host.rsplit_once(':').is_some_and(|it| it.1.parse::<u16>().is_ok()) {
             Err(InvalidName::Port)
-        } else if host.len() > MAX_HOST
-            || !host.strip_prefix("*.").unwrap_or(&host).split('.').all(is_label)
-        {
+        } else if host.len() > MAX_HOST || !host.trim_prefix("*.").split('.').all(is_label) {
             Err(InvalidName::Host)
         } else if path.len() > MAX_PATH || !path.split('/').skip(1).all(is_segment) {
             Err(InvalidName::Path)

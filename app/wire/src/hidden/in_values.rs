@@ -118,7 +118,7 @@ fn program_at<'a>(before: &str, name: &'a str) -> Option<&'a str> {
 /// Whether `program` takes a password as the value of `option`. With MySQL's clients, a word after `-p` is a database.
 fn takes_password(program: &str, option: &str) -> bool {
     let is_cluster = |letters: &str| letters.bytes().all(|it| b"fiIkLsSv".contains(&it));
-    match option.strip_prefix('-').and_then(|it| it.strip_suffix('u')) {
+    match option.strip_circumfix('-', 'u') {
         Some(letters) if program == "curl" => is_cluster(letters),
         _ if program == "curl" => option == "--user",
         _ => short_option(program) == Some(option) && !is_mysql(program),

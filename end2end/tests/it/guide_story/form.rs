@@ -66,7 +66,7 @@ fn field_values(definition: &Value) -> Result<Vec<(String, String)>> {
         if let Some(value) = value.filter(|value| !value.is_null()) {
             let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             // The form shows whole numbers without decimals: 10, not 10.0.
-            all.push((field, text.strip_suffix(".0").unwrap_or(&text).to_owned()));
+            all.push((field, text.trim_suffix(".0").to_owned()));
         }
     };
     for (field, pointer) in FIELDS {

@@ -2,13 +2,13 @@
 
 use std::{
     fs::{self, File},
-    io::{Seek as _, SeekFrom, Write as _},
+    io::{Seek as _, SeekFrom},
     path::Path,
     process::Stdio,
     time::Duration,
 };
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use end2end::{
     browser::{Browser, BrowserProfile, hook},
     curl::curl,
@@ -127,7 +127,7 @@ async fn a_match_is_found_wherever_it_is_in_a_huge_file() -> Result<()> {
         // Searching 10 GiB without a match takes a while. The page shows the progress and lets the user cancel.
         browser.paste(&hook("log-search"), "nowhere at all").await?;
         let has_progress = |text: &str| {
-            let percent = text.strip_prefix("Searching… ").and_then(|rest| rest.strip_suffix('%'));
+            let percent = text.strip_circumfix("Searching… ", '%');
             percent.is_some_and(|percent| percent.parse::<u8>().is_ok_and(|percent| percent > 0))
         };
         browser.text(&format!("{} [role=status]", hook("log-hunt")), has_progress).await?;

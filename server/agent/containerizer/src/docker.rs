@@ -318,6 +318,7 @@ fn found(summary: ContainerSummary) -> Option<FoundContainer> {
         | ContainerSummaryStateEnum::RESTARTING
         | ContainerSummaryStateEnum::STOPPING => FoundState::Running,
         ContainerSummaryStateEnum::EXITED
+        | ContainerSummaryStateEnum::STOPPED
         | ContainerSummaryStateEnum::REMOVING
         | ContainerSummaryStateEnum::DEAD
         | ContainerSummaryStateEnum::EMPTY => FoundState::Exited,
@@ -435,7 +436,7 @@ impl Containerizer for Docker {
             let operation = format!("stop container `{name}`");
             let stopped = self
                 .staggered_call(&operation, limit, async |client| {
-                    client.stop_container(name, Some(options)).await
+                    client.stop_container(name, Some(options)).await.map(drop)
                 })
                 .await;
             ignore_unknown(stopped)

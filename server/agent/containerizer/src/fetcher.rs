@@ -142,8 +142,7 @@ impl Fetcher {
     /// # Errors
     /// When the cache folder cannot be created or emptied.
     pub fn new(config: FetcherConfig) -> io::Result<Self> {
-        // This fails only if the same provider is already installed.
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        net::tls::algorithms::install();
         let client = download::Client::new(config.stall_timeout);
         let cache = Cache::empty(config.cache_dir.clone(), config.cache_size)?;
         Ok(Self { config, cache, client })

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use model::identity::{instance_of, is_run};
+use model::stored;
 use model::{AgentId, ContainerId, Epoch, FrameworkId, TaskId};
 use prost::Message;
 use proto::mesos::v1;
@@ -258,7 +259,7 @@ impl Record {
     /// The bytes that go into the journal.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).expect("postcard can encode every field of a record")
+        postcard::to_vec(self).expect("postcard can encode every field of a record")
     }
 
     /// Decodes what [`Record::to_bytes`] has encoded.
@@ -266,7 +267,7 @@ impl Record {
     /// # Errors
     /// If the bytes are not a record in a known format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, UnreadableRecord> {
-        postcard::from_bytes(bytes).map_err(|error| UnreadableRecord(error.to_string()))
+        stored::decode(bytes).map_err(|error| UnreadableRecord(error.to_string()))
     }
 
     /// Whether the record must be synced to disk so that it survives a power failure. Task records and update records

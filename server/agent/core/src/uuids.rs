@@ -20,8 +20,8 @@ impl Uuids {
 
     pub(crate) fn next(&mut self) -> [u8; 16] {
         let mut bytes = [0; 16];
-        for (half, state) in bytes.chunks_exact_mut(8).zip(&mut self.state) {
-            half.copy_from_slice(&state.next_u64().to_be_bytes());
+        for (half, state) in bytes.as_chunks_mut().0.iter_mut().zip(&mut self.state) {
+            *half = state.next_u64().to_be_bytes();
         }
         bytes[6] = (bytes[6] & 0x0f) | 0x40;
         bytes[8] = (bytes[8] & 0x3f) | 0x80;

@@ -4,7 +4,6 @@
 //! helper is a fork, and inherits this pipe. An extra command's helper receives it as its standard output, because its
 //! standard input carries the command to run (an [`ExtraCommand`]).
 
-use std::convert::Infallible;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal as _, Read, Write as _};
 use std::os::fd::{AsFd, OwnedFd};
@@ -41,7 +40,7 @@ pub(crate) unsafe fn fork_task(spec: Spec, [stdout, stderr]: [OwnedFd; 2]) -> Re
     let mut child = Command::new("/proc/self/exe");
     child.stdout(stdout).stderr(stderr);
     let enter = move || {
-        report(&reporter, || exec_task(&spec));
+        let _ = report(&reporter, || exec_task(&spec));
         std::process::exit(1)
     };
     // SAFETY: with a single thread, no lock is held and no allocation is under way at the moment of the fork.
@@ -58,7 +57,7 @@ pub(crate) fn run_alongside() -> ExitCode {
 }
 
 /// Calls `exec` to run a program in place of this process. If that fails, writes the error message to `pipe`.
-fn report(pipe: impl AsFd, exec: impl FnOnce() -> Result<Infallible, String>) -> ExitCode {
+fn report(pipe: impl AsFd, exec: impl FnOnce() -> Result<!, String>) -> ExitCode {
     let Ok(pipe) = rustix::io::fcntl_dupfd_cloexec(pipe, 3) else {
         return ExitCode::FAILURE;
     };
@@ -90,12 +89,12 @@ fn read_report(mut report: impl Read) -> Result<(), String> {
     let mut message = Vec::new();
     match report.read_to_end(&mut message) {
         Ok(0) => Ok(()),
-        Ok(_) => Err(String::from_utf8_lossy(&message).into_owned()),
+        Ok(_) => Err(String::from_utf8_lossy_owned(message)),
         Err(error) => Err(format!("could not read the report of the started process: {error}")),
     }
 }
 
-fn exec_task(spec: &Spec) -> Result<Infallible, String> {
+fn exec_task(spec: &Spec) -> Result<!, String> {
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     // Record this process's identity before the program runs. An agent that later finds the task's folder can then
     // identify the task's processes.
@@ -114,7 +113,7 @@ fn exec_task(spec: &Spec) -> Result<Infallible, String> {
 }
 
 /// Execs the extra command. Unless the agent sends streams for it, its input is empty and its output is discarded.
-fn exec_extra_command() -> Result<Infallible, String> {
+fn exec_extra_command() -> Result<!, String> {
     let (streams, command) =
         receive().map_err(|error| format!("could not receive the command: {error}"))?;
     let mut spec = read_spec()?;
@@ -216,7 +215,7 @@ fn execute(
     program: &str,
     arguments: &[String],
     environment: &[&(String, String)],
-) -> Result<Infallible, String> {
+) -> Result<!, String> {
     let (name, arguments) =
         arguments.split_first().ok_or_else(|| "the task has no arguments".to_owned())?;
     let error = Command::new(program)

@@ -41,11 +41,10 @@ impl Pairs {
             return Err(Malformed("the file does not end with a complete value".to_owned()));
         };
         let parts: Vec<&str> = text.split('\0').collect();
-        if !parts.len().is_multiple_of(2) {
+        let (pairs, []) = parts.as_chunks() else {
             return Err(Malformed("the last name has no value".to_owned()));
-        }
-        let pairs = parts.chunks_exact(2).map(|pair| (pair[0].to_owned(), pair[1].to_owned()));
-        Ok(Self(pairs.collect()))
+        };
+        Ok(Self(pairs.iter().map(|&[name, value]| (name.to_owned(), value.to_owned())).collect()))
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {

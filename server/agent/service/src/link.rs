@@ -277,9 +277,7 @@ impl Client {
             .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidInput, error))?;
         let response = client::exchange(stream, self.login.sign(request)).await?;
         let text = |name: &str| response.headers().get(name)?.to_str().ok();
-        if let Some(leader) =
-            text("location").and_then(|to| to.strip_prefix("//")?.strip_suffix(PATH))
-        {
+        if let Some(leader) = text("location").and_then(|to| to.strip_circumfix("//", PATH)) {
             return Err(Error::Redirected(leader.to_owned()));
         }
         // If the master sends no epoch, it runs an old version that does not support failover. Assume the highest

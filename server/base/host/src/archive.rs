@@ -27,7 +27,7 @@ pub fn pack(folder: &Path, to: &mut dyn Write) -> io::Result<()> {
     let folder = &folder.canonicalize().map_err(about(folder))?;
     for entry in WalkDir::new(folder).sort_by_file_name() {
         let path = entry?.into_path();
-        let name = Path::new(".").join(path.strip_prefix(folder).unwrap_or(&path));
+        let name = Path::new(".").join(path.trim_prefix(folder));
         append(&mut archive, &path, &name, &mut inodes).map_err(about(&name))?;
     }
     archive.finish()

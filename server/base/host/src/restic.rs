@@ -85,14 +85,13 @@ pub fn read_variables(path: &Path) -> Result<Vec<(String, String)>> {
         .zip(1..)
         .filter(|(it, _)| !it.is_empty() && !it.starts_with('#'));
     let assignment = |(line, number): (&str, u32)| {
-        let pair = line.strip_prefix("export ").unwrap_or(line).split_once('=');
+        let pair = line.trim_prefix("export ").split_once('=');
         let pair = pair.filter(|_| !line.contains(char::REPLACEMENT_CHARACTER));
         let (name, value) = pair.with_context(|| {
             format!("line {number} of {} must be NAME=VALUE, in UTF-8", path.display())
         })?;
         let value = value.trim();
-        let quoted =
-            ['"', '\''].into_iter().find_map(|it| value.strip_prefix(it)?.strip_suffix(it));
+        let quoted = ['"', '\''].into_iter().find_map(|it| value.strip_circumfix(it, it));
         Ok((name.trim().to_owned(), quoted.unwrap_or(value).to_owned()))
     };
     let variables: Vec<_> = lines.map(assignment).collect::<Result<_>>()?;

@@ -221,10 +221,10 @@ mod tests {
     #[test]
     fn an_overlong_id_stored_by_an_earlier_version_is_still_readable() {
         let long = "x".repeat(300);
-        let stored = postcard::to_stdvec(&long).unwrap();
+        let stored = postcard::to_vec(&long).unwrap();
         let id: TaskId = postcard::from_bytes(&stored).unwrap();
         assert_eq!(TaskId::named(&long).as_ref(), Some(&id));
-        assert_eq!(postcard::to_stdvec(&id).unwrap(), stored);
+        assert_eq!(postcard::to_vec(&id).unwrap(), stored);
     }
 
     #[test]

@@ -31,6 +31,7 @@ mod role;
 pub mod roster;
 mod scalar;
 pub mod standing;
+pub mod stored;
 mod task_state;
 mod time;
 pub mod users;

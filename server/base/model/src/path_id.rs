@@ -202,7 +202,7 @@ mod tests {
         let id = id("/a/b");
         assert_eq!(serde_json::to_string(&id).unwrap(), r#""/a/b""#);
         assert_eq!(serde_json::from_str::<PathId>(r#""/a/b""#).unwrap(), id);
-        assert_eq!(postcard::to_stdvec(&id).unwrap(), b"\x04/a/b");
+        assert_eq!(postcard::to_vec(&id).unwrap(), b"\x04/a/b");
         assert_eq!(postcard::from_bytes(b"\x04/a/b"), Ok(id));
         assert!(serde_json::from_str::<PathId>(r#""/A""#).is_err());
         assert!(postcard::from_bytes::<PathId>(b"\x02/A").is_err());

@@ -172,8 +172,7 @@ impl FromStr for Ranges {
     fn from_str(text: &str) -> Result<Self, InvalidRanges> {
         let invalid = || InvalidRanges(text.to_owned());
         let trimmed = text.trim();
-        let inner =
-            trimmed.strip_prefix('[').and_then(|t| t.strip_suffix(']')).ok_or_else(invalid)?;
+        let inner = trimmed.strip_circumfix('[', ']').ok_or_else(invalid)?;
         let mut pairs = Vec::new();
         for part in inner.split(',').map(str::trim).filter(|part| !part.is_empty()) {
             let (from, to) = part.split_once('-').ok_or_else(invalid)?;
@@ -226,11 +225,11 @@ mod tests {
         let ranges = Ranges::from_pairs([(1, 2), (5, 5)]);
         assert_eq!(serde_json::to_string(&ranges).unwrap(), "[[1,2],[5,5]]");
         assert_eq!(serde_json::from_str::<Ranges>("[[1,2],[5,5]]").unwrap(), ranges);
-        assert_eq!(postcard::to_stdvec(&ranges).unwrap(), [2, 1, 2, 5, 5]);
+        assert_eq!(postcard::to_vec(&ranges).unwrap(), [2, 1, 2, 5, 5]);
         assert_eq!(postcard::from_bytes(&[2, 1, 2, 5, 5]), Ok(ranges));
         for bad in [vec![(2_u64, 1_u64)], vec![(5, 5), (1, 2)], vec![(1, 2), (3, 4)]] {
             assert!(serde_json::from_value::<Ranges>(serde_json::json!(bad)).is_err(), "{bad:?}");
-            let stored = postcard::to_stdvec(&bad).unwrap();
+            let stored = postcard::to_vec(&bad).unwrap();
             assert!(postcard::from_bytes::<Ranges>(&stored).is_err(), "{bad:?}");
         }
     }

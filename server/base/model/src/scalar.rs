@@ -162,11 +162,11 @@ mod tests {
         let half = Scalar::from_f64(0.5).unwrap();
         assert_eq!(serde_json::to_string(&half).unwrap(), "500");
         assert_eq!(serde_json::from_str::<Scalar>("500").unwrap(), half);
-        assert_eq!(postcard::to_stdvec(&half).unwrap(), [0xe8, 0x07]);
+        assert_eq!(postcard::to_vec(&half).unwrap(), [0xe8, 0x07]);
         assert_eq!(postcard::from_bytes(&[0xe8, 0x07]), Ok(half));
         for bad in [-1, 9_000_000_000_000_001_i64] {
             assert!(serde_json::from_str::<Scalar>(&bad.to_string()).is_err(), "{bad}");
-            let stored = postcard::to_stdvec(&bad).unwrap();
+            let stored = postcard::to_vec(&bad).unwrap();
             assert!(postcard::from_bytes::<Scalar>(&stored).is_err(), "{bad}");
         }
     }

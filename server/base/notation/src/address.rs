@@ -28,7 +28,7 @@ impl Server {
             }
             Some(_) | None => (text, default_port),
         };
-        let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+        let host = host.strip_circumfix('[', ']').unwrap_or(host);
         let is_name = (1..=253).contains(&host.len())
             && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
         if !is_name && host.parse::<Ipv6Addr>().is_err() {

@@ -44,7 +44,7 @@ pub(super) fn complete(mut flags: DeployFlags) -> Result<DeployFlags> {
     let found = find(&start.canonicalize()?, &flags.compose.env_file, shell())?;
     found.warnings.iter().for_each(|it| warn(it));
     let here = here?;
-    let short = |path: &PathBuf| path.strip_prefix(&here).unwrap_or(path).to_owned();
+    let short = |path: &PathBuf| path.trim_prefix(&here).to_owned();
     (flags.files, flags.compose.env_file) =
         (found.files.iter().map(short).collect(), found.env_files);
     let names = Vec::from_iter(flags.files.iter().map(|it| it.display().to_string()));

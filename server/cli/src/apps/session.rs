@@ -2,7 +2,6 @@
 
 pub(super) mod console;
 
-use std::convert::Infallible;
 use std::io::{self, Write as _, stderr};
 use std::pin::pin;
 use std::time::Duration;
@@ -188,7 +187,7 @@ impl Session<'_> {
         let records = stream::iter([record(first)]).chain(rest);
         let request = Request::post(path).header(CONTENT_TYPE, "application/recordio");
         let request = request.header("message-content-type", PROTOBUF);
-        let frames = records.map(Frame::data).map(Ok::<_, Infallible>);
+        let frames = records.map(Frame::data).map(Ok::<_, !>);
         let request = request.body(StreamBody::new(frames))?;
         let sent = async {
             let sent = Box::pin(masters.stream(request, Duration::MAX)).await;

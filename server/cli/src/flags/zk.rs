@@ -187,7 +187,7 @@ impl ZkFlags {
 impl ZkEnsemble {
     /// Parses a server list or `zk://` URL. Returns the ensemble and the path, which may be empty.
     fn parse(text: &str) -> Result<(Self, &str)> {
-        let (credentials, rest) = split_credentials(text.strip_prefix("zk://").unwrap_or(text));
+        let (credentials, rest) = split_credentials(text.trim_prefix("zk://"));
         let (hosts, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
         let servers = hosts.split(',').map(|host| Server::parse(host.trim(), CLIENT_PORT).ok());
         let servers = servers

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::content::Digest;
+use model::stored;
 use model::{AgentId, RecordWrite, VolumeId};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -46,7 +47,7 @@ impl Path {
     }
 
     pub(crate) fn put(self, value: impl Serialize) -> RecordWrite {
-        let value = postcard::to_stdvec(&Stored::V1(value));
+        let value = postcard::to_vec(&Stored::V1(value));
         RecordWrite::put(self.text(), value.expect("every list in a record has a length"))
     }
 
@@ -79,7 +80,7 @@ impl Records {
     ///
     /// # Errors
     /// If it cannot be read.
-    pub fn add(&mut self, path: &str, value: &[u8]) -> postcard::Result<()> {
+    pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), stored::Undecodable> {
         match Path::parse(path) {
             Some(Path::Item(root)) => drop(self.items.insert(root, read(value)?)),
             Some(Path::Leftover(root)) => drop(self.leftovers.insert(root, read(value)?)),
@@ -90,6 +91,6 @@ impl Records {
     }
 }
 
-fn read<T: DeserializeOwned>(value: &[u8]) -> postcard::Result<T> {
-    postcard::from_bytes(value).map(|Stored::V1(it)| it)
+fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, stored::Undecodable> {
+    stored::decode(value).map(|Stored::V1(it)| it)
 }

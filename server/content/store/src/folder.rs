@@ -15,12 +15,13 @@ mod place;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown, lchown};
+use std::os::unix::fs::{PermissionsExt as _, fchown, lchown};
 use std::path::{Path, PathBuf};
 
 use model::Timestamp;
 use model::content::{Digest, Permissions};
 use walkdir::WalkDir;
+use walkdir::os::unix::MetadataExt as _;
 
 use self::ledger::Ledger;
 use self::place::Place;
@@ -154,7 +155,7 @@ impl Folder {
         let mut unseen = ledger.entries.len().saturating_sub(1);
         for item in WalkDir::new(&self.data).min_depth(1) {
             let (facts, path) = item.and_then(|it| Ok((it.metadata()?, it.into_path())))?;
-            let name = path.strip_prefix(&self.data).unwrap_or(&path);
+            let name = path.trim_prefix(&self.data);
             let entry = ledger.entries.get(name);
             unseen -= usize::from(entry.is_some());
             let is_same = match entry.map(|it| &it.kind) {

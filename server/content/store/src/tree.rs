@@ -13,16 +13,17 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs::{self, File, Metadata};
+use std::fs::{self, File};
 use std::io;
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Component, Path, PathBuf};
 
 use model::content::{Digest, MAX_BYTES, Permissions};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode, percent_encode};
 use rustix::fs::OFlags;
-use walkdir::WalkDir;
+use walkdir::os::unix::MetadataExt as _;
+use walkdir::{Metadata, WalkDir};
 
 use crate::{about, hash, invalid};
 
@@ -90,7 +91,7 @@ impl Tree {
         }
         let mut entries = BTreeMap::new();
         for (path, facts) in found {
-            let name = path.strip_prefix(top).unwrap_or(&path).to_owned();
+            let name = path.trim_prefix(top).to_owned();
             entries.extend(Entry::read(&path, &facts).map_err(about(&path))?.map(|it| (name, it)));
         }
         Self::checked(entries)

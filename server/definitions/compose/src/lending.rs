@@ -102,7 +102,7 @@ impl Resolver<'_, '_> {
         let text = item.text()?;
         let (text, is_read_only) = match text.strip_suffix(":ro") {
             Some(rest) => (rest, true),
-            None => (text.strip_suffix(":rw").unwrap_or(text), false),
+            None => (text.trim_suffix(":rw"), false),
         };
         let name = match text.split_once(':') {
             None => text,

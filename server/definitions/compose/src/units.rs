@@ -31,10 +31,8 @@ impl Node {
 
     pub(crate) fn mode_up_to(&self, most: u32) -> Result<u32> {
         self.parsed("0440", |text| {
-            let (digits, base) = (
-                text.strip_prefix("0o").unwrap_or(text),
-                if text.starts_with('0') { 8 } else { 10 },
-            );
+            let (digits, base) =
+                (text.trim_prefix("0o"), if text.starts_with('0') { 8 } else { 10 });
             u32::from_str_radix(digits, base).ok().filter(|it| *it <= most)
         })
     }

@@ -93,7 +93,7 @@ pub(crate) fn check(workloads: &[Workload], errors: &mut Violations) {
 }
 
 fn flaw_of(path: &str) -> Option<String> {
-    let mut names = path.strip_prefix('/').unwrap_or(path).split('/');
+    let mut names = path.trim_prefix('/').split('/');
     Some(if names.clone().any(|it| matches!(it, "" | "." | "..")) {
         "must be the path of a file, such as `/etc/app.conf`, without `.`, `..`, `//` or a final `/`".to_owned()
     } else if path.contains(char::is_control) || path.trim() != path {

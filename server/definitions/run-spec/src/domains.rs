@@ -60,7 +60,7 @@ impl RunSpec {
     /// Every host that a balancer could read from its labels.
     pub fn virtual_hosts(&self) -> impl Iterator<Item = VirtualHost> {
         let lists = self.labels.iter().filter_map(|(label, list)| {
-            let digits = label.strip_prefix("HAPROXY_")?.strip_suffix("_VHOST")?;
+            let digits = label.strip_circumfix("HAPROXY_", "_VHOST")?;
             Some((digits.parse().ok().filter(|it: &usize| it.to_string() == digits)?, list))
         });
         lists.flat_map(|(index, list)| {

@@ -139,7 +139,7 @@ fn check_id(errors: &mut Violations, id: &str) {
 }
 
 fn check_executor(errors: &mut Violations, path: &str) {
-    let mut names = path.strip_prefix('/').unwrap_or(path).split('/');
+    let mut names = path.trim_prefix('/').split('/');
     let is_path = names.all(|name| !name.is_empty() && !name.contains('\0'));
     if !is_path && !Executor::is_built_in(path) {
         let rule = "`//cmd`, or a path without `//` that does not end with `/`";

@@ -26,7 +26,7 @@ impl SecretPath {
     /// # Errors
     /// If a segment is empty or invalid, or the path is too long.
     pub fn parse(text: &str) -> Result<Self, InvalidSecretPath> {
-        let absolute = format!("/{}", text.strip_prefix('/').unwrap_or(text));
+        let absolute = format!("/{}", text.trim_prefix('/'));
         let parse = || {
             let (group, name) = absolute.rsplit_once('/')?;
             let path =

@@ -30,7 +30,7 @@ pub use self::launch::{Launch, custom_executor_of};
 /// references, which are replaced with their values when the call is sent.
 pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
     let spec = launch.spec();
-    let task = Some(launch.lead()).filter(|_| !spec.is_pod())?;
+    let task = (!spec.is_pod()).then_some(launch.lead())?;
     let info = of_workload(launch, (task, spec.workload()), &launch.resources);
     match spec.executor() {
         Some(executor) => executor::hand_over(info, executor, launch),

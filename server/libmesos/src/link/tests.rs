@@ -1,7 +1,6 @@
 //! A driver with its threads against a server that the test plays, for the faults that a real one does not produce on
 //! demand.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -78,7 +77,7 @@ impl Received {
     fn stream(self) -> Stream {
         let (sender, mut chunks) = mpsc::unbounded_channel();
         let chunks = futures_util::stream::poll_fn(move |context| {
-            chunks.poll_recv(context).map(|chunk| chunk.map(Ok::<_, Infallible>))
+            chunks.poll_recv(context).map(|chunk| chunk.map(Ok::<_, !>))
         });
         self.answer(([(STREAM_ID, "stream-1")], Body::from_stream(chunks)));
         Stream(sender)

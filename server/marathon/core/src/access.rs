@@ -227,7 +227,7 @@ impl Scope {
                 let mut parents =
                     new.after.iter().filter(|it| old.is_none_or(|old| !old.after.contains(it)));
                 parents.try_for_each(|it| self.check_id(it))?;
-                Some(new).filter(|_| old.is_none_or(|old| old.spec() != new.spec()))
+                old.is_none_or(|old| old.spec() != new.spec()).then_some(new)
             }
             Request::Run { arguments, .. } => old.filter(|_| arguments.is_some()),
             Request::Remove { .. } | Request::Stop { .. } | Request::MarkSucceeded { .. } => None,

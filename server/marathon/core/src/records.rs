@@ -111,9 +111,9 @@ pub(crate) fn read_version(
 
 pub(crate) fn read_failure(path: &str, value: &Bytes) -> Result<TaskFailure, DamagedRecord> {
     let (Stored::V1(failure), rest): (Stored<stored::Failure>, _) =
-        postcard::take_from_bytes(value).map_err(|error| DamagedRecord::new(path, error))?;
+        model::stored::decode_first(value).map_err(|error| DamagedRecord::new(path, error))?;
     failure
-        .restore(postcard::from_bytes(rest).ok())
+        .restore(model::stored::decode(rest).ok())
         .map_err(|reason| DamagedRecord::new(path, reason))
 }
 
@@ -123,13 +123,13 @@ pub(crate) fn read_instance(
     value: &Bytes,
 ) -> Result<Instance, DamagedRecord> {
     let record: stored::InstanceRecord =
-        postcard::from_bytes(value).map_err(|error| DamagedRecord::new(path, error))?;
+        model::stored::decode(value).map_err(|error| DamagedRecord::new(path, error))?;
     record.restore(id).map_err(|reason| DamagedRecord::new(path, reason))
 }
 
 pub(crate) fn read<T: DeserializeOwned>(path: &str, value: &Bytes) -> Result<T, DamagedRecord> {
     let Stored::V1(value) =
-        postcard::from_bytes(value).map_err(|error| DamagedRecord::new(path, error))?;
+        model::stored::decode(value).map_err(|error| DamagedRecord::new(path, error))?;
     Ok(value)
 }
 
@@ -138,7 +138,7 @@ fn read_extended<T: DeserializeOwned, More: DeserializeOwned + Default>(
     path: &str,
     value: &Bytes,
 ) -> Result<(T, More), DamagedRecord> {
-    Ok(match postcard::from_bytes(value).map_err(|error| DamagedRecord::new(path, error))? {
+    Ok(match model::stored::decode(value).map_err(|error| DamagedRecord::new(path, error))? {
         Extended::V1(value) => (value, More::default()),
         Extended::V2(value, more) => (value, more),
     })
@@ -156,8 +156,7 @@ fn put_extended(
 }
 
 fn put<T: serde::Serialize>(path: &impl ToString, value: &T) -> RecordWrite {
-    let bytes =
-        postcard::to_stdvec(value).expect("postcard can serialize every type in this module");
+    let bytes = postcard::to_vec(value).expect("postcard can serialize every type in this module");
     RecordWrite::put(path.to_string(), bytes)
 }
 

@@ -66,7 +66,7 @@ async fn scheduler_api(
         let left =
             master
                 .calls_to_refuse
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
+                .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
         if left.is_ok() {
             return (StatusCode::SERVICE_UNAVAILABLE, "Too many calls are waiting").into_response();
         }

@@ -6,6 +6,7 @@
 mod switches;
 
 use bytes::Bytes;
+use model::stored;
 use model::{AgentId, FrameworkId, RecordWrite, Timestamp};
 use prost::Message as _;
 use proto::link::AgentDescription;
@@ -80,7 +81,7 @@ pub enum UnreadableRecord {
         path: String,
         /// What is wrong.
         #[source]
-        source: postcard::Error,
+        source: stored::Undecodable,
     },
     /// The protobuf message inside the record cannot be decoded.
     #[error("record `{path}` contains a malformed protobuf message")]
@@ -123,7 +124,7 @@ impl Record {
         let message = |source| UnreadableRecord::Message { path: path.to_owned(), source };
         if let Some(id) = path.strip_prefix(AGENTS).and_then(AgentId::named) {
             let StoredAgent::V1 { description, nonce, admitted_at, admission } =
-                postcard::from_bytes(value).map_err(format)?;
+                stored::decode(value).map_err(format)?;
             let description = AgentDescription::decode(description.as_slice()).map_err(message)?;
             let nonce = Bytes::from(nonce);
             let record = AgentRecord { id, description, nonce, admitted_at, admission };
@@ -131,7 +132,7 @@ impl Record {
         }
         if let Some(id) = path.strip_prefix(FRAMEWORKS).and_then(FrameworkId::named) {
             let StoredFramework::V1 { info, epoch, registered_at } =
-                postcard::from_bytes(value).map_err(format)?;
+                stored::decode(value).map_err(format)?;
             let info = FrameworkInfo::decode(info.as_slice()).map_err(message)?;
             let record = FrameworkRecord { id, info, epoch, registered_at };
             return Ok(Self::Framework(Box::new(record)));
@@ -187,7 +188,7 @@ impl FrameworkRecord {
 }
 
 fn encode(stored: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(stored).expect("records hold only bytes and numbers, which always encode")
+    postcard::to_vec(stored).expect("records hold only bytes and numbers, which always encode")
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use model::stored;
 use model::{AgentId, RecordWrite};
 use overlay::encryption::{PublicKey, Stage};
 use overlay::pool::Pool;
@@ -59,8 +60,7 @@ impl Path {
             Self::Subnet(slot) => format!("{PREFIX}/subnets/{slot}"),
             Self::Address(slot) => format!("{PREFIX}/addresses/{slot}"),
         };
-        let encode =
-            |it| postcard::to_stdvec(&Stored::V1(it)).expect("these records have no lists");
+        let encode = |it| postcard::to_vec(&Stored::V1(it)).expect("these records have no lists");
         RecordWrite { path, value: value.map(|it| encode(it).into()) }
     }
 }
@@ -98,7 +98,7 @@ impl Records {
     ///
     /// # Errors
     /// If it cannot be read.
-    pub fn add(&mut self, path: &str, value: &[u8]) -> postcard::Result<()> {
+    pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), stored::Undecodable> {
         match Path::parse(path) {
             Some(Path::Ranges) => self.ranges = Some(read(value)?),
             Some(Path::Isolation) => self.is_isolated = read(value)?,
@@ -113,6 +113,6 @@ impl Records {
     }
 }
 
-fn read<T: DeserializeOwned>(value: &[u8]) -> postcard::Result<T> {
-    postcard::from_bytes(value).map(|Stored::V1(it)| it)
+fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, stored::Undecodable> {
+    stored::decode(value).map(|Stored::V1(it)| it)
 }

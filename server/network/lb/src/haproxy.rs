@@ -207,7 +207,7 @@ impl Haproxy {
     /// Makes the file's path relative to the work directory. An absolute path would not be safe: the directory's path may
     /// contain spaces, and HAProxy's certificate list has no way to quote them.
     pub(super) fn relative(&self, served: &Served) -> Served {
-        let file = served.file.strip_prefix(&self.folder).unwrap_or(&served.file).to_owned();
+        let file = served.file.trim_prefix(&self.folder).to_owned();
         Served { file, ..served.clone() }
     }
 }

@@ -25,7 +25,7 @@ impl FromStr for Domain {
     type Err = String;
 
     fn from_str(input: &str) -> Result<Self, String> {
-        let text = input.strip_suffix('.').unwrap_or(input).to_ascii_lowercase();
+        let text = input.trim_suffix('.').to_ascii_lowercase();
         let name = name::parse(&text).filter(|_| text.len() <= 128 && name::is_valid(&text));
         let invalid =
             || format!("`{input}` is not a domain of up to 128 characters, such as `mesos`");

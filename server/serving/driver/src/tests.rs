@@ -1,6 +1,5 @@
 //! Tests of the driver. They run a core that adds numbers, on a real node in a single-voter cluster.
 
-use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Mutex;
@@ -48,7 +47,7 @@ impl runtime::Core for Adder {
     type Command = Add;
     type Effect = AdderEffect;
     type Write = RecordWrite;
-    type Timer = Infallible;
+    type Timer = !;
     type Snapshot = u64;
 
     fn handle(&mut self, _: Now, command: Add) -> Vec<AdderEffect> {
@@ -78,14 +77,14 @@ impl runtime::Core for Adder {
         self.sum
     }
 
-    fn classify(effect: AdderEffect) -> Output<RecordWrite, Infallible, AdderEffect> {
+    fn classify(effect: AdderEffect) -> Output<RecordWrite, !, AdderEffect> {
         match effect {
             AdderEffect::Persist(write) => write.into(),
             answer @ AdderEffect::Answer(..) => Output::Other(answer),
         }
     }
 
-    fn timer_fired(timer: Infallible) -> Self::Command {
+    fn timer_fired(timer: !) -> Self::Command {
         match timer {}
     }
 }

@@ -3,6 +3,7 @@
 //! A process installs its settings once, before it opens any socket. From then on [`connect`] and [`Connector`] encrypt
 //! every connection, so no caller has to know whether the cluster uses TLS.
 
+pub mod algorithms;
 pub mod authority;
 mod connector;
 mod endpoint;

@@ -3,7 +3,6 @@
 //! Copying megabytes into a socket takes milliseconds, and encrypting them takes longer still. To keep the main threads
 //! free, a connection moves to the sender threads (a separate, low-priority runtime) while it sends such a response.
 
-use std::convert::Infallible;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -58,12 +57,12 @@ struct Pieces {
 
 impl HttpBody for Pieces {
     type Data = Bytes;
-    type Error = Infallible;
+    type Error = !;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
         _: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, !>>> {
         let Some(piece) = self.pieces.next() else { return Poll::Ready(None) };
         let slice_index = self.remaining / YIELD_BYTES;
         self.remaining -= piece.len() as u64;

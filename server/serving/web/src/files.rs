@@ -254,10 +254,7 @@ async fn chunk(api: &impl Source, query: &Query) -> Result<FileChunk, FileError>
     }
     let (offset, length) = (u64::try_from(offset).ok(), u64::try_from(length).ok());
     let (size, data) = part(api, path_in(query), offset.unwrap_or(u64::MAX), length).await?;
-    Ok(FileChunk {
-        offset: offset.unwrap_or(size),
-        data: String::from_utf8_lossy(&data).into_owned(),
-    })
+    Ok(FileChunk { offset: offset.unwrap_or(size), data: String::from_utf8_lossy_owned(data) })
 }
 
 /// Returns a file's size, and up to [`MAX_READ`] bytes of its content.

@@ -122,7 +122,7 @@ impl Message {
 
     /// The name within the package `mesos.internal`, to be compared with [`Name::NAME`].
     pub fn kind(&self) -> &str {
-        self.name.strip_prefix("mesos.internal.").unwrap_or(&self.name)
+        self.name.trim_prefix("mesos.internal.")
     }
 
     pub fn decode<M: prost::Message + Default>(&self) -> Result<M, Rejection> {

@@ -7,7 +7,6 @@
 mod idle;
 mod one_way;
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -222,7 +221,7 @@ async fn respond(
     peer: SocketAddr,
     caller: Caller,
     mut request: Request,
-) -> Result<Response, Infallible> {
+) -> Result<Response, !> {
     if let Some(tls) = &site.tls
         && let Err(message) = tls.admit(caller, role_for(request.uri().path()))
     {
@@ -321,7 +320,7 @@ mod tests {
                         if !is_first {
                             std::future::pending::<()>().await;
                         }
-                        Some((Ok::<_, Infallible>("first"), (guard, false)))
+                        Some((Ok::<_, !>("first"), (guard, false)))
                     },
                 ))
             }),

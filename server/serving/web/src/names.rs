@@ -184,7 +184,7 @@ impl Machine {
 
 /// `host` in lower case, without a trailing dot.
 fn normalize(host: &str) -> String {
-    host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase()
+    host.trim_suffix('.').to_ascii_lowercase()
 }
 
 fn is_below(name: &str, domain: &str) -> bool {

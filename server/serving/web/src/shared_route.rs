@@ -3,7 +3,6 @@
 //! For each request, a middleware of axum clones the service below it several times, and each clone copies every layer
 //! beneath. A [`SharedRoute`] below the middleware makes those clones cheap.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
@@ -27,10 +26,10 @@ pub(crate) fn shared<L>(middleware: L) -> (L, Sharing) {
 
 impl Service<Request> for SharedRoute {
     type Response = Response;
-    type Error = Infallible;
-    type Future = RouteFuture<Infallible>;
+    type Error = !;
+    type Future = RouteFuture<!>;
 
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), !>> {
         // A route waits for its service in the future that it returns.
         Poll::Ready(Ok(()))
     }
@@ -66,7 +65,7 @@ mod tests {
         let counter = CountsClones(Arc::clone(&clones));
         let service = tower::service_fn(move |_: Request| {
             let _captured = &counter;
-            std::future::ready(Ok::<_, Infallible>(StatusCode::NO_CONTENT))
+            std::future::ready(Ok::<_, !>(StatusCode::NO_CONTENT))
         });
         let router = wrap(Router::new().route_service("/ping", service));
         clones.store(0, Ordering::Relaxed);

@@ -172,7 +172,7 @@ async fn a_handler_can_lift_the_time_limits_from_a_body() {
     for is_lifted in [false, true] {
         let late = async {
             tokio::time::sleep(Timeouts::default().whole * 2).await;
-            Ok::<_, std::convert::Infallible>("late")
+            Ok::<_, !>("late")
         };
         let request = Request::new(Body::from_stream(futures_util::stream::once(late)));
         let (head, body) = super::body::supervise(request, Timeouts::default()).0.into_parts();
@@ -188,7 +188,7 @@ async fn a_long_body_may_take_any_time_but_not_stall() {
     for (is_long, pause, is_read) in [(false, 20, false), (true, 20, true), (true, 40, false)] {
         let part = move |_| async move {
             tokio::time::sleep(Duration::from_secs(pause)).await;
-            Ok::<_, std::convert::Infallible>("x")
+            Ok::<_, !>("x")
         };
         let parts = futures_util::StreamExt::then(futures_util::stream::iter(0..100), part);
         let request = Request::new(Body::from_stream(parts));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 use model::copying::Place;
+use model::stored;
 use model::{AgentId, AppId, InstanceId, RecordWrite, VolumeId, VolumePath};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -62,7 +63,7 @@ impl Path {
     }
 
     fn put(self, value: impl Serialize) -> RecordWrite {
-        let bytes = postcard::to_stdvec(&Stored::V1(value)).expect("every list has a length");
+        let bytes = postcard::to_vec(&Stored::V1(value)).expect("every list has a length");
         RecordWrite::put(self.to_string(), bytes)
     }
 
@@ -217,8 +218,8 @@ pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
     Some(if is_of_use { put_set(&VolumeSet { is_confirmed: true, ..set }) } else { path.delete() })
 }
 
-fn read<T: DeserializeOwned>(value: &[u8]) -> postcard::Result<T> {
-    postcard::from_bytes(value).map(|Stored::V1(it)| it)
+fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, stored::Undecodable> {
+    stored::decode(value).map(|Stored::V1(it)| it)
 }
 
 fn read_json<T: DeserializeOwned>(value: &[u8]) -> Result<T, Error> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use bollard::models::SystemInfo;
-use bollard::query_parameters::RemoveImageOptionsBuilder;
+use bollard::query_parameters::{InspectImageOptions, RemoveImageOptionsBuilder};
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use model::content::Digest;
@@ -65,7 +65,7 @@ impl Docker {
         let operation = format!("look up image `{reference}`");
         let found = self
             .call(&operation, self.config.call_timeout, async |client| {
-                client.inspect_image(reference).await
+                client.inspect_image(reference, None::<InspectImageOptions>).await
             })
             .await;
         match found {
@@ -136,7 +136,7 @@ fn repository(image: &str) -> &str {
     let name = super::pull::with_tag(Digest::split(image).0).0;
     let hub = ["docker.io/", "index.docker.io/"].iter().find_map(|it| name.strip_prefix(it));
     let name = hub.unwrap_or(name);
-    name.strip_prefix("library/").unwrap_or(name)
+    name.trim_prefix("library/")
 }
 
 /// The folder in which images are stored. This is the engine's data root, unless the engine uses the containerd image

@@ -4,6 +4,7 @@
 
 use agent_core::container::ContainerSpec;
 use bollard::models::ImageConfig;
+use bollard::query_parameters::InspectImageOptions;
 
 use super::Docker;
 use crate::{Error, account};
@@ -15,8 +16,11 @@ impl Docker {
     ) -> Result<ContainerSpec, Error> {
         let (mut spec, limit) = (spec.clone(), self.config.call_timeout);
         let operation = format!("create container `{}`", spec.name);
-        let image =
-            self.call(&operation, limit, async |it| it.inspect_image(&spec.image).await).await?;
+        let image = self
+            .call(&operation, limit, async |it| {
+                it.inspect_image(&spec.image, None::<InspectImageOptions>).await
+            })
+            .await?;
         follow_image(&mut spec, image.config.unwrap_or_default());
         if let Some(user) = &spec.options.user {
             let failed = |error| Error::Launch {

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use agent_core::container::HOLDER_IMAGE;
+use bollard::query_parameters::InspectImageOptions;
 use bytes::Bytes;
 use http::{HeaderValue, Method, StatusCode};
 use http_body_util::BodyExt;
@@ -81,7 +82,7 @@ impl Docker {
         let reference = tag.map_or_else(|| name.to_owned(), |tag| format!("{name}:{tag}"));
         let found = self
             .call(&operation, self.config.call_timeout, async |client| {
-                client.inspect_image(&reference).await
+                client.inspect_image(&reference, None::<InspectImageOptions>).await
             })
             .await;
         match found {

@@ -194,7 +194,7 @@ impl Docker {
         let operation = format!("start container `{name}`");
         let started = self
             .call(&operation, limit, async |client| {
-                client.start_container(name, None::<StartContainerOptions>).await
+                client.start_container(name, None::<StartContainerOptions>).await.map(drop)
             })
             .await;
         if started.is_err() {

@@ -23,7 +23,7 @@ const OLDEST: ApiVersion = ApiVersion(1, 30);
 /// The newest Docker API version that this client supports.
 ///
 /// Source: moby/moby: api/docs/CHANGELOG.md.
-const NEWEST: ApiVersion = ApiVersion(1, 53);
+const NEWEST: ApiVersion = ApiVersion(1, 57);
 
 impl fmt::Display for ApiVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

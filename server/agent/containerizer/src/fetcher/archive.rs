@@ -224,7 +224,7 @@ impl UnpackJob {
     }
 
     fn gzip(&self, mut reader: impl Read) -> Result<(), FetchError> {
-        let name = self.name.strip_suffix(".gz").unwrap_or(&self.name);
+        let name = self.name.trim_suffix(".gz");
         let path = self.path_of(Path::new(name)).map_err(|error| self.archive_error(error))?;
         self.write(&path, &mut reader, 0o644)
     }

@@ -44,7 +44,7 @@ impl Budget {
     pub(super) fn take(&self, bytes: u64, source: &Source) -> Result<(), FetchError> {
         let taken = self
             .left
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(bytes));
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(bytes));
         match taken {
             Ok(_) => Ok(()),
             Err(_) => Err(self.exceeded(source)),

@@ -186,7 +186,7 @@ impl Cache {
     /// Reserves space if that much is free.
     fn try_reserve(&self, bytes: u64) -> bool {
         let fits = |used: u64| used.checked_add(bytes).filter(|used| *used <= self.capacity);
-        self.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits).is_ok()
+        self.used.try_update(Ordering::Relaxed, Ordering::Relaxed, fits).is_ok()
     }
 
     pub(super) fn used(&self) -> u64 {

@@ -26,7 +26,7 @@ impl Source {
                 Ok(Source::Web(url))
             }
             Some(("file", path)) => {
-                let path = path.strip_prefix("localhost").unwrap_or(path);
+                let path = path.trim_prefix("localhost");
                 match path.starts_with('/') {
                     true => Ok(Source::File(PathBuf::from(path))),
                     false => Err(unsupported("a file URI must be absolute".to_owned())),

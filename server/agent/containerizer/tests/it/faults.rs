@@ -146,7 +146,7 @@ async fn a_pull_fails_if_only_error_detail_is_set() {
 async fn every_request_carries_the_negotiated_version() {
     for (versions, expected) in [
         (r#"{"ApiVersion":"1.41","MinAPIVersion":"1.12"}"#, "/v1.41/"),
-        (r#"{"ApiVersion":"1.99","MinAPIVersion":"1.44"}"#, "/v1.53/"),
+        (r#"{"ApiVersion":"1.99","MinAPIVersion":"1.44"}"#, "/v1.57/"),
     ] {
         let (sender, lines) = std::sync::mpsc::channel();
         let engine = MockEngine::with_versions(versions, move |line, _| {
@@ -227,7 +227,7 @@ async fn an_incompatible_engine_is_reported_with_both_version_ranges() {
         let engine = MockEngine::with_versions(versions, |_, _| MockResponse::Disconnect);
         let error = engine.docker().inspect("x").await.unwrap_err().to_string();
         let expected_text =
-            format!("it supports API versions {range}, but this agent supports 1.30 to 1.53");
+            format!("it supports API versions {range}, but this agent supports 1.30 to 1.57");
         assert!(error.contains(&expected_text), "{error}");
     }
 }

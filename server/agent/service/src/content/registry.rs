@@ -4,7 +4,6 @@
 //!
 //! Source: opencontainers/distribution-spec: spec.md, "Pull".
 
-use std::convert::Infallible;
 use std::io::{self, SeekFrom};
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Weak};
@@ -45,7 +44,7 @@ pub(super) struct Registry {
     address: String,
     /// As in the header of basic authentication.
     login: String,
-    _server: AbortOnDropHandle<Infallible>,
+    _server: AbortOnDropHandle<!>,
 }
 
 impl Registry {
@@ -84,7 +83,7 @@ impl Registry {
     }
 }
 
-async fn serve(listener: TcpListener, login: Arc<str>, content: Weak<Content>) -> Infallible {
+async fn serve(listener: TcpListener, login: Arc<str>, content: Weak<Content>) -> ! {
     let connections = Tasks::default();
     loop {
         let Ok((stream, _)) = listener.accept().await else {
@@ -131,10 +130,8 @@ async fn answer(head: &Parts, login: &str, content: &Content) -> io::Result<Resp
         .header(CONTENT_TYPE, kind)
         .header("docker-content-digest", digest.to_string());
     // An engine asks only for the rest of a download that has broken off.
-    let range = head
-        .headers
-        .get(RANGE)
-        .and_then(|it| it.to_str().ok()?.strip_prefix("bytes=")?.strip_suffix('-'));
+    let range =
+        head.headers.get(RANGE).and_then(|it| it.to_str().ok()?.strip_circumfix("bytes=", '-'));
     let start = range.and_then(|it| it.parse().ok()).filter(|it| *it < size);
     if let Some(start) = start {
         file.seek(SeekFrom::Start(start)).await?;

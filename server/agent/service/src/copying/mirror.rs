@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
-use std::fs::{self, File, Metadata, Permissions};
+use std::fs::{self, File, FileTimes, Metadata, Permissions};
 use std::io::{self, Read as _, Seek as _};
 use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _, lchown, symlink};
@@ -16,9 +16,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
 use rustix::buffer::spare_capacity;
-use rustix::fs::{
-    self as sys, AtFlags, CWD, FileType, Mode, OFlags, SeekFrom, Timespec, Timestamps, XattrFlags,
-};
+use rustix::fs::{self as sys, CWD, FileType, Mode, OFlags, SeekFrom, XattrFlags};
 use rustix::io::Errno;
 
 /// Each level takes an open file.
@@ -347,9 +345,8 @@ fn attributes(path: &Path) -> io::Result<Vec<Vec<u8>>> {
 }
 
 fn set_times(facts: &Metadata, clone: &Path) -> Result<()> {
-    let time = Timespec { tv_sec: facts.mtime(), tv_nsec: facts.mtime_nsec() };
-    let times = Timestamps { last_access: time, last_modification: time };
-    Ok(sys::utimensat(CWD, clone, &times, AtFlags::SYMLINK_NOFOLLOW)?)
+    let time = facts.modified()?;
+    Ok(fs::set_times_nofollow(clone, FileTimes::new().set_accessed(time).set_modified(time))?)
 }
 
 #[cfg(test)]

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use walkdir::WalkDir;
+use walkdir::os::unix::MetadataExt as _;
 
 use super::mirror::remove;
 
@@ -39,7 +39,7 @@ impl Changes {
 /// Empties `root` except for parts that have not changed, and returns those as patterns for restic.
 pub(super) fn keep_only(root: &Path, changes: &Changes) -> Result<Vec<String>> {
     let (mut candidates, mut folders) = (Vec::new(), vec![PathBuf::from("/")]);
-    let on_disk = |path: &Path| root.join(path.strip_prefix("/").unwrap_or(path));
+    let on_disk = |path: &Path| root.join(path.trim_prefix("/"));
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(on_disk(&folder))? {
             let entry = entry?;
@@ -78,7 +78,7 @@ fn is_literal(path: &str) -> bool {
 
 /// `None` if it has a file with several names, since restic links only those that it restores together.
 fn weight(path: &Path) -> Option<u64> {
-    let weigh = |entry: walkdir::Result<walkdir::DirEntry>| {
+    let weigh = |entry: Result<walkdir::DirEntry, walkdir::Error>| {
         let facts = entry.ok()?.metadata().ok()?;
         (facts.is_dir() || facts.nlink() == 1).then(|| facts.size() + WEIGHT_OF_ENTRY)
     };

@@ -1,7 +1,6 @@
 //! Carries out the steps of launches. The core decides which step comes next.
 
 use std::borrow::Cow;
-use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::{Arc, MutexGuard, PoisonError};
@@ -297,7 +296,7 @@ impl Containers {
     }
 
     /// Sends a progress report if the fetch is slow, so that the launch does not look stuck.
-    async fn report_fetch(&self, launch: &Launch) -> Infallible {
+    async fn report_fetch(&self, launch: &Launch) -> ! {
         tokio::time::sleep(PROGRESS_INTERVAL).await;
         let count = launch.fetch.len();
         let text = format!("Fetching {count} {}", if count == 1 { "file" } else { "files" });
@@ -306,8 +305,8 @@ impl Containers {
     }
 
     /// Reports again and again, so that Marathon does not take a long copy for a launch that is stuck.
-    async fn report_store(&self, name: &ContainerName) -> Infallible {
-        for round in 1.. {
+    async fn report_store(&self, name: &ContainerName) -> ! {
+        for round in 1..u32::MAX {
             tokio::time::sleep(PROGRESS_INTERVAL).await;
             let seconds = (PROGRESS_INTERVAL * round).as_secs();
             let text = format!("Fetching from the cluster's store for {seconds} s");
@@ -373,11 +372,7 @@ impl Containers {
         Ok(())
     }
 
-    async fn report_pull(
-        &self,
-        name: &ContainerName,
-        mut updates: watch::Receiver<String>,
-    ) -> Infallible {
+    async fn report_pull(&self, name: &ContainerName, mut updates: watch::Receiver<String>) -> ! {
         loop {
             tokio::time::sleep(PROGRESS_INTERVAL).await;
             if updates.has_changed().unwrap_or(false) {

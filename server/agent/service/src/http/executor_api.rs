@@ -3,7 +3,6 @@
 //! Accounts mean nothing here. A caller is the executor that its token names, or, where no token is required, the one
 //! that it claims to be.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use agent_core::container::ContainerName;
@@ -103,7 +102,7 @@ impl ExecutorApi {
                         ..Event::default()
                     }),
                 };
-            Some((Ok::<_, Infallible>(subscription.reader.charged(record)), subscription))
+            Some((Ok::<_, !>(subscription.reader.charged(record)), subscription))
         });
         let (calls, callers) = (self.calls.clone(), self.callers.clone());
         let ends = async move {

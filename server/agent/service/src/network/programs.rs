@@ -73,7 +73,7 @@ impl Program {
             "{line} failed: {:.300}",
             Vec::from_iter(errors.lines().take(2).map(str::trim)).join(": ")
         );
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        Ok(String::from_utf8_lossy_owned(output.stdout))
     }
 }
 

@@ -4,9 +4,9 @@
 //! complete count is reported, and does not hold up the others.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::MetadataExt as _;
 
 use walkdir::WalkDir;
+use walkdir::os::unix::MetadataExt as _;
 
 /// How many files are looked at in one round, in all sandboxes together.
 const FILES_PER_ROUND: usize = 4_000;

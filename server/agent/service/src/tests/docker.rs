@@ -65,7 +65,7 @@ impl Drop for Image {
 
 pub(super) fn docker(arguments: &[&str]) -> String {
     let output = Command::new("docker").args(arguments).stderr(Stdio::null()).output().unwrap();
-    String::from_utf8_lossy(&output.stdout).into_owned()
+    String::from_utf8_lossy_owned(output.stdout)
 }
 
 pub(super) fn page(port: u16) -> Option<String> {

@@ -26,7 +26,7 @@ pub(crate) fn projects() -> Plan {
             ((*zone).to_owned(), Seat { aliases, is_internal: id == "/s/db" })
         };
         let member = Member { zones: zones.iter().map(seat).collect(), ..Member::default() };
-        plan.map.set(Entry::Member(app(id), Some(member).filter(|_| !zones.is_empty())));
+        plan.map.set(Entry::Member(app(id), (!zones.is_empty()).then_some(member)));
         plan.map.set(Entry::Service(Service::App(app(id)), Some([10, 80, 1, last].into())));
         plan.map.set(instance(id, 1, Some(endpoint(on, last, 1))));
         plan.tenants.extend((on == 1).then(|| ([10, 64, 1, last].into(), app(id))));

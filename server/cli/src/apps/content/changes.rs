@@ -54,7 +54,7 @@ impl Release<'_> {
         let (all, mut text) = (between(&old, &new.tree), String::new());
         for &(path, before, after) in all.iter().take(MAX_LISTED) {
             let own = if new.tree.is_file() { name } else { "." };
-            let shown = if path == "" { own.into() } else { path.to_string_lossy() };
+            let shown = if path.is_empty() { own.into() } else { path.to_string_lossy() };
             let mut lines = None;
             if let Some(((old, _), (digest, size))) = small(before).zip(small(after))
                 && old != digest

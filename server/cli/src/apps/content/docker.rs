@@ -164,7 +164,7 @@ async fn finish(command: &mut Command) -> Result<String> {
     let child = command.stderr(Stdio::piped()).spawn().context(MISSING)?;
     let output = Box::pin(child.wait_with_output()).await?;
     ensure!(output.status.success(), "docker: {}", String::from_utf8_lossy(&output.stderr).trim());
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(output.stdout))
 }
 
 fn docker(arguments: &[&str]) -> Command {

@@ -155,7 +155,7 @@ fn hosts<'a>(all: impl Iterator<Item = &'a str>) -> Option<String> {
 
 /// The sentence for a `VOLUME` of an app's image.
 fn of_volume(id: &PathId, path: &str, mount: Mount<'_>, ties: &[Tie]) -> String {
-    let name = Some(mount.name).filter(|_| mount.form == Form::Volume);
+    let name = (mount.form == Form::Volume).then_some(mount.name);
     let own = ties.iter().filter(|it| {
         it.app == id.as_str() && it.volume.as_ref().and_then(|it| it.rsplit('/').next()) == name
     });

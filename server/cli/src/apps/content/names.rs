@@ -14,7 +14,7 @@ pub(super) fn repository(name: &str) -> &str {
         .iter()
         .find_map(|it| name.strip_prefix(it))
         .unwrap_or(name);
-    name.strip_prefix("library/").unwrap_or(name)
+    name.trim_prefix("library/")
 }
 
 pub(super) fn tag(name: &str) -> &str {

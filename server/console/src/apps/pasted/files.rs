@@ -181,7 +181,7 @@ impl Disk for UserFiles {
         let tree = tree.with_top(permissions);
         let (list, exists) = (tree.list(), self.has(path) || !self.below(path).is_empty());
         let digest = hash::of(&list);
-        self.asked().lists.insert(digest, String::from_utf8_lossy(&list).into_owned());
+        self.asked().lists.insert(digest, String::from_utf8_lossy_owned(list));
         Ok(Summary { digest, exists, is_file: tree.is_file(), bytes: tree.bytes(), permissions })
     }
 }

@@ -58,7 +58,7 @@ impl Marks {
         let (marked, deployed) = (text(marked)?, text(deployed)?);
         let [name] = Vec::from_iter(self.within(&marked))[..] else { return None };
         let (before, after) = marked.split_once(&self.0[name])?;
-        Some((name.clone(), deployed.strip_prefix(before)?.strip_suffix(after)?.to_owned()))
+        Some((name.clone(), deployed.strip_circumfix(before, after)?.to_owned()))
     }
 }
 

@@ -26,7 +26,7 @@ impl Disk {
             command.args(["-ec", script]).current_dir(self.top.path().join(folder)).output();
         let output = output.unwrap();
         assert!(output.status.success(), "{output:?}");
-        String::from_utf8_lossy(&output.stdout).into_owned()
+        String::from_utf8_lossy_owned(output.stdout)
     }
 
     /// Changes the client's folder, and uploads it as the command line does. Returns the root, and how many blobs were sent.

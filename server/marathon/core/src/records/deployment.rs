@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::stored;
 use model::{AppId, RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -94,7 +95,7 @@ pub(crate) fn put_head(deployment: &Deployment, parts: u32) -> RecordWrite {
 }
 
 pub(crate) fn read_head(path: &str, value: &Bytes) -> Result<Head, DamagedRecord> {
-    postcard::from_bytes(value).map_err(|error| DamagedRecord::new(path, error))
+    stored::decode(value).map_err(|error| DamagedRecord::new(path, error))
 }
 
 pub(crate) fn read_part(path: &str, value: &Bytes) -> Result<Part, DamagedRecord> {

@@ -3,7 +3,6 @@
 //! Invariant: routes not listed here are for operators only. Handlers of listed routes must use the `Api` extractor,
 //! because `State<Api>` is not restricted to the caller's groups.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, MatchedPath, Request};
@@ -138,9 +137,9 @@ pub(super) async fn check(mut request: Request, next: Next) -> Result<Response, 
 }
 
 impl FromRequestParts<Self> for Api {
-    type Rejection = Infallible;
+    type Rejection = !;
 
-    async fn from_request_parts(head: &mut Parts, shared: &Self) -> Result<Self, Infallible> {
+    async fn from_request_parts(head: &mut Parts, shared: &Self) -> Result<Self, !> {
         let is_trusted = shared.backend.config().core.trusts_deployers;
         let scope = head.extensions.get::<Scope>().cloned();
         Ok(Self { scope: scope.map(|scope| scope.with_agent_access(is_trusted)), ..shared.clone() })

@@ -3,7 +3,6 @@
 //! Each reader has a bounded buffer; a reader that falls behind is disconnected, as in the original since 1.8. Streams
 //! end when the process stops. Events are never replayed.
 
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -147,7 +146,7 @@ pub(super) async fn stream(api: Api, request: Request) -> Result<Response, ApiEr
         stream::unfold(reader, |mut reader| async { Some((reader.next().await?, reader)) });
     let chunks = events.flat_map(stream::iter).map(move |chunk| {
         metrics.add(metrics::STREAM_BYTES, chunk.len() as u64);
-        Ok::<_, Infallible>(chunk)
+        Ok::<_, !>(chunk)
     });
     let headers = [(header::CONTENT_TYPE, "text/event-stream;charset=utf-8")];
     let mut response = (headers, Body::from_stream(chunks)).into_response();

@@ -44,8 +44,7 @@ fn is_refused(outcome: &anyhow::Result<()>) -> bool {
 
 /// Configures the HTTP client so that it posts only to the registered URL, without redirects or proxies.
 pub(super) fn builder(timeout: Duration) -> ClientBuilder {
-    // This fails only if a provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    net::tls::algorithms::install();
     Client::builder().timeout(timeout).redirect(Policy::none()).no_proxy().user_agent("ekiden")
 }
 

@@ -1,7 +1,5 @@
 //! Deliveries to receivers on the loopback interface.
 
-use std::convert::Infallible;
-
 use axum::body::Body;
 use bytes::Bytes;
 use http::{HeaderMap, Request, Response};
@@ -42,7 +40,7 @@ async fn answer(stream: impl AsyncRead + AsyncWrite + Unpin, status: u16) -> (He
         let body = body.collect().await.unwrap().to_bytes();
         slot.set((head.headers, serde_json::from_slice::<Value>(&body).unwrap())).unwrap();
         let response = Response::builder().status(status).header("location", "/elsewhere");
-        Ok::<_, Infallible>(response.body(Body::empty()).unwrap())
+        Ok::<_, !>(response.body(Body::empty()).unwrap())
     });
     let _ = http1::Builder::new()
         .keep_alive(false)
@@ -133,7 +131,10 @@ async fn https_needs_a_trusted_certificate_and_carries_the_password() {
     let certified = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let (untrusting, body) = (trusting(None), Bytes::from_static(b"{}"));
     let key = PrivatePkcs8KeyDer::from(certified.signing_key.serialize_der());
-    let server = ServerConfig::builder().with_no_client_auth();
+    let server = ServerConfig::builder_with_provider(net::tls::algorithms::all().into())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
     let server = server.with_single_cert(vec![certified.cert.der().clone()], key.into()).unwrap();
     let acceptor = TlsAcceptor::from(Arc::new(server));
     let handshake = async || acceptor.accept(accept(&listener).await).await;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use allocator::{Amounts, Quota, Weight};
 use imbl::OrdMap;
+use model::stored;
 use model::{AgentId, RecordWrite, Role, Timestamp};
 use prost::Message as _;
 use proto::mesos::v1::DurationInfo;
@@ -69,13 +70,13 @@ impl SwitchRecord {
     pub(super) fn read(path: &str, value: &[u8]) -> Result<Self, UnreadableRecord> {
         let format = |source| UnreadableRecord::Format { path: path.to_owned(), source };
         if path == WEIGHTS {
-            let StoredWeights::V1 { thousandths } = postcard::from_bytes(value).map_err(format)?;
+            let StoredWeights::V1 { thousandths } = stored::decode(value).map_err(format)?;
             let weights = thousandths.into_iter();
             let weights = weights.map(|(role, n)| (Role::from(role), Weight::from_thousandths(n)));
             return Ok(Self::Weights(weights.collect()));
         }
         if path == QUOTAS {
-            let StoredQuotas::V1(stored) = postcard::from_bytes(value).map_err(format)?;
+            let StoredQuotas::V1(stored) = stored::decode(value).map_err(format)?;
             let quotas = stored.into_iter().map(|(role, guarantees, limits)| {
                 Quota::new(guarantees, limits).map(|it| (role, it))
             });
@@ -85,8 +86,7 @@ impl SwitchRecord {
                 .map_err(UnreadableRecord::Quota);
         }
         if path == MAINTENANCE {
-            let StoredMaintenance::V1 { schedule, down } =
-                postcard::from_bytes(value).map_err(format)?;
+            let StoredMaintenance::V1 { schedule, down } = stored::decode(value).map_err(format)?;
             let schedule = Schedule::decode(schedule.as_slice())
                 .map_err(|source| UnreadableRecord::Message { path: path.to_owned(), source })?;
             let down = down.iter().map(|(hostname, ip)| Machine::new(hostname, ip)).collect();
@@ -98,7 +98,7 @@ impl SwitchRecord {
             .strip_prefix(DEACTIVATED)
             .and_then(AgentId::named)
             .ok_or_else(|| UnreadableRecord::Path(path.to_owned()))?;
-        let StoredDeactivation::V1 { drain } = postcard::from_bytes(value).map_err(format)?;
+        let StoredDeactivation::V1 { drain } = stored::decode(value).map_err(format)?;
         let drain = drain.map(|stored| Drain {
             started_at: stored.started_at,
             max_grace_period: stored

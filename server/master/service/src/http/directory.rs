@@ -2,7 +2,6 @@
 //!
 //! Each line is generated only after the client has consumed the previous one, so slow clients cause no backlog.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,7 +29,7 @@ pub(super) async fn stream(State(shared): State<Arc<Shared>>, extensions: Extens
     let caller = Caller::of(&extensions);
     let lines = unfold((shared, caller, None), |(shared, caller, previous)| async move {
         let (line, current) = next_line(&shared, caller.clone(), previous).await?;
-        Some((Ok::<_, Infallible>(line), (shared, caller, Some(current))))
+        Some((Ok::<_, !>(line), (shared, caller, Some(current))))
     });
     ([(CONTENT_TYPE, "application/x-ndjson")], Body::from_stream(lines)).into_response()
 }

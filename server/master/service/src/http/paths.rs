@@ -121,7 +121,7 @@ pub(super) fn endpoint(path: &str) -> Option<Endpoint> {
         return None;
     }
     let path = path.trim_matches('/');
-    let path = path.strip_prefix("master/").unwrap_or(path);
+    let path = path.trim_prefix("master/");
     let mut prefix = path;
     loop {
         if let Some(endpoint) = exact(prefix) {

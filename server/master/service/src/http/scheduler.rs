@@ -6,7 +6,6 @@ mod acknowledgements;
 mod acls;
 mod principal;
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -138,7 +137,7 @@ fn refuse(kind: call::Type, headers: &HeaderMap, rejection: Rejection) -> Respon
     let record = media.record(&Event { r#type, error, ..Event::default() });
     // Clients expect a stream id and a chunked body before they read any event.
     let id = [(STREAM_ID, uuid::Uuid::new_v4().to_string())];
-    let chunks = futures_util::stream::iter([Ok::<_, Infallible>(record)]);
+    let chunks = futures_util::stream::iter([Ok::<_, !>(record)]);
     (id, [(CONTENT_TYPE, media.content_type())], Body::from_stream(chunks)).into_response()
 }
 

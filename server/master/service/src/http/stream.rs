@@ -3,7 +3,6 @@
 //! Compat: each record is a chunk of its own, as in Mesos, because some libraries take only one event from a chunk.
 //! Several chunks still share a write.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -75,7 +74,7 @@ impl<E: Encoder> OpenStream<E> {
     fn into_body(self) -> Body {
         Body::from_stream(stream::unfold(self, |mut open_stream| async move {
             let chunk = open_stream.next().await?;
-            Some((Ok::<_, Infallible>(chunk), open_stream))
+            Some((Ok::<_, !>(chunk), open_stream))
         }))
     }
 

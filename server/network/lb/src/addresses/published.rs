@@ -50,8 +50,8 @@ pub(super) fn address(
 ) -> String {
     let address = with_port(host, it.number(settings));
     match it.door {
-        Door::Http => format!("http://{}/", address.strip_suffix(":80").unwrap_or(&address)),
-        Door::Https => format!("https://{}/", address.strip_suffix(":443").unwrap_or(&address)),
+        Door::Http => format!("http://{}/", address.trim_suffix(":80")),
+        Door::Https => format!("https://{}/", address.trim_suffix(":443")),
         Door::Own(_) | Door::Closed => service_address(service, host, it.port),
     }
 }

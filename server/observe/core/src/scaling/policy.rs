@@ -67,7 +67,7 @@ impl Watch {
         let is_short = load.total > capacity + capacity * TOLERANCE / 100;
         let wish = |total| rule.bound(needed(rule, total).max(1));
         let basis = if is_short {
-            Some(load.total).filter(|_| instances < rule.max && !is_waiting)
+            (instances < rule.max && !is_waiting).then_some(load.total)
         } else {
             Some(peak).filter(|it| *it != UNKNOWN && wish(*it) < instances)
         };

@@ -35,8 +35,7 @@ pub(super) fn check(receiver: &Receiver, access: &Access) -> Result<(), String> 
 }
 
 pub(super) async fn send(receiver: &Receiver, access: &Access, message: &Message) -> Answer {
-    // This fails only if a provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    net::tls::algorithms::install();
     let attempt = async {
         match receiver.kind {
             Kind::Mail => Box::pin(mail(receiver, access, message)).await,

@@ -48,7 +48,7 @@ pub(super) fn encode(tier: UsePeriod, slot: u64, points: Points) -> Vec<Block> {
     let mut blocks = BTreeMap::<i64, Vec<u8>>::new();
     for entry in points {
         let block = blocks.entry(ids_of(entry.0, tier, slot..slot + 1).0.start).or_default();
-        postcard::to_io(&entry, block).expect("numbers can always be written to memory");
+        postcard::to_extend(&entry, block).expect("numbers can always be written to memory");
     }
     blocks.into_iter().collect()
 }

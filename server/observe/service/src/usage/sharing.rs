@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use console_data::UsePeriod;
+use model::stored;
 use store::Block;
 
 use super::{BATCH_BYTES, Usage, layout};
@@ -18,10 +19,10 @@ impl Usage {
     /// Answers a query of another master, given without its prefix.
     pub(crate) async fn export(&self, query: &[u8]) -> Option<Bytes> {
         let mut blocks = Vec::new();
-        for ids in postcard::from_bytes::<[Range<i64>; 3]>(query).ok()? {
+        for ids in stored::decode::<[Range<i64>; 3]>(query).ok()? {
             blocks.extend(self.0.blocks.first(ids, BATCH_BYTES).await.ok()?);
         }
-        postcard::to_stdvec(&blocks).ok().map(Bytes::from)
+        postcard::to_vec(&blocks).ok().map(Bytes::from)
     }
 
     /// Whether asking is worthwhile. The leader adds blocks only once in a step.
@@ -43,8 +44,10 @@ impl Usage {
                     ids.start = newest + 1;
                 }
             }
-            let answer = ask(postcard::to_io(&wanted, self.prefix().to_vec())?.into()).await?;
-            let blocks: Vec<Block> = postcard::from_bytes(&answer)?;
+            let mut query = self.prefix().to_vec();
+            postcard::to_extend(&wanted, &mut query)?;
+            let answer = ask(query.into()).await?;
+            let blocks: Vec<Block> = stored::decode(&answer)?;
             if blocks.is_empty() {
                 return Ok(());
             }

@@ -22,7 +22,7 @@ impl runtime::Core for Slow {
     type Command = Work;
     type Effect = Nothing;
     type Write = RecordWrite;
-    type Timer = Infallible;
+    type Timer = !;
     type Snapshot = ();
 
     fn handle(&mut self, _: Now, Work { started, resumed, done }: Work) -> Vec<Nothing> {
@@ -33,11 +33,11 @@ impl runtime::Core for Slow {
 
     fn snapshot(&self) {}
 
-    fn classify(effect: Nothing) -> Output<RecordWrite, Infallible, Nothing> {
+    fn classify(effect: Nothing) -> Output<RecordWrite, !, Nothing> {
         match effect {}
     }
 
-    fn timer_fired(timer: Infallible) -> Self::Command {
+    fn timer_fired(timer: !) -> Self::Command {
         match timer {}
     }
 }

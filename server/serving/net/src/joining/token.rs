@@ -95,7 +95,7 @@ impl fmt::Display for Invitation {
         write!(f, "{id}.{secret}")?;
         authority.iter().try_for_each(|authority| write!(f, ".{authority}"))?;
         let master = self.master.to_string();
-        write!(f, "@{}", master.strip_suffix(&format!(":{MASTER_PORT}")).unwrap_or(&master))
+        write!(f, "@{}", master.trim_suffix(&format!(":{MASTER_PORT}")))
     }
 }
 

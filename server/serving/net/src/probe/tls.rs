@@ -3,7 +3,6 @@
 use std::sync::{Arc, OnceLock};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::ring;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
 use tokio::net::TcpStream;
@@ -21,7 +20,7 @@ pub(super) async fn connect(host: &str, stream: TcpStream) -> Result<TlsStream<T
 fn config() -> Arc<ClientConfig> {
     static CONFIG: OnceLock<Arc<ClientConfig>> = OnceLock::new();
     let config = CONFIG.get_or_init(|| {
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(crate::tls::algorithms::all());
         let mut schemes = provider.signature_verification_algorithms.supported_schemes();
         schemes.extend([SignatureScheme::ECDSA_NISTP521_SHA512, SignatureScheme::ED448]);
         let verifier = Arc::new(Anybody { schemes });

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use rustls::SupportedProtocolVersion;
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::{self, cipher_suite, kx_group};
+use rustls::crypto::ring::{cipher_suite, kx_group};
 use rustls::pki_types::CertificateDer;
 
 use super::Role;
@@ -80,7 +80,7 @@ impl Settings {
             max_issuers: 4,
             allows_plain: false,
             versions: rustls::ALL_VERSIONS.to_vec(),
-            provider: Arc::new(ring::default_provider()),
+            provider: Arc::new(super::algorithms::all()),
             handshake_timeout: Duration::from_secs(10),
         }
     }
@@ -109,7 +109,7 @@ impl Settings {
 /// Builds a crypto provider from OpenSSL-style cipher and curve lists. As in OpenSSL, `ciphers`
 /// does not affect TLS 1.3.
 pub fn provider(ciphers: Option<&str>, curves: &str) -> anyhow::Result<CryptoProvider> {
-    let mut provider = ring::default_provider();
+    let mut provider = super::algorithms::all();
     if let Some(ciphers) = ciphers {
         let known = [
             (

@@ -178,6 +178,6 @@ pub fn is_administration(method: &Method, path: &str) -> bool {
 pub(crate) fn is_below_endpoint(path: &str, endpoint: &str) -> bool {
     let path = percent_decode_str(path).decode_utf8_lossy();
     let path = path.trim_matches('/');
-    let rest = path.strip_prefix("master/").unwrap_or(path).strip_prefix(endpoint);
+    let rest = path.trim_prefix("master/").strip_prefix(endpoint);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }

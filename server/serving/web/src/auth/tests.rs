@@ -4,7 +4,6 @@ mod agents;
 mod expiry;
 mod schedulers;
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,9 +46,8 @@ impl Master {
         let accounts = Accounts::new(node.session(), Arc::new(ClusterSecret::of_masters(None, 1)));
         tokio::spawn(accounts.clone().run(election, folder.path().to_owned()));
         accounts.until(|records| records.key.is_some()).await;
-        let endless = || async {
-            Body::from_stream(futures_util::stream::pending::<Result<Bytes, Infallible>>())
-        };
+        let endless =
+            || async { Body::from_stream(futures_util::stream::pending::<Result<Bytes, !>>()) };
         let gate = Arc::new(Gate { rules, source: Source::Replica(accounts.clone()) });
         let registrar = Registrar { accounts: accounts.clone(), election, cluster: node.cluster() };
         let router = user_routes(registrar)

@@ -76,7 +76,7 @@ fn read_regular_file(path: &str) -> io::Result<String> {
 
 /// The lines that are neither empty nor comments.
 fn lines(option: &str, path: &str, text: String) -> Result<Vec<String>, Error> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
+    let text = text.trim_prefix('\u{feff}');
     let mut found = Vec::new();
     for line in text.lines().map(str::trim_start) {
         if line.is_empty() || line.starts_with('#') {

@@ -8,7 +8,6 @@ use std::process::Command;
 use std::sync::Arc;
 
 use rustls::ServerConfig;
-use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -72,7 +71,7 @@ TQ4sUCG5a0wDi8fmmUqvvxBmlo33vm1R0/kOlVygZaDbhzu4ppkIjgbB\n\
 async fn serve() -> u16 {
     let certificate = CertificateDer::from_pem_slice(CERTIFICATE.as_bytes()).unwrap();
     let key = PrivateKeyDer::from_pem_slice(KEY.as_bytes()).unwrap();
-    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(net::tls::algorithms::all()))
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()
@@ -131,8 +130,8 @@ async fn a_tls_server_is_accepted_only_if_its_authority_is_trusted() {
             .arg("fetcher::tests::tls::a_tls_server_is_accepted_only_if_its_authority_is_trusted");
         child.env(CASE, case).env("SSL_CERT_FILE", &file).env_remove("SSL_CERT_DIR");
         let output = child.output().unwrap();
-        let printed = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
+        let printed =
+            String::from_utf8_lossy_owned(output.stdout) + &String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && printed.contains("1 passed"), "{case}: {printed}");
     }
 }

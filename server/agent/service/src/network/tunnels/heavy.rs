@@ -114,7 +114,7 @@ fn shell(script: &str) -> String {
         .output()
         .unwrap();
     assert!(output.status.success(), "{script}: {output:?}");
-    String::from_utf8_lossy(&output.stdout).into_owned()
+    String::from_utf8_lossy_owned(output.stdout)
 }
 
 fn switch() {

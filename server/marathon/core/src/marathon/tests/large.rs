@@ -98,7 +98,7 @@ fn store_as_single_record(world: &mut World) {
         parts.insert((id.clone(), number), records::read_part(&path, &value).unwrap());
     }
     let whole = Head::V1(head.assemble(&id, &mut parts).unwrap());
-    world.records.insert(path, postcard::to_stdvec(&whole).unwrap().into());
+    world.records.insert(path, postcard::to_vec(&whole).unwrap().into());
 }
 
 #[test]

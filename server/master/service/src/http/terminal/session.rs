@@ -1,6 +1,5 @@
 //! The agent's side of a terminal.
 
-use std::convert::Infallible;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -62,7 +61,7 @@ impl Agent<'_> {
         let mut headers = HeaderMap::new();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(RECORDIO));
         headers.insert("message-content-type", MEDIA.content_type());
-        let body = Body::from_stream(records.map(Ok::<_, Infallible>));
+        let body = Body::from_stream(records.map(Ok::<_, !>));
         let fed = accepted(self.relay.call(self.id, self.client, headers, body).await).await;
         if fed.is_err() {
             // A program that ends while input is on its way breaks this call too. Its output then has the last word.

@@ -123,10 +123,7 @@ fn role_series(name: &str) -> Option<Series<'_>> {
     let name = name.strip_prefix("allocator/mesos/")?;
     let (family, role) = match name.strip_prefix("offer_filters/roles/") {
         Some(rest) => ("allocator_offer_filters", rest.strip_suffix("/active")?),
-        None => (
-            "allocator_dominant_share",
-            name.strip_prefix("roles/")?.strip_suffix("/shares/dominant")?,
-        ),
+        None => ("allocator_dominant_share", name.strip_circumfix("roles/", "/shares/dominant")?),
     };
     Some(labeled(Gauge, family, "role", role))
 }
