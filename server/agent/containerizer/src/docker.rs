@@ -200,14 +200,9 @@ impl Docker {
             &client_version,
         )
         .map_err(|source| self.error(operation, header_timeout, source))?;
-        // Add the API version to each request's path ourselves. This version of bollard accepts an API version as a
-        // setting, but does not put it into requests.
         let names = self.names();
         Ok(client.with_request_modifier(move |mut request| {
             names.redirect(request.uri_mut());
-            if let Ok(uri) = version.prefixed(request.uri()) {
-                *request.uri_mut() = uri;
-            }
             request
         }))
     }

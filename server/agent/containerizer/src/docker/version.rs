@@ -8,7 +8,7 @@ use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{Method, Request, StatusCode, Uri};
+use http::{Method, Request, StatusCode};
 use serde::Deserialize;
 
 use super::Docker;
@@ -47,14 +47,6 @@ impl ApiVersion {
             ));
         }
         Ok(version)
-    }
-
-    /// The same URI with the version in front of its path.
-    pub(super) fn prefixed(self, uri: &Uri) -> Result<Uri, http::Error> {
-        let path = uri.path_and_query().map_or("/", |path| path.as_str());
-        let mut parts = uri.clone().into_parts();
-        parts.path_and_query = Some(format!("/v{self}{path}").parse()?);
-        Ok(Uri::from_parts(parts)?)
     }
 }
 
@@ -145,18 +137,11 @@ mod tests {
             |oldest, newest| ApiVersion::agreed(ApiVersion(1, oldest), ApiVersion(1, newest));
         assert_eq!(agreed(12, 41), Ok(ApiVersion(1, 41)));
         assert_eq!(agreed(44, 60), Ok(NEWEST));
-        for (oldest, newest) in [(54, 60), (12, 29)] {
+        for (oldest, newest) in [(58, 60), (12, 29)] {
             let message = agreed(oldest, newest).unwrap_err();
             assert!(message.contains(&format!("1.{oldest} to 1.{newest}")), "{message}");
         }
         // Versions compare as numbers, not as text: 1.9 is older than 1.41.
         assert!(ApiVersion::parse("1.9") < ApiVersion::parse("1.41"));
-    }
-
-    #[test]
-    fn the_version_is_prepended_to_the_path() {
-        let uri = "unix://2f72756e/containers/json?all=true".parse().unwrap();
-        let prefixed = ApiVersion(1, 41).prefixed(&uri).unwrap();
-        assert_eq!(prefixed.to_string(), "unix://2f72756e/v1.41/containers/json?all=true");
     }
 }
