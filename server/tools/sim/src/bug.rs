@@ -47,9 +47,6 @@ pub enum Bug {
     CopyNotMade,
     /// An agent has the same boot id after every reboot.
     RebootNotNoticed,
-    /// A voter extends the raft leader's lease, restarts, and then votes for another candidate before that lease has
-    /// expired.
-    VoterForgetsLease,
     /// A ZooKeeper client's unanswered write is submitted again when its session resumes.
     WriteRepeated,
     /// A ZooKeeper server answers a sync without asking the raft leader.
@@ -68,7 +65,7 @@ pub enum Bug {
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 26] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -88,7 +85,6 @@ impl Bug {
         Self::ReasonMisread,
         Self::CopyNotMade,
         Self::RebootNotNoticed,
-        Self::VoterForgetsLease,
         Self::WriteRepeated,
         Self::SyncSkipped,
         Self::EventAfterReply,

@@ -86,11 +86,7 @@ struct Scenario {
 impl Scenario {
     fn new(seed: u64, count: usize, options: Options) -> Self {
         let (mut random, now) = (Random::new(seed), Instant::from_secs(1_000));
-        let mut masters = Masters::new(random.next(), count, Timing::default(), now);
-        masters
-            .hosts
-            .iter_mut()
-            .for_each(|host| host.forgets_lease = options.bug == Some(Bug::VoterForgetsLease));
+        let masters = Masters::new(random.next(), count, Timing::default(), now);
         Self {
             counters: Election::ALL.map(|election| Counter::new(election, count, options.bug)),
             clients: Clients::default(),

@@ -48,8 +48,6 @@ pub(crate) struct Host {
     pub(crate) clock: Instant,
     pub(crate) paused_until: Instant,
     pub(crate) disk_stalled_until: Instant,
-    /// Injected bug: after a restart, the process ignores any leader lease that it may have granted before.
-    pub(crate) forgets_lease: bool,
     process: Option<Process>,
 }
 
@@ -88,7 +86,6 @@ impl Masters {
             clock: now + random.millis(0, 1_000_000),
             paused_until: now,
             disk_stalled_until: now,
-            forgets_lease: false,
             process: None,
         };
         Self {

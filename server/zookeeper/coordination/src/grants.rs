@@ -104,7 +104,7 @@ impl Replica {
 
     /// Whether this node may vote. After this node has acknowledged a raft leader, that leader may renew leases on the
     /// strength of the acknowledgement. This node must therefore not help to elect a new leader until those leases have
-    /// expired. Openraft has a similar rule, but does not enforce it after a restart, during a leadership transfer, or
+    /// expired. Openraft has a similar rule, but does not enforce it during a leadership transfer, or
     /// when a leader is deposed.
     pub(crate) fn may_vote(&self) -> bool {
         let (grants, timing, now) = (lock(&self.grants), self.config.timing, self.now());

@@ -138,16 +138,30 @@ impl LeaseRenewer {
     }
 
     fn report(&self) -> Report {
-        let applied = self.replica.published.index();
-        let is_stuck =
-            self.target.is_some_and(|(index, since)| applied < index && self.is_long_ago(since));
+        let is_stuck = self
+            .target
+            .is_some_and(|(index, since)| self.reached() < index && self.is_long_ago(since));
         let can_lead = !is_stuck && !self.should_step_down(&self.replica.members.borrow());
         Report {
             session: can_lead.then(|| self.session_lease.session()),
-            applied,
+            applied: self.replica.published.index(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             newest_format: self.replica.config.newest_format,
             is_disk_full: self.replica.log.storage().is_full(),
+        }
+    }
+
+    /// The log index up to which this node has kept up.
+    ///
+    /// Raft applies committed entries before they are on this node's disk. But a follower whose disk hangs gets further
+    /// entries only each time that the leader's request has timed out, which is far too slow to lead with.
+    fn reached(&self) -> u64 {
+        let applied = self.replica.published.index();
+        let is_follower =
+            self.replica.leader().is_some_and(|it| it.node_id != self.replica.identity.id);
+        match self.replica.log.first_unwritten().filter(|_| is_follower) {
+            Some(unwritten) => applied.min(unwritten.saturating_sub(1)),
+            None => applied,
         }
     }
 
@@ -165,7 +179,7 @@ impl LeaseRenewer {
     /// Starts opening a session if this process has none and is healthy enough to lead.
     async fn ensure_session(&mut self, renewal: &Renewal) {
         let newest = (renewal.committed, self.replica.now());
-        if self.replica.published.index() < self.target.get_or_insert(newest).0 {
+        if self.reached() < self.target.get_or_insert(newest).0 {
             return;
         }
         self.target = Some(newest);

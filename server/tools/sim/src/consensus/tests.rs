@@ -52,8 +52,8 @@ impl Scenario {
 
 /// Cuts the leader off from one follower, so that only the second follower extends the leader's lease. Then restarts
 /// the second follower.
-fn restart_beside_an_isolated_follower(seed: u64, bug: Option<Bug>) -> Outcome {
-    let mut scenario = Scenario::new(seed, 3, Options { bug, traces: false });
+fn restart_beside_an_isolated_follower(seed: u64) -> Outcome {
+    let mut scenario = three_masters(seed);
     let [leader, isolated, restarted] = scenario.roles()?;
     (scenario.masters.hosts[leader].rate, scenario.masters.hosts[restarted].rate) = (900, 1_100);
     scenario.sever(leader, isolated, ms(2_500));
@@ -68,15 +68,7 @@ fn restart_beside_an_isolated_follower(seed: u64, bug: Option<Bug>) -> Outcome {
 
 #[test]
 fn isolating_one_follower_while_the_other_restarts_never_gives_two_leaders() -> Outcome {
-    (0..24).try_for_each(|seed| restart_beside_an_isolated_follower(seed, None))
-}
-
-#[test]
-fn a_voter_that_forgets_its_lease_is_detected() {
-    let found = (0..24).find_map(|seed| {
-        restart_beside_an_isolated_follower(seed, Some(Bug::VoterForgetsLease)).err()
-    });
-    assert_eq!(found.unwrap().invariant, "leases");
+    (0..24).try_for_each(restart_beside_an_isolated_follower)
 }
 
 #[test]

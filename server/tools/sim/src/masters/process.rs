@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use coordination::{Clients, Config, Execution, Node, StartError, Stepped};
@@ -72,16 +72,10 @@ impl Process {
         let runtime = builder.build().expect("a runtime without I/O always starts");
         let (boot_clock, disk) =
             (Arc::new(AtomicU64::new(host.clock.as_nanos())), Arc::new(Notify::new()));
-        let (clock, disk_signal, forgets) =
-            (Arc::clone(&boot_clock), Arc::clone(&disk), AtomicBool::new(host.forgets_lease));
+        let (clock, disk_signal) = (Arc::clone(&boot_clock), Arc::clone(&disk));
         let config = Config {
             network: Some(Arc::clone(&port) as _),
-            // A node takes its first clock reading as its start time. The injected bug backdates that reading. The node
-            // then believes that it started long ago, and that any lease it granted before the restart has expired.
-            boot_clock: Arc::new(move || match forgets.swap(false, Ordering::Relaxed) {
-                true => Instant::ZERO,
-                false => Instant::from_nanos(clock.load(Ordering::Relaxed)),
-            }),
+            boot_clock: Arc::new(move || Instant::from_nanos(clock.load(Ordering::Relaxed))),
             execution: Execution::Stepped(Stepped {
                 seed,
                 disk_step: Arc::new(move || Arc::clone(&disk_signal).notified_owned().boxed()),

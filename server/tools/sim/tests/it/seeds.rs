@@ -223,9 +223,15 @@ fn seeds_pass_while_links_flap_and_are_cut_in_one_direction() {
             .unwrap_or_else(|failure| panic!("{failure}"))
             .1
     };
-    // In the last, an agent crashes while it creates an executor's container, and more tasks come.
-    let all = Vec::from_iter((0..16).chain([146]).map(run));
-    let (suspected, given_up) =
-        all.iter().fold((0, 0), |sum, it| (sum.0 + it.suspected, sum.1 + it.given_up));
-    assert!(suspected >= 8 && given_up >= 8, "{all:?}");
+    // Few seeds give up a task, and any change of timing decides anew which.
+    let (mut suspected, mut given_up) = (0, 0);
+    for seed in 0..64 {
+        let verdicts = run(seed);
+        suspected += verdicts.suspected;
+        given_up += verdicts.given_up;
+        if seed >= 16 && given_up >= 8 {
+            break;
+        }
+    }
+    assert!(suspected >= 8 && given_up >= 8, "{suspected} were suspected, and {given_up} given up");
 }

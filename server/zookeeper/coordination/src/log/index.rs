@@ -62,6 +62,12 @@ impl LogIndex {
         LogState { last_purged_log_id: self.purged, last_log_id: self.last }
     }
 
+    /// Index of the oldest entry that is not on disk yet.
+    pub(crate) fn first_unwritten(&self) -> Option<u64> {
+        let written = self.newest.partition_point(|entry| Some(entry.index()) <= self.written);
+        self.newest.get(written).map(|entry| entry.index())
+    }
+
     /// Appends entries, which can be read immediately.
     pub(crate) fn append(&mut self, entries: &[EntryOf<TypeConfig>]) {
         for entry in entries {

@@ -154,6 +154,11 @@ impl LogStore {
         self.reader.bounds(self.end.clone())
     }
 
+    /// Index of the oldest entry that is not on disk yet.
+    pub(crate) fn first_unwritten(&self) -> Option<u64> {
+        lock(&self.reader.index).first_unwritten()
+    }
+
     /// Increases the log's growth counter by the size of the entries that are already stored after index `entry`.
     pub(crate) fn grown_since(&self, entry: Option<u64>) {
         let index = lock(&self.reader.index);
