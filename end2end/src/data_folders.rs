@@ -1,6 +1,6 @@
 //! Data folders written by earlier builds of the program. Later builds must be able to start from them.
 //!
-//! Each folder is archived as `end2end/fixtures/data-folders/NAME.tar.gz`. The matching `NAME.json` contains the state
+//! Each folder is archived as `end2end/fixtures/data-folders/NAME.tar.gz`. Its member `recorded.json` contains the state
 //! that the cluster reported at that time. `cargo xtask data-folder NAME` adds an archive ([`make`]); see the
 //! `README.md` next to the archives.
 
@@ -44,6 +44,9 @@ use crate::{
 /// Third octet of the network used by the saved data folders. It is fixed because an agent keeps its id only if its
 /// address stays the same.
 const NETWORK: u8 = 252;
+
+/// The member of an archive with what its cluster reported.
+const RECORDED: &str = "./recorded.json";
 
 /// Size limit of a packed folder in the repository.
 const MAX_BYTES: u64 = 400 * 1024;
@@ -100,8 +103,15 @@ fn archive(name: &str) -> PathBuf {
 
 /// The state that the cluster reported when its data folder was archived.
 pub fn recorded_state(name: &str) -> Result<Value> {
-    let text = fs::read_to_string(fixture(&format!("data-folders/{name}.json")))?;
-    serde_json::from_str(&text).with_context(|| format!("`{name}.json` is not valid JSON"))
+    let mut tar = std::process::Command::new("tar");
+    let output = tar
+        .args(["--extract", "--gzip", "--to-stdout", "--file"])
+        .arg(archive(name))
+        .arg(RECORDED)
+        .output()?;
+    ensure!(output.status.success(), "the data folder `{name}` has no {RECORDED}: {output:?}");
+    serde_json::from_slice(&output.stdout)
+        .with_context(|| format!("{RECORDED} of `{name}` is not valid JSON"))
 }
 
 /// Unpacks a data folder and returns a cluster for it, not yet started. The cluster is configured not to remove old
@@ -111,6 +121,7 @@ pub async fn unpack(name: &str) -> Result<Cluster> {
     let data = TempDir::with_prefix("ekiden-")?;
     let mut tar = Command::new("tar");
     tar.arg("--extract").arg("--gzip").arg("--file").arg(archive(name));
+    tar.arg(format!("--exclude={RECORDED}"));
     let unpacked = tar.arg("--directory").arg(data.path()).status().await?;
     ensure!(unpacked.success(), "`{name}` could not be unpacked");
     let mut cluster = Cluster::with_data(data, network, 1)?;
@@ -248,9 +259,8 @@ pub async fn make(name: &str) -> Result<()> {
     commands::end_all(cluster.data());
     let packed = TempDir::with_prefix("ekiden-")?;
     let folder = packed.path().join("folder.tar.gz");
+    fs::write(cluster.data().join(RECORDED), state.to_string())?;
     pack(cluster.data(), &folder).await?;
-    let text = serde_json::to_string_pretty(&state)? + "\n";
-    fs::write(fixture(&format!("data-folders/{name}.json")), text)?;
     Ok(fs::copy(folder, archive(name)).map(drop)?)
 }
 
