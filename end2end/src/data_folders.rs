@@ -9,6 +9,7 @@ mod additions;
 mod alerts;
 mod content;
 mod domains;
+mod folders;
 mod groups;
 mod jobs;
 mod machines;
@@ -169,6 +170,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "alerts": alerts::describe(cluster).await?,
         "content": content::describe(cluster).await?,
         "domains": domains::describe(cluster).await?,
+        "folders": folders::describe(cluster).await?,
         "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "projects": projects::describe(cluster).await?,
@@ -245,6 +247,7 @@ pub async fn make(name: &str) -> Result<()> {
     domains::create(&cluster, "in-log").await?;
     additions::create_offsite(&cluster).await?;
     content::create(&cluster, "in-log").await?;
+    folders::create(&cluster).await?;
     jobs::create(&cluster, "in-log").await?;
     projects::create(&cluster, "in-log").await?;
     alerts::create(&cluster, "in-log").await?;

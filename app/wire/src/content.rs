@@ -163,7 +163,28 @@ pub struct Adopted {
     pub hosts: Vec<String>,
 }
 
-/// Asks what a tree would replace in a writable folder.
+/// What a deploy does to a writable folder once a program has written to it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FolderPolicy {
+    /// The files on the cluster are data, and stay as they are.
+    Keep,
+    /// They are source, and get the user's changes.
+    Sync,
+}
+
+impl FolderPolicy {
+    pub const ALL: [Self; 2] = [Self::Keep, Self::Sync];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Keep => "keep",
+            Self::Sync => "sync",
+        }
+    }
+}
+
+/// Asks what a tree would change in a writable folder.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Compare {
@@ -171,7 +192,10 @@ pub struct Compare {
     pub app: String,
     /// As in its definition: `volume:NAME@DIGEST` or `copy:NAME@DIGEST`.
     pub host_path: String,
-    /// Whether the tree's files replace those conflicts now.
+    /// Is stored for the folder first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub policy: Option<FolderPolicy>,
+    /// Whether the tree's files replace the conflicts now. Only for a folder with the policy `sync`.
     #[serde(default)]
     pub overwrite: bool,
 }
@@ -179,16 +203,22 @@ pub struct Compare {
 /// The answer to a [`Compare`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Comparisons {
+    /// `None` until somebody has chosen.
+    pub policy: Option<FolderPolicy>,
     /// One for each machine on which a program has written to the folder.
     pub written: Vec<Comparison>,
 }
 
-/// What both a program and a tree have changed on one machine.
+/// How a tree differs from a written folder on one machine.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Comparison {
     pub host: String,
-    /// The first 100 paths.
+    /// The first 100 paths that the tree would add, replace or remove, with the conflicts among them.
+    pub changes: Vec<String>,
+    /// How many changes there are in all.
+    pub change_count: usize,
+    /// The first 100 paths that both a program and the tree have changed.
     pub conflicts: Vec<String>,
-    /// How many there are in all.
+    /// How many conflicts there are in all.
     pub count: usize,
 }

@@ -16,6 +16,8 @@ pub const MAX_SOURCE_BYTES: usize = 200 * 1_024;
 
 /// The label with the name that a compose file has for a pinned image. An edit of the image removes it.
 pub const IMAGE_LABEL: &str = "EKIDEN_IMAGE";
+/// The label with the paths of that image's `VOLUME`s as JSON, if it has any.
+pub const IMAGE_VOLUMES_LABEL: &str = "EKIDEN_IMAGE_VOLUMES";
 
 /// The body of a PATCH. `Debug` shows nothing of an edit, since variables may be passwords.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -31,6 +31,7 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     for part in [
         "groups",
         "domains",
+        "folders",
         "settings",
         "reservations",
         "residents",

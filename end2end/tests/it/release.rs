@@ -142,7 +142,22 @@ async fn an_edit_keeps_what_the_program_wrote(shop: &Workshop) -> Result<()> {
     prints(shop, "web", "echo mine | tee /data/notes /data/row > /cache/entry", "").await?;
     let before = shop.sent().await?;
     shop.run("echo two | tee app/version site/page data/settings data/notes").await?;
-    let printed = shop.run(DEPLOY).await?;
+    let running = outline(shop).await?;
+    let (is_done, printed) = shop.attempt(&format!("{DEPLOY} --overwrite")).await?;
+    ensure!(
+        !is_done && printed.contains("--keep ./data") && printed.contains("settings"),
+        "{printed}"
+    );
+    ensure!(outline(shop).await? == running, "a refused deploy has changed the project");
+    shop.run(&format!("{DEPLOY} --keep data")).await?;
+    prints(
+        shop,
+        "web",
+        "echo $(cat /version /data/notes); ! grep -q two /data/settings",
+        "two mine",
+    )
+    .await?;
+    let printed = shop.run(&format!("{DEPLOY} --sync ./data")).await?;
     let sent = shop.sent().await? - before;
     ensure!(sent < FEW_BYTES, "{sent} bytes were sent for a few lines");
     for words in ["notes", "--overwrite", "/shop/web is tied to 192.0.2.1"] {

@@ -31,7 +31,9 @@ pub(crate) use self::ca::ClientTls;
 pub use self::cluster::{ClusterCommand, MarathonTarget, MemberCommand, Target};
 pub(crate) use self::containers::{Choice, CpFlags, ExecFlags, ProgramFlags, RunFlags};
 pub use self::daily::DailyCommand;
-pub(crate) use self::daily::{AppCommand, Changing, ComposeFlags, DeployFlags, LogsFlags, Waiting};
+pub(crate) use self::daily::{
+    AppCommand, Changing, ComposeFlags, DeployFlags, FolderFlags, LogsFlags, Waiting,
+};
 pub(crate) use self::domain::{AddFlags, AuthorityFlags, DomainCommand, SettingsFlags};
 pub use self::examples::with_examples;
 pub(crate) use self::image::{ImageCommand, ImageFlags};

@@ -2,6 +2,7 @@
 
 use model::content::{COPY_PREFIX, Digest, FILES_PREFIX};
 use model::docker::VOLUME_PREFIX;
+use model::protocol::OwnLabel;
 use model::standing::Standing;
 use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::volume::Mode;
@@ -20,6 +21,8 @@ pub struct ContentMount {
     pub path: String,
     /// What it is.
     pub source: Source,
+    /// Whether it gets the changes of its tree although a program has written to it.
+    pub is_synced: bool,
 }
 
 /// What a [`ContentMount`] is.
@@ -73,6 +76,9 @@ pub(crate) fn take_mounts(
     folder: &str,
 ) -> Result<Vec<ContentMount>, Unrunnable> {
     let (mut mounts, number) = (Vec::new(), Standing::of(task).and_then(|it| it.number));
+    let synced = OwnLabel::SyncedFolders.value_in(task.labels.as_ref());
+    let synced: Vec<String> =
+        synced.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
     for volume in task.container.iter_mut().flat_map(|it| &mut it.volumes) {
         let Some(source) = Source::of(volume.host_path(), number) else { continue };
         if matches!(source, Source::Files(_)) && volume.mode() != Mode::Ro {
@@ -83,7 +89,11 @@ pub(crate) fn take_mounts(
         }
         let path = format!("{folder}/{}", mounts.len());
         volume.host_path = Some(path.clone());
-        mounts.push(ContentMount { path, source });
+        mounts.push(ContentMount {
+            path,
+            source,
+            is_synced: synced.contains(&volume.container_path),
+        });
     }
     Ok(mounts)
 }
@@ -113,5 +123,21 @@ mod tests {
         for plain in ["files:site", "copy:x", "copy:../x", "copy:a/../b", &format!("/a@{tree}")] {
             assert_eq!(take(plain, "RW").unwrap(), [], "{plain}");
         }
+    }
+
+    #[test]
+    fn only_the_folders_that_the_label_names_are_synced() {
+        let volume =
+            |path: &str| json!({"container_path": path, "host_path": "copy:a_b/x", "mode": "RW"});
+        let container = json!({"type": "MESOS", "volumes": [volume("/data"), volume("/src")]});
+        let mut task = TaskInfo {
+            container: serde_json::from_value(container).unwrap(),
+            labels: Some(proto::mesos::v1::Labels {
+                labels: vec![OwnLabel::SyncedFolders.with(r#"["/src"]"#)],
+            }),
+            ..TaskInfo::default()
+        };
+        let mounts = take_mounts(&mut task, "/m").unwrap();
+        assert_eq!(Vec::from_iter(mounts.iter().map(|mount| mount.is_synced)), [false, true]);
     }
 }

@@ -31,6 +31,8 @@ pub enum OwnLabel {
     DockerDefaults,
     /// A task with this switch does not start while an earlier task of its app may still write to its named volumes.
     SoleWriter,
+    /// The paths in the container, as JSON, of the folders that get a tree's changes although a program has written there.
+    SyncedFolders,
     /// A task with this switch starts only when a client has attached to it, and is killed when that client leaves.
     OneOff,
     /// The [`Permissions`](crate::content::Permissions) of a task's config and secret files, as JSON by their paths.
@@ -51,13 +53,14 @@ pub enum OwnLabel {
 
 impl OwnLabel {
     /// Those that stand for checked members of a definition, whose own labels must not get around the checks.
-    pub const CHECKED: [Self; 6] = [
+    pub const CHECKED: [Self; 7] = [
         Self::OneOff,
         Self::FilePermissions,
         Self::Hooks,
         Self::Lifetime,
         Self::Mounts,
         Self::Standing,
+        Self::SyncedFolders,
     ];
 
     /// Its key.
@@ -72,6 +75,7 @@ impl OwnLabel {
             Self::NetworkKeeper => "ekiden.network-keeper",
             Self::DockerDefaults => "EKIDEN_DOCKER_DEFAULTS",
             Self::SoleWriter => "EKIDEN_SOLE_WRITER",
+            Self::SyncedFolders => "EKIDEN_SYNCED_FOLDERS",
             Self::OneOff => "EKIDEN_ONE_OFF",
             Self::FilePermissions => "EKIDEN_FILE_PERMISSIONS",
             Self::Hooks => "EKIDEN_HOOKS",

@@ -70,6 +70,7 @@ pub(super) async fn run(
     let adopted = project.members.iter().filter(is_adopted);
     release.adoptions = adopted.map(|it| (it.id.clone(), it.image_volumes.clone())).collect();
     let definition = Definition::new(project.definition())?;
+    release.check_policies(&definition, &flags.folders)?;
     if input.knows_services {
         let included = included.iter().map(|it| trees.locate(it));
         let source = project::source::of(sources, included.collect(), &input.profiles)?;

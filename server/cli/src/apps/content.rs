@@ -10,6 +10,7 @@ mod docker;
 mod folders;
 mod images;
 mod names;
+mod policies;
 mod saved;
 mod trees;
 mod upload;

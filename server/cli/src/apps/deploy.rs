@@ -76,6 +76,7 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
     }
     definition.pin_pushed(&release.listing);
     release.check(&definition)?;
+    release.check_policies(&definition, &flags.folders)?;
     Box::pin(carry_out(api, &definition, source, flags, &release)).await?;
     if !flags.dry_run && !flags.waiting.detach && needs_store {
         Box::pin(release.tell_ties(&definition)).await;
@@ -154,7 +155,7 @@ pub(super) async fn deploy(
     if !flags.dry_run {
         // The user sees what changes in a folder before being asked about it.
         files.lines().for_each(note);
-        Box::pin(release.settle(definition, flags.overwrite)).await?;
+        Box::pin(release.settle(definition, &flags.folders)).await?;
         // A job that is stored can run at once, and would have a shared volume made on any machine.
         Box::pin(release.adopt(definition)).await?;
     }

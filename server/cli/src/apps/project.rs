@@ -73,7 +73,7 @@ pub(super) async fn deploy(
         release.upload(definition).await?;
         // The user sees what changes in a folder before being asked about it.
         files.lines().for_each(note);
-        Box::pin(release.settle(definition, flags.overwrite)).await?;
+        Box::pin(release.settle(definition, &flags.folders)).await?;
         Box::pin(release.adopt(definition)).await?;
     }
     jobs.tell(flags.dry_run)?;

@@ -274,9 +274,8 @@ pub struct DeployFlags {
     pub image: Vec<String>,
     #[command(flatten)]
     pub images: ImageFlags,
-    /// Replaces the files in writable folders that both you and the program have changed, without asking.
-    #[arg(long)]
-    pub overwrite: bool,
+    #[command(flatten)]
+    pub folders: FolderFlags,
     /// Takes the change back if it fails or times out.
     #[arg(long, conflicts_with = "detach")]
     pub rollback: bool,
@@ -287,6 +286,20 @@ pub struct DeployFlags {
     pub waiting: Waiting,
     #[command(flatten)]
     pub compose: ComposeFlags,
+}
+
+/// What a deploy does to folders that programs have written to.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
+pub struct FolderFlags {
+    /// Says for good that this writable folder holds data: once a program has written to it, no deploy changes it. May be repeated.
+    #[arg(long, value_name = "PATH")]
+    pub keep: Vec<String>,
+    /// Says for good that this writable folder holds source: each deploy brings your changes into it. May be repeated.
+    #[arg(long, value_name = "PATH")]
+    pub sync: Vec<String>,
+    /// In folders with --sync, replaces the files that both you and the program have changed, without asking.
+    #[arg(long)]
+    pub overwrite: bool,
 }
 
 #[derive(Debug, Default, PartialEq, Eq, Args)]

@@ -47,8 +47,12 @@ impl AppsConsole {
             Ok(specs) => specs,
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
-        if let Some(apart) = specs.iter().find_map(|it| snapshot.volumes.check_together(it).err()) {
-            let refusal = ErrorBody { message: apart.to_string(), ..ErrorBody::default() };
+        let objection = |spec: &RunSpec| {
+            let apart = snapshot.volumes.check_together(spec).err().map(|error| error.to_string());
+            apart.or_else(|| Some(snapshot.check_single_writer(spec).err()?.to_string()))
+        };
+        if let Some(message) = specs.iter().find_map(objection) {
+            let refusal = ErrorBody { message, ..ErrorBody::default() };
             return Ok(Fit { refusal: Some(refusal), ..Fit::default() });
         }
         let is_new = *query == FitQuery::New;

@@ -4,6 +4,8 @@
 //! one, the new one, and what is there.
 //!
 //! **Invariants:**
+//! * Once a program has written to a folder, only [`Update::Merge`] changes anything in it. Its files may make sense only
+//!   together, as those of a database do.
 //! * Nothing that a program has written is removed or replaced, unless [`Folder::overwrite`] is called.
 //! * An empty tree changes nothing in a folder with writes. It comes from a checkout that lacks the data, and the program needs
 //!   the files that it has not changed too.
@@ -37,6 +39,23 @@ pub struct Folder {
     pub data: PathBuf,
     /// A file that is out of the program's reach.
     pub ledger: PathBuf,
+}
+
+/// Whether a tree is applied to a folder that a program has written to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Update {
+    IfUnwritten,
+    /// File by file, since its owner has said that it holds source.
+    Merge,
+}
+
+/// How a tree differs from a folder.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Differences {
+    /// The paths that it would add, replace or remove, with the conflicts among them.
+    pub changes: Vec<PathBuf>,
+    /// The paths that both the program and the tree have changed.
+    pub conflicts: Vec<PathBuf>,
 }
 
 /// What has to happen to one path.
@@ -77,16 +96,23 @@ impl Folder {
     ///
     /// # Errors
     /// If the disk fails or is nearly full. Another call goes on from there.
-    pub fn apply(&self, store: &Store, root: Digest) -> io::Result<bool> {
+    pub fn apply(&self, store: &Store, root: Digest, update: Update) -> io::Result<bool> {
         let (tree, top) = (store.tree(root)?, File::open(&self.data)?);
         let (is_file, new) = (tree.is_file(), as_folder(tree));
         let old = Ledger::read(self, store)?;
-        if old.is_stored && old.root == Some(root) {
+        let is_applied = old.is_stored && old.root == Some(root);
+        let is_resumed = ledger::take_unfinished(self, (!is_applied).then_some(root))?;
+        if is_applied {
             return Ok(is_file);
         }
-        let was_written = old.is_stored && self.is_written(store, None)?;
-        if empties(&old, &new) && (was_written || !old.is_stored) {
+        let was_written = !is_resumed && self.has_been_written(store)?;
+        if was_written && empties(&old, &new) {
             return Ok(false);
+        } else if was_written && update == Update::IfUnwritten {
+            return Ok(is_file);
+        } else if !was_written {
+            // Half of the new tree would look like the writes of a program.
+            ledger::mark_unfinished(self, root)?;
         }
         let [before, after] = [&old.entries, &new.0].map(|it| it.get(Path::new("")));
         let is_unused = before.is_none() && fs::read_dir(&self.data)?.next().is_none();
@@ -99,21 +125,23 @@ impl Folder {
             pending.extend((!changed).then(|| path.to_owned()));
         }
         rustix::fs::syncfs(&top)?;
-        Ledger::write(self, root, &new, &pending, was_written || !old.is_stored && !is_unused)
-            .map(|()| is_file)
+        // Another user of the folder may have written while an interrupted update waited.
+        let is_mixed = was_written || !pending.is_empty();
+        Ledger::write(self, root, &new, &pending, is_mixed)?;
+        ledger::clear_unfinished(self).map(|()| is_file)
     }
 
-    /// The paths that both the program and the tree have changed.
+    /// What [`Update::Merge`] would do.
     ///
     /// # Errors
     /// If the disk fails.
-    pub fn conflicts(&self, store: &Store, root: Digest) -> io::Result<Vec<PathBuf>> {
+    pub fn compare(&self, store: &Store, root: Digest) -> io::Result<Differences> {
         let (old, new) = (Ledger::read(self, store)?, as_folder(store.tree(root)?));
-        let (top, mut all) = (File::open(&self.data)?, Vec::new());
+        let (top, mut all) = (File::open(&self.data)?, Differences::default());
         for path in changes(&old, &new).filter(|_| !empties(&old, &new)) {
-            if judge(&top, &old, &new, path).map_err(about(path))? == Step::Conflict {
-                all.push(path.to_owned());
-            }
+            let step = judge(&top, &old, &new, path).map_err(about(path))?;
+            all.changes.extend((step != Step::Nothing).then(|| path.to_owned()));
+            all.conflicts.extend((step == Step::Conflict).then(|| path.to_owned()));
         }
         Ok(all)
     }
@@ -141,6 +169,14 @@ impl Folder {
             Ledger::write(self, root, &new, &ledger.pending, true)?;
         }
         Ok(())
+    }
+
+    /// Like [`Self::is_written`], but also if a merged tree has the very files that the program had written.
+    ///
+    /// # Errors
+    /// If that cannot be told.
+    pub fn has_been_written(&self, store: &Store) -> io::Result<bool> {
+        Ok(Ledger::read(self, store)?.is_mixed || self.is_written(store, None)?)
     }
 
     /// Whether it has anything but what was copied in. Owners, modes and empty folders do not count. Beside the files of

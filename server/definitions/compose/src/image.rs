@@ -3,14 +3,14 @@
 use std::fmt;
 
 use model::lifetime::ImageCheck;
+use run_spec::cleaned_path;
 use serde_json::Value;
+use wire::projects::IMAGE_VOLUMES_LABEL;
 
 use crate::{Form, Mount, task_of};
 
 /// The name that the file has for a pinned image.
 pub(crate) const NAME_LABEL: &str = wire::projects::IMAGE_LABEL;
-/// The paths of its `VOLUME`s as JSON, if it has any.
-pub(crate) const VOLUMES_LABEL: &str = "EKIDEN_IMAGE_VOLUMES";
 /// Its `HEALTHCHECK` as JSON, if it has one.
 pub(crate) const CHECK_LABEL: &str = "EKIDEN_IMAGE_HEALTHCHECK";
 
@@ -108,13 +108,13 @@ pub(crate) fn recorded_check(definition: &Value) -> Option<ImageCheck> {
 }
 
 pub(crate) fn recorded_volumes(definition: &Value) -> Vec<String> {
-    let label = definition["labels"][VOLUMES_LABEL].as_str();
+    let label = definition["labels"][IMAGE_VOLUMES_LABEL].as_str();
     label.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default()
 }
 
 /// The paths and the mounts that an app has only for the `VOLUME`s of its image, or as anonymous volumes in their place.
 pub fn image_volumes(definition: &Value) -> Vec<(&str, Mount<'_>)> {
-    let paths = Vec::from_iter(recorded_volumes(definition).iter().map(|it| cleaned(it)));
+    let paths = Vec::from_iter(recorded_volumes(definition).iter().map(|it| cleaned_path(it)));
     let own = format!(
         "{}.",
         definition["id"].as_str().and_then(|it| it.rsplit('/').next()).unwrap_or_default()
@@ -124,17 +124,4 @@ pub fn image_volumes(definition: &Value) -> Vec<(&str, Mount<'_>)> {
     all.filter(|(_, it)| it.form != Form::Files && it.tree.is_none() && it.name.starts_with(&own))
         .filter(|(path, _)| paths.iter().any(|it| it == path))
         .collect()
-}
-
-/// A path as the engine takes it. The root becomes empty.
-pub(crate) fn cleaned(path: &str) -> String {
-    let mut names = Vec::new();
-    for name in path.split('/') {
-        match name {
-            "" | "." => {}
-            ".." => _ = names.pop(),
-            _ => names.push(name),
-        }
-    }
-    names.into_iter().flat_map(|it| ["/", it]).collect()
 }

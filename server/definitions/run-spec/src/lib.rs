@@ -41,6 +41,7 @@ mod secret_path;
 mod secrets;
 pub mod service;
 mod service_ports;
+mod single_writer;
 mod strategy;
 mod version;
 mod volume;
@@ -78,6 +79,7 @@ pub use schema::{APP_SCHEMA, GROUP_SCHEMA, MAX_INSTANCES};
 pub use secret_path::{InvalidSecretPath, SecretPath};
 pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;
+pub use single_writer::{Database, SingleWriter, cleaned_path};
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};
 pub use volume::{Disk, External, Persistent, Storage, Volume};
@@ -322,14 +324,15 @@ impl RunSpec {
     }
 
     /// Whether changing `old` to `self` replaces all instances: true if any field other than `instances`,
-    /// `autoscale`, `domains` and `service.network` differs.
+    /// `autoscale`, `domains`, `service.database` and `service.network` differs.
     ///
     /// Source: d2iq-archive/marathon: AppDefinition.isUpgrade.
     pub fn is_upgrade_from(&self, old: &Self) -> bool {
         let domains = old.domains.clone();
         Self { instances: old.instances, autoscale: old.autoscale, domains, ..self.clone() }
             .with_zones_of(old)
-            != *old
+            .without_database()
+            != old.clone().without_database()
     }
 }
 

@@ -21,12 +21,15 @@ pub use self::lifetime::*;
 pub use self::machine::*;
 pub use self::network::*;
 pub use self::ports::*;
-use crate::{RunSpec, Violations};
+use crate::{Database, RunSpec, Violations};
 
 /// The member `service` of an app, or of a job's task.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct Service {
+    /// Which database it is, if it is one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub database: Option<Database>,
     /// Whether its container gets Docker's defaults in place of those of Mesos.
     #[serde(skip_serializing_if = "is_default")]
     pub docker_defaults: bool,
@@ -84,7 +87,7 @@ impl Service {
 }
 
 impl RunSpec {
-    /// If it has one, it needs the format [`model::formats::PROJECTS`] and agents of that version.
+    /// The member `service`.
     pub fn service(&self) -> Option<&Service> {
         self.service.as_deref()
     }

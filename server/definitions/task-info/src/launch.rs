@@ -1,5 +1,6 @@
 //! What the description of a task is made from.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::standing::Standing;
@@ -31,6 +32,8 @@ pub struct Launch {
     pub standing: Standing,
     /// The volumes that it mounts by name.
     pub mounted: Option<matching::Mounted>,
+    /// The paths in the container of its folders with the policy `sync`.
+    pub synced: BTreeSet<String>,
 }
 
 impl Launch {

@@ -72,6 +72,13 @@ fn of_workload(
             String::from_utf8_lossy(&json).into_owned(),
         );
     }
+    if !launch.synced.is_empty() {
+        let json = model::copying::encode(&launch.synced);
+        own_labels.insert(
+            OwnLabel::SyncedFolders.key().to_owned(),
+            String::from_utf8_lossy_owned(json.into()),
+        );
+    }
     if spec.is_on_every_agent() {
         own_labels.insert(OwnLabel::LeavesLast.key().to_owned(), "true".to_owned());
     }

@@ -29,6 +29,7 @@ pub(super) fn launch(posted: Value, ports: &[u16]) -> Launch {
         has_enforced_role: false,
         standing: Default::default(),
         mounted: None,
+        synced: std::collections::BTreeSet::new(),
         resources: matching::wanted(&definition, ports),
         definition: Arc::new(definition),
         env_vars_prefix: Arc::from(""),

@@ -3,6 +3,7 @@ services:
   db:
     image: ${IMAGE:-mysql:8.4}
     restart: always
+    x-ekiden: {database: mysql}
     environment:
       MYSQL_DATABASE: app
       MYSQL_USER: app

@@ -3,6 +3,7 @@ services:
   db:
     image: ${IMAGE:-postgres:17}
     restart: always
+    x-ekiden: {database: postgres}
     environment:
       POSTGRES_PASSWORD: ${DB_PASSWORD:?}
       PGDATA: /var/lib/postgresql/data/pgdata

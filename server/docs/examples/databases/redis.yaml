@@ -3,6 +3,7 @@ services:
   db:
     image: ${IMAGE:-redis:7}
     restart: always
+    x-ekiden: {database: redis}
     user: redis
     # The image has no variable for the server's password. This one is that of redis-cli.
     command: [sh, -c, 'exec redis-server --dir /data --appendonly yes --requirepass "$$REDISCLI_AUTH"']

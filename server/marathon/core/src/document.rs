@@ -25,12 +25,14 @@ pub enum Collection {
     Balancers,
     /// Encrypted values of secrets, by path.
     Secrets,
-    /// The source of each project and what belongs to it, by its group. It needs [`model::formats::PROJECTS`].
+    /// The source of each project and what belongs to it, by its group.
     Projects,
-    /// The domains that were added to each app, by its id. This and the next need [`model::formats::DOMAINS`].
+    /// The domains that were added to each app, by its id.
     Domains,
     /// What holds for all domains.
     DomainSettings,
+    /// Whether deploys keep or sync each writable folder.
+    Folders,
 }
 
 /// Identifies a document.

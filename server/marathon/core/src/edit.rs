@@ -7,6 +7,7 @@ mod claims;
 mod domains;
 mod planning;
 mod preview;
+mod single_writer;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -121,6 +121,8 @@ pub struct Launch {
     pub has_enforced_role: bool,
     /// The volumes that it mounts by name.
     pub mounted: Option<matching::Mounted>,
+    /// The paths in the container of its folders with the policy `sync`.
+    pub synced: std::collections::BTreeSet<String>,
 }
 
 /// The reply to a request.
@@ -251,6 +253,9 @@ pub enum Refusal {
     )]
     SingleInstance(AppId),
     /// HTTP 422.
+    #[error("'{app}' can have only one instance, not {wanted}: {reason}")]
+    SecondWriter { app: AppId, wanted: u32, reason: run_spec::SingleWriter },
+    /// HTTP 422.
     #[error(
         "{1} is not possible for '{0}', since it has one instance on every agent; set `onEveryAgent` to false first"
     )]
@@ -373,6 +378,7 @@ impl Refusal {
             | Self::GroupVersionUnknown(..)
             | Self::ChangeUnknown(_)
             | Self::TooManyInstances(_) | Self::SingleInstance(_)
+            | Self::SecondWriter { .. }
             | Self::OnEveryAgent(..)
             | Self::OutOfBounds(_)
             | Self::NoRoster(_)

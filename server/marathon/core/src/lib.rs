@@ -15,6 +15,7 @@ pub mod edit;
 pub mod effect;
 mod endpoint;
 mod events;
+pub mod folders;
 pub mod forecast;
 pub mod identity;
 pub mod instance;

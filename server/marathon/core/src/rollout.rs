@@ -97,6 +97,7 @@ fn scale(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
     let surplus = kept.len().saturating_sub(wanted);
     let must_wait = leaving
         && (target.spec.is_single_instance()
+            || !target.spec.single_writer_volumes().is_empty()
             || target.spec.external_volumes().any(|it| !it.is_shared));
     let schedule = if must_wait { 0 } else { wanted.saturating_sub(kept.len()) };
     let is_done = surplus == 0 && settled == wanted && !leaving;

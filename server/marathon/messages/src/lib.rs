@@ -151,8 +151,15 @@ fn launch_operations(
 
 /// `None` if the instance has no task.
 fn placed(launch: &Launch) -> Option<task_info::Launch> {
-    let Launch { instance, definition, resources, env_vars_prefix, has_enforced_role, mounted } =
-        launch.clone();
+    let Launch {
+        instance,
+        definition,
+        resources,
+        env_vars_prefix,
+        has_enforced_role,
+        mounted,
+        synced,
+    } = launch.clone();
     let run = instance.run.as_ref()?;
     Some(task_info::Launch {
         definition,
@@ -168,6 +175,7 @@ fn placed(launch: &Launch) -> Option<task_info::Launch> {
         has_enforced_role,
         standing: run.standing.clone(),
         mounted,
+        synced,
     })
 }
 

@@ -140,6 +140,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
                 Collection::Acme
                 | Collection::Balancers
                 | Collection::Domains
+                | Collection::Folders
                 | Collection::Projects => Note::default(),
             }
         }

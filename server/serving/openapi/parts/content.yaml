@@ -121,7 +121,7 @@ paths:
     post:
       operationId: compareFolder
       x-role: deployer
-      summary: Lists the files of a writable folder that both a program and a tree have changed, or overwrites them.
+      summary: Lists what a tree would change in a folder that a program has written to, and sets whether deploys may.
       requestBody:
         required: true
         content:
@@ -132,7 +132,7 @@ paths:
                host_path: "volume:folder.html@sha256:3f2a91c03f2a91c03f2a91c03f2a91c03f2a91c03f2a91c03f2a91c03f2a91c0"}
       responses:
         "200":
-          description: The conflicts.
+          description: "The folder's policy, the changes and the conflicts."
           content: {application/json: {schema: {$ref: "#/components/schemas/FolderComparisons"}}}
 components:
   parameters:
@@ -263,19 +263,26 @@ components:
       properties:
         app: {type: string, description: "An app or a job that mounts the folder, or is going to."}
         host_path: {type: string, description: "`volume:NAME@DIGEST` or `copy:NAME@DIGEST`, as in the definition."}
-        overwrite: {type: boolean, default: false, description: Whether the tree's files replace the conflicts now.}
+        policy:
+          description: Is stored first. With `keep`, no deploy changes the written folder. With `sync`, each brings its changes.
+          type: string
+          enum: [keep, sync]
+        overwrite: {type: boolean, default: false, description: Whether the tree's files replace the conflicts now. Needs `sync`.}
     FolderComparisons:
       type: object
-      required: [written]
+      required: [policy, written]
       properties:
+        policy: {type: [string, "null"], enum: [keep, sync, null], description: Null until somebody has chosen.}
         written:
           description: One entry for each machine on which a program has written to the folder.
           type: array
           items: {$ref: "#/components/schemas/FolderComparison"}
     FolderComparison:
       type: object
-      required: [host, conflicts, count]
+      required: [host, changes, change_count, conflicts, count]
       properties:
         host: {type: string}
-        conflicts: {type: array, items: {type: string}, description: The first 100 paths.}
+        changes: {type: array, items: {type: string}, description: "The first 100 paths that the tree would add, replace or remove."}
+        change_count: {type: integer, description: How many changes there are in all.}
+        conflicts: {type: array, items: {type: string}, description: The first 100 paths that both a program and the tree have changed.}
         count: {type: integer, description: How many conflicts there are in all.}

@@ -6,6 +6,10 @@ components:
       type: object
       additionalProperties: false
       properties:
+        database:
+          description: Declares the app a database, which can then have only one instance on its volumes. Setting it restarts nothing.
+          type: string
+          enum: [postgres, mysql, mariadb, redis]
         dockerDefaults: {type: boolean, description: Whether the container gets Docker's defaults in place of those of Mesos.}
         entrypointWords:
           {type: integer, minimum: 0, description: How many words of the parameter `entrypoint` and `args` are the entry point.}

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use agent_core::content::MOUNTS;
 use agent_core::holdings::VOLUMES;
 use anyhow::Result;
-use content_store::folder::Folder;
+use content_store::folder::{Differences, Folder, Update};
 use host::private::{CLOSED, set_mode};
 use model::Timestamp;
 use model::content::calls::{self, Compare, Comparison};
@@ -84,7 +84,7 @@ impl Content {
 
     pub(super) async fn compare(
         self: &Arc<Self>,
-        Compare { folder, tree, overwrites }: Compare,
+        Compare { folder, tree, overwrites, merges }: Compare,
     ) -> Result<Comparison> {
         let (turn, folders) = match &folder {
             calls::Folder::Volume(id) => {
@@ -105,7 +105,7 @@ impl Content {
             }
         };
         let is_written =
-            |this: &Self, it: &Folder| it.is_written(&this.store, None).unwrap_or(true);
+            |this: &Self, it: &Folder| it.has_been_written(&this.store).unwrap_or(true);
         let written = self.blocking(move |this| {
             Ok(Vec::from_iter(folders.into_iter().filter(|it| is_written(this, it))))
         });
@@ -117,14 +117,27 @@ impl Content {
         self.ensure(tree).await?;
         let turn = self.changing.take(turn).await;
         let compare = move |Self { store, .. }: &Self| {
-            let (_turn, mut all) = (turn, BTreeSet::new());
+            let (_turn, mut all_changes, mut all_conflicts) =
+                (turn, BTreeSet::new(), BTreeSet::new());
             for folder in written {
-                let conflicts = folder.conflicts(store, tree)?;
+                let Differences { changes, conflicts } = folder.compare(store, tree)?;
                 folder.overwrite(store, tree, if overwrites { &conflicts } else { &[] })?;
-                all.extend(conflicts);
+                if merges {
+                    folder.apply(store, tree, Update::Merge)?;
+                }
+                all_changes.extend(changes);
+                all_conflicts.extend(conflicts);
             }
-            let conflicts = all.iter().take(MAX_NAMED).map(|it| it.display().to_string()).collect();
-            Ok(Comparison { is_written: true, conflicts, count: all.len() })
+            let first = |paths: &BTreeSet<PathBuf>| {
+                paths.iter().take(MAX_NAMED).map(|path| path.display().to_string()).collect()
+            };
+            Ok(Comparison {
+                is_written: true,
+                changes: first(&all_changes),
+                change_count: all_changes.len(),
+                conflicts: first(&all_conflicts),
+                count: all_conflicts.len(),
+            })
         };
         Ok(self.blocking(compare).await?)
     }

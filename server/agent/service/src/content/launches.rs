@@ -16,7 +16,7 @@ use agent_core::fetch::FetchItem;
 use agent_core::{Launch, Spec};
 use anyhow::{Context as _, Result, ensure};
 use containerizer::Owner;
-use content_store::folder::{self, FILE, Folder};
+use content_store::folder::{self, FILE, Folder, Update};
 use model::content::{Digest, FILES_PREFIX, ImageName};
 use percent_encoding::percent_decode_str;
 
@@ -83,7 +83,8 @@ impl Content {
 
     async fn mount_all(self: &Arc<Self>, launch: &Launch) -> Result<()> {
         let mut slot: Option<PathBuf> = None;
-        for ContentMount { path, source } in launch.content.clone() {
+        for ContentMount { path, source, is_synced } in launch.content.clone() {
+            let update = if is_synced { Update::Merge } else { Update::IfUnwritten };
             // The guard goes along, since the work on the disk goes on when the launch is cancelled.
             slot = match source {
                 Source::Files(tree) => {
@@ -94,7 +95,7 @@ impl Content {
                     let turn = self.changing.take(data.clone().into()).await;
                     self.blocking(move |it| {
                         make_closed(&it.folder.join(LEDGERS))?;
-                        it.mount(&it.volume(Path::new(&data)), Some(tree), &path)
+                        it.mount(&it.volume(Path::new(&data)), Some(tree), update, &path)
                             .map(|()| drop(turn))
                     })
                     .await?;
@@ -106,7 +107,8 @@ impl Content {
                     self.blocking(move |it| {
                         let (_turn, slot) =
                             (turn, slot.map_or_else(|| it.take_slot(&app, number, &mounts), Ok)?);
-                        it.mount(&make_copy(&slot, &name)?, tree, &path).map(|()| Some(slot))
+                        it.mount(&make_copy(&slot, &name)?, tree, update, &path)
+                            .map(|()| Some(slot))
                     })
                     .await?
                 }
@@ -118,8 +120,14 @@ impl Content {
         Ok(())
     }
 
-    fn mount(&self, folder: &Folder, tree: Option<Digest>, link: &str) -> io::Result<()> {
-        if tree.map(|it| folder.apply(&self.store, it)).transpose()? != Some(true) {
+    fn mount(
+        &self,
+        folder: &Folder,
+        tree: Option<Digest>,
+        update: Update,
+        link: &str,
+    ) -> io::Result<()> {
+        if tree.map(|it| folder.apply(&self.store, it, update)).transpose()? != Some(true) {
             return symlink(&folder.data, link);
         }
         // A task that mounts the whole volume could put a link in the file's place at any moment. A hard link stays the file.
@@ -131,7 +139,7 @@ impl Content {
                 "a single file needs a volume on the disk of the agent's work directory; mount its folder instead",
             )),
             Ok(false) | Err(_) => Err(io::Error::other(format!(
-                "the volume no longer has its file `{FILE}`; deploy with --overwrite, or wipe the volume"
+                "the volume no longer has its file `{FILE}`; deploy with --sync and --overwrite, or wipe the volume"
             ))),
         }
     }

@@ -164,9 +164,9 @@ impl Content {
             .try_for_each(fs::remove_dir_all)?;
         let volumes = BTreeSet::from_iter(state.holdings.folders.values().map(|it| it.name()));
         let is_known = |it: &Path| {
-            it.file_name()
-                .and_then(|it| it.to_str())
-                .is_some_and(|it| volumes.contains(it.trim_end_matches(".new")))
+            it.file_name().and_then(|it| it.to_str()).is_some_and(|it| {
+                volumes.contains(it.trim_suffix(".new").trim_suffix(".unfinished"))
+            })
         };
         ledgers
             .iter()

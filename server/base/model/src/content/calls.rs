@@ -88,7 +88,7 @@ pub struct Read {
     pub blob: Digest,
 }
 
-/// Asks what a tree would replace in a writable folder.
+/// Asks what a tree would change in a writable folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Compare {
     /// The folder.
@@ -97,6 +97,8 @@ pub struct Compare {
     pub tree: Digest,
     /// Whether the conflicts are settled now, in favour of the tree.
     pub overwrites: bool,
+    /// Whether its other changes are applied now, since no launch is going to.
+    pub merges: bool,
 }
 
 /// What a tree is copied into.
@@ -113,6 +115,10 @@ pub enum Folder {
 pub struct Comparison {
     /// Whether a program had written to the folder.
     pub is_written: bool,
+    /// The first 100 of the paths that the tree would add, replace or remove.
+    pub changes: Vec<String>,
+    /// How many of those there are in all.
+    pub change_count: usize,
     /// The first 100 of the paths that both a program and the tree have changed.
     pub conflicts: Vec<String>,
     /// How many there are in all.

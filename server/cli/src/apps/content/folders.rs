@@ -1,6 +1,4 @@
-//! Writable folders: what a deploy would replace in them, and which machines they tie their apps to.
-//!
-//! **Invariant:** what a program has written is replaced only after a yes, or with `--overwrite`.
+//! Writable folders: what programs have written to them, and which machines they tie their apps to.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,17 +7,16 @@ use anyhow::{Context as _, Result};
 use compose::{Form, Mount};
 use http::{Method, StatusCode};
 use model::{PathId, VolumePath};
-use wire::content::{COMPARE_PATH, Compare, Comparison, Comparisons, Tie};
+use wire::content::{COMPARE_PATH, Compare, Comparison, Comparisons, FolderPolicy, Tie};
 
-use super::{Release, listing, trees_in};
+use super::{Release, listing, policies, trees_in};
 use crate::apps::definition::Definition;
 use crate::client::{Failure, request};
-use crate::output::{ask, inert_lines, note, warn};
+use crate::output::{inert_lines, note, warn};
 use crate::progress::Progress;
 
 /// An agent may have to fetch the tree, and to read the folder.
 const LONGEST: Duration = Duration::from_secs(900);
-const MAX_LISTED: usize = 10;
 
 impl Release<'_> {
     /// Adds the ties that the agents have not reported yet. They decide whether scaling keeps a service with its folder.
@@ -33,7 +30,7 @@ impl Release<'_> {
                 if self.listing.ties.iter().any(|it| it.app == app && it.volume == volume) {
                     continue;
                 }
-                let written = self.compare(id, mount, false).await.unwrap_or_default();
+                let written = self.compare(id, mount).await.unwrap_or_default().written;
                 let tie = |it: Comparison| Tie { app, host: it.host, volume, folder: None };
                 found.extend(written.into_iter().next().map(tie));
             }
@@ -41,50 +38,19 @@ impl Release<'_> {
         self.listing.ties.extend(found);
     }
 
-    /// Finds the files that both a program and the user have changed, and settles whose stay.
-    pub(in crate::apps) async fn settle(
-        &self,
-        definition: &Definition,
-        overwrites: bool,
-    ) -> Result<()> {
-        let mut seen = BTreeSet::new();
-        for (id, mount) in self.folders(definition) {
-            let mut before = self.deployed.get(id).into_iter().flat_map(trees_in);
-            let owner = if mount.form == Form::Volume { id.parent() } else { Some(id.clone()) };
-            if (!overwrites && before.any(|it| it.0 == mount)) || !seen.insert((owner, mount)) {
-                continue;
-            }
-            let written = match self.compare(id, mount, false).await {
-                Err(error) if !overwrites => {
-                    warn(&format!("{error:#}; whatever its program has changed there stays"));
-                    continue;
-                }
-                written => written?,
-            };
-            let Some(conflicts) = conflicts(&written) else { continue };
-            let found = format!(
-                "{id} has changed files in {} that differ here too: {conflicts}",
-                mount.name
-            );
-            let question = format!("{}\nReplace them with yours? [y/N]", inert_lines(&found));
-            let is_yes = |it: String| matches!(&*it.to_lowercase(), "y" | "yes");
-            if overwrites || ask(&question, "").is_ok_and(is_yes) {
-                self.compare(id, mount, true).await?;
-                note(&inert_lines(&format!("Replaced in {} of {id}: {conflicts}", mount.name)));
-            } else {
-                warn(&format!(
-                    "{found}. The program's files stay; --overwrite replaces them with yours"
-                ));
-            }
-        }
-        Ok(())
-    }
-
     /// Says which apps cannot leave their machines, and why. The deployment is over, so nothing here can fail it.
     pub(in crate::apps) async fn tell_ties(&self, definition: &Definition) {
         let mut lines = BTreeSet::new();
         for (id, mount) in self.folders(definition) {
-            let written = self.compare(id, mount, false).await.unwrap_or_default();
+            let Comparisons { policy, written } = self.compare(id, mount).await.unwrap_or_default();
+            // The first write may have come between the comparison and the launch, or a rollback has left the folder.
+            if let Some(changes) = policies::changes(&written).filter(|_| policy.is_none()) {
+                let path = self.trees.path_of(mount.name);
+                warn(&format!(
+                    "{id} has written to {path}, which therefore lacks your changes: {changes}"
+                ));
+                note(&policies::choices(&path));
+            }
             let hosts = hosts(written.iter().map(|it| &*it.host));
             lines.extend(hosts.map(|it| {
                 format!("{id} is tied to {it}, since {} has been written to there.", mount.name)
@@ -104,7 +70,7 @@ impl Release<'_> {
     }
 
     /// The writable folders that come from this machine.
-    fn folders<'d>(&self, definition: &'d Definition) -> Vec<(&'d PathId, Mount<'d>)> {
+    pub(super) fn folders<'d>(&self, definition: &'d Definition) -> Vec<(&'d PathId, Mount<'d>)> {
         let all =
             definition.runnables().flat_map(|(id, json)| trees_in(json).map(move |it| (id, it)));
         let own =
@@ -114,38 +80,31 @@ impl Release<'_> {
             .collect()
     }
 
-    async fn compare(
+    pub(super) async fn compare(&self, id: &PathId, mount: Mount<'_>) -> Result<Comparisons> {
+        match self.compare_and(id, mount, None, false).await {
+            // The cluster does not have the tree, so no folder has been filled from it.
+            Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => {
+                Ok(Comparisons::default())
+            }
+            compared => compared,
+        }
+    }
+
+    /// Also stores a policy, or replaces the conflicts.
+    pub(super) async fn compare_and(
         &self,
         id: &PathId,
         mount: Mount<'_>,
+        policy: Option<FolderPolicy>,
         overwrite: bool,
-    ) -> Result<Vec<Comparison>> {
-        let body = Compare { app: id.to_string(), host_path: mount.host_path(), overwrite };
+    ) -> Result<Comparisons> {
+        let body = Compare { app: id.to_string(), host_path: mount.host_path(), policy, overwrite };
         let request = request(Method::POST, COMPARE_PATH, serde_json::to_vec(&body)?)?;
         let comparing = self.api.client.repeat(request, LONGEST);
-        match Progress::during(comparing, || format!("comparing {}", mount.name)).await {
-            Err(error) if !overwrite && Failure::has_status(&error, StatusCode::NOT_FOUND) => {
-                Ok(Vec::new())
-            }
-            response => {
-                let response =
-                    response.with_context(|| format!("cannot compare {} of {id}", mount.name))?;
-                Ok(serde_json::from_slice::<Comparisons>(response.body())?.written)
-            }
-        }
-    }
-}
-
-/// The first few paths, if there are any.
-fn conflicts(written: &[Comparison]) -> Option<String> {
-    let paths = BTreeSet::from_iter(written.iter().flat_map(|it| &it.conflicts));
-    let count = written.iter().map(|it| it.count).fold(paths.len(), usize::max);
-    let shown =
-        paths.iter().take(MAX_LISTED).map(|it| if it.is_empty() { "." } else { it.as_str() });
-    let shown = Vec::from_iter(shown);
-    match count - shown.len() {
-        0 => (count > 0).then(|| shown.join(", ")),
-        more => Some(format!("{} and {more} more", shown.join(", "))),
+        let response = Progress::during(comparing, || format!("comparing {}", mount.name)).await;
+        let response =
+            response.with_context(|| format!("cannot compare {} of {id}", mount.name))?;
+        Ok(serde_json::from_slice(response.body())?)
     }
 }
 
@@ -177,18 +136,6 @@ fn of_volume(id: &PathId, path: &str, mount: Mount<'_>, ties: &[Tie]) -> String 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn conflicts_are_named_once_and_the_rest_is_counted() {
-        let on = |paths: &[&str], count| Comparison {
-            conflicts: paths.iter().map(|it| (*it).to_owned()).collect(),
-            count,
-            ..Comparison::default()
-        };
-        assert_eq!(conflicts(&[on(&[], 0)]), None);
-        assert_eq!(conflicts(&[on(&["a"], 1), on(&["a", "b"], 2)]).unwrap(), "a, b");
-        assert_eq!(conflicts(&[on(&["a"], 200)]).unwrap(), "a and 199 more");
-    }
 
     #[test]
     fn a_tie_names_its_machine_and_its_cause() {

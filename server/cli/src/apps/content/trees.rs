@@ -6,7 +6,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use compose::{CLUTTER, Summary};
+use compose::{CLUTTER, Summary, folder_name};
 use content_store::hash;
 use content_store::tree::Tree;
 use model::content::{Digest, Permissions};
@@ -25,6 +25,8 @@ pub(in crate::apps) struct Trees {
 struct Known {
     by_path: BTreeMap<PathBuf, Summary>,
     by_root: BTreeMap<Digest, Arc<Scanned>>,
+    /// Each path as the user has written it, by the name that its folder has in the cluster.
+    written: BTreeMap<String, String>,
 }
 
 /// A tree, and where its files are.
@@ -51,7 +53,9 @@ impl Trees {
         path: &str,
         top: Option<Permissions>,
     ) -> io::Result<Summary> {
-        let (path, mut known) = (self.locate(path), self.known());
+        let mut known = self.known();
+        known.written.insert(folder_name(path), path.to_owned());
+        let path = self.locate(path);
         let own = if let Some(own) = known.by_path.get(&path) {
             *own
         } else {
@@ -63,6 +67,11 @@ impl Trees {
         let Some(top) = top else { return Ok(own) };
         let tree = known.by_root[&own.digest].tree.clone().with_top(top);
         Ok(Summary { exists: own.exists, ..known.add(&path, tree) })
+    }
+
+    /// What the user calls the writable folder with this name.
+    pub(super) fn path_of(&self, name: &str) -> String {
+        self.known().written.get(name).map_or(name, String::as_str).to_owned()
     }
 
     pub(super) fn get(&self, root: Digest) -> Option<Arc<Scanned>> {

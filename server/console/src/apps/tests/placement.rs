@@ -416,3 +416,13 @@ async fn a_deployer_learns_before_the_click_what_only_an_operator_may_define() {
         assert_eq!((json!(fit.beyond)["kind"].as_str(), fit.refusal), (kind, None), "{body}");
     }
 }
+
+#[tokio::test]
+async fn the_forecast_for_a_second_instance_of_a_database_is_a_refusal() {
+    let consoles = Consoles::of(1, &[]).await;
+    let volume = json!({"containerPath": "/data", "hostPath": "volume:data", "mode": "RW", "persistent": {"size": 1}});
+    let database = json!({"id": "/shop/db", "instances": 2, "service": {"database": "redis"},
+        "container": {"docker": {"image": "redis"}, "volumes": [volume]}});
+    let refusal = consoles.fit("", &database).await.refusal.unwrap();
+    assert!(refusal.message.contains("it is a database"), "{refusal:?}");
+}

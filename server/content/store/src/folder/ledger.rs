@@ -1,7 +1,7 @@
 //! Which tree a folder was last brought up to date with: a line of JSON, and then the tree's list.
 //!
 //! The ledger stays behind when a volume moves or is restored. So the folder also carries the tree's digest as an extended
-//! attribute, which copies of it keep. A folder with neither gets only the files that it lacks.
+//! attribute, which copies of it keep. A folder with neither counts as written unless it is empty.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -31,6 +31,8 @@ pub(super) struct Ledger {
     pub(super) pending: BTreeSet<PathBuf>,
     /// A file that has not changed since then is as the entries say.
     pub(super) seconds: i64,
+    /// Whether a program had written before this tree was applied.
+    pub(super) is_mixed: bool,
     /// Whether it comes from its file.
     pub(super) is_stored: bool,
 }
@@ -60,6 +62,7 @@ impl Ledger {
             entries: Tree::parse(list)?.0,
             pending: pending.into_iter().map(|it| OsString::from_vec(it).into()).collect(),
             seconds: if is_mixed { 0 } else { fs::metadata(&folder.ledger)?.mtime() },
+            is_mixed,
             is_stored: true,
         })
     }
@@ -78,4 +81,27 @@ impl Ledger {
         let _unsupported = setxattr(&folder.data, ATTRIBUTE, &root.0, XattrFlags::empty());
         durable::replace(&folder.ledger, &bytes, durable::PRIVATE).map(drop)
     }
+}
+
+/// The file with the digits of the tree with which an unwritten folder is being updated.
+fn unfinished(folder: &Folder) -> PathBuf {
+    folder.ledger.with_added_extension("unfinished")
+}
+
+pub(super) fn mark_unfinished(folder: &Folder, root: Digest) -> io::Result<()> {
+    durable::replace(&unfinished(folder), root.hex().as_bytes(), durable::PRIVATE).map(drop)
+}
+
+/// Whether an update to `root` was interrupted. Any other one is given up, since a program is about to start.
+pub(super) fn take_unfinished(folder: &Folder, root: Option<Digest>) -> io::Result<bool> {
+    match if_found(fs::read_to_string(unfinished(folder)))? {
+        Some(digits) if root.is_some_and(|root| digits == root.hex()) => Ok(true),
+        Some(_) => clear_unfinished(folder).map(|()| false),
+        None => Ok(false),
+    }
+}
+
+pub(super) fn clear_unfinished(folder: &Folder) -> io::Result<()> {
+    durable::remove_if_exists(&unfinished(folder))?;
+    folder.ledger.parent().map_or(Ok(()), durable::sync_folder)
 }

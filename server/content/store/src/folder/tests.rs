@@ -16,13 +16,22 @@ impl Volume {
         Self(disk, Folder { data, ledger })
     }
 
-    /// Returns the conflicts.
+    /// Deploys without the policy `sync`. Returns what the tree would change.
+    fn offer(&self, script: &str) -> String {
+        let Self(disk @ Disk { store, .. }, folder) = self;
+        let root = disk.upload(script, "s", &[]).0;
+        let changes = folder.compare(store, root).unwrap().changes;
+        folder.apply(store, root, Update::IfUnwritten).unwrap();
+        Vec::from_iter(changes.iter().map(|it| it.display().to_string())).join(" ")
+    }
+
+    /// Deploys with the policy `sync`. Returns the conflicts.
     fn deploy(&self, script: &str, overwrites: bool) -> String {
         let Self(disk @ Disk { store, .. }, folder) = self;
         let root = disk.upload(script, "s", &[]).0;
-        let conflicts = folder.conflicts(store, root).unwrap();
+        let conflicts = folder.compare(store, root).unwrap().conflicts;
         folder.overwrite(store, root, if overwrites { &conflicts } else { &[] }).unwrap();
-        folder.apply(store, root).unwrap();
+        folder.apply(store, root, Update::Merge).unwrap();
         Vec::from_iter(conflicts.iter().map(|it| it.display().to_string())).join(" ")
     }
 
@@ -132,4 +141,57 @@ fn a_moved_volume_goes_on_without_its_ledger_and_an_imported_one_only_gains_file
     volume.program("rm install ../ledger");
     assert_eq!(volume.deploy("echo 2 > b", false), "");
     assert_eq!(volume.program(SHOW), "./a=imported ./b=2");
+}
+
+#[test]
+fn a_folder_follows_each_deploy_until_a_program_writes_and_then_none() {
+    let volume = Volume::new();
+    volume.offer("echo 1 | tee app.db photo");
+    volume.offer("echo 2 > app.db");
+    assert_eq!(volume.program(SHOW), "./app.db=2 ./photo=1");
+    volume.program("echo orders > control");
+    let written = volume.program(SHOW);
+    assert_eq!(
+        volume.offer("echo test | tee app.db app.db-wal; rm photo"),
+        "photo app.db app.db-wal"
+    );
+    assert_eq!(volume.program(SHOW), written);
+    assert_eq!(volume.deploy("true", false), "");
+    assert_eq!(volume.program(SHOW), "./app.db=test ./app.db-wal=test ./control=orders");
+}
+
+#[test]
+fn a_rollback_removes_no_upload_that_a_deploy_has_brought_back() {
+    for is_merged in [false, true] {
+        let volume = Volume::new();
+        volume.offer("echo 1 > README");
+        volume.program("echo p > 1.jpg");
+        let fetched = "echo p > 1.jpg";
+        assert_eq!(
+            if is_merged { volume.deploy(fetched, false) } else { volume.offer(fetched) },
+            ""
+        );
+        volume.offer("rm 1.jpg");
+        assert_eq!(volume.program(SHOW), "./1.jpg=p ./README=1");
+    }
+}
+
+#[test]
+fn an_imported_volume_gains_no_files_unasked() {
+    let volume = Volume::new();
+    volume.program("echo imported > a");
+    assert_eq!(volume.offer("echo 1 > b"), "b");
+    assert_eq!(volume.program(SHOW), "./a=imported");
+}
+
+#[test]
+fn an_interrupted_update_is_finished_and_not_taken_for_writes() {
+    let volume = Volume::new();
+    volume.offer("echo 1 | tee a b");
+    let root = volume.0.upload("echo 2 | tee a b", "s", &[]).0;
+    ledger::mark_unfinished(&volume.1, root).unwrap();
+    volume.program("echo 2 > a");
+    volume.offer("true");
+    assert_eq!(volume.program(SHOW), "./a=2 ./b=2");
+    assert!(!volume.1.has_been_written(&volume.0.store).unwrap());
 }

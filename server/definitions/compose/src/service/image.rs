@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::content::{Digest, ImageName};
+use run_spec::cleaned_path;
 use serde_json::{Value, json};
+use wire::projects::IMAGE_VOLUMES_LABEL;
 
 use super::{Reader, slug};
 use crate::folders::{MAX_NAME, SIZE};
-use crate::image::{NAME_LABEL, VOLUMES_LABEL, cleaned, recorded_volumes};
+use crate::image::{NAME_LABEL, recorded_volumes};
 use crate::lending::ImageVolume;
 use crate::node::Node;
 use crate::units::fnv;
@@ -68,7 +70,7 @@ impl Reader<'_, '_> {
         let is_seen = seen.is_some() || self.deployed().and_then(Resolved::recorded).is_some();
         let paths = seen.or(before).unwrap_or_default();
         if !paths.is_empty() {
-            self.service.own["labels"][VOLUMES_LABEL] = json!(paths).to_string().into();
+            self.service.own["labels"][IMAGE_VOLUMES_LABEL] = json!(paths).to_string().into();
         }
         let is_lender = self.cx.lending.lenders.contains(&self.service.id);
         let mut all = self.borrowed_volumes();
@@ -110,7 +112,7 @@ impl Reader<'_, '_> {
     ) -> Result<Vec<(String, ImageVolume)>> {
         let mut all = Vec::new();
         let taken = self.targets();
-        let paths = BTreeSet::from_iter(paths.iter().map(|it| cleaned(it)));
+        let paths = BTreeSet::from_iter(paths.iter().map(|it| cleaned_path(it)));
         for path in paths.into_iter().filter(|it| !it.is_empty() && !taken.contains(it)) {
             let own = format!("{}.", self.service.id);
             let before =
@@ -164,7 +166,7 @@ impl Reader<'_, '_> {
             .filter_map(|it| it["containerPath"].as_str())
             .chain(files.map(|it| it.0.as_str()))
             .chain(in_memory.filter_map(|it| it.1.split(':').next()));
-        all.map(cleaned).collect()
+        all.map(cleaned_path).collect()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use run_spec::service as spec;
+use run_spec::{Database, service as spec};
 use serde_json::json;
 
 use super::Reader;
@@ -106,6 +106,11 @@ impl Reader<'_, '_> {
     /// The rest for a service that is no job. `restart` is what `policy` says.
     fn keep_running(&mut self, policy: Option<&Node>, restart: Option<Restart>) -> Result<()> {
         let scales = self.autoscale()?;
+        if let Some(given) = self.node.at("x-ekiden.database")? {
+            let read = |text: &str| serde_json::from_value::<Database>(text.into()).ok();
+            let database = given.parsed("postgres | mysql | mariadb | redis", read)?;
+            self.service.task["service"]["database"] = json!(database);
+        }
         match policy.filter(|_| restart != Some(Restart::Always)) {
             Some(other) if !self.cx.is_like_docker => self.cx.warn(other, Problem::AlwaysRestarts),
             // An instance that has ended would count, but take no load.

@@ -76,3 +76,15 @@ fn only_the_member_service_sets_the_labels_for_mounts_and_hooks() {
         ]
     );
 }
+
+#[test]
+fn only_the_policy_of_a_folder_sets_its_label() {
+    let label = |paths: &[&str]| {
+        let app = json!({"id": "/a", "cmd": "x", "labels": {OwnLabel::SyncedFolders.key(): r#"["/data"]"#}});
+        let synced = paths.iter().map(|path| (*path).to_owned()).collect();
+        let task = task_info(&crate::Launch { synced, ..launch(app, &[1]) }).unwrap();
+        OwnLabel::SyncedFolders.value_in(task.labels.as_ref()).map(str::to_owned)
+    };
+    assert_eq!(label(&[]), None);
+    assert_eq!(label(&["/src"]).unwrap(), r#"["/src"]"#);
+}

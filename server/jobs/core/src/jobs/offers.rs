@@ -1,6 +1,6 @@
 //! Launches the runs that wait. Offers are answered at once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,6 +32,8 @@ pub struct Surroundings {
     pub maintenance_lead: Option<Duration>,
     /// The named volumes of the [waiting](Jobs::waiting) jobs, as far as a run may start on them.
     pub mounted: BTreeMap<JobId, Mounted>,
+    /// The paths in their containers of the folders with the policy `sync`.
+    pub synced: BTreeMap<JobId, BTreeSet<String>>,
     /// The only agents on which some of them may start, because of paths or of another app's network.
     pub standings: BTreeMap<JobId, BTreeMap<AgentId, Standing>>,
 }
@@ -188,6 +190,7 @@ impl Jobs {
             has_enforced_role: false,
             standing: standing.cloned().unwrap_or_default(),
             mounted: around.mounted.get(job.id()).cloned(),
+            synced: around.synced.get(job.id()).cloned().unwrap_or_default(),
         })?;
         task::complete(&mut info, &job.definition, (&run, &attempt), around.keeper.as_ref());
         if attempt.is_attached || job.definition.spec().guest_of().is_some() {

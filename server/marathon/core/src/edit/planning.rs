@@ -151,6 +151,10 @@ impl Edit {
         if !self.is_rollback {
             self.project.check(state, project, (tree, replaced))?;
         }
+        if self.reverts.is_none() {
+            let mut targets = intents.iter().filter_map(|intent| intent.target.as_ref());
+            targets.try_for_each(|target| state.check_single_writer(&target.spec))?;
+        }
         project.check_size()?;
         Ok(super::volumes::check(state, intents, tree, self.is_rollback)?)
     }

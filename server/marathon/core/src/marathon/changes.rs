@@ -159,6 +159,13 @@ impl Marathon {
             self.commit_alone(plan.version);
         }
         self.apply_project(&change);
+        let removed = plan.intents.iter().filter(|intent| intent.target.is_none());
+        let apps = removed.filter_map(|intent| Some(&intent.original.as_ref()?.spec));
+        let removed = change.project.jobs.values().filter(|job| job.after.is_none());
+        let jobs = removed.filter_map(|job| Some(job.before.as_ref()?.spec()));
+        for key in self.state.abandoned_policies(apps.chain(jobs)) {
+            self.delete_document(&key);
+        }
         self.state.changes.insert(change.version, Arc::new(change));
         self.prune_changes();
         plan.intents.iter().for_each(|intent| self.prune_versions(intent));

@@ -54,6 +54,13 @@ impl Marathon {
                     keeper: self.state.framework.clone(),
                     env_vars_prefix: self.settings.env_vars_prefix.clone(),
                     maintenance_lead: self.settings.maintenance_lead,
+                    synced: self
+                        .jobs
+                        .waiting()
+                        .map(|job| {
+                            (job.id().clone(), self.state.synced_paths(job.definition.spec()))
+                        })
+                        .collect(),
                     mounted: self
                         .jobs
                         .waiting()

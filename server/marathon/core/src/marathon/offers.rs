@@ -361,6 +361,7 @@ impl Marathon {
             env_vars_prefix: Arc::clone(&self.settings.env_vars_prefix),
             has_enforced_role: self.state.tree.enforced_role(&instance.app).is_some(),
             mounted: self.volumes.mounted_for(&definition.spec, &offer.agent),
+            synced: self.state.synced_paths(&definition.spec),
         };
         self.watch_launch(&instance);
         self.backoffs.alive(&instance.app, self.now);

@@ -48,6 +48,7 @@ mod restarting;
 mod roles;
 mod routing;
 mod scaling;
+mod single_writers;
 mod staging;
 mod traffic;
 mod upgrading;

@@ -218,6 +218,9 @@ impl From<effect::Refusal> for ApiError {
             R::SecretUnknown(..) => {
                 run_spec::InvalidDefinition::rule("/secrets", validation_message).into()
             }
+            R::SecondWriter { .. } => {
+                run_spec::InvalidDefinition::rule("/instances", validation_message).into()
+            }
             R::TooManyInstances(_) | R::SingleInstance(_) => {
                 run_spec::InvalidDefinition::rule("/scaleBy", validation_message).into()
             }

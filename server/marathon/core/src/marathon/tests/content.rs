@@ -8,12 +8,15 @@ use model::content::calls::Summary;
 use model::content::messages::{Copies, Order, Report, Seeded, Status, Writes};
 use model::{AgentId, Timestamp};
 use serde_json::{Value, json};
+use wire::content::FolderPolicy;
 use wire::volumes::Reason;
 
 use super::world::{World, app, id};
 use crate::Command;
-use crate::command::AppChange;
+use crate::command::{AppChange, GroupChange, PutDocument};
+use crate::document::Expected;
 use crate::effect::{Call, Refusal, Reply};
+use crate::folders::{self, Folder};
 use crate::run_spec::RunSpec;
 
 const TREE: Digest = Digest([1; 32]);
@@ -248,4 +251,34 @@ fn only_as_many_instances_wait_as_there_are_written_copies_on_usable_agents() {
     world.switch_off("S1");
     world.wait(1);
     assert_eq!(world.live_tasks().len(), 3);
+}
+
+#[test]
+fn a_launch_has_the_policy_that_its_folder_has_now_also_in_a_rollback() {
+    let (mut world, ..) = World::with_folder(Writes::Some);
+    let synced_at_last_launch = |world: &World| {
+        let mut launches = world.calls.iter().rev().filter_map(|call| {
+            if let Call::Accept { launches, .. } = call { launches.last() } else { None }
+        });
+        Vec::from_iter(launches.next().unwrap().synced.clone())
+    };
+    let choose = |world: &mut World, policy| {
+        let key = Folder::all_of(&folder()).next().unwrap().folder.key();
+        let (value, expected) = (Some(folders::encode(policy)), Expected::Any);
+        let put = |request| Command::PutDocument(PutDocument { request, key, value, expected });
+        assert_eq!(world.send_request(put), Some(Reply::Done));
+    };
+    let (first, tasks) = (world.core.state.root_version, world.live_tasks());
+    assert!(synced_at_last_launch(&world).is_empty());
+
+    choose(&mut world, FolderPolicy::Sync);
+    world.restart();
+    assert_eq!(world.live_tasks(), tasks);
+    let volume = json!({"containerPath": "/srv", "hostPath": format!("volume:site@{TREE}"), "mode": "RW", "persistent": {"size": 10}});
+    world.roll_out(mounting(1, volume, "second"));
+    assert_eq!(synced_at_last_launch(&world), ["/srv"]);
+
+    choose(&mut world, FolderPolicy::Keep);
+    world.group("/shop", GroupChange::Version(first)).unwrap();
+    assert!(synced_at_last_launch(&world).is_empty());
 }

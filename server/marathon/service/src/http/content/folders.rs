@@ -1,4 +1,4 @@
-//! `POST /ekiden/v1/folders/compare`: what a tree would replace of that which programs have written.
+//! `POST /ekiden/v1/folders/compare`: what a tree would change in a folder that programs have written to, and whether it may.
 
 use std::collections::BTreeSet;
 
@@ -7,14 +7,17 @@ use axum::extract::Request;
 use axum::http::Method;
 use content_core::Refusal as Content;
 use futures_util::future::try_join_all;
-use marathon_core::Snapshot;
+use marathon_core::command::{Command, PutDocument};
+use marathon_core::document::Expected;
 use marathon_core::effect::Refusal;
+use marathon_core::run_spec::RunSpec;
+use marathon_core::{Snapshot, folders};
 use model::content::calls::{self, COMPARE, Folder};
 use model::content::{COPY_PREFIX, Digest};
 use model::docker::VOLUME_PREFIX;
 use model::{AgentId, AppId, PathId, VolumePath};
 use web::audit::{Note, note};
-use wire::content::{Compare, Comparison, Comparisons};
+use wire::content::{Compare, Comparison, Comparisons, FolderPolicy};
 
 use super::agents::LONG_CALL;
 use super::{id, unknown};
@@ -27,12 +30,18 @@ const AT_ONCE: usize = 16;
 
 pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Comparisons>, ApiError> {
     require(request.method(), &Method::POST)?;
-    let Compare { app, host_path, overwrite } = body::object(request).await?;
+    let Compare { app, host_path, policy, overwrite } = body::object(request).await?;
     let app = id("app", &app)?;
     let (path, is_volume, tree) = parse(&app, &host_path)?;
     api.check_id(&app)?;
-    if overwrite {
-        note(Note::new("OVERWRITE_FOLDER").with_subject(&app).with_subject(&host_path));
+    let action = match policy {
+        _ if overwrite => Some("OVERWRITE_FOLDER"),
+        Some(FolderPolicy::Keep) => Some("KEEP_FOLDER"),
+        Some(FolderPolicy::Sync) => Some("SYNC_FOLDER"),
+        None => None,
+    };
+    if let Some(action) = action {
+        note(Note::new(action).with_subject(&app).with_subject(&host_path));
         let state = api.unfiltered_snapshot().await?;
         api.scope
             .iter()
@@ -43,17 +52,42 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
         return Err(Refusal::from(Content::NoTree(host_path)).into());
     }
     let state = api.awake().await?;
+    let folder = match is_volume {
+        true => folders::Folder::Volume(path.clone()),
+        false => folders::Folder::Copies(app.clone(), path.name().to_owned()),
+    };
+    let before = state.policy_of(&folder);
+    let policy = policy.or(before);
+    if overwrite && policy != Some(FolderPolicy::Sync) {
+        return Err(ApiError::unprocessable(format!(
+            "only a folder with the policy `sync` can be overwritten, but {} has {}; send `\"policy\": \"sync\"` too if it holds no data",
+            path.name(),
+            policy.map_or("none", FolderPolicy::name)
+        )));
+    }
     let places = if is_volume {
         volume(&state, &path, overwrite)?
     } else {
         copies(&state, &app, path.name())
     };
+    if let Some(new) = policy.filter(|_| policy != before) {
+        let (key, value) = (folder.key(), Some(folders::encode(new)));
+        let put = |request| PutDocument { request, key, value, expected: Expected::Any };
+        api.perform(Box::new(|request| Command::PutDocument(put(request)))).await?;
+    }
+    // The instances that have started with this tree have left the folder alone, and no deploy would restart them.
+    let merges = policy != before
+        && policy == Some(FolderPolicy::Sync)
+        && state.present_spec(&app).is_some_and(|spec| mounts(spec, &folder, tree));
     let ask = async |agent: &content_core::Agent, folder: &Folder| {
-        let question = calls::Compare { folder: folder.clone(), tree, overwrites: overwrite };
-        let calls::Comparison { is_written, conflicts, count } =
+        let question =
+            calls::Compare { folder: folder.clone(), tree, overwrites: overwrite, merges };
+        let calls::Comparison { is_written, changes, change_count, conflicts, count } =
             api.call(agent, (COMPARE, LONG_CALL), &question).await?;
         Ok::<_, ApiError>(is_written.then(|| Comparison {
             host: agent.host.to_string(),
+            changes,
+            change_count,
             conflicts,
             count,
         }))
@@ -66,7 +100,11 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
         }
         written.extend(try_join_all(asking).await?.into_iter().flatten());
     }
-    Ok(Json(Comparisons { written }))
+    Ok(Json(Comparisons { policy, written }))
+}
+
+fn mounts(spec: &RunSpec, folder: &folders::Folder, tree: Digest) -> bool {
+    folders::Folder::all_of(spec).any(|mounted| mounted.folder == *folder && mounted.tree == tree)
 }
 
 /// The name within the app's group, whether it is that of a volume, and the tree.
@@ -85,7 +123,7 @@ fn parse(app: &AppId, host_path: &str) -> Result<(VolumePath, bool, Digest), Api
     Ok((path, is_volume, tree))
 }
 
-/// A lost machine holds up no deploy, since no launch replaces what a program has written.
+/// A lost machine holds up no deploy, since a launch changes a written folder only by its policy.
 fn volume(
     state: &Snapshot,
     path: &VolumePath,

@@ -114,10 +114,13 @@ async fn answer(
             })
             .into_response()
         }
-        calls::COMPARE => {
-            Json(calls::Comparison { is_written: true, conflicts: vec!["a".to_owned()], count: 1 })
-                .into_response()
-        }
+        calls::COMPARE => Json(calls::Comparison {
+            is_written: true,
+            conflicts: vec!["a".to_owned()],
+            count: 1,
+            ..Default::default()
+        })
+        .into_response(),
         calls::BEQUEATH => Json(["/data"]).into_response(),
         other => {
             let stage = other.strip_prefix(calls::UPLOAD).unwrap().to_owned();
@@ -435,8 +438,36 @@ async fn no_deployer_seeds_a_volume_that_an_app_with_host_access_mounts() {
     privileged["container"]["docker"]["privileged"] = json!(true);
     expect(&api, "PUT /v2/apps/shop/admin", privileged, 201).await;
     expect(&shop, "PUT /v2/apps/shop/second", app, 403).await;
-    for (overwrite, status) in [(false, 200), (true, 403)] {
-        let body = json!({"app": "/shop/first", "host_path": path, "overwrite": overwrite});
+    for (policy, overwrite, status) in
+        [(None, false, 200), (None, true, 403), (Some("sync"), false, 403)]
+    {
+        let body = json!({"app": "/shop/first", "host_path": path, "policy": policy, "overwrite": overwrite});
         expect(&shop, "POST /ekiden/v1/folders/compare", body, status).await;
+    }
+}
+
+#[tokio::test]
+async fn only_a_folder_with_the_policy_sync_is_overwritten_and_the_policy_goes_with_its_last_user()
+{
+    let Cluster { api, _servers, .. } = cluster().await;
+    upload(&api, TREE, "/shop", "site").await;
+    let path = format!("volume:site@{TREE}");
+    let mut app = running("x");
+    app["container"]["volumes"] = json!([{"containerPath": "/srv", "hostPath": path, "mode": "RW", "persistent": {"size": 1}}]);
+    for name in ["first", "second"] {
+        expect(&api, &format!("PUT /v2/apps/shop/{name}"), app.clone(), 201).await;
+    }
+    let compare = async |policy: Option<&str>, overwrite: bool, status| {
+        let body = json!({"app": "/shop/first", "host_path": path, "policy": policy, "overwrite": overwrite});
+        let answer = expect(&api, "POST /ekiden/v1/folders/compare", body, status).await;
+        serde_json::from_str::<Value>(&answer).unwrap()["policy"].clone()
+    };
+    compare(None, true, 422).await;
+    compare(Some("keep"), true, 422).await;
+    assert_eq!(compare(None, false, 200).await, Value::Null);
+    assert_eq!(compare(Some("sync"), false, 200).await, "sync");
+    for (name, policy) in [("second", json!("sync")), ("first", Value::Null)] {
+        expect(&api, &format!("DELETE /v2/apps/shop/{name}?force=true"), Value::Null, 200).await;
+        assert_eq!(compare(None, false, 200).await, policy);
     }
 }
