@@ -115,10 +115,6 @@ impl Snapshot {
         parse: fn(json::Definition, Defaults, Timestamp) -> Result<Definition, InvalidDefinition>,
     ) -> Result<(), Box<dyn std::error::Error>> {
         let Stored { job, json, defaults, version } = stored;
-        let parse = |mut json: json::Definition, defaults, version| {
-            json.schedules.iter_mut().for_each(crate::schedule::respell);
-            parse(json, defaults, version)
-        };
         let mut definition = parse(serde_json::from_str(&json)?, defaults.clone(), version);
         if definition.is_err() {
             let mut former: serde_json::Value = serde_json::from_str(&json)?;

@@ -1,7 +1,6 @@
 //! The times at which a schedule is due.
 
 mod cron;
-mod respelling;
 mod zone;
 
 use jiff::civil::{DateTime, Time, date};
@@ -11,7 +10,6 @@ use model::Timestamp;
 use wire::jobs::{self as json, Overlap};
 
 use self::cron::Line;
-pub(crate) use self::respelling::respell;
 
 /// As in Metronome.
 const STARTING_DEADLINE_SECONDS: u32 = 900;

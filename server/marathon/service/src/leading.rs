@@ -52,6 +52,17 @@ impl leader::Candidate for Candidate {
         self.config.address().into()
     }
 
+    fn migration(&self) -> anyhow::Result<Vec<model::RecordWrite>> {
+        let (marks, loaded) = (
+            self.session.load(migrations::PREFIX),
+            records::FOLDERS.map(|it| self.session.load(it)),
+        );
+        let mark =
+            marks.iter().find(|(path, _)| *path == migrations::MARK).map(|(_, value)| &value[..]);
+        let records = loaded.iter().flat_map(|records| records.iter());
+        Ok(migrations::upgrade(mark, records.map(|(path, value)| (path, &value[..])))?)
+    }
+
     fn recover(&self, _: &Leadership) -> anyhow::Result<Marathon> {
         let start = Start {
             settings: self.config.core.clone(),

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use coordination::{Election, Leadership, Session, SessionError};
 use host::trouble::Trouble;
+use model::RecordWrite;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
@@ -19,6 +20,8 @@ use self::unreadable::Unreadable;
 /// How long a master waits before it campaigns for leadership again. If the master could not read the stored state, it
 /// uses a separate back-off instead.
 const PAUSE: Duration = Duration::from_millis(250);
+/// A record has at most 1 MiB, and the log takes 64 MiB in one write.
+const MIGRATED_AT_ONCE: usize = 32;
 
 /// A service that runs on the one master that wins its election.
 pub trait Candidate: Send + Sync {
@@ -30,6 +33,11 @@ pub trait Candidate: Send + Sync {
 
     /// Begins a campaign, and returns the data of its election node.
     fn announce(&mut self) -> Bytes;
+
+    /// The writes that turn the records of earlier releases into today's. Any prefix of them may be all that is stored.
+    fn migration(&self) -> anyhow::Result<Vec<RecordWrite>> {
+        Ok(Vec::new())
+    }
 
     /// Loads what earlier leaders have stored.
     fn recover(&self, leadership: &Leadership) -> anyhow::Result<Self::Core>;
@@ -48,7 +56,7 @@ pub async fn campaign<C: Candidate>(mut candidate: C, session: Session, stop: Ca
             None => return,
             Some(Ok(leadership)) => {
                 trouble.ended();
-                let pause = lead(&candidate, &leadership, &mut unreadable).await;
+                let pause = lead(&candidate, &session, &leadership, &mut unreadable).await;
                 stop.run_until_cancelled(leadership.resign()).await;
                 pause
             }
@@ -68,14 +76,27 @@ pub async fn campaign<C: Candidate>(mut candidate: C, session: Session, stop: Ca
     }
 }
 
+async fn migrate<C: Candidate>(
+    candidate: &C,
+    session: &Session,
+    leadership: &Leadership,
+) -> anyhow::Result<()> {
+    for step in candidate.migration()?.chunks(MIGRATED_AT_ONCE) {
+        session.write(&leadership.fence, step.to_vec()).await?;
+    }
+    Ok(())
+}
+
 /// Leads until the leadership is over. Returns how long to wait before the next campaign.
 async fn lead<C: Candidate>(
     candidate: &C,
+    session: &Session,
     leadership: &Leadership,
     unreadable: &mut Unreadable,
 ) -> Duration {
     let name = C::NAME;
-    let leading = match candidate.recover(leadership) {
+    let migrated = migrate(candidate, session, leadership).await;
+    let leading = match migrated.and_then(|()| candidate.recover(leadership)) {
         Ok(core) => Box::pin(candidate.lead(core, leadership)),
         Err(error) => {
             let reason = format!("{error:#}");

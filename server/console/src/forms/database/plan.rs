@@ -230,6 +230,8 @@ fn meet(database: &mut Value, app: &Value) {
 
 #[cfg(test)]
 mod tests {
+    use marathon_core::run_spec::RunSpec;
+
     use super::*;
 
     fn wish(changes: &[(&'static str, &'static str)]) -> Result<Wish, Rejected> {
@@ -264,8 +266,25 @@ mod tests {
                 volume["hostPath"] == "volume:my-db-data" && volume["persistent"]["size"] == 64,
                 "{volume}"
             );
+            assert_eq!(app["service"]["database"], engine.name());
             assert!(app["healthChecks"][0].is_object(), "{app}");
             assert!(!["tiger", "lion"].iter().any(|it| app.to_string().contains(it)), "{app}");
+        }
+    }
+
+    #[test]
+    fn the_migration_recognises_each_database_that_is_not_declared_yet() {
+        for engine in Engine::ALL {
+            let mut app =
+                plan(&wish(&[("engine", engine.name())]).unwrap(), None).unwrap().apps.remove(0);
+            app["service"].as_object_mut().unwrap().remove("database");
+            let spec = RunSpec::parse(serde_json::from_value(app).unwrap()).unwrap();
+            let record = postcard::to_vec(&(0_u32, spec.to_record())).unwrap();
+            let records = [("/marathon/apps/shop_my-db/versions/1", &record[..])];
+            let writes = migrations::upgrade(None, records.into_iter()).unwrap();
+            let (_, json): (u32, &[u8]) =
+                model::stored::decode(writes[0].value.as_ref().unwrap()).unwrap();
+            assert_eq!(json!(RunSpec::restore(json).unwrap().database()), engine.name());
         }
     }
 

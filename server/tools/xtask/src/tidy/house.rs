@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 70] = [
+const MAY_USE: [(&str, &[&str]); 71] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -56,6 +56,7 @@ const MAY_USE: [(&str, &[&str]); 70] = [
     ("matching", &["run-spec", "runtime"]),
     ("task-info", &["matching"]),
     ("jobs-core", &["task-info", "wording"]),
+    ("migrations", &["jobs-core"]),
     ("compose", &["task-info", "wording"]),
     ("network-core", &["run-spec", "runtime"]),
     ("volumes-core", &["matching"]),
@@ -85,7 +86,7 @@ const MAY_USE: [(&str, &[&str]); 70] = [
     // The services. None knows another, except through its port, but Marathon's serves the routes of jobs.
     ("agent-service", &["containerizer", "content-store", "driver", "nameserver"]),
     ("jobs-service", &["jobs-core", "web"]),
-    ("marathon-service", &["driver", "jobs-service", "marathon-messages"]),
+    ("marathon-service", &["driver", "jobs-service", "marathon-messages", "migrations"]),
     ("master-service", &["driver", "master-core"]),
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),

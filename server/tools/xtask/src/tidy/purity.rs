@@ -5,7 +5,8 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 20] = [
+const PURE: [&str; 21] = [
+    "migrations",
     "server/base/runtime",
     "server/base/model",
     "server/master/allocator",

@@ -3,14 +3,13 @@
 //! That parser read a name in any field as its number, and dropped empty entries, a bare `L` among the weekdays, and
 //! text after `W` or before a final `L`. The new line spells out what was left, so it is due at the same times.
 
+use jobs_core::Schedule;
 use wire::jobs as json;
 use wording::schedules::{Days, Fields, Unit};
 
-use super::cron::Line;
-
 /// Makes the line of `schedule` acceptable, if it is refused today.
 pub(crate) fn respell(schedule: &mut json::Schedule) {
-    let Some(line) = schedule.cron.as_ref().filter(|line| Line::parse(line).is_err()) else {
+    let Some(line) = schedule.cron.as_ref().filter(|line| is_refused(line)) else {
         return;
     };
     let line = line.to_ascii_uppercase();
@@ -38,6 +37,11 @@ pub(crate) fn respell(schedule: &mut json::Schedule) {
     let all = [minute, hour, day, month, weekday].into_iter().chain(year);
     let all = all.map(|field| if field.is_empty() { "*".to_owned() } else { field });
     schedule.cron = Some(Vec::from_iter(all).join(" "));
+}
+
+fn is_refused(line: &str) -> bool {
+    let alone = json::Schedule { cron: Some(line.to_owned()), ..json::Schedule::default() };
+    Schedule::parse(&alone, 0).is_err()
 }
 
 /// The entries of a field that had an effect. The year has no unit.
@@ -82,7 +86,7 @@ mod tests {
         let mut schedule = json::Schedule { cron: Some(line.to_owned()), ..Default::default() };
         respell(&mut schedule);
         let line = schedule.cron.unwrap();
-        assert_eq!(Line::parse(&line).err(), None);
+        assert!(!is_refused(&line), "{line}");
         (line, schedule.enabled != Some(false))
     }
 
@@ -101,7 +105,7 @@ mod tests {
             ("0 0 * * */FRI", "0 0 * * */5"),
             ("0 0 * JANFEB *", "0 0 * 12 *"),
         ] {
-            assert!(Line::parse(stored).is_err(), "{stored}");
+            assert!(is_refused(stored), "{stored}");
             assert_eq!(respelled(stored), (meant.to_owned(), true));
         }
     }
