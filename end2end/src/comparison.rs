@@ -28,8 +28,8 @@ const AT_A_TIME: usize = 3;
 const LONGEST_HOLD: Duration = Duration::from_secs(1_200);
 
 /// Runs cases on Ekiden, with one cluster for each kind that they need.
-pub async fn on_ekiden(is_usual: impl Fn(&Case) -> bool) -> Result<()> {
-    let (cases, mut failures) = (chosen(is_usual)?, Vec::new());
+pub async fn on_ekiden() -> Result<()> {
+    let (cases, mut failures) = (chosen()?, Vec::new());
     for setup in [Setup::Usual, Setup::Isolated, Setup::WithoutBalancer] {
         let cases = Vec::from_iter(cases.iter().filter(|it| Setup::of(it) == setup));
         if !cases.is_empty() {
@@ -45,7 +45,7 @@ pub async fn on_ekiden(is_usual: impl Fn(&Case) -> bool) -> Result<()> {
 
 /// Runs all cases on Docker Compose, which shows that they expect the right things.
 pub async fn on_compose() -> Result<()> {
-    let cases = chosen(|_| true)?;
+    let cases = chosen()?;
     let mut side = Box::pin(Side::compose(folder())).await?;
     side.add_compose().await?;
     report(&run_until_signal(&side, &Vec::from_iter(&cases)).await?, cases.len())
@@ -66,10 +66,10 @@ fn all() -> Result<Vec<Case>> {
 }
 
 /// The cases that `EKIDEN_CASES` names by prefixes or by paths, or else the usual ones.
-fn chosen(is_usual: impl Fn(&Case) -> bool) -> Result<Vec<Case>> {
+fn chosen() -> Result<Vec<Case>> {
     let mut all = all()?;
     let Ok(wanted) = env::var("EKIDEN_CASES") else {
-        return Ok(all.into_iter().filter(is_usual).collect());
+        return Ok(all);
     };
     let mut cases = Vec::new();
     for word in wanted.split([',', ' ']).filter(|it| !it.is_empty()) {

@@ -11,8 +11,6 @@ const SIDES: [&str; 2] = ["compose", "ekiden"];
 /// What a case says about where it runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
-    /// CI runs it.
-    Ci,
     /// It has well-known ports, so no other case with this mark runs beside it.
     Serial,
     /// The cluster closes projects to each other.
@@ -128,12 +126,11 @@ fn side_of(line: &str) -> Option<(&str, &str)> {
 
 fn mark(word: &str) -> Result<Mark> {
     Ok(match word {
-        "ci" => Mark::Ci,
         "serial" => Mark::Serial,
         "isolated" => Mark::Isolated,
         "no-balancer" => Mark::NoBalancer,
         "needs-compose" => Mark::NeedsCompose,
-        _ => bail!("`{word}` is none of ci, serial, isolated, no-balancer and needs-compose"),
+        _ => bail!("`{word}` is none of serial, isolated, no-balancer and needs-compose"),
     })
 }
 
@@ -156,13 +153,13 @@ impl Step {
 mod tests {
     use super::*;
 
-    const TEXT: &str = "What it shows.\nmarks: ci\ndiffers: Why.\n--- a/b\ntext\n--- steps\n\
+    const TEXT: &str = "What it shows.\nmarks: serial\ndiffers: Why.\n--- a/b\ntext\n--- steps\n\
         # Why.\n? one\nboth\nekiden: ours\ncompose: ! two\ncompose: words\n";
 
     #[test]
     fn each_side_is_judged_by_its_own_lines() {
         let case = Case::parse("name", TEXT).unwrap();
-        assert!(case.has(Mark::Ci) && !case.has(Mark::Serial));
+        assert!(case.has(Mark::Serial) && !case.has(Mark::Isolated));
         assert_eq!(case.files, [("a/b".to_owned(), "text\n".to_owned())]);
         let (ours, theirs) = (case.steps("ekiden").unwrap(), case.steps("compose").unwrap());
         assert_eq!((ours.len(), ours[0].kind, ours[0].number), (1, Kind::Repeated, 8));

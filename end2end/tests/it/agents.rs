@@ -5,7 +5,7 @@
 //! line to that file when it starts.
 
 mod engine_faults;
-mod engine_restarts;
+mod heavy;
 mod killed;
 mod machines;
 mod pulls;

@@ -119,40 +119,44 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     .with_context(|| machine.log("agent"))
 }
 
-#[tokio::test]
-async fn the_guides_files_start_three_masters() -> Result<()> {
-    let mut cluster = Ensemble::prepare().await?;
-    for master in MASTERS {
-        let root = cluster.machine(master).path("");
-        // Reuse master-1's files for every master, because the masters differ only in `myid` and in their host names.
-        copy_guide_files("master-1", &root, &|line| {
-            Some(match line {
-                "1" => master.to_string(),
-                "182.48.115.233" => format!("192.0.2.{master}"),
-                line => with_our_addresses(line),
-            })
-        })?;
-        fs::remove_file(root.join("etc/mesos-master/cluster_secret_file"))?;
-    }
-    copy_guide_files("slave-1", &cluster.machine(0).path(""), &|line| {
-        Some(with_our_addresses(line))
-    })?;
-    cluster.start_master(1)?;
-    cluster.machine(1).wait_for_log("node", "waiting for more masters").await?;
-    let waiting = curl::get("http://192.0.2.1:8080/v2/apps").await?;
-    ensure!(
-        waiting.status == 503 && waiting.body.contains("2 of these must run"),
-        "{}",
-        waiting.body
-    );
+mod heavy {
+    use super::*;
 
-    let secret = cluster.work_dir(1).join("cluster_secret");
-    for master in [2, 3] {
-        cluster.start_master(master)?;
-        let log = cluster.exited(master).await?;
-        ensure!(log.contains("cluster_secret from 192.0.2.1"), "{log}");
-        fs::copy(&secret, cluster.work_dir(master).join("cluster_secret"))?;
+    #[tokio::test]
+    async fn the_guides_files_start_three_masters() -> Result<()> {
+        let mut cluster = Ensemble::prepare().await?;
+        for master in MASTERS {
+            let root = cluster.machine(master).path("");
+            // Reuse master-1's files for every master, because the masters differ only in `myid` and in their host names.
+            copy_guide_files("master-1", &root, &|line| {
+                Some(match line {
+                    "1" => master.to_string(),
+                    "182.48.115.233" => format!("192.0.2.{master}"),
+                    line => with_our_addresses(line),
+                })
+            })?;
+            fs::remove_file(root.join("etc/mesos-master/cluster_secret_file"))?;
+        }
+        copy_guide_files("slave-1", &cluster.machine(0).path(""), &|line| {
+            Some(with_our_addresses(line))
+        })?;
+        cluster.start_master(1)?;
+        cluster.machine(1).wait_for_log("node", "waiting for more masters").await?;
+        let waiting = curl::get("http://192.0.2.1:8080/v2/apps").await?;
+        ensure!(
+            waiting.status == 503 && waiting.body.contains("2 of these must run"),
+            "{}",
+            waiting.body
+        );
+
+        let secret = cluster.work_dir(1).join("cluster_secret");
+        for master in [2, 3] {
+            cluster.start_master(master)?;
+            let log = cluster.exited(master).await?;
+            ensure!(log.contains("cluster_secret from 192.0.2.1"), "{log}");
+            fs::copy(&secret, cluster.work_dir(master).join("cluster_secret"))?;
+        }
+        cluster.configure(0, "etc/mesos-slave/cluster_secret_file", &secret.to_string_lossy())?;
+        cluster.start_all("noop").await.map(drop)
     }
-    cluster.configure(0, "etc/mesos-slave/cluster_secret_file", &secret.to_string_lossy())?;
-    cluster.start_all("noop").await.map(drop)
 }

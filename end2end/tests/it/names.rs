@@ -57,45 +57,6 @@ async fn is_answered(host: &EngineHost, by: &str, words: &str) -> Result<()> {
     .await
 }
 
-#[tokio::test]
-async fn apps_reach_each_other_across_machines_whatever_restarts() -> Result<()> {
-    let mut cluster = TwoAgents::start().await?;
-    cluster.agents[0].host.run("ip route add 10.80.7.0/24 dev eth0").await?;
-    let untouched = [cluster.agents[0].wiring().await?, cluster.agents[1].wiring().await?];
-    cluster.marathon().put(json!([bridged(12), web(WEB, 11)])).await?;
-    until("the collision is reported", TIMEOUT, async || {
-        let app = cluster.marathon().get("/v2/apps/shop/web").await?;
-        let words = "route to 10.80.7.0/24; start the masters with another --network_app_range";
-        ensure!(text(&app["app"]["lastTaskFailure"]["message"]).ends_with(words), "{app}");
-        let (_, status, _) =
-            cluster.master.attempt("EKIDEN_URL=http://192.0.2.1:8080 ekiden status").await?;
-        ensure!(status.contains("192.0.2.11 has a problem") && status.contains(words), "{status}");
-        Ok(())
-    })
-    .await?;
-    are_wired_as(&cluster, &untouched).await?;
-    // As a failed `docker network create` leaves it.
-    cluster.agents[1].host.run("ip link add ekbc000020c13bb type bridge; ip address add 10.66.12.1/24 dev ekbc000020c13bb").await?;
-    cluster.master.stop("master").await?;
-    cluster.master.write("etc/marathon/conf/network_app_range", "10.81.0.0/16")?;
-    cluster.start_master().await?;
-
-    names_lead_to_ready_instances(&cluster).await.context("names")?;
-    jobs_use_the_same_names(&cluster).await.context("jobs")?;
-    strangers_stay_out(&cluster).await.context("strangers")?;
-    restarts_break_nothing(&mut cluster).await.context("restarts")?;
-
-    let (marathon, one) = (cluster.marathon(), &cluster.agents[0]);
-    let address = entry(marathon, "/shop/db").await?["address"].take();
-    marathon.deploy(json!([database("second", 11)])).await?;
-    is_answered(one, "udp", "second").await?;
-    one.sees(WEB, &format!("echo | nc {} 5432", text(&address)), "second").await?;
-
-    marathon.send("DELETE", "/v2/groups?force=true", &Value::Null).await?;
-    until("the agents have cleaned up", TIMEOUT, async || are_wired_as(&cluster, &untouched).await)
-        .await
-}
-
 async fn jobs_use_the_same_names(cluster: &TwoAgents) -> Result<()> {
     for container in [Value::Null, json!({"docker": {"image": IMAGE}})] {
         let task = json!({"cmd": "echo | busybox nc db 5432", "cpus": 0.1, "container": container, "networks": [{"name": "ekiden"}]});
@@ -277,4 +238,52 @@ async fn a_local_cluster_has_names_too_and_leaves_a_network_of_the_same_name_alo
     let found = machine.wiring().await?;
     ensure!(found == untouched, "{found}");
     Ok(())
+}
+
+mod heavy {
+    use super::*;
+
+    #[tokio::test]
+    async fn apps_reach_each_other_across_machines_whatever_restarts() -> Result<()> {
+        let mut cluster = TwoAgents::start().await?;
+        cluster.agents[0].host.run("ip route add 10.80.7.0/24 dev eth0").await?;
+        let untouched = [cluster.agents[0].wiring().await?, cluster.agents[1].wiring().await?];
+        cluster.marathon().put(json!([bridged(12), web(WEB, 11)])).await?;
+        until("the collision is reported", TIMEOUT, async || {
+            let app = cluster.marathon().get("/v2/apps/shop/web").await?;
+            let words = "route to 10.80.7.0/24; start the masters with another --network_app_range";
+            ensure!(text(&app["app"]["lastTaskFailure"]["message"]).ends_with(words), "{app}");
+            let (_, status, _) =
+                cluster.master.attempt("EKIDEN_URL=http://192.0.2.1:8080 ekiden status").await?;
+            ensure!(
+                status.contains("192.0.2.11 has a problem") && status.contains(words),
+                "{status}"
+            );
+            Ok(())
+        })
+        .await?;
+        are_wired_as(&cluster, &untouched).await?;
+        // As a failed `docker network create` leaves it.
+        cluster.agents[1].host.run("ip link add ekbc000020c13bb type bridge; ip address add 10.66.12.1/24 dev ekbc000020c13bb").await?;
+        cluster.master.stop("master").await?;
+        cluster.master.write("etc/marathon/conf/network_app_range", "10.81.0.0/16")?;
+        cluster.start_master().await?;
+
+        names_lead_to_ready_instances(&cluster).await.context("names")?;
+        jobs_use_the_same_names(&cluster).await.context("jobs")?;
+        strangers_stay_out(&cluster).await.context("strangers")?;
+        restarts_break_nothing(&mut cluster).await.context("restarts")?;
+
+        let (marathon, one) = (cluster.marathon(), &cluster.agents[0]);
+        let address = entry(marathon, "/shop/db").await?["address"].take();
+        marathon.deploy(json!([database("second", 11)])).await?;
+        is_answered(one, "udp", "second").await?;
+        one.sees(WEB, &format!("echo | nc {} 5432", text(&address)), "second").await?;
+
+        marathon.send("DELETE", "/v2/groups?force=true", &Value::Null).await?;
+        until("the agents have cleaned up", TIMEOUT, async || {
+            are_wired_as(&cluster, &untouched).await
+        })
+        .await
+    }
 }

@@ -1,11 +1,11 @@
-//! The cases of `fixtures/compose` that CI leaves out, and all of them under Docker Compose.
+//! The cases of `fixtures/compose`, on Ekiden and under Docker Compose.
 
 use anyhow::Result;
-use end2end::comparison::{self, Mark};
+use end2end::comparison;
 
 #[tokio::test]
-async fn the_other_cases_hold_on_ekiden() -> Result<()> {
-    Box::pin(comparison::on_ekiden(|case| !case.has(Mark::Ci))).await
+async fn all_cases_hold_on_ekiden() -> Result<()> {
+    Box::pin(comparison::on_ekiden()).await
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use end2end::containers::docker;
 use end2end::fixture;
 use end2end::workshop::Workshop;
 
-use crate::adding::{in_web, is_kept_safe};
+use super::adding::{in_web, is_kept_safe};
 
 const WEB: &str = r#"{"id": "/shop/web", "cmd": "exec httpd -f", "cpus": 0.1, "taskKillGracePeriodSeconds": 1,
     "networks": [{"mode": "container/bridge"}], "container": {"docker": {"image": "busybox"}, "portMappings": [{"containerPort": 80, "hostPort": 0}]}}"#;

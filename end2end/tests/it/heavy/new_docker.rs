@@ -53,5 +53,5 @@ async fn a_project_is_released_and_rolled_back_with_containerds_image_store() ->
         // Each store has images of its own.
         engine.copy_image(IMAGE).await
     };
-    Box::pin(crate::release::journey(upgrade)).await
+    Box::pin(super::release::journey(upgrade)).await
 }
