@@ -65,6 +65,7 @@ async fn admit_agents(session: &Session) -> Result<()> {
             },
             address: v1::Address { hostname: Some(host), ip: Some("127.0.0.1".to_owned()), port },
             version: "1.11.0".to_owned(),
+            release: Some(model::release::VERSION.to_owned()),
             ..AgentDescription::default()
         };
         let (id, nonce) = (agent_id(agent), format!("nonce{agent}").into());

@@ -450,7 +450,7 @@ pub enum Shortage {
     NoDockerEngine,
     /// It runs a command without an image, and no agent does that.
     NoMesosContainerizer,
-    /// The agents are too old for pods, images of type MESOS, GPUs or the cluster's network.
+    /// The agents are more than one release older than the masters.
     AgentTooOld,
     /// A volume that it mounts does not exist, or not on the agent of its others.
     #[serde(rename = "no_lender")]

@@ -82,7 +82,7 @@ pub struct Balancer {
     pub allows_raw_labels: bool,
     /// The backends whose service port it could not open.
     pub closed: BTreeSet<String>,
-    /// The published ports that it knows of, and whether it serves each. Versions before 0.28.0 serve none.
+    /// The published ports that it knows of, and whether it serves each.
     #[serde(default)]
     pub published: Option<BTreeMap<u16, bool>>,
     /// The backends that HAProxy does not accept.
@@ -93,7 +93,7 @@ pub struct Balancer {
     /// that [is counted](crate::routes::App::is_counted). `None` if it cannot tell.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_flight: Option<BTreeMap<String, u64>>,
-    /// What it can do for domains. Versions before 0.30.0 serve only those in labels.
+    /// What it can do for domains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub abilities: Option<Abilities>,
     /// What has passed through it since it began to serve each app.

@@ -43,7 +43,7 @@ pub struct App {
     /// Whether it scales itself by its requests in flight, so that balancers count them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_counted: bool,
-    /// Its domains, apart from those in its labels. Balancers before 0.30.0 pass over them.
+    /// Its domains, apart from those in its labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<Domain>,
 }

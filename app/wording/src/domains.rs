@@ -174,12 +174,7 @@ fn balancers(lang: Lang, check: &BalancerCheck) -> String {
         BalancerCheck::OtherGroup { group } => {
             say!(lang, "None serves the group {group}.", "没有负载均衡器服务于分组 {group}。")
         }
-        BalancerCheck::Failing { balancer, reason: None, .. } => say!(
-            lang,
-            "{balancer} knows only labels. Upgrade it to 0.30.0 or later.",
-            "{balancer} 只支持标签。请将其升级到 0.30.0 或更高版本。"
-        ),
-        BalancerCheck::Failing { balancer, reason: Some(reason), .. } => {
+        BalancerCheck::Failing { balancer, reason, .. } => {
             say!(
                 lang,
                 "{balancer} does not serve it: {reason}.",

@@ -45,6 +45,7 @@ pub(crate) fn registrations(
             info,
             address,
             version: "1.11.0".to_owned(),
+            release: Some(model::release::VERSION.to_owned()),
             ..Default::default()
         },
         tasks: (0..tasks).map(held_task).collect::<Result<_>>()?,

@@ -26,7 +26,6 @@ pub(super) async fn run(number: usize, masters: [String; 3]) -> Result<!> {
     let ip = format!("127.200.{}.{}", number / 250, number % 250 + 1);
     settings.description.info.hostname = format!("node{number}.invalid");
     settings.description.address = pb::Address { hostname: None, ip: Some(ip.clone()), port: 5051 };
-    settings.description.keeps_content = None;
     (settings.ip, settings.remove_delay) = (ip, Duration::ZERO);
     let core = Agent::recover(settings, [number as u64, 1], [])?;
     let ((inbox, commands), (outbox, orders)) = (mpsc::channel(64), mpsc::unbounded_channel());

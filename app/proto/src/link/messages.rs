@@ -119,10 +119,10 @@ pub struct AgentDescription {
     /// Identifies the agent process. If it has changed, the agent was restarted.
     #[prost(string, optional, tag = "6")]
     pub incarnation: ::core::option::Option<::prost::alloc::string::String>,
-    /// Whether the agent can run the executors of frameworks. Versions before 0.3.0 cannot.
+    /// Always true. Masters of 0.32.0 need this and the five like it, and place little on an agent without them.
     #[prost(bool, optional, tag = "7")]
     pub runs_executors: ::core::option::Option<bool>,
-    /// Whether the agent can run task groups and images of type MESOS, and assigns GPUs. Versions before 0.16.0 cannot.
+    /// See `runs_executors`.
     #[prost(bool, optional, tag = "8")]
     pub runs_task_groups: ::core::option::Option<bool>,
     /// Whether the agent was started without the docker containerizer.
@@ -131,18 +131,21 @@ pub struct AgentDescription {
     /// Whether the agent was started without the mesos containerizer.
     #[prost(bool, optional, tag = "10")]
     pub lacks_commands: ::core::option::Option<bool>,
-    /// Whether the agent can join the cluster's network. Versions before 0.18.0 cannot.
+    /// See `runs_executors`.
     #[prost(bool, optional, tag = "11")]
     pub joins_network: ::core::option::Option<bool>,
-    /// Whether the agent knows borrowed volumes and Docker's defaults. Versions before 0.21.0 do not.
+    /// See `runs_executors`.
     #[prost(bool, optional, tag = "12")]
     pub shares_volumes: ::core::option::Option<bool>,
-    /// Whether the agent has a content store. Versions before 0.27.0 have none.
+    /// See `runs_executors`.
     #[prost(bool, optional, tag = "13")]
     pub keeps_content: ::core::option::Option<bool>,
-    /// Whether the agent knows the member `service` of a definition. Versions before 0.28.0 do not.
+    /// See `runs_executors`.
     #[prost(bool, optional, tag = "14")]
     pub runs_services: ::core::option::Option<bool>,
+    /// The agent's version of Ekiden. Agents before 0.33.0 do not tell.
+    #[prost(string, optional, tag = "15")]
+    pub release: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// Registers an agent that has no id yet.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -494,7 +497,7 @@ pub struct RunTask {
     #[prost(string, optional, tag = "4")]
     pub executor_launch_id: ::core::option::Option<::prost::alloc::string::String>,
 }
-/// Runs all tasks of a group, or none. Sent only to agents with `runs_task_groups`.
+/// Runs all tasks of a group, or none.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RunGroup {
     /// The framework's current description.

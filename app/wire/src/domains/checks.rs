@@ -107,8 +107,8 @@ pub enum BalancerCheck {
     Failing {
         /// Its name.
         balancer: String,
-        /// Why not; `None` if it is from before 0.30.0.
-        reason: Option<String>,
+        /// Why not.
+        reason: String,
         /// How many others do.
         serving: usize,
     },

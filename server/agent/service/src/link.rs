@@ -6,6 +6,7 @@
 //! Failed attempts are retried after a jittered delay that doubles from 100 ms up to 2 s. When a newer leader is
 //! reported, the current link, connection attempt or back-off is abandoned immediately.
 
+use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use http::{HeaderMap, StatusCode, header};
 use http_body_util::BodyExt;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use model::release;
 use net::detector::{CONNECT_TIMEOUT, Detector};
 use net::{client, tls};
 use prost::Message;
@@ -280,8 +282,15 @@ impl Client {
         if let Some(leader) = text("location").and_then(|to| to.strip_circumfix("//", PATH)) {
             return Err(Error::Redirected(leader.to_owned()));
         }
-        // If the master sends no epoch, it runs an old version that does not support failover. Assume the highest
-        // possible epoch for such a master, so that the agent never drops this link in favour of a newer leader.
+        if let Some(version) = text("server").and_then(|it| it.strip_prefix("ekiden/"))
+            && release::too_far(version) == Some(Ordering::Less)
+        {
+            warn!(
+                "the master at {address} runs Ekiden {version}, more than one release before this agent's {}; upgrade the masters",
+                release::VERSION
+            );
+        }
+        // A refusal has no epoch.
         let epoch = text(EPOCH).and_then(|epoch| epoch.parse().ok()).unwrap_or(u64::MAX);
         let generation = text(GENERATION_HEADER).and_then(|it| it.parse().ok()).unwrap_or(0);
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {

@@ -148,6 +148,8 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
             port: config.port.into(),
         },
         version: MESOS_VERSION.to_owned(),
+        release: Some(model::release::VERSION.to_owned()),
+        // For masters of 0.32.0, which lead while the agents on the other masters' machines are upgraded.
         runs_executors: Some(true),
         runs_task_groups: Some(true),
         joins_network: Some(true),

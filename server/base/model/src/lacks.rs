@@ -13,16 +13,8 @@ pub enum Lack {
     Docker,
     /// It runs no command without an image.
     Commands,
-    /// Its version runs neither task groups, nor images of type MESOS, nor anything with GPUs.
-    TaskGroups,
-    /// Its version cannot join the cluster's network.
-    Network,
-    /// Its version knows neither borrowed volumes nor Docker's defaults.
-    Sharing,
-    /// Its version has no content store.
-    Content,
-    /// Its version does not know the member `service`.
-    Services,
+    /// It is more than one release older than the master. It keeps its tasks, and gets no new ones.
+    Upgrade,
 }
 
 impl Lack {
@@ -31,11 +23,7 @@ impl Lack {
         match self {
             Self::Docker => "docker",
             Self::Commands => "commands",
-            Self::TaskGroups => "task-groups",
-            Self::Network => "network",
-            Self::Sharing => "sharing",
-            Self::Content => "content",
-            Self::Services => "services",
+            Self::Upgrade => "upgrade",
         }
     }
 

@@ -26,6 +26,7 @@ pub mod probe;
 pub mod protocol;
 mod ranges;
 mod record;
+pub mod release;
 mod resources;
 mod role;
 pub mod roster;

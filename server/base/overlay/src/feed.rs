@@ -29,16 +29,6 @@ pub struct Position {
     digest: Option<u64>,
 }
 
-impl Position {
-    /// Converts between a position in a feed, and what an agent that knows no zones is told for it.
-    ///
-    /// Such an agent lacks entries. Once it is upgraded, no feed recognises its position, and it starts over.
-    #[must_use]
-    pub fn disguised(self) -> Self {
-        Self { feed: !self.feed, digest: self.digest.map(|it| !it), ..self }
-    }
-}
-
 /// The way from one position to a later one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Update {
@@ -54,20 +44,6 @@ impl Update {
     /// How many entries it has.
     pub fn size(&self) -> usize {
         self.entries.len()
-    }
-
-    /// The same for an agent that knows no encryption. It is served only while there is none, and so misses nothing.
-    #[must_use]
-    pub fn without_encryption(mut self) -> Self {
-        self.entries.retain(Entry::predates_encryption);
-        self
-    }
-
-    /// The same for an agent that knows no zones.
-    #[must_use]
-    pub fn without_zones(mut self) -> Self {
-        self.entries.retain(Entry::predates_zones);
-        Self { from: self.from.map(Position::disguised), to: self.to.disguised(), ..self }
     }
 }
 
@@ -319,22 +295,6 @@ mod tests {
             }
             prop_assert_eq!((replica.map(), feed.after(replica.position())), (feed.map(), None));
         }
-    }
-
-    #[test]
-    fn an_agent_that_knows_no_zones_follows_without_them_and_starts_over_when_it_does() {
-        let (mut feed, mut replica) = (Feed::new(1, Ranges::default()), Replica::default());
-        feed.set(Entry::Isolation(true));
-        for number in [1, 2] {
-            feed.set(entry(number, 1));
-            let update = feed.after(replica.position().map(Position::disguised)).unwrap();
-            let update = update.without_zones();
-            assert_eq!(update.entries, [entry(number, 1)]);
-            assert!(replica.apply(update));
-        }
-        let feed = successor(&feed, 0);
-        assert!(replica.apply(feed.after(replica.position()).unwrap()));
-        assert_eq!(replica.map(), feed.map());
     }
 
     #[test]

@@ -135,16 +135,6 @@ impl Entry {
         }
     }
 
-    /// Whether agents before 0.28.0 can read it.
-    pub(crate) fn predates_zones(&self) -> bool {
-        matches!(self, Self::Machine(..) | Self::Service(..) | Self::Endpoint(..))
-    }
-
-    /// Whether agents before 0.31.0 can.
-    pub(crate) fn predates_encryption(&self) -> bool {
-        !matches!(self, Self::Stage(_) | Self::PublicKey(..))
-    }
-
     pub(crate) fn is_removal(&self) -> bool {
         matches!(self, Self::Machine(_, None) | Self::Service(_, None) | Self::Endpoint(.., None))
             || matches!(self, Self::Stage(Stage::Plain) | Self::PublicKey(_, None))

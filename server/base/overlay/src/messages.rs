@@ -48,10 +48,10 @@ pub struct Progress {
     pub position: Option<Position>,
     /// How that went.
     pub condition: Condition,
-    /// Agents before 0.28.0 do not, and could not read an update with zones.
+    /// Always true. Masters of 0.32.0 send no zones to an agent that does not say so.
     #[serde(default)]
     pub knows_zones: bool,
-    /// `None` from agents before 0.31.0, which cannot encrypt.
+    /// `None` from an agent that is too old to read the map.
     #[serde(default)]
     pub tunnel: Option<Tunnel>,
 }

@@ -23,6 +23,7 @@ pub(crate) fn apply(master: &mut Master, command: Command) {
 pub(crate) fn description(host: &str, port: i32) -> AgentDescription {
     let total = Resources::parse("cpus:4;mem:1000;disk:100;ports:[31000-31009]").unwrap();
     AgentDescription {
+        release: Some(model::release::VERSION.to_owned()),
         info: pb::AgentInfo {
             hostname: host.to_owned(),
             resources: model::v1::resources_to_v1(&total, None),

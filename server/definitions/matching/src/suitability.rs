@@ -19,12 +19,7 @@ pub(crate) fn objection(spec: &RunSpec, attributes: &Attributes) -> Option<Rejec
         Some(RejectReason::NoDockerEngine)
     } else if lacks(Lack::Commands) && has_command() {
         Some(RejectReason::NoMesosContainerizer)
-    } else if (lacks(Lack::TaskGroups) && spec.needs_task_groups())
-        || (lacks(Lack::Network) && spec.is_attached())
-        || (lacks(Lack::Sharing) && spec.needs_sharing())
-        || (lacks(Lack::Content) && spec.needs_content())
-        || (lacks(Lack::Services) && spec.service().is_some())
-    {
+    } else if lacks(Lack::Upgrade) {
         Some(RejectReason::AgentTooOld)
     } else if spec.is_attached() && attributes.get(DETACHED).is_some() {
         Some(RejectReason::NoClusterNetwork)

@@ -366,14 +366,3 @@ proptest::proptest! {
         }
     }
 }
-
-#[test]
-fn an_agent_without_a_store_is_too_old_only_for_what_needs_one() {
-    let old = Attributes::parse(&format!("{}:content", model::protocol::LACKS_ATTRIBUTE)).unwrap();
-    for (image, reason) in [("web", None), ("ekiden.invalid/web", Some(RejectReason::AgentTooOld))]
-    {
-        let app = format!(r#"{{"id": "a", "container": {{"docker": {{"image": "{image}"}}}}}}"#);
-        let spec = RunSpec::parse(run_spec::read(app.as_bytes()).unwrap()).unwrap();
-        assert_eq!(suitability::objection(&spec, &old), reason);
-    }
-}

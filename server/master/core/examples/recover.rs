@@ -60,6 +60,7 @@ fn description(agent: usize) -> Result<AgentDescription, Box<dyn Error>> {
     let port = 5051;
     let ip = format!("10.{}.{}.{}", agent >> 16, agent >> 8 & 255, agent & 255);
     Ok(AgentDescription {
+        release: Some(model::release::VERSION.to_owned()),
         info: pb::AgentInfo {
             hostname: format!("node{agent}"),
             port: Some(port),

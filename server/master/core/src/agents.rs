@@ -7,6 +7,7 @@ mod gone;
 mod link;
 mod lost;
 mod register;
+pub(crate) mod release;
 mod removals;
 pub mod silence;
 #[cfg(test)]

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use model::formats::NotYet;
 use model::{AgentId, FrameworkId, Instant, OfferId, RequestId};
 use proto::link::AgentFrame;
 use proto::mesos::v1::scheduler::{Call, call};
@@ -38,19 +37,13 @@ impl fmt::Display for StreamId {
     }
 }
 
-/// What the ACLs and the cluster's feature level allow one call to do. The default allows everything.
+/// What the ACLs allow one call to do. The default allows everything.
 #[derive(Debug, Clone, Default)]
 pub struct Rules {
     /// The OS users that tasks may run as; `None` allows any user.
     pub allowed_users: Option<BTreeSet<String>>,
     /// The operations that the ACLs forbid, by their place in the call, each with the reason.
     pub forbidden_operations: BTreeMap<usize, String>,
-    /// Why custom executors cannot run yet.
-    pub no_executors: Option<NotYet>,
-    /// Why task groups cannot run yet. It is boxed, so that commands stay cheap to move.
-    pub no_groups: Option<Box<NotYet>>,
-    /// Why reservations and volumes cannot be changed yet.
-    pub no_operations: Option<NotYet>,
 }
 
 /// One input of the state machine.

@@ -26,8 +26,6 @@ pub(crate) struct TestMaster {
     links: u64,
     streams: u64,
     requests: u64,
-    /// The cluster's feature level.
-    pub(crate) level: u16,
     /// Records stored so far.
     pub(crate) records: BTreeMap<String, Bytes>,
     /// Changes sent to subscribers so far.
@@ -66,12 +64,7 @@ pub(crate) fn description(port: i32, total: &str) -> AgentDescription {
         },
         address: pb::Address { hostname: Some("node".into()), ip: Some("10.0.0.21".into()), port },
         version: "1.11.0".into(),
-        runs_executors: Some(true),
-        runs_task_groups: Some(true),
-        joins_network: Some(true),
-        shares_volumes: Some(true),
-        keeps_content: Some(true),
-        runs_services: Some(true),
+        release: Some(model::release::VERSION.to_owned()),
         ..AgentDescription::default()
     }
 }
@@ -118,7 +111,6 @@ impl TestMaster {
             links: 0,
             streams: 0,
             requests: 0,
-            level: model::formats::NEWEST.level,
             records: BTreeMap::new(),
             published: Vec::new(),
             wrong_bookings: 0,
@@ -275,12 +267,7 @@ impl TestMaster {
         call.framework_id = Some(pb::FrameworkId { value: framework.into() });
         let request = RequestId(self.requests);
         self.requests += 1;
-        let rules = crate::Rules {
-            no_executors: model::formats::EXECUTORS.require(self.level).err(),
-            no_groups: model::formats::PODS.require(self.level).err().map(Box::new),
-            no_operations: model::formats::RESERVATIONS.require(self.level).err(),
-            ..crate::Rules::default()
-        };
+        let rules = crate::Rules::default();
         self.apply(Command::Call { request, stream, call: Box::new(call), rules })
     }
 

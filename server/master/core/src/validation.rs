@@ -12,5 +12,5 @@ pub use call::{InvalidCall, call};
 pub(crate) use executor::{InvalidExecutor, RunBy};
 pub(crate) use framework::MAX_BYTES;
 pub use framework::{InvalidFramework, framework};
-pub(crate) use group::{InvalidGroup, ValidGroup, group};
+pub(crate) use group::{ValidGroup, group};
 pub(crate) use task::{InvalidTask, MAX_PAYLOAD, ValidTask, task};

@@ -32,7 +32,6 @@ use arc_swap::ArcSwapOption;
 use coordination::{Election, Session, Storage};
 use host::clock::Clock;
 use master_core::Snapshot;
-use model::formats::{Format, NotYet};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -95,28 +94,8 @@ pub struct Shared {
     pub meters: Arc<meters::Meters>,
     /// Reports whether there is enough disk space to store changes.
     pub storage: Storage,
-    pub(crate) features: Features,
     /// This process's leadership; `None` while it is not the leader.
     pub leading: ArcSwapOption<Leading>,
-}
-
-/// Where the cluster's feature level comes from.
-#[derive(Debug)]
-pub(crate) enum Features {
-    Of(Session),
-    #[cfg(test)]
-    Level(u16),
-}
-
-impl Features {
-    /// Checks that every master knows `format`.
-    pub(crate) fn require(&self, format: Format) -> Result<(), NotYet> {
-        match self {
-            Self::Of(session) => session.require(format),
-            #[cfg(test)]
-            Self::Level(level) => format.require(*level),
-        }
-    }
 }
 
 impl Shared {
@@ -163,7 +142,6 @@ pub fn start(
         leader: session.leader(Election::Mesos),
         meters: Arc::new(meters::Meters::new(session.clone(), members)),
         storage: session.storage().clone(),
-        features: Features::Of(session.clone()),
         leading: ArcSwapOption::empty(),
         clock,
         tracker: tracker.clone(),

@@ -5,7 +5,6 @@ mod agent_list;
 
 use axum::http::StatusCode;
 use master_core::{Command, InvalidSwitch, Refusal, Reply, Switch};
-use model::formats::RESERVATIONS;
 use proto::mesos::v1::MachineId;
 
 pub(crate) use self::agent_list::agent_list;
@@ -49,11 +48,6 @@ impl Shared {
         let leading = leading.ok_or_else(not_leading)?;
         if let Some(reason) = self.storage.no_space() {
             return Err(unavailable(reason));
-        }
-        if matches!(switch, Switch::Convert(_) | Switch::UpdateQuota(_) | Switch::SetQuota(_)) {
-            self.features
-                .require(RESERVATIONS)
-                .map_err(|reason| failure(StatusCode::CONFLICT, reason))?;
         }
         let is_older_quota = matches!(switch, Switch::SetQuota(_));
         match leading.call(|request| Command::Operate { request, switch }).await {

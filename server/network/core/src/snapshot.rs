@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use imbl::{OrdMap, OrdSet};
+use imbl::OrdMap;
 use model::{AgentId, AppId, Timestamp};
 use overlay::encryption::Stage;
 use overlay::messages::Condition;
@@ -27,8 +27,6 @@ pub struct Snapshot {
     pub awaited: OrdMap<AgentId, &'static str>,
     /// The agents that have a balancer on their machine, while the network is to be encrypted. Kept in memory only.
     pub invited: OrdMap<AgentId, IpAddr>,
-    /// The agents whose version knows no zones, so that their containers reach everything.
-    pub unguarded: OrdSet<AgentId>,
     /// By client and target, which is `None` for the outside. Kept in memory only.
     pub refusals: OrdMap<(AppId, Option<AppId>), Refused>,
 }

@@ -184,7 +184,7 @@ impl Feed {
 
     async fn report(&self, report: &Report) -> Result<()> {
         let json = serde_json::to_vec(report)?;
-        // Earlier masters refuse a report with more members, but pass over a query.
+        // Masters refuse a report with members that they do not know.
         let query =
             self.client.own_ip().await.map(|it| format!("?address={it}")).unwrap_or_default();
         self.request(Method::PUT, &format!("{}{query}", self.own_path), Some(json.into()))

@@ -258,7 +258,7 @@ components:
           enum: [missing, silent, other_group, failing, serving]
         balancer: {type: string, description: The balancer that is silent or failing.}
         group: {type: string, description: "For `other_group`, the value of `HAPROXY_GROUP`."}
-        reason: {type: [string, "null"], description: "For `failing`, the reason if the balancer gives one."}
+        reason: {type: string, description: "For `failing`, why."}
         serving: {type: integer, description: "For `failing`, how many other balancers serve the domain."}
         count: {type: integer, description: "For `serving`, how many balancers do."}
         http_port: {type: integer}

@@ -88,16 +88,10 @@ pub fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             capabilities: vec![v1::agent_info::Capability {
                 r#type: Some(v1::agent_info::capability::Type::AgentOperationFeedback.into()),
             }],
-            runs_executors: Some(true),
-            runs_task_groups: Some(true),
-            joins_network: Some(true),
-            shares_volumes: Some(true),
-            keeps_content: Some(true),
-            runs_services: Some(true),
-            lacks_docker: None,
-            lacks_commands: None,
+            release: Some(model::release::VERSION.to_owned()),
             boot_id: Some(format!("boot-{machine}-{boot}")),
             incarnation: Some(format!("process-{machine}-{incarnation}")),
+            ..AgentDescription::default()
         },
         ip,
         work_dir: format!("/machine{machine}"),

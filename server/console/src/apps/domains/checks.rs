@@ -43,7 +43,7 @@ pub(super) fn looked_up(entry: &Entry) -> Option<&str> {
 }
 
 /// The balancers that are meant to serve a domain, each with why it does not.
-type Responsible<'a> = Vec<(&'a Heard, Result<(), Option<String>>)>;
+type Responsible<'a> = Vec<(&'a Heard, Result<(), String>)>;
 
 impl Surroundings {
     /// `addresses` are those of its host, once they are known.
@@ -114,10 +114,8 @@ impl Surroundings {
                 .map_or(Ok(()), |(app, index)| lb::serving(app, index, is_label, &heard.balancer))
             {
                 Err(Unserved::OtherGroup(group)) => other = Some(group),
-                Err(Unserved::TooOld) => responsible.push((heard, Err(None))),
-                Err(Unserved::Because(reason)) => responsible.push((heard, Err(Some(reason)))),
-                Ok(()) => responsible
-                    .push((heard, trouble(entry, heard).map_or(Ok(()), |it| Err(Some(it))))),
+                Err(Unserved::Because(reason)) => responsible.push((heard, Err(reason))),
+                Ok(()) => responsible.push((heard, trouble(entry, heard).map_or(Ok(()), Err))),
             }
         }
         let serving = responsible.iter().filter(|it| it.1.is_ok()).count();
@@ -198,7 +196,6 @@ fn instances(ready: usize, wanted: u32, traffic: Option<&RecentTraffic>) -> AppC
     AppCheck::Instances { ready, wanted: wanted as usize }
 }
 
-/// One before 0.30.0 does not say.
 fn has_https(balancer: &Balancer) -> bool {
     balancer.abilities.as_ref().is_some_and(|it| it.has_https)
 }

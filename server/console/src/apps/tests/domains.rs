@@ -146,16 +146,17 @@ async fn the_name_is_compared_with_the_balancers_or_with_the_public_addresses() 
 async fn a_balancer_that_does_not_serve_a_domain_is_named() {
     let core = shop(&json!({"labels": {"HAPROXY_0_VHOST": "label.test"}}));
     core.add_domain("a.test", "/shop/web");
-    let (old, internal) = (
-        Balancer { abilities: None, ..balancer() },
+    let blocked = balancer().abilities.map(|it| Abilities { has_http: false, ..it });
+    let (blocked, internal) = (
+        Balancer { abilities: blocked, ..balancer() },
         Balancer { groups: vec!["internal".to_owned()], ..balancer() },
     );
-    let all = Balancer { groups: vec!["*".to_owned()], ..old.clone() };
+    let all = Balancer { groups: vec!["*".to_owned()], ..balancer() };
     for (balancers, name, expected) in [
         (vec![], "a.test", (true, "None runs")),
         (vec![internal.clone()], "a.test", (true, "the group external")),
-        (vec![old.clone()], "a.test", (true, "lb-0:9090 knows only labels")),
-        (vec![balancer(), old], "a.test", (false, "lb-1:9090 knows only labels")),
+        (vec![blocked.clone()], "a.test", (true, "another program has port")),
+        (vec![balancer(), blocked], "a.test", (false, "lb-1:9090")),
         (vec![balancer(), balancer(), internal], "a.test", (false, "All 2 serve it")),
         (vec![balancer()], "label.test", (true, "no label HAPROXY_GROUP")),
         (vec![all], "label.test", (false, "One serves it")),

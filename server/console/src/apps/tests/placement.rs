@@ -44,7 +44,6 @@ fn unique(id: &str, instances: u32, mem: u32) -> Value {
 /// Agent `number` has 1,000 MiB, and ten of them stand in a rack.
 fn agent(number: usize) -> AgentDescription {
     let mut agent = description(&format!("node-{number}"), 5051 + i32::try_from(number).unwrap());
-    agent.runs_task_groups = Some(true);
     agent.info.attributes =
         attributes_to_v1(&Attributes::parse(&format!("rack:r{}", number / 10)).unwrap());
     agent

@@ -140,7 +140,7 @@ async fn the_wrong_kind_of_agent_is_not_called_a_constraint() {
     for (more, attribute, kind) in [
         (json!({"container": {"docker": {"image": "a"}}}), (lacks, "docker"), "no_docker_engine"),
         (json!({}), (lacks, "commands"), "no_mesos_containerizer"),
-        (json!({"gpus": 1}), (lacks, "task-groups"), "agent_too_old"),
+        (json!({}), (lacks, "upgrade"), "agent_too_old"),
         (json!({}), ("@remote", "true"), "remote_region"),
         (json!({"gpus": 2}), ("rack", "a"), "gpus"),
         (

@@ -62,9 +62,6 @@ impl Queue for Launching<'_> {
         if offer.is_avoided(self.around.maintenance_lead, self.core.now.wall) {
             return Some(Err(vec![RejectReason::AgentMaintenance]));
         }
-        if job.definition.is_one_off() && model::lacks::Lack::Services.is_in(&offer.attributes) {
-            return Some(Err(vec![RejectReason::AgentTooOld]));
-        }
         if task.spec.is_attached() && self.around.keeper.is_none() {
             return Some(Err(vec![RejectReason::NoClusterNetwork]));
         }

@@ -34,7 +34,7 @@ impl Needs for Definitions<'_> {
 /// The listed agents as the store sees them.
 pub(super) fn members(agents: &[(AgentId, Option<Agent>)]) -> Vec<(AgentId, Option<Member>)> {
     let member = |it: &Agent| {
-        (!Lack::Content.is_in(&it.attributes))
+        (!Lack::Upgrade.is_in(&it.attributes))
             .then(|| Member { host: it.host.clone(), is_deactivated: it.is_deactivated })
     };
     agents.iter().map(|(id, it)| (id.clone(), it.as_ref().and_then(member))).collect()

@@ -1,7 +1,6 @@
 //! Renders the state of the cluster's network.
 
 use model::AppId;
-use model::formats::PROJECTS;
 use network_core::Refused;
 use overlay::{Ranges, Service, names};
 use wire::network::{Agent, App, Instance, Network, Refusal};
@@ -20,10 +19,6 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
     problems.extend(
         conditions.iter().filter_map(|(id, it)| Some(format!("agent {id}: {}", it.problem()?))),
     );
-    let unguarded = snapshot.network.unguarded.iter().filter(|_| snapshot.network.is_isolated);
-    problems.extend(unguarded.map(|id| {
-        format!("agent {id}: its containers are not isolated; upgrade it to {}", PROJECTS.since)
-    }));
     let specs = || snapshot.apps.values().map(|it| &it.definition.spec);
     for spec in specs() {
         problems.extend(

@@ -15,6 +15,7 @@ use proto::link::{
 use proto::mesos::v1 as pb;
 use tracing::{info, warn};
 
+use crate::agents::release::warn_if_too_old;
 use crate::agents::{Agent, Agents};
 use crate::command::LinkId;
 use crate::effect::Effect;
@@ -59,6 +60,7 @@ impl Master {
             nonce: register.nonce,
         };
         info!(agent.id = %id, "agent `{id}` at {} registered with {total}", agent.pid());
+        warn_if_too_old(&agent.description);
         self.effects.push(Effect::Persist(agent.record(Admission::Admitted).put()));
         self.agents.index_nonce(&agent.nonce, &id);
         self.insert(agent);
@@ -197,6 +199,7 @@ impl Master {
             self.effects.push(Effect::Persist(record.put()));
         }
         info!(agent.id = %id, "agent `{id}` re-registered");
+        warn_if_too_old(&record.description);
         self.insert(Agent {
             id: id.clone(),
             description: Arc::new(record.description),

@@ -97,7 +97,7 @@ fn idle() -> (TestMaster, HeldExecutor) {
 
 impl TestMaster {
     /// Launches tasks on all that is free.
-    fn launch(&mut self, tasks: &[TaskInfo]) -> Vec<Effect> {
+    pub(crate) fn launch(&mut self, tasks: &[TaskInfo]) -> Vec<Effect> {
         self.call(Call { r#type: Some(call::Type::Revive.into()), ..Call::default() });
         let offers: Vec<_> = self.master.offers.keys().cloned().collect();
         self.accept(&offers, tasks)

@@ -188,11 +188,7 @@ impl Master {
                 }
             }
             Ok(_) => {
-                let outcome = match rules.no_operations {
-                    Some(not_yet) => Err(not_yet.into()),
-                    None => self.convert_offered(accepted, &operation),
-                };
-                if let Err(problem) = outcome {
+                if let Err(problem) = self.convert_offered(accepted, &operation) {
                     self.refuse_operation(&accepted.framework, &operation, &problem.to_string());
                 }
             }

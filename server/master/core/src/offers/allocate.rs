@@ -10,6 +10,7 @@ use proto::link::AgentDescription;
 use proto::mesos::v1 as pb;
 
 use crate::agents::Agent;
+use crate::agents::release::check_release;
 use crate::command::Timer;
 use crate::convert::write_resources;
 use crate::frameworks::Framework;
@@ -94,11 +95,7 @@ fn lacks_of(agent: &AgentDescription) -> Option<pb::Attribute> {
     let all = [
         (Lack::Docker, agent.lacks_docker()),
         (Lack::Commands, agent.lacks_commands()),
-        (Lack::TaskGroups, !agent.runs_task_groups()),
-        (Lack::Network, !agent.joins_network()),
-        (Lack::Sharing, !agent.shares_volumes()),
-        (Lack::Content, !agent.keeps_content()),
-        (Lack::Services, !agent.runs_services()),
+        (Lack::Upgrade, check_release(agent).is_err()),
     ];
     let value = Lack::text(all.into_iter().filter_map(|(lack, applies)| applies.then_some(lack)))?;
     Some(pb::Attribute {

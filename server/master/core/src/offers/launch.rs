@@ -10,6 +10,7 @@ use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::task_status::Reason;
 use tracing::{info, warn};
 
+use crate::agents::release::{TooOld, check_release};
 use crate::command::{LinkId, Rules};
 use crate::convert::allocate_to;
 use crate::executors::Executor;
@@ -18,7 +19,7 @@ use crate::master::Master;
 use crate::offers::accept::Accepted;
 use crate::tasks::Task;
 use crate::update::{MasterStatus, events};
-use crate::validation::{self, InvalidExecutor, InvalidTask, RunBy, ValidTask};
+use crate::validation::{self, InvalidTask, RunBy, ValidTask};
 
 impl Master {
     /// Launches one task, or tells the framework why it was not launched.
@@ -83,26 +84,12 @@ impl Master {
             return Err((Reason::TaskUnauthorized, message));
         }
         let invalid = |problem: InvalidTask| (Reason::TaskInvalid, problem.to_string());
-        let valid = validation::task(info, framework, &accepted.agent, &accepted.remaining);
-        let valid = valid.map_err(invalid)?;
-        if matches!(valid.run_by, RunBy::New(..)) {
-            self.check_executor_support(accepted, rules).map_err(|it| invalid(it.into()))?;
-        }
-        Ok(valid)
+        self.check_agent_release(accepted).map_err(|it| (Reason::TaskInvalid, it.to_string()))?;
+        validation::task(info, framework, &accepted.agent, &accepted.remaining).map_err(invalid)
     }
 
-    fn check_executor_support(
-        &self,
-        accepted: &Accepted,
-        rules: &Rules,
-    ) -> Result<(), InvalidExecutor> {
-        rules.no_executors.map_or(Ok(()), Err)?;
-        match self.agents.get(&accepted.agent) {
-            Some(agent) if !agent.description.runs_executors() => {
-                Err(InvalidExecutor::OldAgent(agent.hostname().to_owned()))
-            }
-            Some(_) | None => Ok(()),
-        }
+    pub(super) fn check_agent_release(&self, accepted: &Accepted) -> Result<(), TooOld> {
+        self.agents.get(&accepted.agent).map_or(Ok(()), |it| check_release(&it.description))
     }
 
     /// Adds the task and its new executor. Returns the launch that started the task's custom executor, if it has one.

@@ -14,7 +14,7 @@ use crate::frameworks::Framework;
 use crate::master::Master;
 use crate::offers::accept::Accepted;
 use crate::update::MasterStatus;
-use crate::validation::{self, InvalidGroup, RunBy, ValidGroup, ValidTask};
+use crate::validation::{self, RunBy, ValidGroup, ValidTask};
 
 impl Master {
     /// Launches a group, or tells the framework for each of its tasks why it was not launched.
@@ -85,15 +85,10 @@ impl Master {
             let message = format!("Not authorized to launch as user '{user}'");
             return Err(refuse(Reason::TaskGroupUnauthorized, message));
         }
-        let old = self.agents.get(&accepted.agent).filter(|it| !it.description.runs_task_groups());
-        let checked = match (rules.no_groups.as_deref().copied(), old) {
-            (Some(not_yet), _) => Err(not_yet.into()),
-            (None, Some(agent)) => Err(InvalidGroup::OldAgent(agent.hostname().to_owned())),
-            (None, None) => {
-                validation::group(executor, tasks, framework, &accepted.agent, &accepted.remaining)
-            }
-        };
-        checked.map_err(|problem| refuse(Reason::TaskGroupInvalid, problem.to_string()))
+        self.check_agent_release(accepted)
+            .map_err(|it| refuse(Reason::TaskGroupInvalid, it.to_string()))?;
+        validation::group(executor, tasks, framework, &accepted.agent, &accepted.remaining)
+            .map_err(|problem| refuse(Reason::TaskGroupInvalid, problem.to_string()))
     }
 }
 

@@ -1,6 +1,5 @@
 //! Reasons for refusing to change reservations or volumes.
 
-use model::formats::{NotYet, RESERVATIONS};
 use model::{InvalidConversion, InvalidId, Role, Unavailable, VolumeId};
 
 use super::MAX_OPEN;
@@ -11,14 +10,11 @@ pub enum InvalidOperation {
     /// It makes no sense on any agent.
     #[error(transparent)]
     Invalid(#[from] InvalidConversion),
-    /// Some master does not know the feature.
-    #[error(transparent)]
-    NotYet(#[from] NotYet),
     /// The agent is not registered.
     #[error("No agent found with specified ID")]
     UnknownAgent,
     /// The agent on this host does not know the feature.
-    #[error("the agent on {0} cannot store reservations or volumes; upgrade it to {since} or later", since = RESERVATIONS.since)]
+    #[error("the agent on {0} cannot store reservations or volumes; upgrade it")]
     OldAgent(String),
     /// The agent has no link.
     #[error("the agent is disconnected; try again when it is back")]

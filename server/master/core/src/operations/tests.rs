@@ -230,7 +230,7 @@ fn what_a_framework_may_not_do_is_refused_with_the_reason() {
 }
 
 #[test]
-fn older_masters_and_agents_and_too_many_open_operations_stop_new_ones() {
+fn older_agents_and_too_many_open_operations_stop_new_ones() {
     let small = |n: usize| named(&n.to_string(), op::reserve(kept("cpus:0.001", "db")));
     let reason = |cluster: &mut TestMaster, operations| {
         statuses(&cluster.perform(operations))[0].message().to_owned()
@@ -251,8 +251,6 @@ fn older_masters_and_agents_and_too_many_open_operations_stop_new_ones() {
         ..Call::default()
     };
     assert!(crate::validation::call(&flood).unwrap_err().to_string().contains("at most 1000"));
-    cluster.level = model::formats::RESERVATIONS.level - 1;
-    assert!(reason(&mut cluster, vec![small(0)]).contains("needs feature level 6"));
     cluster.reregister(AGENT, TOTAL, &[]);
     assert_eq!(refusal(&cluster.by_operator(small(0))), InvalidOperation::OldAgent("node".into()));
 }

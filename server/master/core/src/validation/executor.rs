@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use model::formats::{EXECUTORS, NotYet};
 use model::v1::resources_from_v1;
 use model::{AgentId, ExecutorId, FrameworkId, InvalidId, InvalidResource, Resources};
 use prost::Message;
@@ -58,13 +57,6 @@ pub(crate) enum InvalidExecutor {
          task's ID; choose another TaskID"
     )]
     IdOfExecutor(ExecutorId),
-    #[error(
-        "The agent on {0} cannot run custom executors; upgrade it to version {since} or later",
-        since = EXECUTORS.since
-    )]
-    OldAgent(String),
-    #[error(transparent)]
-    FeatureLevel(#[from] NotYet),
 }
 
 /// The executor that will run a task.

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use model::formats::{NotYet, PODS};
 use model::{AgentId, ExecutorId, Resources};
 use prost::Message as _;
 use proto::mesos::v1::{ContainerInfo, ExecutorInfo, TaskInfo, container_info, executor_info};
@@ -51,10 +50,6 @@ pub(crate) enum InvalidGroup {
     InsufficientResources { total: Resources, available: Resources },
     #[error("Task group has {0} bytes, but at most {MAX_PAYLOAD} can be sent to an agent")]
     TooLarge(usize),
-    #[error("The agent on {0} cannot run task groups; upgrade it to version {since} or later", since = PODS.since)]
-    OldAgent(String),
-    #[error(transparent)]
-    FeatureLevel(#[from] NotYet),
 }
 
 /// Validates a group against its framework, the offered agent and the resources remaining in the offers.

@@ -41,6 +41,7 @@ fn description() -> AgentDescription {
         r#type: agent_info::capability::Type::from_str_name(name).map(Into::into),
     };
     AgentDescription {
+        release: Some(model::release::VERSION.to_owned()),
         info: pb::AgentInfo {
             hostname: "node1".into(),
             port: Some(5051),

@@ -194,7 +194,7 @@ impl Sender {
         let caller = self.caller(session.identity.clone())?;
         scheduler::admit(&mut call, &caller, &self.leading.snapshot())?;
         let stream = Some(session.stream.clone());
-        let reply = scheduler::submit(&self.shared, &self.leading, &caller, stream, call).await;
+        let reply = scheduler::submit(&self.leading, &caller, stream, call).await;
         match reply.map_err(unavailable)? {
             Reply::Refused(refusal) => Err(rejection(&refusal)),
             Reply::Accepted | Reply::Done | Reply::Operations(_) => Ok(()),

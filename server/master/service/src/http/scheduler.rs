@@ -17,8 +17,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use driver::Busy;
-use master_core::{Command, Refusal, Reply, Rules, Snapshot, StreamId, validation};
-use model::formats::{EXECUTORS, PODS, RESERVATIONS};
+use master_core::{Command, Refusal, Reply, Snapshot, StreamId, validation};
 use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
 use web::auth::Caller;
 use web::operator::transport::{self, Media, Rejection};
@@ -45,7 +44,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     };
     let (parts, body) = request.into_parts();
     if parts.headers.get(CONTENT_TYPE).is_some_and(|it| it == transport::ACKNOWLEDGEMENTS) {
-        return acknowledgements::take(&shared, &leading, &parts, body).await.into_response();
+        return acknowledgements::take(&leading, &parts, body).await.into_response();
     }
     let mut call: Call = match transport::read_call(&parts, body, MAX_CALL).await {
         Ok(call) => call,
@@ -67,7 +66,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         return Rejection::not_acceptable().into_response();
     };
     let stream = stream_id(&parts.headers).or_else(|| stream_of_driver(&leading, &parts, &call));
-    match submit(&shared, &leading, &caller, stream, Box::new(call)).await {
+    match submit(&leading, &caller, stream, Box::new(call)).await {
         Ok(Reply::Accepted) => StatusCode::ACCEPTED.into_response(),
         Ok(Reply::Done) => StatusCode::OK.into_response(),
         Ok(Reply::Operations(operation_statuses)) => accepted.response(&scheduler::Response {
@@ -101,18 +100,12 @@ pub(super) fn admit(
 
 /// Hands an admitted call other than SUBSCRIBE to the core.
 pub(super) async fn submit(
-    shared: &Shared,
     leading: &Leading,
     caller: &Caller,
     stream: Option<StreamId>,
     call: Box<Call>,
 ) -> Result<Reply, Busy> {
-    let rules = Rules {
-        no_executors: shared.features.require(EXECUTORS).err(),
-        no_groups: shared.features.require(PODS).err().map(Box::new),
-        no_operations: shared.features.require(RESERVATIONS).err(),
-        ..acls::rules(caller, &call, &leading.snapshot())
-    };
+    let rules = acls::rules(caller, &call, &leading.snapshot());
     leading.call(|request| Command::Call { request, stream, call, rules }).await
 }
 

@@ -92,7 +92,6 @@ fn follower_on(storage: coordination::Storage) -> TestService {
     let shared = Arc::new(Shared {
         generation: 0,
         storage,
-        features: crate::Features::Level(model::formats::NEWEST.level),
         config,
         clock: Clock,
         tracker: TaskTracker::new(),
@@ -252,11 +251,7 @@ impl TestService {
             address: pb::Address { ip: Some("127.0.0.21".to_owned()), port: 5051, hostname: None },
             version: "1.11.0".to_owned(),
             capabilities,
-            runs_executors: Some(true),
-            runs_task_groups: Some(true),
-            joins_network: Some(true),
-            shares_volumes: Some(true),
-            keeps_content: Some(true),
+            release: Some(model::release::VERSION.to_owned()),
             ..link::AgentDescription::default()
         };
         let register = link::Register {

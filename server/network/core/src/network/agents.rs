@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use model::probe::ProbeRequest;
 use model::{AgentId, Instant};
-use overlay::encryption::{PublicKey, Stage, Tunnel};
+use overlay::encryption::{PublicKey, Tunnel};
 use overlay::feed::Position;
 use overlay::messages::{Condition, Notice, Progress};
 use overlay::{Endpoint, Entry, Machine, Site};
@@ -170,8 +170,7 @@ impl Network {
         let Peer { endpoints: [exposed, attached], socket: known, .. } = *self.peer(agent);
         let is_wanted = attached > 0 || self.snapshot.invited.contains_key(agent);
         let is_joining = progress.is_some() && is_wanted && (needs_subnet || known != Some(socket));
-        let is_too_old = self.snapshot.encryption.stage != Stage::Plain
-            && progress.as_ref().is_some_and(|it| it.tunnel.is_none());
+        let is_too_old = progress.as_ref().is_some_and(|it| it.tunnel.is_none());
         let refusal = is_too_old.then(|| TOO_OLD.to_owned());
         if let Some(reason) =
             refusal.or_else(|| is_joining.then(|| self.grant_subnet(socket).err())?)
@@ -184,13 +183,7 @@ impl Network {
             self.admit_peer(agent, socket);
             self.publish(apps);
         }
-        let mut position = progress.as_ref().and_then(|it| it.position);
-        if progress.as_ref().is_some_and(|it| !it.knows_zones) {
-            self.snapshot.unguarded.insert(agent.clone());
-            position = position.map(Position::disguised);
-        } else {
-            self.snapshot.unguarded.remove(agent);
-        }
+        let position = progress.as_ref().and_then(|it| it.position);
         let peer = self.peer(agent);
         (peer.is_waiting, peer.position) = (progress.is_some(), position);
         self.tunnel_reported(agent, progress.as_ref().and_then(|it| it.tunnel.clone()));
@@ -290,17 +283,11 @@ impl Network {
             return self.publish_soon();
         }
         if let Some(peer) = self.agents.get_mut(agent).filter(|it| it.is_waiting)
-            && (peer.tunnel.is_some() || self.snapshot.encryption.stage == Stage::Plain)
             && let Some(update) = self.feed.after(peer.position)
         {
             peer.is_waiting = false;
-            let update = if peer.tunnel.is_some() { update } else { update.without_encryption() };
             self.pace.spent += update.size().max(Pace::LEAST_COST);
-            let is_older = self.snapshot.unguarded.contains(agent);
-            self.tell(
-                agent,
-                Notice::Update(if is_older { update.without_zones() } else { update }),
-            );
+            self.tell(agent, Notice::Update(update));
         }
     }
 
@@ -319,7 +306,6 @@ impl Network {
             }
             if is_gone {
                 self.agents.remove(&agent);
-                self.snapshot.unguarded.remove(&agent);
             } else if socket.is_none() && endpoints != [0; 2] {
                 self.tell(&agent, Notice::RollCall);
             }

@@ -18,7 +18,8 @@ use super::agents::Peer;
 use crate::records::Path;
 use crate::{Apps, Effect, Encryption};
 
-pub(super) const TOO_OLD: &str = "this agent cannot encrypt; upgrade it to 0.31.0 or later";
+pub(super) const TOO_OLD: &str =
+    "this agent is too old to follow the network of these masters; upgrade it";
 const SILENT: &str = "it does not report; start or upgrade it, or remove its machine";
 const BEHIND: &str = "it has not taken the last step yet";
 const UNPROVEN: &str = "it has not shaken hands with all other agents yet";
@@ -91,7 +92,7 @@ impl Network {
         }
     }
 
-    /// An agent says what it has made of the stage; `None` if it is too old to know of any.
+    /// An agent says what it has made of the stage; `None` if it does not follow the map.
     pub(super) fn tunnel_reported(&mut self, agent: &AgentId, tunnel: Option<Tunnel>) {
         let Encryption { is_wanted, stage } = self.snapshot.encryption;
         let is_member = self.feed.map().subnet_of(agent).is_some();

@@ -15,29 +15,21 @@ pub(super) enum State {
     Taken,
     /// Its last heartbeat is older than the claim.
     Unknown,
-    /// Its version serves only service ports.
-    Unsupported,
 }
 
 impl State {
     pub(super) fn of(published: &Published, balancer: &Balancer) -> Self {
-        match balancer.published.as_ref().map(|all| all.get(&published.port)) {
-            Some(Some(true)) => Self::Open,
-            Some(Some(false)) => Self::Taken,
-            Some(None) => Self::Unknown,
-            None => Self::Unsupported,
+        match balancer.published.as_ref().and_then(|all| all.get(&published.port)) {
+            Some(true) => Self::Open,
+            Some(false) => Self::Taken,
+            None => Self::Unknown,
         }
     }
 
     pub(super) fn warning(self, port: u16, host: &str, spare: u16) -> Option<String> {
-        let why = match self {
-            Self::Open | Self::Unknown => return None,
-            Self::Taken => format!("port {port} is taken on the balancer {host}"),
-            Self::Unsupported => {
-                format!("the balancer {host} needs version 0.28.0 for port {port}")
-            }
-        };
-        Some(format!("{why}, so use port {spare} there"))
+        matches!(self, Self::Taken).then(|| {
+            format!("port {port} is taken on the balancer {host}, so use port {spare} there")
+        })
     }
 }
 

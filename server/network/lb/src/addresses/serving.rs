@@ -11,8 +11,6 @@ use crate::plan::{self, Plan};
 pub enum Unserved {
     /// It is not meant to; the domain is for this group.
     OtherGroup(String),
-    /// It is from before 0.30.0.
-    TooOld,
     /// Why it cannot.
     Because(String),
 }
@@ -32,9 +30,6 @@ pub fn serving(
     if !(settings.serves(app, index) || (!is_label && settings.serves_only_domains(app, index))) {
         let group = Some(plan::groups(app, index)).filter(|it| is_label || !it.is_empty());
         return Err(Unserved::OtherGroup(group.unwrap_or(DEFAULT_GROUP).to_owned()));
-    }
-    if !is_label && balancer.abilities.is_none() {
-        return Err(Unserved::TooOld);
     }
     match Plan::default().service(&settings, app, index).map_err(Unserved::Because)? {
         None => because(&format!("HAPROXY_{index}_ENABLED is not true")),

@@ -203,7 +203,6 @@ fn users_are_told_the_port_that_is_really_open() {
         (&web, Some(&[(443, true)][..]), "https://192.0.2.1/", "", false),
         (&web, Some(&[(443, false)]), spare, "443 is taken on the balancer 192.0.2.1", true),
         (&web, Some(&[]), spare, "", true),
-        (&web, None, spare, "needs version 0.28.0", false),
         (&lost, Some(&[(81, true)]), "http://192.0.2.1:10000/", "another app", false),
         (&moved, Some(&[]), "agent:10000", "9090 is taken on agent, so use port 10000", false),
         (&local, Some(&[]), "127.0.0.1:5432 on agent", "", false),

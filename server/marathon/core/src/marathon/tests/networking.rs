@@ -49,7 +49,7 @@ impl World {
                 position: replica.position(),
                 condition: condition.clone(),
                 knows_zones: true,
-                tunnel: None,
+                tunnel: Some(Default::default()),
             };
             self.report_from("S0", [192, 0, 2, 7], Some(progress));
             if let Some(Notice::Update(update)) = self.notices().pop() {
@@ -199,7 +199,7 @@ fn a_kill_waits_for_the_agents_rules_but_not_for_long() {
 #[test]
 fn an_agent_that_cannot_join_is_passed_over_until_it_can() {
     let mut world = world(2);
-    world.set_attributes("S1", "ekiden.lacks:network");
+    world.set_attributes("S1", "ekiden.lacks:upgrade");
     world.attach(attached("/a", 1, json!({})));
     world.follow(&Condition::Broken("no nft".into()));
     world.deploy(attached("/b", 1, json!({})));
@@ -209,6 +209,11 @@ fn an_agent_that_cannot_join_is_passed_over_until_it_can() {
     world.follow(&Condition::Working);
     world.wait(1);
     assert_eq!(world.live_tasks().len(), 2);
+}
+
+/// That of an agent that has just begun to follow the map.
+fn no_progress() -> Progress {
+    Progress { tunnel: Some(Default::default()), ..Progress::default() }
 }
 
 #[test]
@@ -223,14 +228,14 @@ fn a_subnet_that_cannot_work_is_refused_with_the_cure() {
         ([10, 80, 1, 1], "another --network_app_range"),
         ([192, 0, 2, 8], "larger --network_container_range"),
     ] {
-        world.report_from("S1", ip, Some(Progress::default()));
+        world.report_from("S1", ip, Some(no_progress()));
         assert!(
             matches!(world.notices().pop(), Some(Notice::Refused(it)) if it.contains(words)),
             "{words}"
         );
     }
     // The same machine under a new id.
-    world.report_from("S1", [192, 0, 2, 7], Some(Progress::default()));
+    world.report_from("S1", [192, 0, 2, 7], Some(no_progress()));
     assert_eq!(
         world.network()["agents"],
         json!([{"id": "S1", "address": "192.0.2.7", "subnet": "10.1.2.0/24", "state": "working"}])
@@ -260,7 +265,7 @@ fn updates_for_many_agents_leave_room_for_other_calls() {
     world.attach(attached("/a", 1, json!({})));
     world.calls.clear();
     for last in 0..120 {
-        let report = Report::Here(([192, 0, 2, last], 1).into(), Some(Progress::default()));
+        let report = Report::Here(([192, 0, 2, last], 1).into(), Some(no_progress()));
         world.send(Command::NetworkReported(format!("T{last}").parse().unwrap(), report));
     }
     assert_eq!(world.notices().len(), 50);

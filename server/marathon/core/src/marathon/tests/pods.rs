@@ -202,7 +202,7 @@ fn the_balancer_gets_the_endpoint_of_a_pod() {
 fn an_agent_that_cannot_run_a_definition_is_passed_over_with_the_reason() {
     use RejectReason::{AgentTooOld, NoDockerEngine, NoMesosContainerizer, UnfulfilledConstraint};
     let mut world = world(3);
-    for (agent, lack) in [("S0", "docker"), ("S1", "commands"), ("S2", "task-groups")] {
+    for (agent, lack) in [("S0", "docker"), ("S1", "commands"), ("S2", "upgrade")] {
         world.set_attributes(agent, &format!("{}:{lack}", model::protocol::LACKS_ATTRIBUTE));
     }
     world.deploy(pod("/p", 1, json!({})));
@@ -210,5 +210,5 @@ fn an_agent_that_cannot_run_a_definition_is_passed_over_with_the_reason() {
     assert_eq!(world.reasons("/p"), wanted.map(|it| vec![UnfulfilledConstraint, it]));
 
     world.deploy(app("/docker", 4, json!({})));
-    assert!(world.live_tasks().len() == 4 && !world.hosts("/docker").contains(&"host0".to_owned()));
+    assert!(world.live_tasks().len() == 4 && world.hosts("/docker").iter().all(|it| it == "host1"));
 }

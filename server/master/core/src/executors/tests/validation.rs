@@ -4,7 +4,6 @@ use proto::mesos::v1::environment::Variable;
 use proto::mesos::v1::{container_info, executor_info};
 
 use super::*;
-use crate::fixture::description;
 
 type Edit = fn(&mut ExecutorInfo);
 
@@ -116,31 +115,6 @@ fn a_custom_and_a_built_in_executor_cannot_share_an_id() {
     assert_refused(&mut cluster, named("u", "plain"), "in use by the built-in executor");
     // Tasks with a custom executor have no built-in one.
     assert_eq!(runs(&cluster.launch(&[named("u", "t"), named("v", "v"), job("e")])).len(), 3);
-}
-
-#[test]
-fn executors_wait_for_the_upgrade_of_the_agent_and_of_all_masters() {
-    let mut old = cluster().framework("F");
-    let agent = link::AgentDescription { runs_executors: None, ..description(5051, TOTAL) };
-    let link = old.open_link();
-    old.first_frame(
-        link,
-        agent_frame::Body::Register(link::Register {
-            agent,
-            nonce: "n".into(),
-            ..Default::default()
-        }),
-    );
-    assert_refused(
-        &mut old,
-        job("t"),
-        "on node cannot run custom executors; upgrade it to version",
-    );
-
-    let mut cluster = empty();
-    cluster.level = model::formats::EXECUTORS.level - 1;
-    assert_refused(&mut cluster, job("t"), "start every master with version 0.3.0");
-    assert_eq!(runs(&cluster.launch(&[task("plain", "cpus:1")])).len(), 1);
 }
 
 #[test]

@@ -96,21 +96,28 @@ fn one_problem_refuses_every_task_of_the_group() {
 }
 
 #[test]
-fn groups_wait_for_the_upgrade_of_the_agent_and_of_all_masters() {
-    let refusal = |cluster: &mut TestMaster| {
-        sent_updates(&launch(cluster, pod(&[task("a", "cpus:1")]))).concat()
-    };
-    let old = link::AgentDescription {
-        runs_task_groups: None,
-        lacks_docker: Some(true),
-        ..description(5051, TOTAL)
-    };
-    let (mut cluster, effects) = with_agent(cluster().framework("F"), old);
-    let attribute = offers(&effects)[0].attributes.iter().find(|it| it.name == LACKS_ATTRIBUTE);
-    assert_eq!(attribute.unwrap().text.as_ref().unwrap().value, "docker/task-groups");
-    assert!(refusal(&mut cluster).contains("upgrade it to version 0.16.0"));
-    cluster.level = model::formats::PODS.level - 1;
-    assert!(refusal(&mut cluster).contains("start every master with version 0.16.0"));
+fn an_agent_that_is_more_than_one_release_behind_gets_no_task_and_its_offers_say_so() {
+    for (release, runs_services, lacks) in [
+        (Some("0.1.0"), Some(true), "docker/upgrade"),
+        (None, None, "docker/upgrade"),
+        (None, Some(true), "docker"),
+        (Some(model::release::VERSION), None, "docker"),
+    ] {
+        let agent = link::AgentDescription {
+            release: release.map(str::to_owned),
+            runs_services,
+            lacks_docker: Some(true),
+            ..description(5051, TOTAL)
+        };
+        let (mut cluster, effects) = with_agent(cluster().framework("F"), agent);
+        let attribute = offers(&effects)[0].attributes.iter().find(|it| it.name == LACKS_ATTRIBUTE);
+        assert_eq!(attribute.unwrap().text.as_ref().unwrap().value, lacks);
+        let of_group = launch(&mut cluster, pod(&[task("a", "cpus:0.1")]));
+        for effects in [of_group, cluster.launch(&[task("b", "cpus:0.1")])] {
+            let is_refused = sent_updates(&effects).concat().contains("gets no new tasks");
+            assert_eq!(is_refused, lacks != "docker", "{release:?}");
+        }
+    }
 }
 
 #[test]

@@ -13,10 +13,9 @@ use proto::recordio::Decoder;
 use web::auth::Caller;
 use web::operator::transport::{MAX_ACKNOWLEDGEMENTS, Media, Rejection, require_post};
 
-use super::{Leading, MAX_CALL, Shared, admit, responses, status, stream_id, submit};
+use super::{Leading, MAX_CALL, admit, responses, status, stream_id, submit};
 
 pub(super) async fn take(
-    shared: &Shared,
     leading: &Leading,
     head: &Parts,
     body: Body,
@@ -25,9 +24,8 @@ pub(super) async fn take(
     let mut calls = decode(&web::full_disk::read_once(head, body, MAX_CALL).await?)?;
     let (caller, stream) = (Caller::of(&head.extensions), stream_id(&head.headers));
     calls.iter_mut().try_for_each(|call| admit(call, &caller, &leading.snapshot()))?;
-    let replies = calls
-        .into_iter()
-        .map(|call| submit(shared, leading, &caller, stream.clone(), Box::new(call)));
+    let replies =
+        calls.into_iter().map(|call| submit(leading, &caller, stream.clone(), Box::new(call)));
     let failure = join_all(replies).await.into_iter().find_map(|reply| match reply {
         Ok(Reply::Refused(refusal)) => Some(responses::text(status(&refusal), refusal.to_string())),
         Ok(Reply::Accepted | Reply::Done | Reply::Operations(_)) => None,

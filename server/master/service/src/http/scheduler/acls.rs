@@ -67,11 +67,7 @@ pub(super) fn rules(caller: &Caller, call: &Call, snapshot: &Snapshot) -> Rules 
     let Some(framework) = id.and_then(|id| snapshot.frameworks.get(&id)) else {
         let forbidden_operations =
             conversions.map(|(place, _)| (place, "Framework cannot be found".to_owned())).collect();
-        return Rules {
-            allowed_users: Some(BTreeSet::new()),
-            forbidden_operations,
-            ..Rules::default()
-        };
+        return Rules { allowed_users: Some(BTreeSet::new()), forbidden_operations };
     };
     let subject = subject(caller, &framework.info);
     let launches = accept.operations.iter().flat_map(|operation| &operation.launch);
@@ -87,7 +83,6 @@ pub(super) fn rules(caller: &Caller, call: &Call, snapshot: &Snapshot) -> Rules 
     Rules {
         allowed_users: Some(users.map(str::to_owned).collect()),
         forbidden_operations: forbidden.collect(),
-        ..Rules::default()
     }
 }
 

@@ -5,7 +5,6 @@ use web::auth::policy::samples::{self, OTHER, SHOP, bare_call, denied, deployer,
 use web::auth::{Caller, Role};
 
 use super::*;
-use crate::Features;
 
 /// A framework with an offer of the only agent.
 struct Scheduler {
@@ -81,19 +80,6 @@ async fn one_accept_runs_ten_thousand_tasks_on_one_executor() {
     }
     let state = cluster.until(|state| state.tasks().next().is_none()).await;
     assert_eq!((state.counters.tasks_finished, state.executors().count()), (10_000, 1));
-}
-
-#[tokio::test]
-async fn an_executor_is_refused_below_its_feature_level() {
-    let mut follower = follower();
-    follower.router = Router::new();
-    Arc::get_mut(&mut follower.shared).unwrap().features = Features::Level(4);
-    follower.router = router(Arc::clone(&follower.shared), Router::new());
-    let cluster = elect(follower, InstantJournal).await;
-    let (mut scheduler, _agent) = Scheduler::start(&cluster).await;
-    scheduler.launch(&cluster, Caller::default(), vec![scheduler.task("t", "e", "")]).await;
-    let status = scheduler.update().await;
-    assert!(status.message().contains("needs feature level 5"), "{status:?}");
 }
 
 #[tokio::test]

@@ -59,7 +59,7 @@ fn each_step_waits_for_the_agents_and_outlasts_the_leader() {
     let mut world = world(1);
     world.attach(attached("/a", 1, json!({})));
     world.encrypt(true);
-    assert!(world.stage() == Stage::Plain && world.waiting().contains("upgrade it"));
+    assert!(world.stage() == Stage::Plain && world.waiting().contains("last step"));
     world.confirm("S0", Stage::Plain, false);
     world.confirm("S0", Stage::Preparing, false);
     assert!(world.stage() == Stage::Preparing && world.waiting().contains("shaken hands"));
@@ -99,7 +99,7 @@ fn an_agent_that_cannot_encrypt_is_refused_and_a_removed_one_loses_its_key() {
     world.calls.clear();
     world.report_from("S1", S1, Some(Progress::default()));
     assert!(
-        matches!(&world.notices()[..], [Notice::Refused(reason)] if reason.contains("cannot encrypt"))
+        matches!(&world.notices()[..], [Notice::Refused(reason)] if reason.contains("too old"))
     );
 
     let known = |world: &World| world.core.state.network.map.key_of(&"S0".into()).cloned();

@@ -70,20 +70,6 @@ fn isolation_is_stored_even_before_the_first_app_and_can_be_taken_back() {
 }
 
 #[test]
-fn an_older_agent_gets_no_zones_and_is_a_problem_under_isolation() {
-    let mut world = world(1);
-    world.attach(attached("/a", 1, json!({})));
-    world.isolate(true);
-    assert_eq!(world.network()["problems"], json!([]));
-    world.calls.clear();
-    world.report_from("S0", [192, 0, 2, 7], Some(Progress::default()));
-    let Some(Notice::Update(update)) = world.notices().pop() else { panic!("no update") };
-    let text = |update: &Update| json!(update).to_string();
-    assert!(text(&update).contains("Endpoint") && !text(&update).contains("Isolation"));
-    assert!(world.network()["problems"][0].as_str().unwrap().contains("not isolated"));
-}
-
-#[test]
 fn refusals_add_up_hide_other_groups_from_a_deployer_and_go_when_the_way_is_open() {
     let mut world = world(1);
     world.isolate(true);
