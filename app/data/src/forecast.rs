@@ -12,7 +12,7 @@ use crate::{Amount, escape, query_pairs};
 pub enum Unforeseen {
     /// The other leader does not answer.
     NoAnswer,
-    /// The other leader is Apache Mesos, or an older version.
+    /// The other leader is Apache Mesos.
     Unsupported,
     /// It would take too long.
     TooLarge,

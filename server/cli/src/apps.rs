@@ -31,7 +31,7 @@ mod wait;
 use anyhow::Result;
 use model::PathId;
 
-pub(crate) use self::api::Api;
+pub(crate) use self::api::{Api, overview};
 pub(crate) use self::wait::Interrupted;
 use crate::flags::AppCommand;
 

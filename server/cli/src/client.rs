@@ -4,6 +4,7 @@
 //! [`Client::repeat`] repeat a request, so no change is made twice.
 
 mod failure;
+mod release;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -43,6 +44,8 @@ pub struct Client {
     preferred: AtomicUsize,
     /// Whether any server has ever answered. Until then, a wrong address is likelier than a failover.
     had_contact: AtomicBool,
+    /// Whether the cluster's release has been found to suit this program.
+    is_release_checked: AtomicBool,
     /// The path that is requested to check whether a server is available. The request fails if the server cannot reach
     /// a leader.
     probe: &'static str,
@@ -61,7 +64,14 @@ impl Client {
     }
 
     pub(crate) fn new(addresses: Vec<String>, probe: &'static str, login: Login) -> Self {
-        Self { addresses, preferred: 0.into(), had_contact: false.into(), probe, login }
+        Self {
+            addresses,
+            preferred: 0.into(),
+            had_contact: false.into(),
+            is_release_checked: false.into(),
+            probe,
+            login,
+        }
     }
 
     /// Adds those of `addresses` that are new.
@@ -186,7 +196,8 @@ impl Client {
                 Ok(response) if response.status() == StatusCode::UNAUTHORIZED => {
                     bail!(Failure::of(&response))
                 }
-                Ok(_) => {
+                Ok(response) => {
+                    self.check_release(address, &response).await?;
                     self.preferred.store(at, Relaxed);
                     return Ok(address);
                 }

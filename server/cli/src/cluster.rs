@@ -8,7 +8,6 @@ pub(crate) mod contexts;
 pub(crate) mod credentials;
 mod machine;
 mod place;
-pub(crate) mod routes;
 
 use std::net::ToSocketAddrs as _;
 

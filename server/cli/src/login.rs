@@ -16,7 +16,6 @@ use web::auth::{Login, Redacted};
 
 use crate::client::Failure;
 use crate::cluster::contexts::{self, Context, Contexts};
-use crate::cluster::routes::Routes;
 use crate::cluster::{Cluster, Place, variable};
 use crate::flags::{ClientTls, LoginFlags};
 use crate::output::{ask, confirm, note, warn};
@@ -130,7 +129,7 @@ async fn sign_in(flags: &LoginFlags, cluster: &mut Cluster) -> Result<Context> {
     if marathon.get::<Value>(&account).await.is_ok() {
         cluster.place.masters.clone_from(&cluster.place.marathon);
     }
-    cluster.learn(&Routes::find(&marathon).await?.1.masters);
+    cluster.learn(&crate::apps::overview(&marathon).await?.masters);
     let mut label = None;
     if token.is_none() && !matches!(cluster.login, Login::None) {
         ensure!(

@@ -4,11 +4,10 @@
 use std::io::{IsTerminal as _, stdin};
 use std::time::Duration;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, ensure};
 use console_data::escape;
 use host::clock::Clock;
 use http::Method;
-use model::formats;
 use web::auth::Redacted;
 use web::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, TokenRequest, User, Users};
 
@@ -36,7 +35,7 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
         }
         UserCommand::Add { name, role, groups } => {
             let is_first = client.get::<Users>(PATH).await?.users.is_empty();
-            // An earlier version of the masters has no such list.
+            // The list only serves a warning, so its failure does not keep the cluster open.
             let consumers = if is_first {
                 consumers::list(client).await.unwrap_or_default()
             } else {
@@ -75,14 +74,6 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
             let wish = TokenRequest { valid_for_seconds: valid_for.map(|it| it.as_secs()) };
             let body = client.call(Method::POST, &path, serde_json::to_vec(&wish)?).await?;
             let new: NewToken = serde_json::from_slice(&body)?;
-            // Earlier masters do not read the body.
-            if valid_for.is_some() && new.expires_ms.is_none() {
-                client.call(Method::DELETE, &path, Vec::new()).await?;
-                bail!(
-                    "no token was created, because these masters cannot let one expire; upgrade them to {} or later",
-                    formats::EXPIRY.since
-                );
-            }
             if let Some(at) = new.expires_ms {
                 let left =
                     Duration::from_millis((at - Clock.wall().as_millis()).max(0).unsigned_abs());

@@ -282,13 +282,7 @@ impl Download for ClusterConsole {
     fn lines(&self, agent: String, request: LinesRequest) -> BackendFuture<'_, logs::Answer> {
         Box::pin(async move {
             let files = self.files_of_all(&agent, request.paths())?;
-            self.http.lines(&files, &request).await.map_err(|error| match error {
-                ConsoleError::NotFound { .. } => ConsoleError::Unavailable {
-                    reason: "it is older than version 0.9; upgrade it, or open the sandbox"
-                        .to_owned(),
-                },
-                error => error,
-            })
+            self.http.lines(&files, &request).await
         })
     }
 }

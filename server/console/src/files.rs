@@ -1,9 +1,7 @@
 //! What the pages need of sandboxes beyond `observe`'s client.
 
-pub(crate) mod folder;
-
 use axum::response::Response;
-use console_data::{Folder, ListQuery};
+use console_data::{FileEntry, Folder, ListQuery, MAX_PAGE_SIZE, STREAMS};
 use kit::backend::{BackendFuture, ConsoleError};
 use observe::sandboxes::{AgentHttp, DownloadRequest};
 use web::files::LinesRequest;
@@ -23,18 +21,20 @@ pub(crate) async fn read_folder(
     path: &str,
     query: &ListQuery,
 ) -> Result<Folder, ConsoleError> {
-    let page = match client.list(base, path, query).await {
-        // Compat: agents of earlier versions can only list whole folders.
-        Err(ConsoleError::NotFound { .. }) => {
-            return Ok(folder::page(client.browse(base, path).await?, query));
-        }
-        page => page?,
-    };
+    let page = client.list(base, path, query).await?;
     let is_all = page.total == page.rows.len() as u64;
     let streams = if is_all {
-        folder::streams(&page.rows)
+        streams(&page.rows)
     } else {
-        folder::streams(&client.list(base, path, &folder::streams_query()).await?.rows)
+        // They may be on another page.
+        let query = ListQuery { q: "std".to_owned(), size: MAX_PAGE_SIZE, ..ListQuery::default() };
+        streams(&client.list(base, path, &query).await?.rows)
     };
     Ok(Folder { page, streams })
+}
+
+/// The task's output files among the entries.
+pub(crate) fn streams(entries: &[FileEntry]) -> Vec<String> {
+    let has = |stream: &&str| entries.iter().any(|it| it.path.rsplit('/').next() == Some(*stream));
+    STREAMS.iter().filter(|stream| has(stream)).map(ToString::to_string).collect()
 }

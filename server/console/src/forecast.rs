@@ -31,7 +31,7 @@ const LOSS_TIMEOUT: Duration = Duration::from_secs(4);
 
 type Answer = Result<Arc<Supply>, Unforeseen>;
 
-/// The master's answer. It extends the scheduler API's `Offers`, which is what earlier versions send and read.
+/// The master's answer. It extends the scheduler API's `Offers`.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct SupplyMessage {
     #[prost(message, repeated, tag = "1")]

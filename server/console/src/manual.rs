@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use axum::extract::{Path, RawQuery};
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
-use axum::response::Redirect;
 use axum::routing::get;
 use axum::{Json, Router};
 use console_data::manual::{ADDRESS, Chapter, FIND_PATH, PATH, PICTURES_PATH};
@@ -20,26 +19,6 @@ use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html};
 /// The name and the Markdown of every page.
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
 const PICTURES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/pictures.rs"));
-/// The former names of pages that have become part of others.
-const MERGED: [(&str, &str); 17] = [
-    ("backups", "disaster"),
-    ("certificates", "domains"),
-    ("changes", "history"),
-    ("deployers", "permissions"),
-    ("early-builds", "upgrading"),
-    ("every-agent", "placement"),
-    ("files", "logs"),
-    ("gpus", "tasks"),
-    ("large-clusters", "masters"),
-    ("lifetimes", "services"),
-    ("moving", "maintenance"),
-    ("overview", "application-console"),
-    ("own-zookeeper", "from-mesos"),
-    ("project-page", "application-console"),
-    ("quota", "roles"),
-    ("service-machines", "services"),
-    ("zk-command", "zookeeper"),
-];
 /// A longer page begins with links to its sections.
 const SHORT_BYTES: usize = 8_000;
 const README: &str = include_str!("../../../README.md");
@@ -75,23 +54,15 @@ pub(crate) fn routes() -> Router {
         let found = PICTURES.iter().find(|(it, _)| *it == name).ok_or(StatusCode::NOT_FOUND);
         found.map(|(_, bytes)| ([(CONTENT_TYPE, kind)], *bytes))
     };
-    let router = Router::new()
+    Router::new()
         .route(PATH, get(page))
         .route(FIND_PATH, get(find))
-        .route(&format!("{PICTURES_PATH}/{{name}}"), get(picture));
-    // The browser keeps the fragment, and a merged page keeps the headings of its parts.
-    MERGED.iter().fold(router, |router, (former, now)| {
-        let redirect = get(Redirect::permanent(&format!("{ADDRESS}/{now}")));
-        router
-            .route(&format!("{ADDRESS}/{former}"), redirect.clone())
-            .route(&format!("{ADDRESS}/{former}.md"), redirect)
-    })
+        .route(&format!("{PICTURES_PATH}/{{name}}"), get(picture))
 }
 
 /// The page `name`, or without one the table of contents.
 fn chapter(name: &str) -> Option<Chapter> {
     let name = name.trim_end_matches(".md");
-    let name = MERGED.iter().find(|(it, _)| *it == name).map_or(name, |(_, now)| now);
     let markdown = match (name, PAGES.iter().find(|(it, _)| *it == name)) {
         ("", _) => {
             let contents = README.split_once("## Manual\n\n")?.1.split_once("\n\n")?.0;
@@ -225,15 +196,6 @@ mod tests {
         let contents = chapter("").unwrap().html;
         for (name, _) in PAGES.iter().filter(|(name, _)| *name != "internals") {
             assert!(contents.contains(&format!("\"{ADDRESS}/{name}\"")), "{name}");
-        }
-    }
-
-    #[tokio::test]
-    async fn the_address_of_a_merged_page_redirects() {
-        for (former, now) in MERGED {
-            let answer = get(cluster(), &format!("{ADDRESS}/{former}"), &[]).await;
-            assert_eq!(answer.headers["location"], format!("{ADDRESS}/{now}"));
-            assert!(PAGES.iter().any(|(name, _)| *name == now) && chapter(former) == chapter(now));
         }
     }
 

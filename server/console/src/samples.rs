@@ -16,7 +16,7 @@ use observe::sandboxes::DownloadRequest;
 use observe_core::attention::About;
 use wire::attention::{Attention, Concern};
 
-use super::files::{Download, folder};
+use super::files::{Download, streams};
 use super::lists::page_of;
 use super::zookeeper;
 use crate::attention::Diagnose;
@@ -217,7 +217,12 @@ impl FilesBackend for SampleCluster {
     }
 
     fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
-        Box::pin(async move { Ok(folder::page(self.browse(agent, path).await?, &query)) })
+        Box::pin(async move {
+            let rows = self.browse(agent, path).await?;
+            let (streams, total, size) = (streams(&rows), rows.len() as u64, query.page_size());
+            let page = Page { rows, total, matching: total, page: 1, size, states: Vec::new() };
+            Ok(Folder { page, streams })
+        })
     }
 
     fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {

@@ -150,9 +150,8 @@ async fn with_credentials(
     }
     let mut agents = client.get::<AgentList>("/ekiden/v1/agents").await?.agents;
     agents.retain(|it| it.state != AgentState::Gone);
-    // Older masters have no such list.
-    let joined = client.get::<Machines>(wire::machines::PATH).await.map(|it| it.machines);
-    all.extend(findings::agents(&agents, &joined.unwrap_or_default()));
+    let joined = client.get::<Machines>(wire::machines::PATH).await?.machines;
+    all.extend(findings::agents(&agents, &joined));
     let connected: BTreeSet<_> =
         agents.iter().filter(|it| it.connected).map(|it| it.id.as_str()).collect();
     let listed: Value = client.get("/slaves").await?;

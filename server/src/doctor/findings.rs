@@ -150,7 +150,7 @@ pub(super) fn clocks(greetings: &[Greeting]) -> Finding {
 pub(super) fn versions(greetings: &[Greeting], own: &str) -> Finding {
     let mut others: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for greeting in greetings.iter().filter(|it| it.version.as_deref() != Some(own)) {
-        let version = greeting.version.as_deref().unwrap_or("a version before 0.17.0");
+        let version = greeting.version.as_deref().unwrap_or("an unknown version");
         others.entry(version).or_default().push(greeting.address.clone());
     }
     if others.is_empty() {

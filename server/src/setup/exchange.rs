@@ -76,9 +76,7 @@ impl Exchange {
             sleep(PAUSE).await;
         };
         match status.as_u16() {
-            401 | 404 | 405 => bail!(
-                "{master} takes no tokens; name the Mesos port of a master with version 0.17.0 or later"
-            ),
+            401 | 404 | 405 => bail!("{master} takes no tokens; name the Mesos port of a master"),
             400 if self.endpoint.is_none() => bail!(
                 "the token is for a cluster without TLS, or has lost its end; copy the whole line again"
             ),

@@ -10,16 +10,20 @@ use wire::changes::{Change, Changes, Outcome};
 
 use super::Kind;
 use crate::Client;
-use crate::cluster::routes::Routes;
 use crate::cluster::{Cluster, Prefer};
 use crate::flags::MarathonTarget;
 
 pub(crate) struct Api {
     pub(super) cluster: Cluster,
     pub(super) client: Client,
-    pub(super) routes: &'static Routes,
     /// The totals and the masters, when the command began.
     pub(super) overview: AppList,
+}
+
+/// The totals and the masters.
+pub(crate) async fn overview(marathon: &Client) -> Result<AppList> {
+    let path = format!("{}?size=1", wire::status::APPS_PATH);
+    Box::pin(marathon.read(Method::GET, &path, Vec::new())).await
 }
 
 impl Api {
@@ -28,16 +32,13 @@ impl Api {
     ) -> Result<Self> {
         let mut cluster = target.cluster(Prefer::Context, http_port)?;
         let mut client = cluster.marathon();
-        let (routes, overview) =
-            Routes::find(&client).await.map_err(|error| match &cluster.context {
-                Some(name) => {
-                    error.context(format!("the context {name}, at {}", cluster.place.url()))
-                }
-                None => error,
-            })?;
+        let overview = overview(&client).await.map_err(|error| match &cluster.context {
+            Some(name) => error.context(format!("the context {name}, at {}", cluster.place.url())),
+            None => error,
+        })?;
         cluster.learn(&overview.masters);
         client.add(cluster.place.marathon_addresses());
-        Ok(Self { cluster, client, routes, overview })
+        Ok(Self { cluster, client, overview })
     }
 
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
@@ -48,8 +49,9 @@ impl Api {
     pub(super) async fn rows(&self, scope: &PathId) -> Result<Vec<AppRow>> {
         let (mut rows, mut number) = (Vec::new(), 1);
         loop {
-            let AppList { page, .. } =
-                self.get(&format!("{}?size=500&page={number}&q={scope}", self.routes.apps)).await?;
+            let AppList { page, .. } = self
+                .get(&format!("{}?size=500&page={number}&q={scope}", wire::status::APPS_PATH))
+                .await?;
             rows.extend(page.rows);
             if number * u64::from(page.size) >= page.matching {
                 break;
@@ -72,7 +74,7 @@ impl Api {
         if id.is_root()
             || !rows.is_empty()
             || self
-                .get::<AppList>(&format!("{}?size=1&group={id}", self.routes.apps))
+                .get::<AppList>(&format!("{}?size=1&group={id}", wire::status::APPS_PATH))
                 .await?
                 .folder
                 .is_some()
@@ -102,7 +104,7 @@ impl Api {
     /// An app with all its instances.
     pub(super) async fn detail(&self, id: &PathId) -> Result<AppDetail> {
         self.find_app(id).await?;
-        self.get(&format!("{}?id={id}", self.routes.app)).await
+        self.get(&format!("{}?id={id}", wire::status::APP_PATH)).await
     }
 
     pub(super) async fn attention(&self, scope: &PathId) -> Result<Attention> {

@@ -129,7 +129,7 @@ impl Copier {
 async fn locate(api: &Api, task: &str, stream: Stream) -> Result<String> {
     let asked = request(
         Method::GET,
-        &format!("{}/{task}/download/{}", api.routes.tasks, stream.name()),
+        &format!("{}/{task}/download/{}", wire::status::TASKS_PATH, stream.name()),
         Vec::new(),
     )?;
     let answer = api.client.respond_with(asked, PIECE_TIMEOUT, Some(StatusCode::SEE_OTHER)).await?;

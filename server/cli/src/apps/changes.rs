@@ -28,11 +28,7 @@ pub(super) async fn scale(
     }
     if flags.fixed || flags.instances.is_none() {
         ensure!(kind != Kind::Pod, "{id} is a pod, and only apps scale themselves; give a number");
-        // An older cluster would ignore the member.
-        let all = scaling::list(api, id).await?;
-        let mut all =
-            all.context("apps scale themselves from version 0.29.0 on; upgrade the masters")?;
-        present = all.apps.pop().and_then(|it| it.autoscale);
+        present = scaling::list(api, id).await?.apps.pop().and_then(|it| it.autoscale);
     }
     let count = scaling::update(id, flags, present.as_ref())?;
     let body = if kind == Kind::Pod { json!({"scaling": count}) } else { count };

@@ -20,7 +20,6 @@ use std::sync::Arc;
 
 use anyhow::{Result, bail};
 use compose::{Form, Mount, task_of};
-use http::StatusCode;
 use model::PathId;
 use model::content::{Digest, ImageName};
 use serde_json::Value;
@@ -32,7 +31,6 @@ pub(super) use self::trees::Trees;
 use self::upload::Load;
 use super::Api;
 use super::definition::Definition;
-use crate::client::Failure;
 
 /// What one deploy brings along, and what the cluster has of that.
 pub(super) struct Release<'a> {
@@ -130,15 +128,7 @@ impl<'a> Release<'a> {
 
 /// What the store has. A cluster without one has nothing, and says why.
 pub(super) async fn listing(api: &Api) -> Result<Listing> {
-    // Everybody may read it, but an older cluster lets only operators ask for a path that it does not know.
-    let statuses = [StatusCode::NOT_FOUND, StatusCode::FORBIDDEN];
-    match api.get(PATH).await {
-        Err(error) if statuses.iter().any(|it| Failure::has_status(&error, *it)) => {
-            let reason = "the cluster is older than 0.27.0, and has none; upgrade it".to_owned();
-            Ok(Listing { unavailable: Some(reason), ..Listing::default() })
-        }
-        listing => listing,
-    }
+    api.get(PATH).await
 }
 
 /// The group that claims what an app or a job needs.

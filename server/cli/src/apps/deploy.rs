@@ -252,7 +252,7 @@ async fn warn_of_no_room(api: &Api, id: &str, json: &Value) {
         .client
         .read::<Fit>(
             Method::POST,
-            &format!("{}?id={id}&whole=true", api.routes.fit),
+            &format!("{}?id={id}&whole=true", wire::status::FIT_PATH),
             json.to_string().into(),
         )
         .await;
@@ -293,7 +293,7 @@ async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, Str
         // Whatever the plan touches is destroyed, unless the file has it.
         diffs.extend(touched.map(|id| (id.to_owned(), diff::render(id, Delete, &[]))));
     } else if !present.contains_key(id.as_str()) {
-        api.client.read::<Value>(Method::POST, api.routes.review, body).await?;
+        api.client.read::<Value>(Method::POST, wire::status::REVIEW_PATH, body).await?;
     }
     for part in definition.apps() {
         let (id, json) = (part.id.as_str(), definition.json_of(part));
@@ -326,7 +326,7 @@ async fn update(
     if *is_pod != (kind == Kind::Pod) {
         bail!("{id} exists, but is no {}; destroy it first, or choose another id", kind.name());
     }
-    let path = format!("{}?id={id}&whole=true", api.routes.review);
+    let path = format!("{}?id={id}&whole=true", wire::status::REVIEW_PATH);
     let mut json = json.clone();
     spell_out(&mut json);
     let Review { before, after, .. } =

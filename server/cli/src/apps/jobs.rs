@@ -60,7 +60,7 @@ impl Api {
     /// A job as the console shows it, which hides passwords from viewers.
     pub(super) async fn find_job(&self, id: &PathId) -> Result<Option<Job>> {
         Ok(self
-            .get::<console_data::Page<Job>>(&format!("{}?job={id}", self.routes.jobs))
+            .get::<console_data::Page<Job>>(&format!("{}?job={id}", wire::status::JOBS_PATH))
             .await?
             .rows
             .pop())

@@ -5,7 +5,7 @@ mod encryption;
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use http::{Method, StatusCode};
+use http::Method;
 use model::PathId;
 use serde_json::Value;
 use wire::network::{ISOLATION_PATH, Isolation, PATH, REFUSALS_PATH, Refusal, Refusals};
@@ -14,7 +14,6 @@ use wording::format::ago;
 
 use super::Api;
 use super::tables::plain;
-use crate::client::Failure;
 use crate::flags::NetworkCommand;
 use crate::output::{inert_lines, note, print, warn};
 use crate::table::styled;
@@ -51,7 +50,6 @@ fn status(network: &Value) -> String {
         texts(&app["zones"]).for_each(|it| zones.entry(it).or_default().extend(app["id"].as_str()));
     }
     let mut text = format!("{}\n", if network["isolated"] == true { CLOSED } else { OPEN });
-    // A cluster before 0.31.0 does not say, and cannot encrypt.
     text += &encryption::describe(
         &serde_json::from_value(network["encryption"].clone()).unwrap_or_default(),
     );
@@ -77,17 +75,7 @@ pub(super) async fn mention_if_open(api: &Api, group: &PathId) {
 
 /// The refused connections from and to an app.
 pub(super) async fn refusals(api: &Api, app: &PathId) -> Result<Vec<Refusal>> {
-    match api.get::<Refusals>(&format!("{REFUSALS_PATH}{app}")).await {
-        // A cluster before 0.28.0 refuses nothing, and keeps paths that it does not know to operators.
-        Err(error)
-            if [StatusCode::NOT_FOUND, StatusCode::FORBIDDEN]
-                .into_iter()
-                .any(|it| Failure::has_status(&error, it)) =>
-        {
-            Ok(Vec::new())
-        }
-        answer => answer.map(|it| it.refusals),
-    }
+    Ok(api.get::<Refusals>(&format!("{REFUSALS_PATH}{app}")).await?.refusals)
 }
 
 /// Those as a part of `ekiden app status`.

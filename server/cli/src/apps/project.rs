@@ -38,10 +38,10 @@ pub(super) struct Extras {
     pub(super) source: Option<Source>,
 }
 
-/// What there is at `id` beside apps. `None` if the cluster takes no such project from this user: it is older than 0.28.0,
-/// or `id` reaches beyond the user's groups.
+/// What there is at `id` beside apps. `None` if the cluster takes no such project from this user, as when `id`
+/// reaches beyond the user's groups.
 pub(super) async fn find(api: &Api, id: &PathId) -> Result<Option<Project>> {
-    let statuses = [StatusCode::NOT_FOUND, StatusCode::FORBIDDEN, StatusCode::UNPROCESSABLE_ENTITY];
+    let statuses = [StatusCode::FORBIDDEN, StatusCode::UNPROCESSABLE_ENTITY];
     match api.get(&format!("{PATH}{id}")).await {
         Err(error) if statuses.iter().any(|it| Failure::has_status(&error, *it)) => Ok(None),
         project => project.map(Some),

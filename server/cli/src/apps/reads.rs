@@ -1,7 +1,6 @@
 //! `ekiden app list`, `status`, `get` and `history`, `ekiden top` and `ekiden status`.
 
 use anyhow::Result;
-use http::StatusCode;
 use model::PathId;
 use serde_json::{Value, json};
 use wire::attention::{self, Attention};
@@ -13,7 +12,6 @@ use wording::format::task_tag;
 use super::causes::{self, now_ms};
 use super::tables::{self, Use};
 use super::{Api, Kind, definition, network};
-use crate::client::Failure;
 use crate::flags::Format;
 use crate::output::{self, print, warn};
 
@@ -40,16 +38,10 @@ pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
     let (kind, _) = api.find(id).await?;
     // Below `/v2/apps`, the id of an app named `tasks` or `versions` would mean something else.
     let mut json = match kind {
-        Kind::Group => match api.get(&format!("{DEFINITIONS_PATH}{id}")).await {
-            // A cluster before 0.19.0 has neither that path nor anything that `/v2` leaves out.
-            Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => {
-                api.get(&kind.path(id)).await?
-            }
-            whole => whole?,
-        },
+        Kind::Group => api.get(&format!("{DEFINITIONS_PATH}{id}")).await?,
         Kind::App | Kind::Pod | Kind::Job => {
             let detail: Value =
-                api.get(&format!("{}?id={id}&show=configuration", api.routes.app)).await?;
+                api.get(&format!("{}?id={id}&show=configuration", wire::status::APP_PATH)).await?;
             detail["versions"][0]["definition"].clone()
         }
     };

@@ -1,14 +1,12 @@
 //! The request of `ekiden app scale`, and the steps of apps that scale themselves.
 
 use anyhow::{Result, ensure};
-use http::StatusCode;
 use model::PathId;
 use serde_json::{Value, json};
 use wire::marathon::additions::AUTOSCALE;
 use wire::scaling::{self, DELAY, MAX, MIN, Metric, Scalings, Step};
 
 use super::Api;
-use crate::client::Failure;
 use crate::flags::ScaleFlags;
 
 /// The update for an app whose `autoscale` is `present`. A flag that is not given keeps its member.
@@ -43,18 +41,15 @@ pub(super) fn update(id: &PathId, flags: &ScaleFlags, present: Option<&Value>) -
     Ok(json!({AUTOSCALE: rule}))
 }
 
-/// The apps within `scope` that scale themselves; `None` if the cluster is from before 0.29.0.
-pub(super) async fn list(api: &Api, scope: &PathId) -> Result<Option<Scalings>> {
-    match api.get(&format!("{}?scope={scope}", scaling::PATH)).await {
-        Err(error) if Failure::has_status(&error, StatusCode::NOT_FOUND) => Ok(None),
-        answer => answer.map(Some),
-    }
+/// The apps within `scope` that scale themselves.
+pub(super) async fn list(api: &Api, scope: &PathId) -> Result<Scalings> {
+    api.get(&format!("{}?scope={scope}", scaling::PATH)).await
 }
 
 /// The steps that apps within `scope` have taken by themselves, each with its app.
 pub(super) async fn steps(api: &Api, scope: &PathId) -> Result<Vec<(String, Step)>> {
     let mut all = Vec::new();
-    for app in list(api, scope).await?.unwrap_or_default().apps {
+    for app in list(api, scope).await?.apps {
         let own = app.course.steps.into_iter().filter(|it| it.reason.is_some());
         all.extend(own.map(|step| (app.id.clone(), step)));
     }

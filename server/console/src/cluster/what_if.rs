@@ -52,7 +52,7 @@ impl ClusterConsole {
     }
 }
 
-/// The offers that a framework could get in `role`, as protobuf. Earlier versions name no role, and mean `*`.
+/// The offers that a framework could get in `role`, as protobuf.
 pub(super) fn possible_offers(
     snapshot: &Snapshot,
     framework: &str,

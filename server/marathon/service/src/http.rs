@@ -293,6 +293,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route_layer(middleware::from_fn(access::check))
         .fallback(unknown)
         .layer(middleware::from_fn_with_state(api.clone(), headers::add))
+        .layer(web::build_info::server_header())
         .layer(middleware::from_fn(body::pretty))
         .layer(DefaultBodyLimit::disable())
         .layer(middleware::from_fn_with_state(api.clone(), metrics::measure))

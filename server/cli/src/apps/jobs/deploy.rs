@@ -165,7 +165,7 @@ fn outlook(job: &Definition, old: Option<&Definition>) -> String {
     lines.collect()
 }
 
-/// Says which jobs of a group go on although `is_meant` does not hold for them. An older cluster has none.
+/// Says which jobs of a group go on although `is_meant` does not hold for them.
 pub(in crate::apps) async fn warn_of_others(
     api: &Api,
     group: &PathId,

@@ -28,7 +28,7 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
         "{id} is an app, but `down` takes a group; use `ekiden app destroy {id}`"
     );
     find(api, id).await?.with_context(|| {
-        format!("cannot take {id} down: that needs the right to deploy it, and masters of version 0.28.0; otherwise use `ekiden app destroy`")
+        format!("cannot take {id} down: that needs the right to deploy it; otherwise use `ekiden app destroy`")
     })?;
     let path = format!("{PATH}{id}?volumes={volumes}");
     let preview = format!("{path}&dryRun=true");
@@ -92,7 +92,7 @@ fn describe(plan: &Plan) -> String {
     all.map(|it| diff::render(&it, Delete, &[])).collect()
 }
 
-/// Names the volumes and secrets that the destruction of `id` does not touch. An older cluster does not tell.
+/// Names the volumes and secrets that the destruction of `id` does not touch.
 pub(in crate::apps) async fn tell_leftovers(api: &Api, id: &PathId) {
     let project = find(api, id).await.unwrap_or_default();
     project.iter().flat_map(|it| leftovers(id, it, false)).for_each(|it| note(&it));
