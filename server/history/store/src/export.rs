@@ -27,8 +27,7 @@ pub struct Bookmark {
     /// The reader has read all records up to this time. Updated at the end of each export round.
     read_ms: i64,
     round: Option<Round>,
-    /// Whether to export audit records. This is false if the reader is an older master, which does not send this field
-    /// and cannot read audit records.
+    /// Masters of 0.32.0 export the audit trail only if this is set. Later ones do not read it.
     #[serde(default)]
     wants_audit: bool,
     /// The same for alerts.
@@ -64,19 +63,9 @@ pub struct Export {
 }
 
 impl Bookmark {
-    /// Makes this bookmark request the audit trail and the alerts as well. An older master ignores what it does
-    /// not know, and returns a bookmark without that flag.
+    /// Makes this bookmark request the audit trail and the alerts as well, also of a master of 0.32.0.
     pub fn with_audit(self) -> Self {
         Self { wants_audit: true, wants_alerts: true, ..self }
-    }
-
-    /// Makes the bookmark readable by masters that run an older version, which has no audit table. If the current
-    /// export round has reached the audit table, the round is restarted.
-    pub fn for_any_version(self) -> Self {
-        Self {
-            round: self.round.filter(|round| !matches!(round.table, Table::Audit | Table::Alerts)),
-            ..self
-        }
     }
 
     /// Whether there is more to read right now.
@@ -127,12 +116,12 @@ impl Table {
         })
     }
 
-    fn next(self, from: Bookmark) -> Option<Self> {
+    fn next(self) -> Option<Self> {
         match self {
             Self::Versions => Some(Self::Deployments),
             Self::Deployments => Some(Self::Tasks),
-            Self::Tasks => from.wants_audit.then_some(Self::Audit),
-            Self::Audit => from.wants_alerts.then_some(Self::Alerts),
+            Self::Tasks => Some(Self::Audit),
+            Self::Audit => Some(Self::Alerts),
             Self::Alerts => None,
         }
     }
@@ -183,7 +172,7 @@ async fn read(readers: &sqlx::SqlitePool, from: Bookmark, round: Round) -> sqlx:
             });
         }
     }
-    let next = match round.table.next(from) {
+    let next = match round.table.next() {
         Some(table) => Bookmark { round: Some(Round { table, after: (0, 0), ..round }), ..from },
         None => Bookmark { read_ms: round.stored_ms, round: None, ..from },
     };

@@ -100,7 +100,5 @@ pub(super) fn fill_in(call: &mut v1::scheduler::Call, seal: Option<&Seal>, state
                 *secret = v1::Secret::of_value(value.into());
             }
         }
-        // Mark the task as requiring secret support. Current masters do this themselves, but older versions do not.
-        task.require_secret_support();
     }
 }

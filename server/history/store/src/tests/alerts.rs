@@ -12,22 +12,18 @@ async fn stored(running: &Running) -> Option<String> {
 }
 
 #[tokio::test]
-async fn the_latest_record_counts_and_only_a_master_that_asks_is_sent_it() {
+async fn the_latest_record_counts_and_is_exported() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
     for record in [alert("first", 1), alert("last", 3), alert("copied late", 2)] {
         running.history.record(record);
     }
     running.until(async || stored(&running).await.filter(|it| it == "last")).await;
-    let older: Bookmark =
-        serde_json::from_str(r#"{"read_ms":0,"round":null,"wants_audit":true}"#).unwrap();
-    for (from, expected) in [(older, vec![]), (older.with_audit(), vec![alert("last", 3)])] {
-        let mut export = running.history.export(from).await.unwrap();
-        while export.next.has_more() {
-            export = running.history.export(export.next).await.unwrap();
-        }
-        assert_eq!(export.records, expected);
+    let mut export = running.history.export(Bookmark::default()).await.unwrap();
+    while export.next.has_more() {
+        export = running.history.export(export.next).await.unwrap();
     }
+    assert_eq!(export.records, [alert("last", 3)]);
 }
 
 #[tokio::test]

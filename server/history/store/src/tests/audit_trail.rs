@@ -44,19 +44,16 @@ async fn the_leaders_entry_wins_in_either_order() {
 }
 
 #[tokio::test]
-async fn an_older_master_is_sent_no_entries() {
+async fn entries_are_exported_to_other_masters() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
     running.history.record(entry(1, "done", false));
     entries(&running, 1, 1).await;
-    let older: Bookmark = serde_json::from_str(r#"{"read_ms":0,"round":null}"#).unwrap();
-    for (from, count) in [(older, 0), (older.with_audit(), 1)] {
-        let mut export = running.history.export(from).await.unwrap();
-        let mut sent = export.records.len();
-        while export.next.has_more() {
-            export = running.history.export(export.next).await.unwrap();
-            sent += export.records.len();
-        }
-        assert_eq!(sent, count);
+    let mut export = running.history.export(Bookmark::default()).await.unwrap();
+    let mut sent = export.records.len();
+    while export.next.has_more() {
+        export = running.history.export(export.next).await.unwrap();
+        sent += export.records.len();
     }
+    assert_eq!(sent, 1);
 }

@@ -85,11 +85,6 @@ async fn copy(
         history.wait_for_capacity().await;
         let answer =
             cluster.query(from, serde_json::to_vec(&bookmark.with_audit())?.into()).await?;
-        if answer.is_empty() {
-            // An empty answer may mean that the other master has been downgraded and cannot parse our cursor
-            // (`Bookmark`). Fall back to a cursor that older versions can parse.
-            *bookmark = bookmark.for_any_version();
-        }
         let Export { records, next } = serde_json::from_slice(&answer)?;
         records.into_iter().for_each(|record| history.record_copy(record));
         *bookmark = next;
