@@ -104,7 +104,8 @@ impl Bench {
     fn new(session: Session, leadership: Leadership) -> Result<Self> {
         let now = Instant::from_secs(1);
         let settings = Settings { max_running_deployments: u32::MAX, ..Settings::default() };
-        let start = Start { settings, seed: 1, now, wall: Timestamp::from_millis(WALL_MS) };
+        let start =
+            Start { generation: 0, settings, seed: 1, now, wall: Timestamp::from_millis(WALL_MS) };
         Ok(Self {
             core: Marathon::new(start),
             now,

@@ -13,7 +13,7 @@ use crate::Row;
 const WRITES: usize = 100;
 const NO_COMPOSE: &str = "not tried, since the earlier version has no compose projects";
 
-/// Upgrades a cluster from the older binary named by `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.
+/// Upgrades a cluster from the previous release in `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let earlier = earlier_program()?;
     let project = if Box::pin(end2end::upgrade::project::from(&earlier)).await? {

@@ -44,11 +44,11 @@ pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
     let load = Load { per_phase: writes, ..Load::default() };
     for (step, number, program, fault) in [
         ("upgrading the first follower", next(leader), later.as_path(), Fault::Stop),
+        // It must catch up on a log that both versions have written to.
+        ("restarting an earlier master", next(next(leader)), earlier, Fault::Kill),
         ("upgrading the second follower", next(next(leader)), later.as_path(), Fault::Stop),
-        // While the last old master is down, an upgraded master takes over as leader. After its restart, the old master
-        // must catch up on log entries written by the new version.
-        ("restarting the last earlier master", leader, earlier, Fault::Kill),
-        ("upgrading the last master", leader, later.as_path(), Fault::Stop),
+        // Only this one has led Mesos and Marathon until now. While it is down, the level rises and the others take over.
+        ("upgrading the last master", leader, later.as_path(), Fault::Kill),
         ("upgrading the agent", AGENT, later.as_path(), Fault::Stop),
     ] {
         cluster.install(number, program);

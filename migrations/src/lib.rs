@@ -38,7 +38,7 @@ pub fn upgrade<'a>(
     mark: Option<&[u8]>,
     records: impl Iterator<Item = (&'a str, &'a [u8])>,
 ) -> Result<Vec<RecordWrite>, Damaged> {
-    let level = formats::NEWEST.level.to_string();
+    let level = formats::LEVEL.to_string();
     if mark == Some(level.as_bytes()) {
         return Ok(Vec::new());
     }

@@ -1,6 +1,6 @@
 //! Three hosts that an earlier version has founded are upgraded one after the other, under a compose project.
 //!
-//! No commit of its database may be lost, no app but the holders of volumes may restart, and a request may fail only while
+//! No commit of its database may be lost, no app may restart, and a request may fail only while
 //! the balancer that it has gone to is restarting.
 
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ use end2end::trio::address;
 use end2end::visitor::{Visit, Visitor, now};
 use end2end::waiting::until;
 use futures_util::future::try_join_all;
-use model::formats::{self, NEWEST};
+use model::formats::LEVEL;
 use serde_json::{Value, json};
 use wire::members::Member;
 
@@ -27,8 +27,6 @@ const PUBLISHED_PORT: u16 = 8088;
 const WEB_SERVERS: usize = 3;
 /// The web servers, two writers and the database.
 const INSTANCES: usize = WEB_SERVERS + 3;
-/// How the id of a holder's task begins.
-const HOLDER: &str = "shop_volume-";
 /// The least number of commits, and of answers in a row from each balancer, between two steps.
 const PROGRESS: usize = 100;
 /// So many requests take longer than the visitor's timeout, so all earlier ones have ended by then.
@@ -36,9 +34,6 @@ const LAST_REQUESTS: usize = 500;
 
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let earlier = super::earlier_program()?;
-    if !end2end::upgrade::project::knows_compose(&earlier).await? {
-        return Ok(vec![row("upgrade of three hosts", super::NO_COMPOSE.to_owned())]);
-    }
     let (switch, image) =
         (Switch::start().await?, tokio::task::spawn_blocking(xtask::images::make_postgres).await??);
     let mut site = Box::pin(Site::found(&switch, &earlier, image)).await?;
@@ -53,34 +48,26 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
 
 async fn upgrade(site: &mut Site, visitors: &[Visitor; 3]) -> Result<Vec<Row>> {
     site.goes_on(visitors, PROGRESS).await?;
-    let (start, before, holders) = (now(), site.instances().await?, site.holders().await?);
+    let (start, before) = (now(), site.instances().await?);
     ensure!(before.len() == 2 * INSTANCES, "the tasks and their containers are {before:#?}");
-    let old_level = level_of(&site.first().run("ekiden --version").await?)?;
     let mut restarts = Vec::new();
     for number in 0..3 {
         let level = site.raised_level();
-        ensure!(level <= Some(old_level), "the level is {level:?} beside an earlier master");
+        ensure!(level < Some(LEVEL), "the level is {level:?} beside an earlier master");
         say(&format!("{:.1} s: upgrading {}", now() - start, address(number)))?;
         restarts.push(site.machines[number].upgrade().await?);
         site.goes_on(visitors, PROGRESS).await?;
         site.has(&before).await.with_context(|| format!("after upgrading {}", address(number)))?;
     }
-    until("the feature level has risen, and the holders have gone", TIMEOUT, async || {
-        let (level, holders) = (site.raised_level().unwrap_or(old_level), site.holders().await?);
-        ensure!((level, holders) == (NEWEST.level, 0), "level {level}, {holders} holders");
-        Ok(())
-    })
-    .await?;
-    site.goes_on(visitors, PROGRESS).await?;
-    site.has(&before).await.context("after the feature level has risen")?;
+    let level = site.raised_level();
+    ensure!(level == Some(LEVEL), "the level is {level:?} after the last master");
     let printed = site.first().run(DEPLOY).await?;
     site.goes_on(visitors, LAST_REQUESTS).await?;
     site.has(&before).await.with_context(|| format!("after the new `{DEPLOY}`: {printed}"))?;
 
-    let same =
-        format!("all {INSTANCES} have the same tasks and containers; holders gone: {holders}");
+    let same = format!("all {INSTANCES} have the same tasks and containers");
     let mut rows = vec![
-        row("feature level", format!("from {old_level} to {}, at the end", NEWEST.level)),
+        row("feature level", format!("{LEVEL}, once the last earlier master has stopped")),
         row("instances, after the upgrade and a deploy of the unchanged project", same),
         row("commits", site.check_commits().await?),
     ];
@@ -90,13 +77,6 @@ async fn upgrade(site: &mut Site, visitors: &[Visitor; 3]) -> Result<Vec<Row>> {
         rows.push(row(&what, figures.with_context(|| what.clone())?));
     }
     Ok(rows)
-}
-
-/// The newest feature level that a program knows, by the output of its `--version`.
-fn level_of(version: &str) -> Result<u16> {
-    let minor = |version: &str| version.split('.').nth(1)?.parse::<u16>().ok();
-    let known = formats::ALL.iter().rfind(|it| minor(it.since) <= minor(version));
-    Ok(known.with_context(|| format!("`{version}` is no version"))?.level)
 }
 
 fn row(what: &str, ours: String) -> Row {
@@ -203,11 +183,7 @@ impl Site {
         Ok(all["tasks"].as_array().into_iter().flatten().filter_map(line).collect())
     }
 
-    async fn holders(&self) -> Result<usize> {
-        Ok(self.tasks().await?.iter().filter(|it| it.starts_with(HOLDER)).count())
-    }
-
-    /// A line for each task and each container, also for those that have ended, but none for the holders.
+    /// A line for each task and each container, also for those that have ended.
     async fn instances(&self) -> Result<BTreeSet<String>> {
         let mut lines = self.tasks().await?;
         for Machine { engine, .. } in &self.machines {
@@ -216,7 +192,7 @@ impl Site {
                 format!("{task} in {}, {} since {started}", it.at("/Id"), it.state())
             }));
         }
-        Ok(lines.into_iter().filter(|it| !it.starts_with(HOLDER)).collect())
+        Ok(BTreeSet::from_iter(lines))
     }
 
     async fn has(&self, before: &BTreeSet<String>) -> Result<()> {

@@ -1,5 +1,5 @@
-# The two writers keep one connection each, and note every commit that they are told of. Before 0.25.0, a holder has their
-# volume. The web servers connect anew for each page, and have none while that fails.
+# The two writers keep one connection each, and note every commit that they are told of. The web servers
+# connect anew for each page, and have none while that fails.
 name: shop
 x-client: &client
   image: ekiden-test-postgres

@@ -38,7 +38,7 @@ pub async fn from(earlier: &Path) -> Result<bool> {
 }
 
 /// Whether a program deploys compose files.
-pub async fn knows_compose(program: &Path) -> Result<bool> {
+async fn knows_compose(program: &Path) -> Result<bool> {
     let help = Command::new(program).args(["deploy", "--help"]).output().await?.stdout;
     Ok(String::from_utf8_lossy(&help).contains("compose"))
 }

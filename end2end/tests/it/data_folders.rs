@@ -152,15 +152,13 @@ async fn clusters_start_from_the_data_folders_of_earlier_builds() -> Result<()> 
 }
 
 #[test]
-fn every_format_has_a_data_folder() -> Result<()> {
-    model::formats::ALL
-        .iter()
-        .try_for_each(|it| data_folders::recorded_state(it.data_folder).map(drop))
+fn the_present_feature_level_has_a_data_folder() -> Result<()> {
+    data_folders::recorded_state(model::formats::DATA_FOLDER).map(drop)
 }
 
 #[test]
 fn the_folder_of_the_format_for_executors_has_an_app_with_one() -> Result<()> {
-    let recorded = data_folders::recorded_state(model::formats::EXECUTORS.data_folder)?;
+    let recorded = data_folders::recorded_state("0.3.0")?;
     let app = &recorded["with_executor"];
     ensure!(app["executor"] == "/opt/executor" && app["executorResources"]["mem"] == 64.0, "{app}");
     Ok(())
@@ -168,7 +166,7 @@ fn the_folder_of_the_format_for_executors_has_an_app_with_one() -> Result<()> {
 
 #[test]
 fn the_folder_of_the_format_for_content_has_files_and_permissions() -> Result<()> {
-    let recorded = data_folders::recorded_state(model::formats::CONTENT.data_folder)?;
+    let recorded = data_folders::recorded_state("0.27.0")?;
     let content = &recorded["content"];
     ensure!(content["trees"].as_array().map(Vec::len) == Some(2), "{content}");
     ensure!(content["apps"][0]["filePermissions"]["key"]["uid"] == 70, "{content}");
@@ -177,7 +175,7 @@ fn the_folder_of_the_format_for_content_has_files_and_permissions() -> Result<()
 
 #[test]
 fn the_folder_of_the_format_for_projects_has_sources_and_ended_services() -> Result<()> {
-    let recorded = data_folders::recorded_state(model::formats::PROJECTS.data_folder)?;
+    let recorded = data_folders::recorded_state("0.28.0")?;
     let all = &recorded["projects"];
     ensure!(all["ended"].as_array().map(Vec::len) == Some(2), "{all}");
     ensure!(all["projects"][1]["source"]["files"]["compose.yaml"] == "# in-log\n", "{all}");

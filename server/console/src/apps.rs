@@ -48,7 +48,6 @@ use console_data::{
 use futures_util::{StreamExt as _, stream};
 use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
 use marathon_core::Snapshot;
-use model::formats::Format;
 use model::{AppId, Instant, PathId, TaskId};
 use observe::Observer;
 use observe::attention::Reader;
@@ -83,8 +82,6 @@ pub struct AppsConsole {
     names: Option<Names>,
     offers: Option<PossibleOffers>,
     forecasts: forecast::Worker,
-    /// Whether all masters know a format.
-    knows: Arc<dyn Fn(Format) -> bool + Send + Sync>,
     live_output: LastLines,
 }
 
@@ -104,14 +101,8 @@ impl AppsConsole {
             traffic: None,
             names: None,
             forecasts: forecast::Worker::default(),
-            knows: Arc::new(|_| true),
             live_output: LastLines::live(),
         }
-    }
-
-    /// Keeps it from planning what the masters would refuse during their upgrade.
-    pub fn with_formats(self, knows: impl Fn(Format) -> bool + Send + Sync + 'static) -> Self {
-        Self { knows: Arc::new(knows), ..self }
     }
 
     /// Adds the charts of use.

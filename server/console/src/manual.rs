@@ -230,10 +230,11 @@ mod tests {
     }
 
     #[test]
-    fn only_the_page_on_upgrading_names_versions() {
-        let versions = BTreeSet::from_iter(model::formats::ALL.map(|it| it.since));
+    fn only_the_changelog_names_versions() {
+        let minor: u32 = env!("CARGO_PKG_VERSION_MINOR").parse().unwrap();
+        let versions = BTreeSet::from_iter((1..=minor).map(|it| format!("0.{it}.0")));
         let pages =
-            PAGES.iter().filter(|(name, _)| *name != "upgrading").chain(&[("README", README)]);
+            PAGES.iter().filter(|(name, _)| *name != "changelog").chain(&[("README", README)]);
         for (name, page) in pages {
             let mut words = page.split(|it: char| !it.is_ascii_digit() && it != '.');
             assert_eq!(
@@ -242,6 +243,13 @@ mod tests {
                 "{name}"
             );
         }
+    }
+
+    #[test]
+    fn the_changelog_begins_with_this_release() {
+        let (_, page) = PAGES.iter().find(|(name, _)| *name == "changelog").unwrap();
+        let first = page.lines().find_map(|it| it.strip_prefix("## "));
+        assert_eq!(first, Some(env!("CARGO_PKG_VERSION")));
     }
 
     #[test]

@@ -197,7 +197,7 @@ impl<'a> Parts<'a> {
     }
 
     fn registrar(&self, election: Election) -> auth::Registrar {
-        auth::Registrar { accounts: self.accounts.clone(), election, cluster: self.node.cluster() }
+        auth::Registrar { accounts: self.accounts.clone(), election }
     }
 
     /// Makes the leader of `election` keep the list of its consumers, and returns the routes of that list.
@@ -396,7 +396,6 @@ impl<'a> Parts<'a> {
         let master =
             Arc::new(move || subscribed.snapshot()?.master.as_ref().map(ToString::to_string));
         let files = MasterFiles::new(master.clone()).with_login(login.clone());
-        let session = node.session();
         let observer = Observer::new(Arc::new(handle.clone()), files)
             .with_history(history.clone())
             .with_board(board.clone())
@@ -404,7 +403,6 @@ impl<'a> Parts<'a> {
         let alerts = self.watch_alerts(observer.clone(), handle.config());
         let router = router.merge(alerts.routes());
         let apps = AppsConsole::new(observer)
-            .with_formats(move |format| session.require(format).is_ok())
             .with_usage(self.usage.clone())
             .with_traffic(self.watch_traffic(&handle), self.look_up_names());
         let apps = Arc::new(apps);

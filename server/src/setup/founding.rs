@@ -11,7 +11,6 @@ use coordination::{Config, Election, Node, NodeId, Timing};
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use http::StatusCode;
-use model::formats;
 use net::tls::Fingerprint;
 use net::tls::authority::Authority;
 use tokio::time::{Instant, sleep};
@@ -77,7 +76,7 @@ pub(super) async fn found(
         format!("cannot write to {}; make room on its disk", flags.work_dir.display())
     })??;
     let accounts = Accounts::new(node.session(), Arc::clone(&secret));
-    let registrar = Registrar { accounts, election: Election::Mesos, cluster: node.cluster() };
+    let registrar = Registrar { accounts, election: Election::Mesos };
     let machines = Machines::new(
         &node,
         register::config(&settings, application.address, Some(secret), Some(folder)),
@@ -85,15 +84,11 @@ pub(super) async fn found(
     let written = async {
         if network.isolate {
             let record = marathon_core::records::isolation(true);
-            Box::pin(preset(&node, formats::PROJECTS, record))
-                .await
-                .context("cannot store --isolate")?;
+            Box::pin(preset(&node, record)).await.context("cannot store --isolate")?;
         }
         if network.encrypt {
             let record = marathon_core::records::encryption();
-            Box::pin(preset(&node, formats::ENCRYPTION, record))
-                .await
-                .context("cannot store --encrypt")?;
+            Box::pin(preset(&node, record)).await.context("cannot store --encrypt")?;
         }
         Box::pin(write_records(&registrar, &machines, application, authority, has_accounts)).await
     };
@@ -115,11 +110,10 @@ async fn lead(node: &Node) -> anyhow::Error {
     }
 }
 
-/// Writes Marathon's record in its place. The feature level of a new cluster rises within moments.
-async fn preset(node: &Node, format: formats::Format, record: model::RecordWrite) -> Result<()> {
+/// Writes Marathon's record in its place, and again if a stall of the machine ends the leadership.
+async fn preset(node: &Node, record: model::RecordWrite) -> Result<()> {
     let (session, deadline) = (node.session(), Instant::now() + TIMEOUT);
     let attempt = async || {
-        session.require(format)?;
         let leadership = session.campaign(Election::Marathon, Bytes::new()).await?;
         session.write(&leadership.fence, vec![record.clone()]).await?;
         leadership.resign().await;

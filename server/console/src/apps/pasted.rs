@@ -18,7 +18,7 @@ use marathon_core::document::Collection;
 use marathon_core::run_spec::render::whole_definition;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec};
 use marathon_core::{Settings, Snapshot};
-use model::{PathId, Timestamp, formats};
+use model::{PathId, Timestamp};
 use serde_json::{Value, json};
 use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
 use wording::Lang;
@@ -30,16 +30,13 @@ impl AppsConsole {
     pub(super) async fn plan_for(&self, pasted: Pasted) -> Result<Plan, ConsoleError> {
         let ((snapshot, _), settings) = (self.state()?, self.observer.marathon.settings());
         let state = Arc::clone(&snapshot);
-        let knows_services = (self.knows)(formats::PROJECTS);
-        let has_store = (self.knows)(formats::CONTENT)
-            && state.content.agents.values().any(|it| !it.is_deactivated);
+        let has_store = state.content.agents.values().any(|it| !it.is_deactivated);
         let store =
             if has_store && pasted.folder.is_some() { Store::Available } else { Store::Unused };
         let planning = self.forecasts.run(move || {
             let lang = Lang::from_tag(&pasted.lang).unwrap_or_default();
             let plan = Plan::default();
-            let mut planner =
-                Planner { state: &state, settings: &settings, knows_services, store, lang, plan };
+            let mut planner = Planner { state: &state, settings: &settings, store, lang, plan };
             let specs = planner.translate(pasted).and_then(|(project, source)| {
                 let specs = planner.check(&project)?;
                 planner.send_as_one(&project, source);
@@ -75,7 +72,6 @@ impl AppsConsole {
 struct Planner<'a> {
     state: &'a Snapshot,
     settings: &'a Settings,
-    knows_services: bool,
     store: Store,
     lang: Lang,
     plan: Plan,
@@ -100,7 +96,7 @@ impl Planner<'_> {
             .map_err(|text| Remark { text, ..Remark::default() })?;
         let overrides = files.overrides();
         let mut input = Input {
-            knows_services: self.knows_services,
+            knows_services: true,
             store: self.store,
             volumes: Some(Vec::new()),
             environment: [("PWD".to_owned(), ".".to_owned())].into(),
@@ -178,7 +174,7 @@ impl Planner<'_> {
         let Project { group, members, secrets } = project;
         let mut ids = self.state.apps.keys().chain(self.state.jobs.jobs.keys());
         let is_alone = !group.is_root() && !ids.any(|it| it.is_within(group));
-        let Some(source) = source.filter(|_| self.knows_services && is_alone) else { return };
+        let Some(source) = source.filter(|_| is_alone) else { return };
         let (jobs, apps): (Vec<_>, Vec<_>) = members.iter().partition(|it| it.kind.is_job());
         let [jobs, apps] =
             [jobs, apps].map(|all| Vec::from_iter(all.iter().map(|it| it.definition.clone())));

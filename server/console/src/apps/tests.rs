@@ -60,6 +60,7 @@ pub(super) struct Core(Mutex<(marathon_core::Marathon, Instant)>);
 impl Core {
     fn new() -> Arc<Self> {
         let core = marathon_core::Marathon::new(Start {
+            generation: 0,
             settings: Settings::default(),
             seed: 7,
             now: Instant::ZERO,

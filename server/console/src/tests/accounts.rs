@@ -31,8 +31,7 @@ impl Console {
         let accounts = Accounts::new(node.session(), Arc::new(ClusterSecret::of_masters(None, 1)));
         let following =
             host::tasks::owned(accounts.clone().run(election, folder.path().to_owned()));
-        let registrar =
-            Some(Registrar { accounts: accounts.clone(), election, cluster: node.cluster() });
+        let registrar = Some(Registrar { accounts: accounts.clone(), election });
         let config = ConsoleConfig { registrar, form_token: "t".into(), ..config() };
         let trail = Recorder::start(tempfile::tempdir().unwrap());
         let router =

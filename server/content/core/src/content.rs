@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use model::content::Digest;
-use model::{AgentId, Instant, RecordWrite, Timestamp, VolumeId};
+use model::{AgentId, Instant, RecordWrite, Timestamp};
 use runtime::{Deadlines, Now};
 
 pub use self::agents::Member;
@@ -75,14 +75,13 @@ pub struct Content {
     /// Since when this leader has known each item as unneeded. Unlike the record, this does not depend on a wall clock.
     idle_since: BTreeMap<Digest, Instant>,
     offsite: offsite::Offsite,
-    era: Option<u64>,
-    /// The records of unwritten volumes, until the era is known.
-    stored_unwritten: BTreeMap<AgentId, (u64, BTreeSet<VolumeId>)>,
+    /// The cluster's generation.
+    era: u64,
 }
 
 impl Content {
     /// An empty store. `seed` keeps the ids of its jobs apart from those of other leaders.
-    pub fn new(keep_volumes_for: Duration, seed: u64) -> Self {
+    pub fn new(keep_volumes_for: Duration, seed: u64, era: u64) -> Self {
         Self {
             keep_volumes_for,
             now: Instant::ZERO,
@@ -101,8 +100,7 @@ impl Content {
             failures: BTreeMap::new(),
             idle_since: BTreeMap::new(),
             offsite: offsite::Offsite::default(),
-            era: None,
-            stored_unwritten: BTreeMap::new(),
+            era,
         }
     }
 
@@ -117,7 +115,8 @@ impl Content {
         if !(items.is_empty() && leftovers.is_empty() && unwritten.is_empty()) {
             self.wake();
         }
-        (self.offsite.leftovers, self.stored_unwritten) = (leftovers, unwritten);
+        self.offsite.leftovers = leftovers;
+        self.restore_unwritten(unwritten);
         for (root, mut item) in items {
             // A failover has come between the two writes that move a tag.
             for name in Vec::from_iter(item.tags().cloned()) {

@@ -94,7 +94,7 @@ impl Autoscale {
 }
 
 impl RunSpec {
-    /// If it has one, it needs the format [`model::formats::WATCHING`].
+    /// The member `autoscale`.
     pub fn autoscale(&self) -> Option<Autoscale> {
         self.autoscale
     }

@@ -98,14 +98,6 @@ impl RunSpec {
         self.own_copies().next().is_some()
     }
 
-    /// Whether it needs the format [`model::formats::CONTENT`], and agents of that version.
-    pub fn needs_content(&self) -> bool {
-        self.stored_images().next().is_some()
-            || self.roots().next().is_some()
-            || self.has_own_copies()
-            || !self.workload().file_permissions.is_empty()
-    }
-
     /// Gives each image of the store that has no digest the one that `pushed` knows for its tag, which is `latest` by default.
     pub fn pin_images(&mut self, pushed: impl Fn(&ImageName) -> Option<Digest>) {
         let pin = |image: &mut String| {

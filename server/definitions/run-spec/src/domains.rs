@@ -48,7 +48,7 @@ pub struct VirtualHost {
 }
 
 impl RunSpec {
-    /// The member `domains`. Unless it is empty, it needs the format [`model::formats::DOMAINS`].
+    /// The member `domains`.
     pub fn domains(&self) -> &[Domain] {
         &self.domains
     }

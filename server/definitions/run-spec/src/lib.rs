@@ -279,23 +279,6 @@ impl RunSpec {
         }
     }
 
-    /// Whether it has anything that masters and agents before [`model::formats::PODS`] do not know, apart from a role.
-    pub fn needs_task_groups(&self) -> bool {
-        let Workload { gpus, has_tty, container, .. } = self.workload();
-        let is_new = |it: &Container| {
-            it.containerizer == Containerizer::Mesos
-                && (self.needs_engine() || it.linux != Linux::default())
-        };
-        self.is_pod() || *gpus > 0 || *has_tty || container.as_ref().is_some_and(is_new)
-    }
-
-    /// Whether it has any of the [`additions`](wire::marathon::additions).
-    pub fn has_additions(&self) -> bool {
-        let has_any =
-            |it: &Workload| !it.config_files.is_empty() || !it.file_permissions.is_empty();
-        self.is_on_every_agent || self.workloads().iter().any(has_any)
-    }
-
     /// Whether it has an image, a network or a volume that the Docker Engine provides.
     #[must_use]
     pub fn needs_engine(&self) -> bool {

@@ -57,8 +57,8 @@ impl RunSpec {
         self.mounts().any(|it| it.app.is_none() && it.name == name)
     }
 
-    /// Whether it needs the format [`model::formats::NAMES`].
-    pub fn needs_names(&self) -> bool {
+    /// Whether it mounts a named volume, and not only those of other apps.
+    pub fn has_named_mounts(&self) -> bool {
         self.mounts().any(|it| it.app.is_none() || self.is_pod())
     }
 

@@ -152,11 +152,6 @@ impl RunSpec {
             || self.labels().get(OwnLabel::DockerDefaults.key()).is_some_and(|it| it == "true")
     }
 
-    /// Whether it needs the format [`model::formats::SHARING`], and agents of that version.
-    pub fn needs_sharing(&self) -> bool {
-        self.has_docker_defaults() || self.has_mounts()
-    }
-
     /// Whether its instances stay on the agents of their persistent volumes.
     pub fn is_resident(&self) -> bool {
         self.persistent_volumes().next().is_some()

@@ -143,12 +143,6 @@ impl Definition {
         Ok(Self { rules: if agree { Rules::Former } else { Rules::Outdated }, ..new })
     }
 
-    /// The same, to be stored so that masters before 0.26.0 can read it; `None` if they would refuse a schedule.
-    pub fn for_former_masters(&self) -> Option<Self> {
-        let are_known = self.json.schedules.iter().all(|it| Schedule::former(it).is_some());
-        are_known.then(|| Self { rules: Rules::Former, ..self.clone() })
-    }
-
     /// Whether it is due at other times than when it was stored. Storing it again ends that.
     pub fn is_rescheduled(&self) -> bool {
         self.rules == Rules::Outdated

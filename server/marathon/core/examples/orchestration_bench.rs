@@ -392,7 +392,7 @@ fn start(now: model::Instant) -> Start {
         service_ports: 1_024..=65_535,
         ..Settings::default()
     };
-    Start { settings, seed: 1, now, wall: Timestamp::from_millis(1_700_000_000_000) }
+    Start { generation: 0, settings, seed: 1, now, wall: Timestamp::from_millis(1_700_000_000_000) }
 }
 
 fn update(task: &TaskId, agent: &AgentId, state: TaskState) -> StatusUpdate {

@@ -131,10 +131,8 @@ pub enum Command {
         /// Its result.
         outcome: Outcome,
     },
-    /// Every master knows [`model::formats::DISKS`]. The cluster's `generation` tells whether they have been restored.
-    DisksEnabled { generation: u64 },
-    /// Every master knows [`model::formats::NAMES`].
-    NamesEnabled,
+    /// The first command of a leader. If its records are from a backup, it doubts them before anything acts on them.
+    Resume,
     /// An operator has confirmed that the cluster which this one continues is gone.
     RehearsalEnded,
     /// The off-site repository has got another location.

@@ -216,14 +216,12 @@ impl Marathon {
                 self.with_content(|it, _| it.reported(&agent, report))
             }
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
-            Command::DisksEnabled { generation } => {
-                self.with_volumes(|it| it.enter_era(generation));
-                self.with_content(|it, _| it.enter_era(generation));
+            Command::Resume => {
+                self.with_volumes(Volumes::resume);
                 if self.volumes.is_hearing() {
                     self.skip_unknown_runs();
                 }
             }
-            Command::NamesEnabled => self.with_volumes(Volumes::enable_names),
             Command::OffsiteMoved => self.with_volumes(Volumes::offsite_moved),
             Command::OffsiteIs(location) => self.with_content(|it, _| it.offsite_is(location)),
             Command::RehearsalEnded => self.rehearse(false),

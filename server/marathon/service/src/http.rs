@@ -77,7 +77,6 @@ pub use access::scope_of;
 pub(crate) use backend::Backend;
 
 use host::log::{self, Levels};
-use model::formats::{Format, NotYet};
 use net::certificate::seal::Seal;
 use web::full_disk::{self, StoringApi};
 use web::query;
@@ -104,8 +103,6 @@ pub struct Api {
     /// Source of older app versions.
     history: Option<History>,
     abdication: Option<Abdication>,
-    /// Checks that every master knows a format.
-    require: Arc<dyn Fn(Format) -> Result<(), NotYet> + Send + Sync>,
     /// The groups that the caller is restricted to; set only for the deployer role.
     scope: Option<Scope>,
 }
@@ -130,7 +127,6 @@ impl Api {
             levels,
             history: None,
             abdication: None,
-            require: Arc::new(|_| Ok(())),
             scope: None,
         }
     }
@@ -138,11 +134,6 @@ impl Api {
     /// Reads older versions of apps from `history`.
     pub fn with_history(self, history: History) -> Self {
         Self { history: Some(history), ..self }
-    }
-
-    /// Refuses what the feature level of the cluster of `session` does not allow yet.
-    pub(crate) fn with_features_of(self, session: coordination::Session) -> Self {
-        Self { require: Arc::new(move |format| session.require(format)), ..self }
     }
 
     /// If a default network name is configured, assigns it to the unnamed container networks of a posted app.

@@ -11,7 +11,6 @@ use coordination::{Election, Leadership, Session};
 use driver::{Fenced, leader};
 use host::clock::Clock;
 use marathon_core::{Command, Framework, Marathon, Start, records};
-use model::formats::{self, Format};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::info;
@@ -26,7 +25,7 @@ use super::{prober, secrets, webhooks};
 
 /// Capacity of the core's command queue. Senders wait while it is full.
 const INBOX: usize = 4_096;
-const LEVEL_POLL: std::time::Duration = std::time::Duration::from_secs(1);
+const POLL: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// What a candidate for leadership needs.
 #[derive(Clone)]
@@ -69,6 +68,7 @@ impl leader::Candidate for Candidate {
             seed: rand::random(),
             now: self.clock.now(),
             wall: self.clock.wall(),
+            generation: self.session.generation(),
         };
         // The records are loaded in one call for each folder. They cannot change between the calls, because only
         // the leader (this process) writes them.
@@ -110,15 +110,6 @@ impl Candidate {
         }
     }
 
-    /// Tells the core of those `awaited` formats that the cluster's feature level allows by now.
-    async fn enable(&self, core: &driver::Handle<Marathon>, awaited: &mut Vec<(Format, Command)>) {
-        for (_, command) in
-            Vec::from_iter(awaited.extract_if(.., |(it, _)| self.session.require(*it).is_ok()))
-        {
-            let _stopped = core.send(command).await;
-        }
-    }
-
     fn is_rehearsal(&self) -> bool {
         self.config.offsite.as_ref().is_some_and(web::offsite::Offsite::is_rehearsal)
     }
@@ -138,7 +129,7 @@ impl Candidate {
                 told.clone_from(&fingerprint);
                 let _stopped = core.send(Command::OffsiteIs(fingerprint)).await;
             }
-            tokio::time::sleep(LEVEL_POLL).await;
+            tokio::time::sleep(POLL).await;
             if let Some(new) = location().filter(|it| known.as_ref() != Some(it)) {
                 known = Some(new);
                 let _stopped = core.send(Command::OffsiteMoved).await;
@@ -164,7 +155,7 @@ impl Candidate {
         let confirmed = async {
             if was_rehearsal {
                 while self.is_rehearsal() {
-                    tokio::time::sleep(LEVEL_POLL).await;
+                    tokio::time::sleep(POLL).await;
                     // The webhooks still belong to the old cluster.
                     while tap.try_recv().is_ok() {}
                 }
@@ -197,20 +188,7 @@ impl Candidate {
             &self.stop,
         );
         let abdicated = self.abdication.notified();
-        // Records from a backup must be doubted before anything acts on them.
-        let generation = self.session.generation();
-        let mut awaited = vec![
-            (formats::DISKS, Command::DisksEnabled { generation }),
-            (formats::NAMES, Command::NamesEnabled),
-        ];
-        self.enable(&handle, &mut awaited).await;
-        let enabling = async {
-            while !awaited.is_empty() {
-                tokio::time::sleep(LEVEL_POLL).await;
-                self.enable(&handle, &mut awaited).await;
-            }
-            std::future::pending().await
-        };
+        let _stopped = handle.send(Command::Resume).await;
         // Send the wall-clock time before any request. This command makes the core resume any unfinished work that it
         // found in the stored records. The core also uses the time to correct timestamps that were written by a master
         // whose clock is ahead.
@@ -222,7 +200,6 @@ impl Candidate {
             ended = driver.ended() => info!(?ended, "Marathon's main loop has stopped"),
             () = leadership.lost() => {}
             () = abdicated => {}
-            () = enabling => {}
             () = Box::pin(self.follow_offsite(&handle)) => {}
             () = Box::pin(scheduler(Framework::Apps, outgoing).run()) => {}
             () = Box::pin(scheduler(Framework::Jobs, outgoing_of_jobs).run()) => {}

@@ -77,7 +77,6 @@ pub fn start(
     );
     let abdication = Arc::default();
     let api = http::Api::new(Arc::new(handle.clone()), stop.clone())
-        .with_features_of(session.clone())
         .with_history(history.clone())
         .with_abdication(Arc::clone(&abdication), backups);
     let metrics = api.metrics.clone();

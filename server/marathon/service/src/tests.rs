@@ -189,7 +189,8 @@ impl TestService {
     /// The state that a process would recover if it started to lead now.
     fn stored(&self) -> Snapshot {
         let settings = MarathonConfig::new("127.0.0.1", 8080).core;
-        let start = Start { settings, seed: 0, now: Clock.now(), wall: Clock.wall() };
+        let start =
+            Start { generation: 0, settings, seed: 0, now: Clock.now(), wall: Clock.wall() };
         let stored =
             [records::PREFIX, records::extensions::PREFIX].map(|it| self.node.session().load(it));
         Marathon::recover(start, stored.iter().flat_map(|records| records.iter()))

@@ -65,12 +65,12 @@ impl Path {
     }
 }
 
-/// The write that turns isolation on or off. It needs [`model::formats::PROJECTS`].
+/// The write that turns isolation on or off.
 pub fn isolation(is_isolated: bool) -> RecordWrite {
     Path::Isolation.write(is_isolated.then_some(true))
 }
 
-/// The write that makes a new cluster's network encrypted from its start. It needs [`model::formats::ENCRYPTION`].
+/// The write that makes a new cluster's network encrypted from its start.
 pub fn encryption() -> RecordWrite {
     Path::Encryption.write(Some(Encryption { is_wanted: true, stage: Stage::Encrypted }))
 }

@@ -18,7 +18,6 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use coordination::Session;
 use host::clock::Clock;
-use model::formats;
 use net::certificate::seal::{Purpose, Seal};
 use observe_core::alerts::receiver::{self, Access};
 use observe_core::alerts::{self as core, Book, Refusal, StoredReceiver};
@@ -119,8 +118,6 @@ impl Alerts {
         &self,
         change: impl FnOnce(&mut core::Alerts, u64) -> Result<T, ApiError> + Send + 'static,
     ) -> Result<T, ApiError> {
-        let required = self.config.session.require(formats::WATCHING);
-        required.map_err(|error| ApiError::new(StatusCode::CONFLICT, error))?;
         self.book().await?;
         let (reply, replied) = oneshot::channel();
         let change: Change = Box::new(move |core, now_ms| {

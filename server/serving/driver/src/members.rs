@@ -9,7 +9,6 @@ use axum::routing::{delete, get, post};
 use axum::{Json, Router};
 use coordination::{Cluster, ClusterError, Election, MemberChange, NodeId};
 use http::StatusCode;
-use model::formats::{self, Format};
 use tracing::info;
 use wire::members::{
     BACKUP_PATH, Member, Members, Move, NewMember, PATH, Replacement, Role, Status,
@@ -94,7 +93,6 @@ async fn relocate(
     body: Result<Json<Move>, JsonRejection>,
 ) -> Result<StatusCode, ApiError> {
     let (node, address) = (node(id)?, peer_address(&body?.address)?);
-    cluster.require(Format { feature: "moving a master", ..formats::OPERATION })?;
     change(&cluster, MemberChange::Move(node, address)).await
 }
 

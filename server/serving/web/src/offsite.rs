@@ -19,7 +19,7 @@ use coordination::{Cluster, Election, Session};
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use model::copying::Remote;
-use model::{RecordWrite, Timestamp, formats};
+use model::{RecordWrite, Timestamp};
 use tokio::sync::Mutex;
 use tracing::warn;
 use wire::machines::Secret;
@@ -122,7 +122,6 @@ impl Offsite {
         if let Some(seconds) = new.every_seconds.filter(|it| !EVERY_SECONDS.contains(it)) {
             return Err(Refusal::Interval(seconds).into());
         }
-        self.0.session.require(formats::NAMES).map_err(Refusal::NotYet)?;
         let stage = self.writing().await?;
         let old = self.record().ok();
         let every_seconds = new.every_seconds.or(old.as_ref().map(|it| it.status.every_seconds));

@@ -32,7 +32,6 @@ pub(crate) enum Path {
     Protection(Owner),
     Request(VolumePath),
     Alias(AppId),
-    /// Needs [`model::formats::PROJECTS`].
     Tie(AppId),
     DefaultProtection,
     /// The era in which the agents have last been heard.

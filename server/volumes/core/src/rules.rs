@@ -36,7 +36,7 @@ impl Inventory {
                 if is_rollback { Scalar::ZERO } else { self.largest_volume(app, name) }
             };
             match old.filter(|old| !old.keeps_volumes_in(new, least)) {
-                Some(old) if old.is_resident() && new.needs_names() => {
+                Some(old) if old.is_resident() && new.has_named_mounts() => {
                     Err(VolumeRefusal::Unnamed(app.clone()))?
                 }
                 Some(_) => Err(VolumeRefusal::Changed(app.clone()))?,

@@ -82,15 +82,13 @@ pub struct Volumes {
     /// The framework's id, while it is subscribed.
     framework: Option<FrameworkId>,
     connected_at: Instant,
-    /// `None` while some master does not know of descriptions on disks. None are written or read then.
-    era: Option<u64>,
+    /// The cluster's generation.
+    era: u64,
     /// The era in which the agents have last been heard.
     heard_era: u64,
     inspections: inspections::Inspections,
     /// The owners that may not hold the newest of their sets.
     unsettled: BTreeSet<Owner>,
-    /// Whether every master knows named volumes.
-    has_names: bool,
     creation: creation::Creation,
     tying: tying::Tying,
     /// The tasks without an instance that are alive, with their agents.
@@ -117,8 +115,8 @@ pub struct Volumes {
 }
 
 impl Volumes {
-    /// A core without volumes.
-    pub fn new(settings: Settings, seed: u128) -> Self {
+    /// A core without volumes. `era` is the cluster's generation.
+    pub fn new(settings: Settings, seed: u128, era: u64) -> Self {
         Self {
             settings,
             entropy: Entropy::new(seed),
@@ -129,11 +127,10 @@ impl Volumes {
             inventory: Inventory::default(),
             framework: None,
             connected_at: Instant::ZERO,
-            era: None,
+            era,
             heard_era: 0,
             inspections: inspections::Inspections::default(),
             unsettled: BTreeSet::new(),
-            has_names: false,
             creation: creation::Creation::default(),
             tying: tying::Tying::default(),
             strays: BTreeMap::new(),

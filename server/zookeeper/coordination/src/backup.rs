@@ -109,7 +109,7 @@ pub(crate) fn continued(
     let (mut state, time) = (old.state.clone(), (config.wall_clock)());
     let lineage = Lineage::read(&state).next(former_cluster, time);
     // An older master would skip the lineage, so the level keeps it out.
-    let level = features::record(formats::NEWEST.level);
+    let level = features::record(formats::LEVEL);
     let records = [RecordWrite::delete(Roster::PATH), level, lineage.into_record()];
     let mut commands: Vec<_> = records.into_iter().flat_map(cluster_write).collect();
     commands.extend(state.sessions().map(|(session, _)| Command::CloseSession { session }));

@@ -6,14 +6,12 @@ use std::fmt;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use model::formats::Format;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use zookeeper_core::{Election, NodeId, StateMachine, Zxid};
 
-use crate::features;
 use crate::membership::{MemberChange, Roster};
 use crate::peer::{Handler, Message};
 use crate::raft::{Published, node_of};
@@ -54,7 +52,7 @@ pub struct Progress {
     pub lag: u64,
     /// Its version of Ekiden.
     pub version: String,
-    /// The newest log entry format that the master supports.
+    /// The feature level of its version.
     pub newest_format: u16,
     /// Whether the master has no disk space to extend its raft log.
     pub is_disk_full: bool,
@@ -194,15 +192,6 @@ impl Cluster {
     /// The newest state on this master.
     pub fn state(&self) -> Arc<StateMachine> {
         self.published.state()
-    }
-
-    /// Checks that every master knows `format`. The level never falls, so a success holds for good.
-    ///
-    /// # Errors
-    /// With the cure, while the feature that needs the format has to be refused.
-    pub fn require(&self, format: Format) -> Result<(), ClusterError> {
-        features::require(&self.state(), format)
-            .map_err(|error| ClusterError::Refused(error.to_string()))
     }
 
     /// The master that is currently the leader of `election`.

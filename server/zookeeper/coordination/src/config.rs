@@ -50,7 +50,7 @@ pub struct Config {
     pub waiting_for: watch::Sender<Option<String>>,
     /// Timing settings for raft and leases.
     pub timing: Timing,
-    /// Newest log entry format that this node claims to support. Only tests lower it, to imitate an older version.
+    /// The feature level that this node claims for its version. Only tests lower it, to imitate an older version.
     pub newest_format: u16,
     /// Whether the node runs on its own threads or on a simulation's runtime.
     pub execution: Execution,
@@ -99,7 +99,7 @@ impl Config {
             reap_interval: Duration::from_secs(60),
             waiting_for: watch::Sender::default(),
             timing: Timing::default(),
-            newest_format: formats::NEWEST.level,
+            newest_format: formats::LEVEL,
             execution: Execution::Threads,
             wall_clock: Arc::new(wall_clock),
             boot_clock: Arc::new(boot_time),

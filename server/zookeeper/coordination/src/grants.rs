@@ -14,6 +14,7 @@ use zookeeper_core::lease::Deadlines;
 use zookeeper_core::{Command, Election, Leader, SessionId};
 
 use crate::cluster::{Member, Progress, Role};
+use crate::features;
 use crate::log::lock;
 use crate::membership::Roster;
 use crate::raft::{LeaderId, RaftId, node_of};
@@ -127,6 +128,10 @@ impl Replica {
         }
         let (session, arrived) = (report.session, self.now());
         self.record_report(from, report);
+        if !features::is_reached(&self.published.state(), self.config.newest_format) {
+            // Nobody may lead until the level has risen, so that must not wait for the next round of housekeeping.
+            self.reconcile_now.notify_one();
+        }
         let round = session.map_or(Round::Own, |session| self.round_for(session, arrived));
         let confirmed = self.confirm_in(round).await?;
         let mut grants = lock(&self.grants);

@@ -3,18 +3,16 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::formats;
 use zookeeper_core::{CreateMode, Election, LATCH_IS_FREE, Operation, StateMachine};
 
-use crate::features;
 use crate::proposer::Changes;
 use crate::session::Session;
 
 const RETRY: Duration = Duration::from_millis(500);
 
 impl Session {
-    /// Lets clients, such as `ekiden marathon`, use `/marathon/leader-curator`. Waits until every master knows of that,
-    /// and until the built-in Marathon has no candidate any more.
+    /// Lets clients, such as `ekiden marathon`, use `/marathon/leader-curator`. Waits until the built-in Marathon
+    /// has no candidate any more.
     pub async fn free_marathons_latch(self) {
         while !self.published.state().client().is_latch_free() {
             let operations = freeing(&self.published.state());
@@ -33,7 +31,6 @@ impl Session {
 
 /// The write that frees the latch, if that is allowed. It deletes the latch, so it fails if a candidate comes first.
 fn freeing(state: &StateMachine) -> Option<Vec<Operation>> {
-    features::require(state, formats::OPERATION).ok()?;
     let folders = Election::Marathon.folders();
     if Election::Marathon.leader(state).is_some() {
         return None;

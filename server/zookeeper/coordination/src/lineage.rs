@@ -15,7 +15,7 @@ use zookeeper_core::{NodeId, StateMachine};
 use crate::config::Masters;
 use crate::peer::{self, CallError, Network, Request, Status};
 
-/// Path of the record in the `platform` namespace. It is stored only at feature level 4 or higher.
+/// Path of the record in the `platform` namespace.
 const PATH: &str = "/cluster/lineage";
 
 /// The descent of a cluster. One that was founded empty has generation 0.

@@ -137,16 +137,18 @@ impl Replica {
         let outcome = edit(&mut roster);
         if roster != before {
             self.write_as(leader, roster.into_record()).await?;
-            self.roster_changed.notify_one();
+            self.reconcile_now.notify_one();
         }
         Ok(outcome)
     }
 
-    /// Raises the feature level to the highest level that all members support. Works only on the raft leader.
+    /// Raises the feature level to the highest level that the members support. Works only on the raft leader.
     pub(crate) async fn raise_feature_level(&self) -> Result<(), Unavailable> {
         let higher = || {
-            let supported = features::supported_by(&self.current_members())?;
-            (supported > features::level(&self.published.state()).ok()?).then_some(supported)
+            let state = self.published.state();
+            let has_session = |node| state.sessions().any(|(_, it)| it.node == node);
+            let supported = features::supported_by(&self.current_members(), has_session)?;
+            (supported > features::level(&state).ok()?).then_some(supported)
         };
         if higher().is_none() {
             return Ok(());

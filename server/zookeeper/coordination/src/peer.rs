@@ -76,7 +76,16 @@ pub(crate) async fn request<T: DeserializeOwned>(
     request: &Request,
     timeout: Duration,
 ) -> Result<T, CallError> {
-    let reply = network.call(address, message::encode(request), timeout).await?;
+    exchange(network, address, message::encode(request), timeout).await
+}
+
+async fn exchange<T: DeserializeOwned>(
+    network: &dyn Network,
+    address: &str,
+    request: Bytes,
+    timeout: Duration,
+) -> Result<T, CallError> {
+    let reply = network.call(address, request, timeout).await?;
     match stored::decode(&reply).map_err(io::Error::other)? {
         Ok(value) => Ok(value),
         Err(message::Failure::Declined(reason)) => Err(CallError::Declined(reason)),
@@ -101,6 +110,8 @@ pub(crate) struct Peers {
     pub(crate) timing: Timing,
     network: Option<Arc<dyn Network>>,
     identity: Identity,
+    /// The feature level of this version.
+    level: u16,
     published: Arc<Published>,
     /// For each member, the address from which it has answered. This node prefers these addresses to the ones in its
     /// roster (the list of masters), which may be out of date.
@@ -121,12 +132,14 @@ impl Peers {
         network: Option<Arc<dyn Network>>,
         identity: Identity,
         timing: Timing,
+        level: u16,
         published: Arc<Published>,
     ) -> Self {
         Self {
             timing,
             network,
             identity,
+            level,
             published,
             found: Mutex::default(),
             failing: Mutex::default(),
@@ -179,7 +192,8 @@ impl Peers {
         };
         let election_timeout = self.timing.election_timeout;
         let envelope = Request::Member { from: self.identity, to, election_timeout, message };
-        let reply = request(&**network, &address, &envelope, timeout).await;
+        let request = message::encode(&(envelope, self.level));
+        let reply = exchange(&**network, &address, request, timeout).await;
         self.log_change(to, &address, reply.as_ref().err());
         reply
     }

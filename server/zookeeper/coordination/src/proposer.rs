@@ -21,7 +21,7 @@ use std::task::{Context, Poll};
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use model::{RecordWrite, Timestamp, formats};
+use model::{RecordWrite, Timestamp};
 use tokio::sync::{mpsc, oneshot};
 use zookeeper_core::{
     Chunk, Command, Entry, Fence, Operation, OperationResult, Outcome, Records, Refusal, SessionId,
@@ -29,7 +29,6 @@ use zookeeper_core::{
 };
 
 use crate::execution::compute;
-use crate::features;
 use crate::log::{LogStore, Purpose};
 use crate::raft::{Proposal, Published};
 use crate::session_lease::SessionLease;
@@ -352,9 +351,7 @@ impl Proposals {
         changes: Changes,
     ) -> Result<impl Future<Output = Result<Done, WriteError>> + use<>, WriteError> {
         let Changes { fence, operations, records, .. } = changes;
-        let may_split = features::require(&self.published.state(), formats::CHUNKS).is_ok();
-        let limit = if may_split { CHUNK_BYTES } else { MAX_CHANGE_BYTES };
-        let mut parts = split_records(records, limit);
+        let mut parts = split_records(records, CHUNK_BYTES);
         let records = parts.pop().unwrap_or_default();
         let session = self.session_lease.session();
         let Sequencing { sequence, answered } = sequencing;

@@ -55,7 +55,7 @@ pub(crate) const fn node_of(id: RaftId) -> NodeId {
 }
 
 /// Newest entry format that this version can apply.
-pub(crate) const ENTRY_FORMAT: u16 = formats::NEWEST.level;
+pub(crate) const ENTRY_FORMAT: u16 = formats::LEVEL;
 
 /// An encoded [`Entry`] and its format. The format is checked before the body is decoded.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]

@@ -47,7 +47,8 @@ pub(crate) struct Replica {
     /// This lock is taken before the roster is read, and held until the updated roster is committed. Roster changes are
     /// rare, so a lock is sufficient.
     pub(crate) roster_lock: tokio::sync::Mutex<()>,
-    pub(crate) roster_changed: Notify,
+    /// Notified when the roster has changed, or the feature level may be able to rise.
+    pub(crate) reconcile_now: Notify,
     /// Notified when a confirmed leader has answered this node's request for a renewal.
     pub(crate) renewed: Notify,
     pub(crate) queries: OnceLock<Handler>,

@@ -14,6 +14,7 @@ use zookeeper_core::{
 };
 
 use crate::candidacy::Candidacy;
+use crate::features;
 use crate::lineage::Lineage;
 use crate::log::Purpose;
 use crate::membership::Roster;
@@ -48,6 +49,8 @@ pub struct Session {
     pub(crate) proposer: Proposer,
     pub(crate) published: Arc<Published>,
     pub(crate) storage: Storage,
+    /// The feature level of this version.
+    pub(crate) level: u16,
     /// Raft's runtime.
     pub(crate) runtime: Handle,
 }
@@ -56,7 +59,8 @@ impl Session {
     /// Campaigns for the leadership of an election. Returns once this process is the leader and holds its lease.
     ///
     /// `content` is the data of the election node: the `MasterInfo` as JSON, or Marathon's host and port. Dropping the
-    /// future, or the [`Leadership`], withdraws the candidacy. An observer is never elected.
+    /// future, or the [`Leadership`], withdraws the candidacy. An observer is never elected. During a rolling upgrade,
+    /// the campaign begins only once the cluster is at the feature level of this version.
     ///
     /// # Errors
     /// If this process can no longer take part in elections, or if the election node cannot be created.
@@ -65,6 +69,7 @@ impl Session {
         election: Election,
         content: Bytes,
     ) -> Result<Leadership, SessionError> {
+        self.level_reached().await;
         loop {
             self.open_session().await?;
             if self.is_observer() {
@@ -88,12 +93,12 @@ impl Session {
         }
     }
 
-    /// Checks that every master knows `format`.
-    ///
-    /// # Errors
-    /// If the cluster's feature level is too low.
-    pub fn require(&self, format: model::formats::Format) -> Result<(), model::formats::NotYet> {
-        crate::features::require(&self.published.state(), format)
+    /// Waits until the cluster is at this version's feature level, or the node has stopped.
+    async fn level_reached(&self) {
+        let mut position = self.published.position.subscribe();
+        let reached =
+            position.wait_for(|_| features::is_reached(&self.published.state(), self.level));
+        self.session_lease.ended().run_until_cancelled(reached).await;
     }
 
     fn is_observer(&self) -> bool {

@@ -1,6 +1,6 @@
 //! Log entries and their outcomes.
 
-use model::{RecordWrite, Timestamp, formats};
+use model::{RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -68,17 +68,15 @@ impl Command {
         }
     }
 
-    /// The oldest version of the log entry format that supports this command.
+    /// The feature level that has brought this command.
     ///
     /// A node stops when it encounters an entry in an unknown format. A command may therefore be proposed only once
     /// every member of the cluster supports its format.
     pub const fn format(&self) -> u16 {
         match self {
-            Self::OpenSession { .. } | Self::CloseSession { .. } | Self::Write(_) => {
-                formats::RECORDS.level
-            }
-            Self::Reserved | Self::Stage(_) | Self::WriteStaged { .. } => formats::CHUNKS.level,
-            Self::Clients(_) | Self::Maintain(_) => formats::ZNODES.level,
+            Self::OpenSession { .. } | Self::CloseSession { .. } | Self::Write(_) => 1,
+            Self::Reserved | Self::Stage(_) | Self::WriteStaged { .. } => 2,
+            Self::Clients(_) | Self::Maintain(_) => 3,
         }
     }
 }

@@ -5,7 +5,7 @@
 //! there yet.
 //!
 //! A cluster without the built-in Marathon lends Marathon's latch to the clients, by writing [`LATCH_IS_FREE`] into
-//! `/marathon`. It may do so only at feature level 4. The next candidate of the platform takes the latch back.
+//! `/marathon`. The next candidate of the platform takes the latch back.
 
 use crate::{Acl, Permissions};
 

@@ -82,16 +82,14 @@ async fn include_and_extends_find_only_the_files_that_were_sent() {
 }
 
 #[tokio::test]
-async fn a_pasted_project_is_like_docker_unless_its_cluster_or_its_group_is_older() {
+async fn a_pasted_project_is_like_docker_unless_its_group_is_older() {
     let core = Core::new();
     let container = json!({"type": "DOCKER", "docker": {"image": "i"}});
     let old = json!({"id": "/old/b", "container": container,
         "labels": {OwnLabel::DockerDefaults.key(): "true"}});
     core.create(old.to_string().as_bytes(), 1);
-    for (is_upgraded, group, is_like_docker) in
-        [(true, "/new", true), (false, "/new", false), (true, "/old", false)]
-    {
-        let console = core.console().with_formats(move |_| is_upgraded);
+    for (group, is_like_docker) in [("/new", true), ("/old", false)] {
+        let console = core.console();
         let router = apps_router(Arc::new(console), ChangeFeed::new().1, config());
         let Plan { requests, refusal, .. } = plan(&router, group, "").await;
         assert_eq!(refusal, None);

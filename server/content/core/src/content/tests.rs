@@ -48,6 +48,7 @@ struct Machine {
 
 struct World {
     core: Content,
+    era: u64,
     now: Instant,
     /// How far the wall clock is ahead.
     skew: Duration,
@@ -75,7 +76,8 @@ impl World {
         let machine =
             |it: &&str| (agent(it), Machine { host: it[..1].to_owned(), ..Machine::default() });
         let mut world = Self {
-            core: Content::new(DAY, 0),
+            core: Content::new(DAY, 0, 0),
+            era: 0,
             now: Instant::ZERO,
             skew: Duration::ZERO,
             needs: Definitions::default(),
@@ -92,7 +94,7 @@ impl World {
     fn fail_over(&mut self, is_complete: bool) {
         let mut records = Records::default();
         self.records.iter().for_each(|(path, value)| records.add(path, value).unwrap());
-        self.core = Content::new(7 * DAY, (self.requests.len() as u64) << 32);
+        self.core = Content::new(7 * DAY, (self.requests.len() as u64) << 32, self.era);
         let location = self.location.clone();
         self.run(|core, _| {
             core.restore(records);

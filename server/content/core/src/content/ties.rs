@@ -2,21 +2,20 @@
 //!
 //! The first is stored, because it matters when an agent can no longer say it. The second matters only for agents that can.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use model::AgentId;
 use model::content::messages::{Copies, Seeded, Writes};
+use model::{AgentId, VolumeId};
 
 use super::Content;
 use crate::Effect;
 use crate::records::Path;
 
 impl Content {
-    /// The cluster is in this era. What was recorded in another one is from a backup, and may have been written to since.
-    pub fn enter_era(&mut self, era: u64) {
-        self.era = Some(era);
-        for (agent, (recorded, volumes)) in std::mem::take(&mut self.stored_unwritten) {
-            if recorded == era {
+    /// What was recorded in another era is from a backup, and may have been written to since.
+    pub(super) fn restore_unwritten(&mut self, all: BTreeMap<AgentId, (u64, BTreeSet<VolumeId>)>) {
+        for (agent, (recorded, volumes)) in all {
+            if recorded == self.era {
                 self.state.unwritten.insert(agent, volumes);
             } else {
                 self.persist(Path::Unwritten(agent).delete());
@@ -32,19 +31,13 @@ impl Content {
     }
 
     pub(super) fn note_volumes(&mut self, agent: &AgentId, volumes: Vec<Seeded>) {
-        let Some(era) = self.era else {
-            if self.stored_unwritten.remove(agent).is_some() {
-                self.persist(Path::Unwritten(agent.clone()).delete());
-            }
-            return;
-        };
         let unwritten = volumes.iter().filter(|it| it.state != Writes::Some);
         let unwritten = BTreeSet::from_iter(unwritten.map(|it| it.id.clone()));
         if unwritten.is_empty() {
             return self.forget_unwritten(agent);
         }
         if self.state.unwritten.get(agent) != Some(&unwritten) {
-            self.persist(Path::Unwritten(agent.clone()).put((era, &unwritten)));
+            self.persist(Path::Unwritten(agent.clone()).put((self.era, &unwritten)));
             self.state.unwritten.insert(agent.clone(), unwritten);
         }
         self.effects.push(Effect::Seeded(agent.clone(), volumes));

@@ -6,19 +6,9 @@ use wire::marathon::{PostedApp, PostedHealthCheck, PostedReadinessCheck};
 
 use super::container::is_docker;
 use crate::{
-    CheckPort, ExecCommand, HealthCheck, IpProtocol, Probe, Prober, ReadinessCheck, RunSpec,
-    Scheme, Violations,
+    CheckPort, ExecCommand, HealthCheck, IpProtocol, Probe, Prober, ReadinessCheck, Scheme,
+    Violations,
 };
-
-impl RunSpec {
-    /// Whether the app has a COMMAND check beside another kind of check by the agent. Masters before feature level 4
-    /// cannot load such a definition.
-    pub fn mixes_agent_checks(&self) -> bool {
-        let by_agent = || self.health_checks().iter().filter(|it| it.prober() == Prober::Mesos);
-        let commands = by_agent().filter(|it| matches!(it.probe, Probe::Command(_))).count();
-        0 < commands && commands < by_agent().count()
-    }
-}
 
 /// The ports to which the checks of an app may refer.
 pub(super) struct Ports<'a> {

@@ -34,11 +34,10 @@ fn each_form_of_a_tree_is_a_root_and_is_shown_as_it_was_written() {
         );
         assert_eq!(rendered(&mounting(&path, mode))["container"]["volumes"][0]["hostPath"], path);
         assert_eq!(RunSpec::restore(&app.to_record()).unwrap(), app);
-        assert!(app.needs_content() && app.host_volumes().next().is_none());
+        assert!(app.host_volumes().next().is_none());
     }
     let fetching = spec(&with(nginx(), json!({"uris": [format!("files:a%20b.zip@{ROOT}")]})));
     assert!(fetching.roots().any(|it| it.digest == ROOT) && fetching.workload().fetch[0].extract);
-    assert!(!spec(&nginx()).needs_content());
 }
 
 #[test]

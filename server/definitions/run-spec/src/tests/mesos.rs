@@ -121,14 +121,6 @@ fn the_older_forms_of_an_image_mean_the_same() {
 }
 
 #[test]
-fn only_what_older_versions_cannot_run_needs_the_new_level() {
-    let bridged = with(command(json!({})), json!({"networks": [{"mode": "container/bridge"}]}));
-    let with_gpu = with(command(json!({})), json!({"gpus": 1}));
-    assert!([image(json!({})), bridged, with_gpu].iter().all(|app| spec(app).needs_task_groups()));
-    assert!(![command(json!({})), super::nginx()].iter().any(|app| spec(app).needs_task_groups()));
-}
-
-#[test]
 fn settings_that_cannot_apply_are_refused_at_their_paths() {
     let docker =
         |more| with(image(more), json!({})).to_string().replace("MESOS", "DOCKER").parse().unwrap();

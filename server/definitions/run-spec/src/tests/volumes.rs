@@ -126,7 +126,7 @@ fn a_size_may_have_a_decimal_point_and_a_command_may_have_an_external_volume() {
     assert_eq!(spec(&written), spec(&app(json!([persistent("data", json!({}))]))));
     let container = json!({"type": "MESOS", "volumes": [external(json!({}))]});
     let command = spec(&json!({"id": "/db", "cmd": "true", "container": container}));
-    assert!(command.needs_engine() && command.needs_task_groups());
+    assert!(command.needs_engine());
 }
 
 #[test]

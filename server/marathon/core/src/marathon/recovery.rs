@@ -42,6 +42,8 @@ pub struct Start {
     pub now: Instant,
     /// The wall-clock time that corresponds to `now`.
     pub wall: Timestamp,
+    /// The cluster's generation, which rises when the masters are restored or recovered.
+    pub generation: u64,
 }
 
 /// The recovered records, grouped by kind.
@@ -74,10 +76,14 @@ impl Marathon {
             clock: WallClock::new(start.now, start.wall),
             ..Snapshot::default()
         };
-        let volumes =
-            Volumes::new(start.settings.of_volumes(), start.seed ^ u128::from(seeds.next_u64()));
+        let volumes = Volumes::new(
+            start.settings.of_volumes(),
+            start.seed ^ u128::from(seeds.next_u64()),
+            start.generation,
+        );
         let network = Network::new(start.settings.network_ranges, seeds.next_u64());
-        let content = Content::new(start.settings.keep_volumes_for, seeds.next_u64());
+        let content =
+            Content::new(start.settings.keep_volumes_for, seeds.next_u64(), start.generation);
         Self {
             settings: start.settings,
             entropy: Entropy::new(start.seed),
@@ -112,8 +118,8 @@ impl Marathon {
         }
     }
 
-    /// Rebuilds the core from the records below [`records::FOLDERS`], in the order of their paths. Send a
-    /// `Command::Tick` to start the core.
+    /// Rebuilds the core from the records below [`records::FOLDERS`], in the order of their paths. Send
+    /// `Command::Resume` to start the core.
     ///
     /// # Errors
     /// When a record cannot be read, or refers to a record that is missing.

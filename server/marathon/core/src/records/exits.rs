@@ -1,4 +1,4 @@
-//! The record of what the exits of an instance have come to. Only services have one, so the feature level is theirs.
+//! The record of what the exits of an instance have come to. Only services have one.
 
 use bytes::Bytes;
 use model::{InstanceId, RecordWrite};

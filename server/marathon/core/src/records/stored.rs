@@ -24,7 +24,7 @@ pub(crate) enum Stored<T> {
 pub(crate) enum Extended<T, More> {
     /// As [`Stored::V1`].
     V1(T),
-    /// Needs the feature level of pods.
+    /// Of a pod.
     V2(T, More),
 }
 
@@ -97,9 +97,9 @@ impl Failure {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum InstanceRecord {
     V1(StoredInstance),
-    /// With several tasks. Needs the feature level of pods.
+    /// With several tasks.
     V2(StoredInstance, Vec<StoredTask>),
-    /// With its number, and the task whose namespaces it uses. Needs [`model::formats::PROJECTS`].
+    /// With its number, and the task whose namespaces it uses.
     V3(StoredInstance, Option<u32>, Option<TaskId>),
 }
 

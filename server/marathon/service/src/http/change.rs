@@ -13,8 +13,7 @@ use marathon_core::command::{
 use marathon_core::effect::{Deploying, Refusal, Reply};
 use marathon_core::render;
 use marathon_core::run_spec::RunSpec;
-use model::formats::{self, Format};
-use model::{AppId, PathId, Role};
+use model::{AppId, PathId};
 use web::{auth, forwarded};
 
 use super::Api;
@@ -40,7 +39,7 @@ impl Api {
         force: bool,
         caller: Caller,
     ) -> Result<Outcome, ApiError> {
-        changes.iter().filter_map(AppChange::spec).try_for_each(|app| self.check_format(app))?;
+        changes.iter().filter_map(AppChange::spec).try_for_each(|app| self.check_vips(app))?;
         self.pin_apps(&mut changes).await?;
         let caller = Some(caller);
         let command =
@@ -78,7 +77,7 @@ impl Api {
     ) -> Result<Deploying, ApiError> {
         self.unfiltered_snapshot().await?;
         if let GroupChange::Create(update) | GroupChange::Update(update) = &change {
-            self.check_formats(update)?;
+            self.check_vips_within(update)?;
         }
         self.pin_group(&mut change).await?;
         let caller = Some(caller);
@@ -96,63 +95,19 @@ impl Api {
         }
     }
 
-    /// Refuses a definition that some master could not load, or that collides with the cluster's network.
-    fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
+    /// Refuses a definition that collides with the cluster's network.
+    fn check_vips(&self, app: &RunSpec) -> Result<(), ApiError> {
         if app.is_attached()
             && let Some(problem) = app.vip_collision(self.backend.config().core.network_ranges)
         {
             return Err(ApiError::unprocessable(format!("'{}': {problem}", app.id())));
         }
-        let format = if !app.domains().is_empty() {
-            formats::DOMAINS
-        } else if app.autoscale().is_some() {
-            Format { feature: "`autoscale`", ..formats::WATCHING }
-        } else if app.service().is_some() {
-            formats::PROJECTS
-        } else if app.needs_content() {
-            formats::CONTENT
-        } else if app.needs_names() {
-            formats::NAMES
-        } else if app.needs_sharing() {
-            formats::SHARING
-        } else if app.has_additions() {
-            formats::ADDITIONS
-        } else if app.is_attached() {
-            formats::NETWORK
-        } else if app.is_pod() {
-            formats::PODS
-        } else if app.needs_task_groups() || *app.role() != Role::any() {
-            Format {
-                feature: "a role, a GPU, a terminal or a MESOS image or network",
-                ..formats::PODS
-            }
-        } else if app.is_resident() || app.external_volumes().next().is_some() {
-            formats::RESIDENTS
-        } else if app.executor().is_some() {
-            formats::EXECUTORS
-        } else if app.mixes_agent_checks() {
-            let feature = "a COMMAND health check beside another check by the agent";
-            Format { feature, ..formats::OPERATION }
-        } else {
-            return Ok(());
-        };
-        let kind = if app.is_pod() { "pod" } else { "app" };
-        (self.require)(format)
-            .map_err(|error| ApiError::unprocessable(format!("{kind} '{}': {error}", app.id())))
+        Ok(())
     }
 
-    pub(super) fn check_formats(&self, group: &GroupUpdate) -> Result<(), ApiError> {
-        if group.enforces_role == Some(true) {
-            let format = Format { feature: "`enforceRole`", ..formats::PODS };
-            (self.require)(format).map_err(|error| ApiError::unprocessable(error.to_string()))?;
-        }
-        group
-            .apps
-            .iter()
-            .chain(&group.pods)
-            .flatten()
-            .try_for_each(|app| self.check_format(app))?;
-        group.groups.iter().flatten().try_for_each(|(_, group)| self.check_formats(group))
+    pub(super) fn check_vips_within(&self, group: &GroupUpdate) -> Result<(), ApiError> {
+        group.apps.iter().chain(&group.pods).flatten().try_for_each(|app| self.check_vips(app))?;
+        group.groups.iter().flatten().try_for_each(|(_, group)| self.check_vips_within(group))
     }
 
     /// Sends a command that has no result.

@@ -13,7 +13,7 @@ use marathon_core::command::{AppChange, Caller, CopyChange, Restore, VolumeChang
 use marathon_core::effect::{CopyRefusal, Refusal, VolumeRefusal};
 use marathon_core::run_spec::{Disk, InvalidDefinition, Mount, Persistent};
 use marathon_core::{Command, Snapshot};
-use model::{AppId, VolumePath, formats};
+use model::{AppId, VolumePath};
 use volumes_core::copies::check_protection;
 use volumes_core::{Owner, VolumeSet};
 use web::audit::{Note, note};
@@ -23,7 +23,7 @@ use wire::volumes::{self, Key, Move, Protection, Snapshots};
 use super::change::caller;
 use super::error::ApiError;
 use super::member::{change_id, find_app_or_pod};
-use super::volumes::{perform, receiver, require};
+use super::volumes::{perform, receiver, require, volume_path};
 use super::{Api, body};
 use crate::secrets::password_of;
 
@@ -46,7 +46,6 @@ pub(super) async fn snapshots(api: Api, Path(id): Path<String>, request: Request
     })?;
     body::none(request).await?;
     if is_renewal {
-        api.check_disks()?;
         return begin(&api, id, CopyChange::Renew { user }).await;
     }
     begin(&api, id, CopyChange::Snapshot { user }).await
@@ -55,7 +54,6 @@ pub(super) async fn snapshots(api: Api, Path(id): Path<String>, request: Request
 /// `POST /ekiden/v1/volumes/{id}/verify`.
 pub(super) async fn verify(api: Api, Path(id): Path<String>, method: Method) -> Answer {
     require(&method, &Method::POST)?;
-    api.check_disks()?;
     begin(&api, id, CopyChange::Verify).await
 }
 
@@ -71,7 +69,7 @@ pub(super) async fn restore(api: Api, Path(id): Path<String>, request: Request) 
         (Some(_), Some(_)) => {
             Err(InvalidDefinition::rule("/to", "does not go with `app`; leave one out"))?
         }
-        (None, to) => restore.to = to.map(|it| api.volume_path(&it)).transpose()?.map(Owner::Name),
+        (None, to) => restore.to = to.map(|it| volume_path(&it)).transpose()?.map(Owner::Name),
         (Some(app), None) => {
             let state = api.snapshot().await?;
             let set = find_set(&state, &id)?;
@@ -118,7 +116,7 @@ async fn copy_user(
     let (mut restores, mut mounts) = (Vec::new(), BTreeMap::new());
     for other in state.volumes.sets_named_in(source) {
         let Some(volume) = other.volumes.first() else { continue };
-        let path = api.volume_path(&format!("{app}.{}", volume.name))?;
+        let path = volume_path(&format!("{app}.{}", volume.name))?;
         let restore = Restore { to: Some(Owner::from(&path)), ..restore.clone() };
         state.volumes.plan_restore(other, &restore).map_err(Refusal::from)?;
         if state.volumes.has_name(&path) {
@@ -257,17 +255,11 @@ async fn wanted_protection(api: &Api, request: Request) -> Result<Protection, Ap
     if protection != Protection::default() {
         api.check_copying()?;
     }
-    if protection.restore_after_seconds.or(protection.max_loss_seconds).is_some() {
-        api.check_disks()?;
-    }
     Ok(protection)
 }
 
 async fn protect(api: &Api, app: AppId, request: Request) -> Answer {
     let protection = wanted_protection(api, request).await?;
-    if app.is_root() {
-        api.check_disks()?;
-    }
     api.perform(Box::new(move |request| Command::SetProtection { request, app, protection }))
         .await?;
     Ok(Json(protection).into_response())
@@ -302,13 +294,7 @@ pub(super) fn checked(host: Option<String>) -> Result<Option<String>, InvalidDef
 }
 
 impl Api {
-    fn check_disks(&self) -> Result<(), ApiError> {
-        (self.require)(formats::DISKS).map_err(|error| ApiError::unprocessable(error.to_string()))
-    }
-
     fn check_copying(&self) -> Result<(), ApiError> {
-        (self.require)(formats::COPIES)
-            .map_err(|error| ApiError::unprocessable(error.to_string()))?;
         let message = "copies of volumes are encrypted with the cluster secret, and this Marathon has none; give all masters the same --cluster_secret_file";
         self.seal().map(drop).map_err(|_| ApiError::new(StatusCode::FORBIDDEN, message))
     }

@@ -8,7 +8,6 @@ use marathon_core::Command;
 use marathon_core::command::PutDocument;
 use marathon_core::document::Expected;
 use marathon_core::domains::{DomainChange, settings_document};
-use model::formats::{self, Format};
 use net::certificate::authority;
 use wire::domains::{Addition, Name, Settings};
 
@@ -29,7 +28,6 @@ pub(super) async fn member(
     }
     let name = Name::try_from(name).map_err(ApiError::unprocessable)?;
     let change = if request.method() == Method::PUT {
-        require(&api, "a domain")?;
         let force = Query::of(request.uri()).bool("force", false)?;
         let addition: Addition = body::json(request).await?;
         let app = change_id(&addition.app)?;
@@ -45,7 +43,6 @@ pub(super) async fn settings(api: Api, request: Request) -> Result<Response, Api
     match *request.method() {
         Method::GET | Method::HEAD => {}
         Method::PUT => {
-            require(&api, "a setting of domains")?;
             let settings: Settings = body::json(request).await?;
             authority::check(&settings).map_err(|it| ApiError::unprocessable(it.to_string()))?;
             if settings.authority.is_some() {
@@ -63,9 +60,4 @@ pub(super) async fn settings(api: Api, request: Request) -> Result<Response, Api
         _ => return Err(ApiError::method_not_allowed()),
     }
     Ok(Json(api.snapshot().await?.domain_settings()).into_response())
-}
-
-fn require(api: &Api, feature: &'static str) -> Result<(), ApiError> {
-    (api.require)(Format { feature, ..formats::DOMAINS })
-        .map_err(|error| ApiError::unprocessable(error.to_string()))
 }

@@ -11,7 +11,7 @@ use jobs_core::{Defaults, Job, JobId, Snapshot};
 use jobs_service::{Backend, Error};
 use marathon_core::Command;
 use marathon_core::effect::{Refusal, Reply};
-use model::{Timestamp, formats};
+use model::Timestamp;
 use serde_json::Value;
 
 use super::change::{caller, unexpected};
@@ -27,38 +27,6 @@ pub(super) async fn connect(api: Api, mut request: Request, next: Next) -> Respo
     next.run(request).await
 }
 
-impl Api {
-    /// The request in a format that every master reads.
-    fn in_known_format(
-        &self,
-        mut request: jobs_core::Request,
-    ) -> Result<jobs_core::Request, ApiError> {
-        let jobs_core::Request::Put { definition, .. } = &mut request else { return Ok(request) };
-        if let Err(error) = (self.require)(formats::SCHEDULES) {
-            let former = definition.for_former_masters();
-            *definition =
-                Arc::new(former.ok_or_else(|| ApiError::unprocessable(error.to_string()))?);
-        }
-        if definition.spec().service().is_some() || definition.is_one_off() {
-            (self.require)(formats::PROJECTS)
-                .map_err(|it| ApiError::unprocessable(it.to_string()))?;
-        }
-        if definition.spec().needs_content() {
-            (self.require)(formats::CONTENT)
-                .map_err(|it| ApiError::unprocessable(it.to_string()))?;
-        }
-        if definition.spec().needs_sharing() {
-            (self.require)(if definition.spec().needs_names() {
-                formats::NAMES
-            } else {
-                formats::SHARING
-            })
-            .map_err(|it| ApiError::unprocessable(it.to_string()))?;
-        }
-        Ok(request)
-    }
-}
-
 impl Backend for Api {
     fn state(&self) -> Answer<'_, Snapshot> {
         Box::pin(async { Ok(self.snapshot().await?.jobs.clone()) })
@@ -67,8 +35,6 @@ impl Backend for Api {
     fn defaults<'a>(&'a self, job: &'a JobId) -> Answer<'a, Defaults> {
         Box::pin(async {
             let role = self.unfiltered_snapshot().await?.tree.default_role(job);
-            (self.require)(formats::JOBS)
-                .map_err(|error| ApiError::unprocessable(error.to_string()))?;
             Ok(Defaults { role, network: self.backend.config().core.default_network_name.clone() })
         })
     }
@@ -80,7 +46,7 @@ impl Backend for Api {
     fn check(&self, request: jobs_core::Request) -> Answer<'_, ()> {
         Box::pin(async move {
             let state = self.unfiltered_snapshot().await?;
-            let request = self.in_known_format(self.pin_job(request).await?)?;
+            let request = self.pin_job(request).await?;
             self.scope.iter().try_for_each(|it| it.check_job(&state, &request)).map_err(refused)?;
             state.check_job(&request, self.wall()).map_err(refused)
         })
@@ -89,7 +55,7 @@ impl Backend for Api {
     fn ask(&self, change: jobs_core::Request) -> Answer<'_, Arc<Job>> {
         Box::pin(async {
             self.unfiltered_snapshot().await?;
-            let change = self.in_known_format(self.pin_job(change).await?)?;
+            let change = self.pin_job(change).await?;
             match Self::ask(self, Box::new(|request| Command::Job { request, change }))
                 .await
                 .map_err(ApiError::from)?

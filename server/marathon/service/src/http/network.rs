@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::{Path, Request};
 use axum::http::Method;
 use marathon_core::{Command, render};
-use model::{AppId, formats};
+use model::AppId;
 use wire::network::{Encryption, Isolation, Network, Refusals, WantedEncryption};
 
 use super::error::ApiError;
@@ -27,10 +27,6 @@ pub(super) async fn isolation(api: Api, request: Request) -> Result<Json<Isolati
         Method::PUT => {
             let wanted: Isolation = body::object(request).await?;
             let is_isolated = wanted.isolated;
-            if is_isolated {
-                (api.require)(formats::PROJECTS)
-                    .map_err(|error| ApiError::unprocessable(error.to_string()))?;
-            }
             api.perform(Box::new(move |request| Command::Isolate { request, is_isolated })).await?;
             Ok(Json(wanted))
         }
@@ -43,10 +39,6 @@ pub(super) async fn encryption(api: Api, request: Request) -> Result<Json<Encryp
         Method::GET | Method::HEAD => {}
         Method::PUT => {
             let WantedEncryption { encrypted: is_encrypted } = body::object(request).await?;
-            if is_encrypted {
-                (api.require)(formats::ENCRYPTION)
-                    .map_err(|error| ApiError::unprocessable(error.to_string()))?;
-            }
             api.perform(Box::new(move |request| Command::Encrypt { request, is_encrypted }))
                 .await?;
         }

@@ -18,7 +18,6 @@ use marathon_core::run_spec::{self, InvalidDefinition};
 use marathon_core::secret::SecretPath;
 use marathon_core::{Snapshot, parse_group, render};
 use model::PathId;
-use model::formats::{self, Format};
 use serde_json::Value;
 use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
 use wire::secrets::MAX_BYTES;
@@ -78,15 +77,13 @@ pub(super) async fn member(
 }
 
 impl Api {
-    /// The group of a request, once the caller may deploy it and the cluster knows projects.
+    /// The group of a request, once the caller may deploy it.
     async fn project_id(&self, text: &str) -> Result<PathId, ApiError> {
         let id = PathId::parse(text).ok().filter(|it| !it.is_root()).ok_or_else(|| {
             ApiError::unprocessable(format!("a project is a group such as /shop, got '{text}'"))
         })?;
         self.check_id(&id)?;
         self.unfiltered_snapshot().await?;
-        (self.require)(Format { feature: "changing a project as one", ..formats::PROJECTS })
-            .map_err(|it| ApiError::unprocessable(it.to_string()))?;
         Ok(id)
     }
 }
@@ -110,7 +107,7 @@ async fn read(api: &Api, id: &PathId, posted: Posted) -> Result<Project, ApiErro
             return Err(InvalidDefinition::rule("/group", error).into());
         }
     };
-    api.check_formats(&group)?;
+    api.check_vips_within(&group)?;
     let jobs = jobs.map(|it| read_jobs(api, &state, id, &it)).transpose()?;
     let listed = BTreeSet::from_iter(jobs.iter().flatten().map(|it| it.id()));
     let (run, mut seen) = (ids("/run", &run, id)?, BTreeSet::new());

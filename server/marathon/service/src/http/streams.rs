@@ -127,7 +127,6 @@ impl<'a> Stream<'a> {
         id: String,
         change: fn(String) -> CopyChange,
     ) -> Result<Self, ApiError> {
-        api.check_names()?;
         let name = format!("{:032x}", rand::random::<u128>());
         begin(api, id.clone(), change(name.clone())).await?;
         let set = find_set(&*api.snapshot().await?, &id)?;

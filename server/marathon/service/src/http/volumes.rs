@@ -5,7 +5,7 @@ use axum::http::{Method, StatusCode};
 use marathon_core::command::VolumeChange;
 use marathon_core::run_spec::InvalidDefinition;
 use marathon_core::{Command, Snapshot};
-use model::{AppId, VolumePath, formats};
+use model::{AppId, VolumePath};
 use volumes_core::{NewVolume, Owner, role_within};
 use wire::volumes::{Create, Give};
 
@@ -22,7 +22,7 @@ pub(super) async fn member(api: Api, Path(id): Path<String>, request: Request) -
         return perform(&api, id, VolumeChange::Delete).await;
     }
     require(request.method(), &Method::PUT)?;
-    let (path, Create { size, host }) = (api.volume_path(&id)?, body::object(request).await?);
+    let (path, Create { size, host }) = (volume_path(&id)?, body::object(request).await?);
     if size == 0 {
         return Err(InvalidDefinition::rule("/size", "must be at least 1 MiB").into());
     }
@@ -55,7 +55,7 @@ pub(super) async fn give(api: Api, Path(id): Path<String>, request: Request) -> 
         Some(owner) => owner,
         // A misspelt app must not become the name of a volume.
         None if VolumePath::parse(&app).is_ok_and(|it| is_meant(&state, &id, &it)) => {
-            Owner::Name(api.volume_path(&app)?)
+            Owner::Name(volume_path(&app)?)
         }
         None => Owner::App(change_id(&app)?),
     };
@@ -81,16 +81,9 @@ pub(super) fn receiver(state: &Snapshot, volume: &str, app: &AppId) -> Option<Ow
     namesake.cloned().or_else(|| spec.is_resident().then(|| app.into()))
 }
 
-impl Api {
-    pub(super) fn check_names(&self) -> Result<(), ApiError> {
-        (self.require)(formats::NAMES).map_err(|error| ApiError::unprocessable(error.to_string()))
-    }
-
-    /// Reads a path that a request may make a volume of.
-    pub(super) fn volume_path(&self, text: &str) -> Result<VolumePath, ApiError> {
-        self.check_names()?;
-        VolumePath::parse(text).map_err(|error| ApiError::unprocessable(error.to_string()))
-    }
+/// Reads a path that a request may make a volume of.
+pub(super) fn volume_path(text: &str) -> Result<VolumePath, ApiError> {
+    VolumePath::parse(text).map_err(|error| ApiError::unprocessable(error.to_string()))
 }
 
 pub(super) fn require(method: &Method, wanted: &Method) -> Result<(), ApiError> {

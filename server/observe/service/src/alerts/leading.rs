@@ -7,7 +7,6 @@ use std::time::Duration;
 use coordination::{Election, Fence, WriteError};
 use host::tasks;
 use host::trouble::Trouble;
-use model::formats;
 use observe_core::alerts::message::Message;
 use observe_core::alerts::{self as core, Book, Delivery, PREFIX, Receipt};
 use store::{AlertRecord, Record};
@@ -79,9 +78,7 @@ impl Alerts {
                 Some(Ok((receipt, answer))) = sending.join_next() => core.answered(receipt, &answer, now_ms()),
                 Some((sighting, new)) = sightings.recv() => {
                     figures = Arc::new(new);
-                    if self.config.session.require(formats::WATCHING).is_ok() {
-                        core.observe(sighting, now_ms());
-                    }
+                    core.observe(sighting, now_ms());
                 }
             }
         }

@@ -85,7 +85,7 @@ impl Leader {
         let (alerts, watching) =
             Alerts::start(observer.with_history(history).with_board(board), config);
         tracker.spawn(stop.clone().run_until_cancelled_owned(watching));
-        until(async || handle.snapshot().and(node.session().require(formats::WATCHING).ok())).await;
+        until(async || handle.snapshot()).await;
         Self { router: router.merge(alerts.routes()), alerts, node, stop, tracker }
     }
 

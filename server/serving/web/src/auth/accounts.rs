@@ -126,11 +126,6 @@ impl Accounts {
         let _ = self.0.records.subscribe().wait_for(|records| is_met(records)).await;
     }
 
-    /// Whether every master reads the cookie that sessions over HTTPS have to themselves.
-    pub(super) fn has_https_cookie(&self) -> bool {
-        self.0.session.require(model::formats::OPERATION).is_ok()
-    }
-
     pub(super) fn passwords(&self) -> &Passwords {
         &self.0.passwords
     }

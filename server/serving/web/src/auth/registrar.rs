@@ -3,10 +3,9 @@
 //! Invariant: the API and the consoles' forms both come here, so they have the same rules and the same audit entries.
 
 use console_data::accounts::{MAX_GROUPS, MAX_TOKEN_DAYS, Problem, User};
-use coordination::{Cluster, Election};
+use coordination::Election;
 use host::clock::Clock;
 use http::request::Parts;
-use model::formats::{self, Format};
 use model::{PathId, RecordWrite, Timestamp};
 
 use super::accounts::Stored;
@@ -23,7 +22,6 @@ use crate::audit::{self, Note};
 pub struct Registrar {
     pub accounts: Accounts,
     pub election: Election,
-    pub cluster: Cluster,
 }
 
 impl Registrar {
@@ -129,7 +127,6 @@ impl Registrar {
             Presented::of(&head.headers).and_then(|it| self.accounts.token_expires_ms(&it));
         let expires_ms = wished.into_iter().chain(inherited).min();
         if let Some(at) = expires_ms {
-            self.cluster.require(formats::EXPIRY).map_err(|error| Refusal::Other(error.into()))?;
             let at = Timestamp::from_millis(at).to_rfc3339_millis();
             audit::note(Note::default().with_subject(format!("expires={at}")));
         }
@@ -160,10 +157,6 @@ impl Registrar {
         let subject =
             role.as_ref().map_or_else(|_| name.to_owned(), |role| format!("{name} ({role})"));
         audit::note(Note::new(action).with_subjects(is_name(name).then_some(subject)));
-        if role == Ok(Role::Balancer) {
-            let format = Format { feature: "the role `balancer`", ..formats::OPERATION };
-            self.cluster.require(format).map_err(|error| Refusal::Other(error.into()))?;
-        }
         Ok(role?)
     }
 

@@ -113,11 +113,7 @@ async fn sign_in(
     let stored =
         accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
     let Ok(stored) = stored else { return Ok(back_to_form("unavailable")) };
-    let prefix = if is_https(&head) && accounts.has_https_cookie() {
-        HTTPS_COOKIE_PREFIX
-    } else {
-        COOKIE_PREFIX
-    };
+    let prefix = if is_https(&head) { HTTPS_COOKIE_PREFIX } else { COOKIE_PREFIX };
     Ok((stored, [(SET_COOKIE, set_cookie(prefix, &cookie.0, SESSION_SECONDS))], Redirect::to(next))
         .into_response())
 }

@@ -82,7 +82,7 @@ impl SessionCall<'_> {
                 ));
             }
             Some((StatusCode::NOT_FOUND | StatusCode::UNAUTHORIZED, _)) => {
-                "the leading master is too old; upgrade it to 0.4.0"
+                "the leading master does not take this agent's report; run `ekiden doctor`"
             }
             _ => "this agent reaches none; try again",
         };

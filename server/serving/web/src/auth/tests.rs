@@ -49,7 +49,7 @@ impl Master {
         let endless =
             || async { Body::from_stream(futures_util::stream::pending::<Result<Bytes, !>>()) };
         let gate = Arc::new(Gate { rules, source: Source::Replica(accounts.clone()) });
-        let registrar = Registrar { accounts: accounts.clone(), election, cluster: node.cluster() };
+        let registrar = Registrar { accounts: accounts.clone(), election };
         let router = user_routes(registrar)
             .merge(session_routes(accounts.clone(), election))
             .route("/events", get(endless))
@@ -228,9 +228,6 @@ async fn revoking_a_token_ends_its_open_streams() {
 #[tokio::test]
 async fn sessions_over_https_and_http_have_different_cookies_and_signing_out_ends_both() {
     let master = Master::with_users().await;
-    while !master.accounts.has_https_cookie() {
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
     let secure = master.sign_in().await;
     let answer =
         master.send(&NOBODY, "POST /ui/do/sign-in", &[], "name=bob&password=long+enough").await;

@@ -63,17 +63,12 @@ fn assert_refused<T: fmt::Debug>(outcome: Result<T, ApiError>, words: &str) {
 }
 
 impl Master {
-    async fn start() -> Self {
-        Box::pin(Self::at_level(model::formats::NEWEST.level)).await
-    }
-
     /// With the operator `ann` and the viewer `vic`.
-    async fn at_level(newest_format: u16) -> Self {
+    async fn start() -> Self {
         let (folder, election) = (tempfile::tempdir().unwrap(), Election::Mesos);
         let node = coordination::Node::start(coordination::Config {
             address: "127.0.0.1:2888".to_owned(),
             timing: Timing { election_timeout: Duration::from_secs(2) },
-            newest_format,
             ..coordination::Config::new(NodeId(1), folder.path().join("data"), || Clock.wall())
         });
         let node = Box::pin(node).await.unwrap();
@@ -101,7 +96,7 @@ impl Master {
         let machines = Machines::new(&node, config);
         tokio::spawn(machines.clone().run());
         let accounts = || Accounts::new(node.session(), Arc::clone(&secret));
-        let registrar = Registrar { accounts: accounts(), election, cluster: node.cluster() };
+        let registrar = Registrar { accounts: accounts(), election };
         for (name, role) in [("ann", "operator"), ("vic", "viewer")] {
             let user: NewUser =
                 serde_json::from_value(json!({"name": name, "role": role, "password": PASSWORD}))
@@ -426,13 +421,6 @@ async fn nodes_that_were_off_for_years_get_new_certificates() {
 
 #[tokio::test]
 async fn a_cluster_that_cannot_admit_anybody_makes_no_token() {
-    let older = Box::pin(Master::at_level(model::formats::PODS.level)).await;
-    assert_refused(
-        older.machines.create_token(&CLUSTER, NewToken::default()).await,
-        "version 0.17.0",
-    );
-    assert_eq!(older.machines.records().key(), None);
-
     let master = Master::start().await;
     let [key, away] = [AUTHORITY_KEY_FILE, "away"].map(|name| master.folder.path().join(name));
     fs::rename(&key, &away).unwrap();

@@ -1,7 +1,6 @@
 //! Makes and revokes tokens, for the API and the console alike.
 
 use host::clock::Clock;
-use model::formats;
 use net::joining::{Invitation, JoinToken};
 use wire::machines::{CreatedToken, NewToken, Scope, Secret};
 
@@ -30,7 +29,6 @@ impl Machines {
                 format!("a token is valid for 1 second to 365 days, not for {seconds} seconds");
             return Err(Refusal::Invalid(problem).into());
         }
-        self.0.cluster.require(formats::MACHINES)?;
         self.cluster_secret()?;
         let authority = self.authority()?.map(|it| it.fingerprint());
         let now = Clock.wall();

@@ -6,7 +6,6 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use http::StatusCode;
 use model::Timestamp;
-use model::formats::NotYet;
 use wire::offsite::{Accepted, BACKUPS_PATH, CONFIRM_PATH, Confirmation, PATH, Settings, Status};
 
 use super::Offsite;
@@ -54,8 +53,6 @@ pub(super) enum Refusal {
     Interval(u32),
     #[error("{0:#}")]
     Invalid(anyhow::Error),
-    #[error("{0}")]
-    NotYet(NotYet),
 }
 
 impl From<Refusal> for ApiError {
@@ -70,8 +67,7 @@ impl From<Refusal> for ApiError {
             | Refusal::Unread(_)
             | Refusal::Failed(_)
             | Refusal::NoSecret
-            | Refusal::OtherSecret
-            | Refusal::NotYet(_) => StatusCode::CONFLICT,
+            | Refusal::OtherSecret => StatusCode::CONFLICT,
         };
         Self::new(status, refusal.to_string())
     }

@@ -2,9 +2,10 @@
 
 mod health;
 mod recovery;
+mod upgrade;
 mod zookeeper;
 
-use coordination::{CLUSTER_RECORD, MemberChange};
+use coordination::MemberChange;
 
 use super::*;
 use crate::masters::number;
@@ -96,29 +97,6 @@ fn a_lagging_master_survives_a_crash_at_each_step_of_a_snapshot_install() -> Out
         }
     }
     Ok(())
-}
-
-#[test]
-fn a_rolling_upgrade_keeps_digests_equal_and_raises_the_level_only_at_the_end() -> Outcome {
-    let mut scenario = three_masters(2);
-    let is_raised = |scenario: &Scenario| {
-        scenario.masters.newest().unwrap().load(CLUSTER_RECORD).iter().count() == 1
-    };
-    let newest = scenario.masters.hosts[0].config.newest_format;
-    scenario.masters.hosts.iter_mut().for_each(|host| host.config.newest_format = 1);
-    scenario.converge()?;
-    for host in 0..3 {
-        scenario.run_for(ms(1_500))?;
-        assert!(!is_raised(&scenario), "{host} of 3 masters are upgraded");
-        scenario.masters.hosts[host].config.newest_format = newest;
-        scenario.stop(host, ms(0));
-        scenario.converge()?;
-        let digest = |scenario: &Scenario, host| scenario.masters.cluster(host).unwrap().digest();
-        scenario.run_until("the digests are equal", |scenario| {
-            (1..3).all(|host| digest(scenario, host) == digest(scenario, 0))
-        })?;
-    }
-    scenario.run_until("the level is raised", is_raised)
 }
 
 #[test]

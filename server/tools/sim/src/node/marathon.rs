@@ -43,7 +43,8 @@ impl World {
         if self.check.content.is_some() {
             (settings.kept_versions, settings.kept_changes) = (2, 4);
         }
-        let start = Start { settings, seed, now: self.now, wall: self.wall() };
+        let generation = self.masters.session(node).map_or(0, |it| it.generation());
+        let start = Start { settings, seed, now: self.now, wall: self.wall(), generation };
         let own =
             state.iter().filter(|(path, _)| records::FOLDERS.iter().any(|it| path.starts_with(it)));
         let mut stored = Vec::from_iter(own.map(|(path, value)| (path, value.clone())));
@@ -57,8 +58,7 @@ impl World {
         };
         let published = core.snapshot();
         let mut driver = Driver::new(core, Vec::new());
-        let generation = self.masters.session(node).map_or(0, |it| it.generation());
-        driver.pipeline.push([Command::DisksEnabled { generation }, Command::NamesEnabled]);
+        driver.pipeline.push([Command::Resume]);
         self.nodes[node].marathon =
             Some(LeadingMarathon { leadership, driver, schedulers: Vec::new(), published });
         if self.nodes[node].candidacy(Election::Marathon).holds_lease() {

@@ -15,20 +15,13 @@ use crate::set::PART;
 use crate::{Disk, Effect, Owner, VolumeSet, Volumes};
 
 impl Volumes {
-    /// Every master knows [`model::formats::NAMES`].
-    pub fn enable_names(&mut self) {
-        self.has_names = true;
-        self.announce_convertible();
-    }
-
     pub(super) fn announce_convertible(&mut self) {
         let apps = self.definitions.keys().filter(|it| self.is_convertible(it)).cloned();
         self.effects.extend(Vec::from_iter(apps.map(Effect::Changed)));
     }
 
     pub(super) fn is_convertible(&self, app: &AppId) -> bool {
-        self.has_names
-            && self.definitions.get(app).is_some_and(|it| it.spec.with_named_volumes().is_some())
+        self.definitions.get(app).is_some_and(|it| it.spec.with_named_volumes().is_some())
     }
 
     pub(super) fn store_alias(&mut self, app: &AppId) {
@@ -62,12 +55,7 @@ impl Volumes {
                 && it.copies.transfer.is_none()
                 && (it.volumes.len() == 1 || !it.copies.is_busy())
         };
-        if self.has_names
-            && is_free
-            && held.len() <= 1
-            && held.iter().all(is_calm)
-            && !self.awaits_data(app)
-        {
+        if is_free && held.len() <= 1 && held.iter().all(is_calm) && !self.awaits_data(app) {
             self.store_alias(app);
             held.iter().for_each(|it| self.split(it));
         }

@@ -19,9 +19,8 @@ const LONGEST: Duration = Duration::from_secs(65);
 const POLL: Duration = Duration::from_millis(500);
 
 impl Volumes {
-    /// Every master knows [`model::formats::DISKS`], and the cluster is in this era.
-    pub fn enter_era(&mut self, era: u64) {
-        self.era = Some(era);
+    /// Takes up the records that have been restored. They are doubted if they are from another era.
+    pub fn resume(&mut self) {
         for set in Vec::from_iter(self.by_label.values().cloned()) {
             if self.is_hearing() {
                 self.doubt_record(Arc::unwrap_or_clone(set));
@@ -29,11 +28,8 @@ impl Volumes {
                 self.store(Arc::unwrap_or_clone(set));
             }
         }
-        Vec::from_iter(self.inspections.agents.keys().cloned())
-            .iter()
-            .for_each(|it| self.greet(it));
         self.settle_successions();
-        self.review_hearing();
+        self.announce_convertible();
     }
 
     /// Begins or ends the time in which the off-site repository may only be read.
@@ -45,7 +41,7 @@ impl Volumes {
 
     /// Whether the masters have been restored, and the agents are still being asked what they have.
     pub fn is_hearing(&self) -> bool {
-        self.era.is_some_and(|it| it != self.heard_era)
+        self.era != self.heard_era
     }
 
     /// Nothing that was under way at the time of the backup goes on: it may have ended long ago, in any way.
@@ -64,9 +60,9 @@ impl Volumes {
     }
 
     pub(super) fn review_hearing(&mut self) {
-        let Some(era) = self.era.filter(|_| self.is_hearing() && self.is_connected()) else {
+        if !self.is_hearing() || !self.is_connected() {
             return;
-        };
+        }
         let have_all_answered = self.inspections.is_complete
             && self.inspections.agents.values().all(|it| it.open.is_none());
         if self.now < self.connected_at + if have_all_answered { SHORTEST } else { LONGEST } {
@@ -75,8 +71,8 @@ impl Volumes {
         tracing::info!(
             "the agents have been asked for their volumes; going on with what they have"
         );
-        self.heard_era = era;
-        self.persist(records::put_era(era));
+        self.heard_era = self.era;
+        self.persist(records::put_era(self.era));
         self.unsettled.extend(self.inventory.sets.keys().cloned());
         self.settle_successions();
         self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));

@@ -101,7 +101,7 @@ impl Volumes {
 
     /// Inspects an agent that has appeared, if it may have anything. A mere change of leader asks only those with volumes.
     pub(super) fn greet(&mut self, agent: &AgentId) {
-        let may_bring_any = !self.by_label.is_empty() || self.era > Some(0);
+        let may_bring_any = !self.by_label.is_empty() || self.era > 0;
         if self.is_hearing() || (self.inspections.is_complete && may_bring_any) {
             self.inspect(agent, None);
         }
@@ -110,7 +110,7 @@ impl Volumes {
 
     /// Asks for an inspection. For a `waiting` set, one that has been sent already will not do.
     pub(super) fn inspect(&mut self, agent: &AgentId, waiting: Option<&InstanceId>) {
-        let known = self.inspections.agents.get_mut(agent).filter(|_| self.era.is_some());
+        let known = self.inspections.agents.get_mut(agent);
         let Some(open) = known.map(|it| it.open.get_or_insert_default()) else { return };
         if let Some(label) = waiting {
             open.waiting.insert(label.clone());
@@ -209,9 +209,8 @@ impl Volumes {
         self.store(set);
     }
 
-    /// Nothing is counted while a master may take over that would forget the count.
     pub(super) fn next(&self, stamp: Stamp) -> Stamp {
-        self.era.map_or(stamp, |era| stamp.next(era))
+        stamp.next(self.era)
     }
 
     /// Takes the part of a report that concerns inspections.

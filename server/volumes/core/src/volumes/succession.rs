@@ -22,8 +22,7 @@ impl Volumes {
 
     /// During the hearing, a better successor may still turn up.
     pub(super) fn settle_successions(&mut self) {
-        while self.era.is_some()
-            && !self.is_hearing()
+        while !self.is_hearing()
             && let Some(owner) = self.unsettled.pop_first()
         {
             while self.follow_line(&owner)

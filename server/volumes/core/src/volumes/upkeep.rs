@@ -228,7 +228,7 @@ impl Volumes {
             .all(|it| it.label(FRAMEWORK_LABEL) == own);
         let Some(app) = app_of(label).filter(|_| is_own) else { return Vec::new() };
         if !reserved.volumes.is_empty() {
-            let disk = Disk { is_unheard: self.era.is_some(), ..Disk::default() };
+            let disk = Disk { is_unheard: true, ..Disk::default() };
             let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, self.wall);
             self.keep(
                 &VolumeSet { volumes: reserved.described(), is_confirmed: true, disk, ..empty },

@@ -1,24 +1,17 @@
 //! Describes the masters in ZooKeeper's terms.
 
-use model::formats;
 use zookeeper_core::sessions::Mode;
 
 use crate::cluster::Role;
-use crate::features;
 use crate::raft::node_of;
 use crate::replica::Replica;
 
 impl Replica {
-    /// Whether all masters run a version that can apply ZooKeeper client requests.
-    pub(crate) fn supports_clients(&self) -> bool {
-        features::require(&self.published.state(), formats::ZNODES).is_ok()
-    }
-
     /// This server's role; `None` while it cannot serve.
     pub(super) fn mode(&self) -> Option<Mode> {
         let members = self.members.borrow();
         let own = members.iter().find(|member| member.node == self.config.node);
-        Some(match own.filter(|_| self.supports_clients())?.role {
+        Some(match own?.role {
             Role::Leader if members.len() == 1 => Mode::Standalone,
             Role::Leader => Mode::Leader,
             Role::Follower => Mode::Follower,

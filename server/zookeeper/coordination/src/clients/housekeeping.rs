@@ -10,6 +10,7 @@ use zookeeper_core::sessions::{Expiry, REPORT_INTERVAL};
 use zookeeper_core::{Command, Maintenance, SessionId};
 
 use crate::execution::{compute, free};
+use crate::features;
 use crate::grants::Tenure;
 use crate::log::lock;
 use crate::peer::Message;
@@ -24,7 +25,8 @@ pub(crate) async fn housekeeping(replica: Arc<Replica>) {
     let mut next_reaping = replica.now() + replica.config.reap_interval;
     loop {
         sleep(REPORT_INTERVAL).await;
-        let can_write = replica.supports_clients() && !replica.log.storage().is_full();
+        let can_write = features::is_near(&replica.published.state(), replica.config.newest_format)
+            && !replica.log.storage().is_full();
         let Some(tenure) = replica.tenure().filter(|_| can_write) else { continue };
         // After a leader change or a loss of quorum, restart all session time-outs, because clients could not renew
         // their sessions in the meantime.

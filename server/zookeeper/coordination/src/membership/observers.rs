@@ -27,7 +27,7 @@ impl Replica {
         let Application { node, address, folder, newest_format } = application;
         self.edit_roster(|roster| {
             let state = self.published.state();
-            if !self.supports_clients()
+            if !features::is_near(&state, self.config.newest_format)
                 || features::level(&state).is_ok_and(|level| level > *newest_format)
             {
                 return Admission::Postponed(

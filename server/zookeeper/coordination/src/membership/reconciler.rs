@@ -40,7 +40,7 @@ pub(crate) async fn reconcile(replica: Arc<Replica>) {
             replica.raft.learner_ids().any(|id| !replica.roster().observes(node_of(id)));
         tokio::select! {
             () = sleep(if has_learners { timing.heartbeat_interval() } else { timing.election_timeout }) => {}
-            () = replica.roster_changed.notified() => {}
+            () = replica.reconcile_now.notified() => {}
             () = replica.leader_changed(leader) => {}
         }
     }

@@ -20,7 +20,7 @@ pub enum MemberChange {
     Replace(NodeId, Option<String>),
     /// Removes a master.
     Remove(NodeId),
-    /// Gives a master that has kept its data a new address. Needs feature level 4.
+    /// Gives a master that has kept its data a new address.
     Move(NodeId, String),
 }
 
@@ -56,7 +56,7 @@ enum Stage {
     },
     /// The master was removed. Its roster entry is kept, so that its raft id is never reused.
     Removed,
-    /// The master has joined as an observer. This variant is stored only at feature level 3 or higher.
+    /// The master has joined as an observer.
     Observing {
         folder: u64,
     },

@@ -172,6 +172,7 @@ async fn start_raft(
         config.network.clone(),
         identity,
         config.timing,
+        config.newest_format,
         Arc::clone(&published),
     ));
     let network = RaftNetwork { peers: Arc::clone(&peers), snapshots: snapshots.clone() };
@@ -193,7 +194,7 @@ async fn start_raft(
         accepted: Mutex::default(),
         members: watch::Sender::default(),
         roster_lock: tokio::sync::Mutex::default(),
-        roster_changed: Notify::new(),
+        reconcile_now: Notify::new(),
         renewed: Notify::new(),
         queries: OnceLock::new(),
         expelled: OnceLock::new(),
@@ -264,8 +265,14 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
     spawn_with_raft(&replica, health::watch);
     spawn_with_raft(&replica, clients::housekeeping);
     let (published, storage) = (Arc::clone(published), log.storage());
-    let session =
-        Session { session_lease, proposer, published, storage, runtime: Handle::current() };
+    let session = Session {
+        session_lease,
+        proposer,
+        published,
+        storage,
+        level: config.newest_format,
+        runtime: Handle::current(),
+    };
     Node { replica, session, submitter, runtime: RaftRuntime::default() }
 }
 
@@ -311,6 +318,12 @@ async fn first_session(node: &Node) -> Result<(), StartError> {
     {
         warn!("could not raise the cluster's feature level, will try again later: {reason}");
     }
+    near_level(node).await?;
+    if !features::is_reached(&replica.published.state(), config.newest_format) {
+        info!(
+            "this master is upgraded, and campaigns for Mesos and Marathon once no older master answers"
+        );
+    }
     if config.masters.len() > replica.roster().seats().count() {
         warn!(
             "the configuration lists more masters than the cluster has; run `ekiden member add` to let the others join"
@@ -322,5 +335,29 @@ async fn first_session(node: &Node) -> Result<(), StartError> {
         );
     }
     info!(node.id = %config.node, session.id = %session.id(), "master {} has opened session {}", config.node, session.id());
+    Ok(())
+}
+
+/// Waits while the cluster is new, or more than one release behind. Masters of that age could not follow what this one
+/// would write for its clients.
+async fn near_level(node: &Node) -> Result<(), StartError> {
+    let Node { replica, session, .. } = node;
+    let (config, mut trouble) = (&replica.config, Trouble::default());
+    let mut position = replica.published.position.subscribe();
+    while !features::is_near(&replica.published.state(), config.newest_format) {
+        features::level(&replica.published.state()).map_err(StartError::Newer)?;
+        let behind = features::too_far_behind(&replica.members.borrow(), config.newest_format);
+        let full = || session.storage.no_space().map(|it| format!("waiting for disk space: {it}"));
+        if let Some(reason) = behind.or_else(full) {
+            config.report_waiting(&reason, &mut trouble);
+        }
+        tokio::select! {
+            _ = position.changed() => {}
+            () = sleep(config.timing.election_timeout) => {}
+            () = node.stopped() => {
+                return Err(node.failure().map_or_else(|| failed("it has stopped"), StartError::Refused));
+            }
+        }
+    }
     Ok(())
 }

@@ -18,7 +18,7 @@ async fn an_entry_of_a_newer_format_stops_the_node_and_prevents_restarts() {
     let config =
         || Config { segment_bytes: 1 << 20, ..Config::new(NodeId(1), folder.path(), wall_clock) };
     let node = Node::start(config()).await.unwrap();
-    let newer = Proposal { format: formats::NEWEST.level + 1, body: Bytes::from_static(b"?") };
+    let newer = Proposal { format: formats::LEVEL + 1, body: Bytes::from_static(b"?") };
     assert!(node.replica.raft.client_write(newer).await.is_err());
     node.stopped().await;
     assert_eq!(node.close_session().await, Err(WriteError::Stopped));
@@ -89,8 +89,8 @@ async fn a_node_refuses_to_start_at_an_unsupported_feature_level() {
     let folder = tempfile::tempdir().unwrap();
     let node = started(&folder).await;
     let session = node.session();
-    assert_eq!(features::level(&session.published.state()), Ok(formats::NEWEST.level));
-    let record = features::record(formats::NEWEST.level + 1);
+    assert_eq!(features::level(&session.published.state()), Ok(formats::LEVEL));
+    let record = features::record(formats::LEVEL + 1);
     let changes = Changes { records: vec![record], ..Changes::default() };
     session.proposer.write(changes).await.unwrap();
     node.shutdown().await;

@@ -27,7 +27,8 @@ pub(crate) enum Request {
     Status,
     /// A join request from a master that has no data. It may be sent to any member. The reply is an `Admission`.
     Join(Application),
-    /// A message between two members of one cluster.
+    /// A message between two members of one cluster. The sender's feature level follows it, where masters of 0.32.0 do
+    /// not look.
     Member { from: Identity, to: RaftId, election_timeout: Duration, message: Message },
     /// Like `Join`, for an observer.
     Observe(Application),

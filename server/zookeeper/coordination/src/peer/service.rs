@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use model::stored;
 use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use serde::Serialize;
 use tracing::info;
@@ -13,6 +14,7 @@ use super::message::{Failure, encode};
 use super::{Appended, Ballot, Handler, Message, Request, Status, VoteKind};
 use crate::data_dir::Identity;
 use crate::execution::free;
+use crate::features;
 use crate::log::{lock, weight};
 use crate::raft::{LogId, RaftId, TypeConfig, Vote, node_of};
 use crate::replica::{Replica, Unavailable};
@@ -43,7 +45,7 @@ impl Service {
     }
 
     async fn answer(self: Arc<Self>, request: Bytes) -> Bytes {
-        let Ok(request) = postcard::from_bytes(&request) else {
+        let Ok((request, rest)) = stored::decode_first(&request) else {
             return mismatch("it does not understand the request; upgrade it".to_owned());
         };
         match (request, self.replica.get().and_then(Weak::upgrade)) {
@@ -60,7 +62,10 @@ impl Service {
                 reply(replica.relay_observer(application).await)
             }
             (Request::Member { from, to, election_timeout, message }, Some(replica)) => {
-                match replica.check_envelope(from, to, election_timeout) {
+                let checked = replica.check_envelope(from, to, election_timeout).and_then(|()| {
+                    features::check_sender(&replica.published.state(), stored::decode(rest).ok())
+                });
+                match checked {
                     Ok(()) => replica.answer(from.id, message).await,
                     Err(reason) => mismatch(reason),
                 }

@@ -69,7 +69,7 @@ fn published(operations: Vec<Operation>) -> Arc<Published> {
         answered: 0,
         fence: None,
         operations,
-        records: vec![features::record(formats::CHUNKS.level)],
+        records: Vec::new(),
     };
     for command in [session, Command::Write(write)] {
         image.state.apply(1, &Entry { time: Timestamp::from_millis(0), command });

@@ -161,18 +161,23 @@ async fn entries_evicted_from_memory_are_replayed_from_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_feature_is_refused_with_the_cure_until_every_master_knows_its_format() {
-    let folder = tempfile::tempdir().unwrap();
-    let older = Config { newest_format: formats::CHUNKS.level, ..config(folder.path()) };
-    let older = Node::start(older).await.unwrap();
-    older.cluster().require(formats::CHUNKS).unwrap();
-    assert_eq!(
-        older.cluster().require(formats::ZNODES).unwrap_err().to_string(),
-        "serving ZooKeeper clients needs feature level 3, but the cluster is at level 2; start every master with \
-         version 0.1.0 or later (`ekiden member list` shows them)"
-    );
-    older.shutdown().await;
-    let upgraded = node(folder.path()).await;
-    upgraded.cluster().require(formats::ZNODES).unwrap();
-    upgraded.shutdown().await;
+async fn a_single_master_leads_at_once_with_the_data_of_any_earlier_level() {
+    let stored_level =
+        |session: &Session| session.load(CLUSTER_RECORD).iter().next().unwrap().1.clone();
+    for level in [3, formats::LEVEL - 1] {
+        let folder = tempfile::tempdir().unwrap();
+        let older = Config { newest_format: level, ..config(folder.path()) };
+        let older = Node::start(older).await.unwrap();
+        let (session, write) = (older.session(), RecordWrite::put("/old/a", vec![1]));
+        session.write(&lead(&session).await.fence, vec![write]).await.unwrap();
+        let before = stored_level(&session);
+        older.shutdown().await;
+
+        let upgraded = node(folder.path()).await;
+        let session = upgraded.session();
+        assert_ne!(stored_level(&session), before);
+        let _leadership = lead(&session).await;
+        assert_eq!(records(&session, "/old").len(), 1);
+        upgraded.shutdown().await;
+    }
 }

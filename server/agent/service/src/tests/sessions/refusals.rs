@@ -74,7 +74,7 @@ async fn a_task_has_the_access_of_those_whose_namespaces_it_runs_in() {
 async fn nothing_runs_without_the_masters_consent() {
     let world = World::with(Kind::Command).await;
     for (answer, status, text) in
-        [(403, 403, "the master's reason"), (404, 503, "too old"), (500, 503, "reaches none")]
+        [(403, 403, "the master's reason"), (404, 503, "ekiden doctor"), (500, 503, "reaches none")]
     {
         world.admissions.lock().unwrap().status = StatusCode::from_u16(answer).unwrap();
         let refusal = world.client().refusal(json!({"command": {"value": "echo > ran"}})).await;

@@ -151,14 +151,13 @@ fn an_unwritten_volume_is_remembered_through_a_failover_but_not_through_a_restor
     let volumes = vec![Seeded { id: id.clone(), state: Writes::NoneSoFar }];
     world.run(|core, _| core.wake());
     world.run(|core, _| {
-        core.enter_era(1);
         core.reported(&agent("a"), Report { volumes, ..Report::default() });
     });
     world.lose(&agent("a"));
-    for era in [1, 2] {
+    for era in [0, 1] {
+        world.era = era;
         world.fail_over(true);
-        world.run(|core, _| core.enter_era(era));
-        assert_eq!(world.core.snapshot().is_unwritten(&agent("a"), &id), era == 1);
+        assert_eq!(world.core.snapshot().is_unwritten(&agent("a"), &id), era == 0);
     }
     assert!(world.records.is_empty());
 }

@@ -57,7 +57,9 @@ fn a_stored_schedule_whose_meaning_has_changed_is_marked_until_it_is_stored_agai
         (json!({"cron": "@daily"}), false, "01-02"),
     ] {
         let mut world = World::with(json!({"overlap": "allow", "schedules": [schedule]}));
-        let former = Record::of(&world.job("/a").definition.for_former_masters().unwrap()).put();
+        let definition = Definition::clone(&world.job("/a").definition);
+        let former =
+            Record::of(&Definition { rules: crate::definition::Rules::Former, ..definition }).put();
         world.records.insert(former.path.clone(), former);
         world.fail_over(1);
         let job = world.job("/a");

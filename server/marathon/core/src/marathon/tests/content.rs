@@ -96,7 +96,7 @@ impl World {
 
     /// Returns the agent of the folder, and its report with this state.
     fn with_folder(state: Writes) -> (Self, String, impl Fn(Writes) -> Report) {
-        let mut world = Self::with_names();
+        let mut world = Self::with_disks();
         world.upload(TREE);
         world.roll_out(folder());
         let set = world.named("site");
@@ -129,7 +129,7 @@ fn copy_left_at(millis: i64) -> Copies {
 #[test]
 fn after_scaling_down_an_instance_keeps_to_the_copy_that_was_used_last() {
     for last in ["S0", "S1"] {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.create(replicas(0, "a")).unwrap();
         for agent in world.core.state.content.agents.clone().keys() {
             let copies = vec![copy_left_at((agent.as_str() == last).into())];
@@ -143,7 +143,7 @@ fn after_scaling_down_an_instance_keeps_to_the_copy_that_was_used_last() {
 
 #[test]
 fn a_change_may_newly_name_only_what_the_store_has() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     let missing = Content::Missing(id("/shop/web"), format!("site@{TREE}"));
     assert_eq!(world.create(site(TREE)).unwrap_err(), Refusal::Content(missing));
     world.upload(TREE);
@@ -160,7 +160,7 @@ fn a_change_may_newly_name_only_what_the_store_has() {
 
 #[test]
 fn a_tree_stays_while_a_rollback_may_need_it() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.settings.keep_volumes_for = Duration::from_secs(20);
     world.restart();
     for root in [TREE, NEWER] {
@@ -221,7 +221,7 @@ fn a_written_folder_and_one_that_a_restored_backup_calls_unwritten_wait_for_thei
 #[test]
 fn a_successor_goes_to_the_written_copy_also_under_a_new_leader() {
     for written in ["S0", "S1"] {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.create(replicas(1, "a")).unwrap();
         world.settle();
         assert!(world.live_tasks().is_empty(), "it waits for the reports");
@@ -239,7 +239,7 @@ fn a_successor_goes_to_the_written_copy_also_under_a_new_leader() {
 
 #[test]
 fn only_as_many_instances_wait_as_there_are_written_copies_on_usable_agents() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.checks_capacity = false;
     world.create(replicas(0, "a")).unwrap();
     world.stores_report("S1");

@@ -10,7 +10,8 @@ use super::residents::with_volume;
 use super::world::{World, app, id};
 use crate::Command;
 use crate::command::{CopyChange, Restore, VolumeChange};
-use crate::run_spec::RunSpec;
+use crate::records::put_version;
+use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 /// `/shop/db` has two volumes with snapshots, and two instances of `/shop/web` borrow one.
 fn project(image: &str) -> World {
@@ -23,7 +24,8 @@ fn project(image: &str) -> World {
     };
     let volumes = ["data", "log"].map(own).concat();
     let container = json!({"docker": {"image": image}, "volumes": volumes});
-    world.roll_out(app("/shop/db", 1, json!({"container": container, "taskKillGracePeriodSeconds": 10, "labels": {OwnLabel::DockerDefaults.key(): "true"}})));
+    let mut db = json!({"container": container, "taskKillGracePeriodSeconds": 10});
+    world.roll_out(app("/shop/db", 1, db.clone()));
     world.roll_out(web(json!({"hostPath": "volume:db/log"}), &["/shop/db"]));
     let protection = Protection { every_seconds: Some(3_600), ..Protection::default() };
     world.send_request(|request| Command::SetProtection {
@@ -32,6 +34,11 @@ fn project(image: &str) -> World {
         protection,
     });
     world.rest();
+    // With this label, the running leader would have converted it at once. So only the next one finds it.
+    db["labels"] = json!({OwnLabel::DockerDefaults.key(): "true"});
+    let present = world.core.state.tree.get(&id("/shop/db")).unwrap();
+    let write = put_version(&VersionedRunSpec { spec: app("/shop/db", 1, db), ..**present });
+    world.records.insert(write.path.to_string(), write.value.unwrap());
     world
 }
 
@@ -45,9 +52,8 @@ fn web(mut source: Value, dependencies: &[&str]) -> RunSpec {
 }
 
 impl World {
-    fn enable_names(&mut self) {
-        self.errands.disks.has_names = true;
-        self.send(Command::NamesEnabled);
+    fn upgrade(&mut self) {
+        self.restart();
         self.rest();
     }
 }
@@ -58,7 +64,7 @@ fn a_project_is_converted_in_place_without_a_restart_despite_a_crash_after_any_e
         let mut world = project("db");
         let before = (world.live_tasks(), world.stored_volumes());
         world.crashes_after = Some(world.performed + effects);
-        world.enable_names();
+        world.upgrade();
         let has_crashed = world.crashes_after.take().is_none();
         assert_eq!((world.live_tasks(), world.uuids(&["data", "log"])), before, "{effects}");
         world.fail_tasks();
@@ -74,7 +80,7 @@ fn a_project_is_converted_in_place_without_a_restart_despite_a_crash_after_any_e
 fn a_holder_goes_and_its_borrowers_stay() {
     let mut world = project(HOLDER_IMAGE);
     let (launches, volumes) = (world.tasks.len(), world.stored_volumes());
-    world.enable_names();
+    world.upgrade();
     world.wait(2_000);
     assert!(world.core.state.tree.get(&id("/shop/db")).is_none());
     assert_eq!(
@@ -92,7 +98,7 @@ fn borrowers_keep_the_data_of_a_holder_despite_a_crash_after_any_effect() {
         let mut world = project(HOLDER_IMAGE);
         let volumes = world.stored_volumes();
         world.crashes_after = Some(world.performed + effects);
-        world.enable_names();
+        world.upgrade();
         let has_crashed = world.crashes_after.take().is_none();
         world.fail_tasks();
         assert!(world.core.state.tree.get(&id("/shop/db")).is_none(), "{effects}");
@@ -110,7 +116,7 @@ fn the_next_deploy_restarts_no_borrower_despite_a_crash_after_any_effect() {
         for effects in 0.. {
             let mut world = project(image);
             world.crashes_after = Some(world.performed + effects);
-            world.enable_names();
+            world.upgrade();
             let has_crashed = world.crashes_after.take().is_none();
             let before = world.live_tasks();
             let source = json!({"hostPath": "volume:log", "persistent": {"size": 100}});
@@ -127,7 +133,7 @@ fn the_next_deploy_restarts_no_borrower_despite_a_crash_after_any_effect() {
 fn converted_volumes_keep_their_snapshots_and_move() {
     let mut world = project("db");
     let snapshot = world.core.state.volumes.all().next().map(|it| it.snapshots()[0].id);
-    world.enable_names();
+    world.upgrade();
     let old = world.uuids(&["data"]);
     world.asks(
         "data",
@@ -144,7 +150,7 @@ fn masters_from_before_the_conversion_go_on_with_the_newest_data() {
     for moves in [false, true] {
         let mut world = project("db");
         let backup = world.records.clone();
-        world.enable_names();
+        world.upgrade();
         if moves {
             world.asks("log", VolumeChange::Copy(MOVE));
         }

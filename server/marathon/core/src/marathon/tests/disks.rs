@@ -21,9 +21,7 @@ const KEPT_SECONDS: u64 = 600;
 /// The agents' side of inspections.
 #[derive(Default)]
 pub(super) struct Disks {
-    /// `None` in a cluster whose feature level is too low.
-    pub(super) generation: Option<u64>,
-    pub(super) has_names: bool,
+    pub(super) generation: u64,
     pub(super) is_rehearsal: bool,
     notes: BTreeMap<String, BTreeMap<VolumeId, Note>>,
     unmounted: BTreeSet<&'static str>,
@@ -56,7 +54,7 @@ impl World {
     /// Three agents that describe their volumes.
     pub(super) fn with_disks() -> Self {
         let mut world = world(3);
-        (world.lists_agents, world.errands.disks.generation) = (true, Some(0));
+        world.lists_agents = true;
         world.settings.keep_volumes_for = std::time::Duration::from_secs(KEPT_SECONDS);
         world.checks_capacity = false;
         world.restart();
@@ -74,7 +72,7 @@ impl World {
 
     pub(super) fn restore_masters(&mut self, backup: &BTreeMap<String, Bytes>) {
         self.records.clone_from(backup);
-        self.errands.disks.generation = Some(self.now.as_millis());
+        self.errands.disks.generation = self.now.as_millis();
         self.restart();
         self.rest();
     }

@@ -100,7 +100,7 @@ fn shop(mark: usize) -> [RunSpec; 3] {
 
 /// The shop on a machine that no search would choose by itself.
 fn with_shop_on_last_host() -> World {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.bring_up(shop(0));
     assert_eq!(world.let_go("/shop", Some("host2")), Reply::Done);
     assert_eq!(world.machine_of(&SHOP), "host2");
@@ -147,7 +147,7 @@ fn a_job_runs_where_its_path_is() {
 #[test]
 fn a_service_that_takes_on_the_tie_stays_where_it_has_run() {
     for host in ["host0", "host1", "host2"] {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         let former = json!({"container": container(&["/srv/db"]), "constraints": [["hostname", "IS", host]]});
         world.bring_up([app("/shop/db", 1, former)]);
         world.bring_up(shop(0));
@@ -187,7 +187,7 @@ fn a_tie_holds_when_its_machine_comes_back_with_another_agent_id() {
 
 #[test]
 fn paths_and_named_volumes_begin_on_one_machine_and_part_only_on_request() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     // Linked only through each other, and the last by a constraint.
     world.bring_up([
         service("/shop/a", &["/a"]),
@@ -210,7 +210,7 @@ fn paths_and_named_volumes_begin_on_one_machine_and_part_only_on_request() {
 
 #[test]
 fn a_party_begins_on_a_machine_that_holds_all_of_it() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     *world.total_of("S1") = model::Resources::parse("cpus:9;mem:900;ports:[31000-31009]").unwrap();
     world
         .bring_up(["a", "b"].map(|it| with(&format!("/shop/{it}"), &["/srv"], json!({"cpus": 3}))));
@@ -222,7 +222,7 @@ fn a_party_begins_on_a_machine_that_holds_all_of_it() {
 
 #[test]
 fn constraints_and_global_services_outrank_a_tie() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     let each = with("/shop/each", &["/data"], json!({"onEveryAgent": true}));
     world.bring_up([on("host1", "/shop/a", &["/data"]), on("host2", "/shop/b", &["/data"]), each]);
     assert_eq!([world.machine_of(&["a"]), world.machine_of(&["b"])], ["host1", "host2"]);
@@ -234,7 +234,7 @@ fn constraints_and_global_services_outrank_a_tie() {
 
 #[test]
 fn what_has_labels_runs_beside_the_service_with_dockers_socket() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     let mut labelled = container(&[]);
     labelled["docker"]["parameters"] = json!([{"key": "label", "value": "traefik.enable=true"}]);
     let web = with("/shop/web", &[], json!({"container": labelled})).with_instances(3);
@@ -246,7 +246,7 @@ fn what_has_labels_runs_beside_the_service_with_dockers_socket() {
 
 #[test]
 fn a_guest_runs_only_in_the_network_of_a_live_task_and_follows_its_successor() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.bring_up([guest(&[])]);
     assert!(world.live_tasks().is_empty());
     let assert_joined = |world: &World| {
@@ -276,7 +276,7 @@ fn a_guest_runs_only_in_the_network_of_a_live_task_and_follows_its_successor() {
 #[test]
 fn the_owner_of_a_network_stays_with_the_data_of_its_guest() {
     for mount in ["/downloads", "downloads"] {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.bring_up([service("/shop/vpn", &[]), guest(&[mount])]);
         let home = world.machine_of(&["vpn", "guest"]);
         for mark in ["a", "b", "c"] {
@@ -290,7 +290,7 @@ fn the_owner_of_a_network_stays_with_the_data_of_its_guest() {
 
 #[test]
 fn a_deployer_shares_only_the_network_of_what_it_may_deploy() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     let check = |world: &World, group: &str, is_trusted| {
         let scope = Scope::from_iter([id(group)]).with_agent_access(is_trusted);
         scope.check_definition(&world.core.state, &guest(&[]))
@@ -307,7 +307,7 @@ fn a_deployer_shares_only_the_network_of_what_it_may_deploy() {
 
 #[test]
 fn a_deployer_does_not_choose_what_runs_beside_a_guest_with_access_to_the_agent() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     let check = |world: &World, is_trusted| {
         let scope = Scope::from_iter([id("/shop")]).with_agent_access(is_trusted);
         let changed = with("/shop/vpn", &[], json!({"env": {"MARK": "b"}}));

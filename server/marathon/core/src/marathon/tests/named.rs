@@ -32,16 +32,9 @@ fn path(name: &str) -> VolumePath {
 }
 
 impl World {
-    pub(super) fn with_names() -> Self {
-        let mut world = Self::with_disks();
-        world.errands.disks.has_names = true;
-        world.restart();
-        world
-    }
-
     /// `/shop/db` has `data` and `log`, and two instances of `/shop/web` share `log`.
     pub(super) fn with_shop(protection: Protection) -> Self {
-        let mut world = Self::with_names();
+        let mut world = Self::with_disks();
         world.roll_out(user("db", 1, &["data", "log"]));
         world.roll_out(user("web", 2, &["log"]));
         for name in ["data", "log"] {
@@ -103,7 +96,7 @@ impl World {
 
 #[test]
 fn apps_pods_and_jobs_run_where_their_volume_is() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.make("data", 200, "host2");
     world.roll_out(user("web", 2, &["data"]));
     let side = json!({"name": "side", "resources": {"cpus": 0.1, "mem": 32}, "image": {"id": "nginx"}, "volumeMounts": [{"name": "v", "mountPath": "/v"}]});
@@ -126,7 +119,7 @@ fn apps_pods_and_jobs_run_where_their_volume_is() {
 
 #[test]
 fn a_volume_outlasts_its_mounts_and_its_apps_until_a_person_deletes_it() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.roll_out(user("db", 1, &["data"]));
     let first = world.in_use();
     for mounts in [&["data", "log"][..], &["log"], &[], &["data"]] {
@@ -149,7 +142,7 @@ fn a_volume_outlasts_its_mounts_and_its_apps_until_a_person_deletes_it() {
 
 #[test]
 fn a_task_cannot_mount_volumes_of_two_agents() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.make("data", 100, "host1");
     world.make("log", 100, "host2");
     let refusal = world.put(user("db", 1, &["data", "log"])).unwrap_err();
@@ -263,7 +256,7 @@ fn a_change_that_does_not_fit_beside_the_data_stops_nothing_until_it_does() {
         |mem: u32| app("/shop/db", 1, json!({"mem": mem, "container": container(&["data"])}));
     let own = |mem: u32| db(1, json!({"mem": mem}));
     for spec in [named, own] {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.roll_out(spec(300));
         let host = world.running_on()[0].replace('S', "host");
         world.roll_out(app(
@@ -337,7 +330,7 @@ fn a_service_mounts_a_volume_by_its_id_and_down_leaves_that() {
         world.group(group, GroupChange::Down { with_volumes: true }).unwrap();
         (0..2).for_each(|_| world.rest());
     };
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.roll_out(user("db", 1, &["data"]));
     let (data, blog) = (world.uuids(&["data"]), reader("/blog/web", &["data"]));
     let may =

@@ -137,7 +137,7 @@ fn a_number_returns_to_its_written_copy_after_an_upgrade_and_after_down_and_up()
             let all = world.numbered();
             assert_eq!(Vec::from_iter(all.iter().map(|it| (it.0, &*it.1))), homes[..count]);
         };
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.create(with_copies(2, "a")).unwrap();
         world.settle();
         world.report_copies(&homes);
@@ -161,7 +161,7 @@ const ONE_EACH: [[[&str; 2]; 1]; 2] = [[["hostname", "UNIQUE"]], [["rack", "UNIQ
 #[test]
 fn a_newcomer_leaves_a_number_the_place_at_its_copy() {
     for constraints in ONE_EACH {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.create(constrained(1, "a", &constraints)).unwrap();
         world.settle();
         world.report_copies(&[(1, "S0")]);
@@ -183,7 +183,7 @@ fn a_newcomer_leaves_a_number_the_place_at_its_copy() {
 #[test]
 fn an_upgrade_after_a_loss_keeps_the_copy_of_the_survivor() {
     for survivor in 0..2 {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.create(constrained(2, "a", &ONE_EACH[0])).unwrap();
         world.settle();
         world.report_copies(&[]);
@@ -207,7 +207,7 @@ fn an_upgrade_after_a_loss_keeps_the_copy_of_the_survivor() {
 #[test]
 fn a_number_gives_up_a_copy_whose_place_another_has_taken() {
     for (constraints, copy) in ONE_EACH.into_iter().zip(["S0", "S2"]) {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.create(constrained(2, "a", &constraints)).unwrap();
         world.settle();
         world.report_copies(&[(1, "S0"), (2, "S1")]);

@@ -415,7 +415,7 @@ fn a_corrected_migration_with_dockers_behaviour_replaces_the_run_that_hangs() {
 
 #[test]
 fn down_and_up_finds_the_data_and_secrets_stay_while_a_volume_does() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     let own = json!({"containerPath": "data", "persistent": {"size": 10}});
     let own = json!({"container": {"docker": {"image": "i"}, "volumes": [own]}});
     let group = apps([user("db", 1, &["data"]), app("/shop/own", 1, own)]);

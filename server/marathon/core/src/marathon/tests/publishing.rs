@@ -119,7 +119,7 @@ fn an_instance_goes_where_its_port_is_free_and_so_do_its_new_volume_and_its_tie(
     let tied = json!({"container": {"volumes": [path]}, "service": {"machine": {"stays": true}}});
     for more in [json!({}), json!({"container": {"volumes": [volume]}}), tied] {
         for (taken, free) in [(["S0", "S1"], "host2"), (["S1", "S2"], "host0")] {
-            let mut world = World::with_names();
+            let mut world = World::with_disks();
             world.occupy(&taken, 9090);
             world.publish(service("/shop/a", 1, &["9090"], more.clone()));
             assert_eq!(world.reached("/shop/a"), [format!("{free}:9090")], "{more}");

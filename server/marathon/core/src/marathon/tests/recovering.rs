@@ -226,6 +226,7 @@ fn a_recovery_error_names_the_damaged_record() {
     let path = world.records.keys().find(|path| path.contains("/versions/")).unwrap().clone();
     world.records.insert(path.clone(), bytes::Bytes::from_static(&[9, 9]));
     let start = crate::Start {
+        generation: 0,
         settings: crate::Settings::default(),
         seed: 1,
         now: world.now,

@@ -27,7 +27,7 @@ fn kinds() -> [(&'static str, Value); 2] {
 #[test]
 fn every_way_to_a_second_instance_is_refused() {
     for (volume, mark) in kinds() {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         assert_matches!(
             world.create(db(2, volume, mark.clone())),
             Err(Refusal::SecondWriter { .. })
@@ -50,7 +50,7 @@ fn every_way_to_a_second_instance_is_refused() {
 #[test]
 fn a_new_instance_waits_until_the_one_that_was_scaled_away_has_ended() {
     for (volume, mark) in kinds() {
-        let mut world = World::with_names();
+        let mut world = World::with_disks();
         world.roll_out(db(1, volume, mark));
         world.loses_kills = true;
         let killed =
@@ -70,7 +70,7 @@ fn a_new_instance_waits_until_the_one_that_was_scaled_away_has_ended() {
 
 #[test]
 fn a_volume_that_is_shared_on_purpose_still_scales() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     let [_, (_, of_image)] = kinds();
     world.roll_out(db(2, "uploads", of_image));
     assert_eq!(world.live_tasks().len(), 2);
@@ -78,7 +78,7 @@ fn a_volume_that_is_shared_on_purpose_still_scales() {
 
 #[test]
 fn declaring_a_database_restarts_nothing() {
-    let mut world = World::with_names();
+    let mut world = World::with_disks();
     world.roll_out(db(1, "db-data", json!({})));
     let before = world.live_tasks();
     world.roll_out(db(1, "db-data", json!({"service": {"database": "redis"}})));

@@ -211,7 +211,7 @@ pub(super) fn healthy() -> Outcome {
 
 fn start(now: Instant, seed: u128, settings: &Settings) -> Start {
     let wall = Timestamp::from_millis(START_MILLIS + i64::try_from(now.as_millis()).unwrap());
-    Start { settings: settings.clone(), seed, now, wall }
+    Start { generation: 0, settings: settings.clone(), seed, now, wall }
 }
 
 impl World {
@@ -236,18 +236,14 @@ impl World {
         self.probes.clear();
         let seed = u128::from(self.now.as_nanos()) + self.crashes as u128 * 7;
         let stored = self.records.iter().map(|(path, value)| (path.as_str(), value));
-        self.core = Marathon::recover(start(self.now, seed, &self.settings), stored).unwrap();
+        let generation = self.errands.disks.generation;
+        let start = Start { generation, ..start(self.now, seed, &self.settings) };
+        self.core = Marathon::recover(start, stored).unwrap();
         if self.errands.disks.is_rehearsal {
             self.core.rehearse(true);
         }
         self.wakes_at = None;
-        if let Some(generation) = self.errands.disks.generation {
-            self.send(Command::DisksEnabled { generation });
-            if self.errands.disks.has_names {
-                self.send(Command::NamesEnabled);
-            }
-        }
-        self.send(Command::Tick);
+        self.send(Command::Resume);
         self.subscribe();
     }
 

@@ -8,7 +8,6 @@ use axum::http::{HeaderValue, Request, StatusCode, header};
 use content_core::{Agent, Change};
 use marathon_core::Snapshot;
 use model::content::calls;
-use model::formats;
 use net::tls::{self, Role};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -52,17 +51,13 @@ impl Api {
             let reason = "the store needs the cluster secret, and this Marathon has none; give all masters the same --cluster_secret_file";
             return Ok(Some(reason.to_owned()));
         }
-        if let Err(not_yet) = (self.require)(formats::CONTENT) {
-            return Ok(Some(not_yet.to_string()));
-        }
         let has_taker =
             |state: &Snapshot| state.content.agents.values().any(|it| !it.is_deactivated);
         let state = self.state_when(|it| it.roster.is_complete || has_taker(it)).await?;
         Ok(if has_taker(&state) {
             None
         } else if state.roster.is_complete {
-            let since = formats::CONTENT.since;
-            Some(format!("no active agent has a store; start one with version {since} or later"))
+            Some("no active agent has a store; start one, or upgrade it".to_owned())
         } else {
             Some("the Mesos master has not listed its agents; the store needs a master of Ekiden that Marathon is subscribed to".to_owned())
         })

@@ -141,9 +141,8 @@ pub(super) async fn adopt(api: Api, request: Request) -> Result<Json<Adopted>, A
         .filter(|it| it.condition.is_active() || it.condition.is_unreachable());
     for run in Vec::from_iter(live.filter_map(|it| it.run.as_ref())) {
         let agent = state.content.agents.get(&run.agent).ok_or_else(|| {
-            let since = model::formats::CONTENT.since;
             ApiError::unprocessable(format!(
-                "'{app}' runs on {}, which is lost or older than {since}, so its data there would stay behind; mend that first",
+                "'{app}' runs on {}, which is lost or too old, so its data there would stay behind; mend that first",
                 run.host
             ))
         })?;

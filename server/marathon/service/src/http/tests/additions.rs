@@ -1,15 +1,10 @@
 //! The members that `/v2` takes and keeps, but never shows.
 
-use std::sync::Arc;
-
 use axum::Router;
-use model::formats;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, accepted, get};
-use crate::http::{Api, router};
 
 const WHOLE: &str = "/ekiden/v1/definitions/shop";
 
@@ -96,25 +91,6 @@ async fn a_deployer_reads_only_the_files_of_its_groups() {
         assert_eq!(get(&api, &format!("{WHOLE}/a")).await.status, status);
         assert_eq!(additions(&read(&api, "/ekiden/v1/definitions/").await.to_string()), count);
     }
-}
-
-#[tokio::test]
-async fn they_wait_until_every_master_knows_them() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::ADDITIONS.level - 1));
-    let api = router(api, Router::new());
-    for app in
-        [json!({"cmd": "a", "configFiles": {"a": ""}}), json!({"cmd": "a", "onEveryAgent": true})]
-    {
-        assert!(expect(&api, "PUT /v2/apps/a", app, 422).await.contains("version 0.19.0"));
-    }
-    expect(
-        &api,
-        "PUT /v2/apps/a",
-        json!({"cmd": "a", "configFiles": {}, "onEveryAgent": false}),
-        201,
-    )
-    .await;
 }
 
 #[tokio::test]

@@ -84,6 +84,7 @@ impl TestMarathon {
     ) -> (Arc<Self>, Router) {
         let settings = config.core.clone();
         let core = Marathon::new(Start {
+            generation: 0,
             settings,
             seed: 7,
             now: Instant::ZERO,
@@ -142,7 +143,13 @@ impl TestMarathon {
             let mut state = self.core.lock().unwrap();
             let wall =
                 Timestamp::from_millis(START + i64::try_from(state.now.as_millis()).unwrap());
-            let start = Start { settings: self.config.core.clone(), seed: 8, now: state.now, wall };
+            let start = Start {
+                generation: 0,
+                settings: self.config.core.clone(),
+                seed: 8,
+                now: state.now,
+                wall,
+            };
             let records = state.records.iter().map(|(path, value)| (path.as_str(), value));
             state.core = Marathon::recover(start, records).unwrap();
         }

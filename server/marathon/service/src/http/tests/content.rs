@@ -24,7 +24,7 @@ use super::cluster::seal;
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, TestResponse, get, raw, send};
 use crate::MarathonConfig;
-use crate::http::{Api, Backend as _, router};
+use crate::http::Backend as _;
 use crate::secrets::content_token;
 
 /// To these agents, a root is an image if its first byte is odd, and one for ARM if that is 9.
@@ -210,13 +210,6 @@ async fn the_listing_says_why_the_store_is_unavailable_and_wakes_nothing() {
     let cluster = cluster().await;
     assert_eq!(why(&cluster.api).await, "");
 
-    let mut early = Api::new(Arc::clone(&cluster.marathon) as _, CancellationToken::new());
-    early.require = Arc::new(|format| format.require(17));
-    let early = router(early, Router::new());
-    assert!(why(&early).await.contains("feature level 18"));
-    assert!(claim(&early, TREE, "/shop", "site").await.text.contains("feature level 18"));
-    let app = json!({"cmd": "x", "configFiles": {"a": ""}, "filePermissions": {"a": {"uid": 1}}});
-    assert!(expect(&early, "PUT /v2/apps/a", app, 422).await.contains("feature level 18"));
     assert!(!cluster.marathon.snapshot().unwrap().content.is_awake);
 }
 

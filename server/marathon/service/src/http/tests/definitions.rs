@@ -1,13 +1,9 @@
 //! Definitions at the edge of what is accepted, and what a refusal says.
 
-use std::sync::Arc;
-
 use axum::Router;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 
 use super::{TestMarathon, accepted, get, nginx, send};
-use crate::http::{Api, router};
 
 /// Posts an app that must be refused, and returns the first detail of the answer.
 async fn refused(api: &Router, app: Value) -> Value {
@@ -64,42 +60,4 @@ async fn an_app_cannot_create_a_group_that_is_too_deep() {
         detail["errors"][0].as_str().unwrap().ends_with("at most 32 groups, got 33"),
         "{detail}"
     );
-}
-
-#[tokio::test]
-async fn a_command_check_beside_another_by_the_agent_waits_for_feature_level_4() {
-    let checks =
-        json!([{"protocol": "COMMAND", "command": {"value": "true"}}, {"protocol": "MESOS_TCP"}]);
-    let app = |id| json!({"id": id, "cmd": "true", "healthChecks": checks});
-    for (level, status) in [(3, 422), (4, 201)] {
-        let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-        api.require = Arc::new(move |format| format.require(level));
-        let api = router(api, Router::new());
-        let group = json!({"id": "g", "groups": [{"id": "h", "apps": [app("b")]}]});
-        for (path, body) in [("/v2/apps", app("a")), ("/v2/groups", group)] {
-            let answer = send(&api, "POST", path, Some(body)).await;
-            assert_eq!(answer.status, status, "{answer:?}");
-            assert_eq!(answer.text.contains("needs feature level 4"), level == 3, "{answer:?}");
-        }
-    }
-}
-
-#[tokio::test]
-async fn an_executor_waits_for_feature_level_5() {
-    let custom = |id| json!({"id": id, "cmd": "true", "executor": "/opt/run"});
-    for level in [4, 5] {
-        let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-        api.require = Arc::new(move |format| format.require(level));
-        let api = router(api, Router::new());
-        accepted(&api, "POST", "/v2/apps", Some(app("old", &[]))).await;
-        for (method, path, body) in [
-            ("POST", "/v2/apps", custom("a")),
-            ("POST", "/v2/groups", json!({"id": "g", "apps": [custom("b")]})),
-            ("PUT", "/v2/apps/old?force=true", json!({"executor": "/opt/run"})),
-        ] {
-            let answer = send(&api, method, path, Some(body)).await;
-            assert_eq!(answer.status.is_success(), level == 5, "{answer:?}");
-            assert_eq!(answer.text.contains("needs feature level 5"), level == 4, "{answer:?}");
-        }
-    }
 }

@@ -1,18 +1,13 @@
 //! Domains, as clients of the API, deployers and balancers see them.
 
-use std::sync::Arc;
-
 use axum::Router;
-use model::formats;
 use net::certificate::seal::Purpose;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 use wire::certificates::{STORE_PATH, Sealed, State};
 
 use super::cluster::seal;
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, accepted, get};
-use crate::http::{Api, router};
 
 const SETTINGS: &str = "PUT /ekiden/v1/domain-settings";
 
@@ -223,19 +218,4 @@ async fn balancers_hear_of_an_authority_only_with_an_agreement() {
     expect(&api, SETTINGS, json!({"authority": good}), 200).await;
     let after = state().await;
     assert!(after.tag != before.tag && json!(after.authority) == good, "{after:?}");
-}
-
-#[tokio::test]
-async fn they_wait_until_every_master_knows_them() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::DOMAINS.level - 1));
-    let api = router(api, Router::new());
-    put(&api, "/a", json!({"domains": []}), 201).await;
-    for refusal in [
-        put(&api, "/a", json!({"domains": ["a.test"]}), 422).await,
-        add(&api, "a.test", "/a", 422).await,
-        expect(&api, SETTINGS, json!({}), 422).await,
-    ] {
-        assert!(refusal.contains("version 0.30.0"), "{refusal}");
-    }
 }

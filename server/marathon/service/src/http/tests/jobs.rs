@@ -1,17 +1,12 @@
 //! The three APIs for jobs.
 
-use std::sync::Arc;
-
 use axum::Router;
-use model::formats;
 use serde_json::Value::Null;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 use wire::jobs::PATH;
 
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, get};
-use crate::http::{Api, router};
 
 const PUT: &str = "PUT /ekiden/v1/jobs/shop/a";
 
@@ -101,18 +96,6 @@ async fn a_secret_stays_while_a_job_uses_it() {
     );
 }
 
-#[tokio::test]
-async fn jobs_wait_until_every_master_knows_them() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::JOBS.level - 1));
-
-    assert!(
-        expect(&router(api, Router::new()), PUT, job(json!({})), 422)
-            .await
-            .contains("version 0.20.0")
-    );
-}
-
 /// The same borrower of `/shop/db`, as an app and as a job.
 fn borrowers() -> [(&'static str, Value); 2] {
     let volumes = json!([{"containerPath": "/data", "hostPath": "volume:db/data", "mode": "RW"}]);
@@ -135,25 +118,4 @@ async fn a_deployer_borrows_only_from_an_app_that_it_could_define() {
             );
         }
     }
-}
-
-#[tokio::test]
-async fn borrowers_wait_until_every_master_knows_them() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::SHARING.level - 1));
-    let api = router(api, Router::new());
-    for (request, body) in borrowers() {
-        assert!(expect(&api, request, body, 422).await.contains("version 0.21.0"));
-    }
-}
-
-#[tokio::test]
-async fn only_a_schedule_that_an_older_master_cannot_read_waits_for_its_upgrade() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::SCHEDULES.level - 1));
-    let (api, at) =
-        (router(api, Router::new()), |line| job(json!({"schedules": [{"cron": line}]})));
-
-    expect(&api, PUT, at("0 9 1-7 * +1"), 200).await;
-    assert!(expect(&api, PUT, at("@midnight"), 422).await.contains("version 0.26.0"));
 }

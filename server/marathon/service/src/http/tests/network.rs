@@ -1,17 +1,11 @@
 //! Who may put what on the cluster's network.
 
-use std::sync::Arc;
-
-use axum::Router;
-use model::formats;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 use web::auth::Role;
 
 use super::TestMarathon;
 use super::description::routes;
 use super::roles::{deployer, expect, with_role};
-use crate::http::{Api, router};
 
 fn with_vip(vip: &str) -> Value {
     let container = json!({"docker": {"image": "a"}, "portMappings": [{"labels": {"VIP_0": vip}}]});
@@ -34,16 +28,7 @@ async fn a_deployer_cannot_take_the_vips_of_others() {
 }
 
 #[tokio::test]
-async fn the_network_waits_until_every_master_knows_it() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::NETWORK.level - 1));
-    let refusal =
-        expect(&router(api, Router::new()), "PUT /v2/apps/a", with_vip("/a:1"), 422).await;
-    assert!(refusal.contains("version 0.18.0"), "{refusal}");
-}
-
-#[tokio::test]
-async fn only_an_operator_isolates_and_only_once_every_master_knows_how() {
+async fn only_an_operator_isolates() {
     let (put, get) = ("PUT /ekiden/v1/network/isolation", "GET /ekiden/v1/network/isolation");
     let state = |isolated| json!({"isolated": isolated});
     let operator = TestMarathon::leading().1;
@@ -56,10 +41,6 @@ async fn only_an_operator_isolates_and_only_once_every_master_knows_how() {
             assert_eq!(serde_json::from_str::<Value>(&seen).unwrap(), state(is_isolated));
         }
     }
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::PROJECTS.level - 1));
-    let refusal = expect(&router(api, Router::new()), put, state(true), 422).await;
-    assert!(refusal.contains("version 0.28.0"), "{refusal}");
 }
 
 #[tokio::test]

@@ -1,16 +1,10 @@
 //! `/v2/pods`, and pods and roles in the other routes.
 
-use std::sync::Arc;
-
-use axum::Router;
-use model::formats;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 
 use super::roles::{deployer, expect, with_role};
 use super::streams::open;
 use super::{TestMarathon, accepted, column, get, send};
-use crate::http::{Api, router};
 
 fn pod(id: &str) -> Value {
     let container = |name| json!({"name": name, "resources": {"cpus": 0.1}, "image": {"id": "nginx"}, "endpoints": [{"name": name}]});
@@ -144,26 +138,4 @@ async fn a_deployers_rules_hold_for_every_container_and_for_the_role_of_the_grou
     expect(&dana, "POST /v2/pods", pod("/shop/site"), 201).await;
     expect(&dana, "PATCH /v2/groups/shop", json!({"enforceRole": false}), 403).await;
     expect(&dana, "DELETE /v2/groups/shop?force=true", Value::Null, 403).await;
-}
-
-#[tokio::test]
-async fn while_a_master_is_older_nothing_is_stored_that_it_could_not_read() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::PODS.level - 1));
-    let api = router(api, Router::new());
-    for (request, body) in [
-        ("POST /v2/pods", pod("/site")),
-        ("POST /v2/groups", json!({"id": "g", "pods": [pod("site")]})),
-        ("POST /v2/groups", json!({"id": "g", "enforceRole": true})),
-        ("PUT /v2/apps/g/a", json!({"cmd": "x", "role": "g"})),
-        ("PUT /v2/apps/a", json!({"container": {"type": "MESOS", "docker": {"image": "x"}}})),
-    ] {
-        assert!(
-            expect(&api, request, body, 422)
-                .await
-                .contains("start every master with version 0.16.0"),
-            "{request}"
-        );
-    }
-    expect(&api, "PUT /v2/apps/a", json!({"cmd": "x"}), 201).await;
 }

@@ -1,19 +1,15 @@
 //! Whole projects.
 
-use std::sync::Arc;
-
 use axum::Router;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use model::formats;
 use serde_json::Value::Null;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 use web::auth::Role;
 use wire::projects::MAX_SOURCE_BYTES;
 
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, accepted, column, get};
-use crate::http::{Api, Backend as _, router};
+use crate::http::Backend as _;
 
 const SHOP: &str = "/ekiden/v1/projects/shop";
 const PUT: &str = "PUT /ekiden/v1/projects/shop";
@@ -111,16 +107,6 @@ async fn only_those_who_may_deploy_a_group_reach_its_project() {
     expect(&owner, &format!("DELETE {SHOP}?volumes=true"), Null, 200).await;
     let left = get(&owner, SHOP).await.json();
     assert_eq!(json!([left["jobs"], left["secrets"]]), json!([[], []]));
-}
-
-#[tokio::test]
-async fn projects_wait_until_every_master_knows_them() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::PROJECTS.level - 1));
-    let api = router(api, Router::new());
-    for (method, body) in [("GET", Null), ("PUT", shop("a")), ("DELETE", Null)] {
-        assert!(expect(&api, &format!("{method} {SHOP}"), body, 422).await.contains("0.28.0"));
-    }
 }
 
 #[tokio::test]

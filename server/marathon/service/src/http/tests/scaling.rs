@@ -1,15 +1,9 @@
 //! `autoscale`, as clients of the API see it.
 
-use std::sync::Arc;
-
-use axum::Router;
-use model::formats;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, accepted};
-use crate::http::{Api, router};
 
 const PUT: &str = "PUT /v2/apps/shop/web?force=true";
 
@@ -40,13 +34,4 @@ async fn only_an_update_of_nothing_but_instances_sets_the_number() {
     );
     let stranger = with_role(&api, deployer("/blog"));
     assert_eq!(accepted(&stranger, "GET", "/ekiden/v1/scaling", None).await, json!({"apps": []}));
-}
-
-#[tokio::test]
-async fn it_waits_until_every_master_knows_it() {
-    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(formats::WATCHING.level - 1));
-    let api = router(api, Router::new());
-    assert!(expect(&api, PUT, web(), 422).await.contains("version 0.29.0"));
-    expect(&api, PUT, json!({"cmd": "a", "autoscale": {}}), 201).await;
 }

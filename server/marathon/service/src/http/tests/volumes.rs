@@ -1,16 +1,12 @@
 //! Who may do what with volumes, and how requests about them are refused.
 
-use std::sync::Arc;
-
 use axum::Router;
 use model::{Role, TaskState};
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 use volumes_core::ROLE;
 
 use super::roles::{deployer, expect, with_role};
 use super::{TestMarathon, get};
-use crate::http::{Api, router};
 
 fn with_volumes(id: &str, volumes: &Value) -> Value {
     json!({"id": id, "cpus": 0.1, "container": {"docker": {"image": "postgres"}, "volumes": volumes}})
@@ -84,19 +80,6 @@ async fn a_volume_is_neither_deleted_nor_given_while_its_instance_has_it() {
 }
 
 #[tokio::test]
-async fn volumes_wait_for_feature_level_7() {
-    for (level, status) in [(6, 422), (7, 201)] {
-        let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
-        api.require = Arc::new(move |format| format.require(level));
-        let api = router(api, Router::new());
-        for app in [database("/db"), external("/media")] {
-            let answer = expect(&api, "POST /v2/apps", app, status).await;
-            assert_eq!(answer.contains("needs feature level 7"), level == 6, "{answer}");
-        }
-    }
-}
-
-#[tokio::test]
 async fn a_deployer_copies_only_its_own_volumes_and_gets_no_key() {
     let (cluster, api) = TestMarathon::leading();
     let (dana, viewer) =
@@ -150,20 +133,4 @@ async fn a_wrong_request_about_copies_is_told_why_and_changes_nothing() {
         get(&api, "/ekiden/v1/protection/db").await.json(),
         json!(wire::volumes::Protection::default())
     );
-}
-
-#[tokio::test]
-async fn copies_wait_for_feature_level_8() {
-    let (cluster, api) = TestMarathon::leading();
-    let volume = start(&cluster, &api, "/db").await;
-    let mut api = Api::new(cluster, CancellationToken::new());
-    api.require = Arc::new(|format| format.require(7));
-    let api = router(api, Router::new());
-    for request in [format!("POST {volume}/snapshots"), "PUT /ekiden/v1/protection/db".to_owned()] {
-        assert!(
-            expect(&api, &request, json!({"copies": 2}), 422)
-                .await
-                .contains("needs feature level 8")
-        );
-    }
 }

@@ -6,12 +6,8 @@ use super::*;
 use crate::auth::users::NewToken;
 
 impl Master {
-    /// Waits for the cluster's feature level, which rises just after the start.
     async fn create_token(&self, login: &Login, label: &str, body: &str) -> Response {
         let line = format!("POST /ekiden/v1/users/bob/tokens/{label}");
-        while self.running.1.session().require(model::formats::EXPIRY).is_err() {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
         self.send(login, &line, &[], body).await
     }
 

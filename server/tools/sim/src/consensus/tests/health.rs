@@ -1,4 +1,4 @@
-//! What masters say about a member that runs but cannot do its work, and what they hold back for older ones.
+//! What masters say about a member that runs but cannot do its work.
 
 use coordination::Member;
 
@@ -73,11 +73,8 @@ fn a_master_reports_a_problem_while_it_is_cut_off_but_not_during_an_election() -
 }
 
 #[test]
-fn marathons_latch_is_freed_only_when_all_masters_know_of_that_and_no_marathon_campaigns() -> Outcome
-{
+fn marathons_latch_is_freed_only_when_no_marathon_campaigns() -> Outcome {
     let mut scenario = three_masters(6);
-    let newest = scenario.masters.hosts[0].config.newest_format;
-    scenario.masters.hosts.iter_mut().for_each(|host| host.config.newest_format = 3);
     let is_free = |it: &Scenario| it.masters.cluster(0).unwrap().state().client().is_latch_free();
     // Only the masters run, without the counters that campaign.
     let run_masters = |it: &mut Scenario| {
@@ -86,12 +83,6 @@ fn marathons_latch_is_freed_only_when_all_masters_know_of_that_and_no_marathon_c
     };
     let free =
         |it: &Scenario| it.masters.spawn(0, it.masters.session(0).unwrap().free_marathons_latch());
-    run_masters(&mut scenario)?;
-    free(&scenario);
-    run_masters(&mut scenario)?;
-    assert!(!is_free(&scenario));
-    scenario.masters.hosts.iter_mut().for_each(|host| host.config.newest_format = newest);
-    (0..3).for_each(|host| scenario.masters.crash(host));
     run_masters(&mut scenario)?;
     free(&scenario);
     run_masters(&mut scenario)?;

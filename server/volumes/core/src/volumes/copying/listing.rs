@@ -31,7 +31,7 @@ impl Volumes {
 
     /// Remembers who holds which repository, since a holder may have been chosen after the backup.
     pub(in crate::volumes) fn note_repositories(&mut self, agent: &AgentId, findings: &Findings) {
-        for name in findings.repositories.iter().filter(|_| self.era > Some(0)) {
+        for name in findings.repositories.iter().filter(|_| self.era > 0) {
             let holders = self.copying.found_holders.entry(name.clone()).or_default();
             holders.insert(findings.place.clone(), agent.clone());
         }

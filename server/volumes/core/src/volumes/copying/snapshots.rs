@@ -171,11 +171,7 @@ impl Volumes {
         let lacks_it = |it: &Series| it.last_id == series.last_id && it.base != Some(it.last_id);
         let is_last =
             !self.inventory.neighbours(set).iter().flat_map(|it| &it.copies.series).any(lacks_it);
-        if is_uploading && is_last && set.is_held() && self.era.is_some() {
-            places
-        } else {
-            Vec::new()
-        }
+        if is_uploading && is_last && set.is_held() { places } else { Vec::new() }
     }
 
     /// Where new snapshots go.

@@ -1,6 +1,5 @@
 //! Zones, lasting names, isolation and refusals.
 
-use overlay::feed::Update;
 use overlay::names::{Asker, Meaning, look_up_for};
 use overlay::refusals::Refusal;
 
