@@ -56,7 +56,7 @@ pub use crate::every_agent::run_on_every_agent;
 pub use crate::losses::{Verdicts, run_with_losses};
 pub use crate::machine::settings as agent_settings;
 pub use crate::mixed::{Tally, run_mixed};
-pub use crate::names::run_with_names;
+pub use crate::names::run_with_disks;
 pub use crate::operator::{Deeds, run_with_operator};
 pub use crate::pods::run_with_pods;
 pub use crate::ports::run_with_ports;

@@ -38,7 +38,7 @@ fn main() -> ExitCode {
             (|seed, options| Ok(sim::run_with_projects(seed, options)?.0), rest)
         }
         ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
-        ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_names(seed, options)?.0), rest),
+        ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_disks(seed, options)?.0), rest),
         ["ports", rest @ ..] => (|seed, options| Ok(sim::run_with_ports(seed, options)?.0), rest),
         ["losses", rest @ ..] => (|seed, options| Ok(sim::run_with_losses(seed, options)?.0), rest),
         ["ties", rest @ ..] => (|seed, options| Ok(sim::run_with_ties(seed, options)?.0), rest),

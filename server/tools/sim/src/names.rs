@@ -28,7 +28,7 @@ pub(crate) type Addresses = BTreeMap<Service, Ipv4Addr>;
 ///
 /// # Errors
 /// When an invariant is violated.
-pub fn run_with_names(seed: u64, options: Options) -> Result<(Report, usize), Box<Failure>> {
+pub fn run_with_disks(seed: u64, options: Options) -> Result<(Report, usize), Box<Failure>> {
     let mut world = World::new(seed, options);
     (world.check.names, world.check.has_pods) = (Some(Addresses::new()), seed.is_multiple_of(3));
     world.run_until(world.faults.ends_at);
