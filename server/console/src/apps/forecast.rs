@@ -49,7 +49,8 @@ impl AppsConsole {
         };
         let objection = |spec: &RunSpec| {
             let apart = snapshot.volumes.check_together(spec).err().map(|error| error.to_string());
-            apart.or_else(|| Some(snapshot.check_single_writer(spec).err()?.to_string()))
+            let present = snapshot.apps.get(spec.id()).map(|app| &app.definition.spec);
+            apart.or_else(|| Some(spec.check_single_writer(present).err()?.to_string()))
         };
         if let Some(message) = specs.iter().find_map(objection) {
             let refusal = ErrorBody { message, ..ErrorBody::default() };

@@ -46,6 +46,7 @@ mod strategy;
 mod version;
 mod volume;
 mod workload;
+mod writable_folders;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -79,11 +80,12 @@ pub use schema::{APP_SCHEMA, GROUP_SCHEMA, MAX_INSTANCES};
 pub use secret_path::{InvalidSecretPath, SecretPath};
 pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;
-pub use single_writer::{Database, SingleWriter, cleaned_path};
+pub use single_writer::{Database, SecondWriter, SingleWriter, cleaned_path};
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};
 pub use volume::{Disk, External, Persistent, Storage, Volume};
 pub use workload::{Command, SharedVolume, Workload};
+pub use writable_folders::{Folder, FolderMount};
 
 /// The definition of an app or a pod that has passed validation; only parsing and [`RunSpec::restore`] make one.
 #[derive(Debug, Clone, PartialEq)]

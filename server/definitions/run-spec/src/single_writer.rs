@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use model::AppId;
 use serde::{Deserialize, Serialize};
 use wire::projects::IMAGE_VOLUMES_LABEL;
 
@@ -23,6 +24,15 @@ pub enum SingleWriter {
     Database,
     /// Under Docker, each container has a volume of its own at this path.
     ImageVolume(String),
+}
+
+/// A definition asks for more instances than its data allows.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("'{app}' can have only one instance, not {wanted}: {reason}")]
+pub struct SecondWriter {
+    app: AppId,
+    wanted: u32,
+    reason: SingleWriter,
 }
 
 impl fmt::Display for SingleWriter {
@@ -66,6 +76,30 @@ impl RunSpec {
             Some((mount.name.as_str(), reason?))
         });
         reasons.collect()
+    }
+
+    /// Checks this definition as the successor of `present`.
+    ///
+    /// # Errors
+    /// If it could have a second instance on such a volume.
+    pub fn check_single_writer(&self, present: Option<&Self>) -> Result<(), SecondWriter> {
+        // A suspended app that scales itself resumes without another check.
+        let most = |spec: &Self| spec.autoscale().map_or(spec.instances(), |rule| rule.max);
+        let wanted = most(self);
+        if wanted <= 1 {
+            return Ok(());
+        }
+        let before = present.map(Self::single_writer_volumes).unwrap_or_default();
+        // An app that was scaled before this rule existed can still be changed, and scaled down.
+        if present.is_some_and(|present| !before.is_empty() && wanted <= most(present)) {
+            return Ok(());
+        }
+        // A definition that merely leaves out the label or the member does not make the data safe to share.
+        let kept = before.into_iter().filter(|(name, _)| self.mounts().any(|it| it.name == *name));
+        match self.single_writer_volumes().into_iter().chain(kept).next() {
+            Some((_, reason)) => Err(SecondWriter { app: self.id().clone(), wanted, reason }),
+            None => Ok(()),
+        }
     }
 
     /// The same without `service.database`, which changes nothing in a container.

@@ -7,7 +7,6 @@ mod claims;
 mod domains;
 mod planning;
 mod preview;
-mod single_writer;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};

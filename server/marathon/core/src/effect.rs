@@ -253,8 +253,8 @@ pub enum Refusal {
     )]
     SingleInstance(AppId),
     /// HTTP 422.
-    #[error("'{app}' can have only one instance, not {wanted}: {reason}")]
-    SecondWriter { app: AppId, wanted: u32, reason: run_spec::SingleWriter },
+    #[error(transparent)]
+    SecondWriter(#[from] run_spec::SecondWriter),
     /// HTTP 422.
     #[error(
         "{1} is not possible for '{0}', since it has one instance on every agent; set `onEveryAgent` to false first"
@@ -378,7 +378,7 @@ impl Refusal {
             | Self::GroupVersionUnknown(..)
             | Self::ChangeUnknown(_)
             | Self::TooManyInstances(_) | Self::SingleInstance(_)
-            | Self::SecondWriter { .. }
+            | Self::SecondWriter(_)
             | Self::OnEveryAgent(..)
             | Self::OutOfBounds(_)
             | Self::NoRoster(_)

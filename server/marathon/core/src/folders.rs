@@ -5,57 +5,19 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use model::AppId;
-use model::content::Digest;
 use wire::content::FolderPolicy;
 
 use crate::document::{Collection, DocumentKey};
-use crate::run_spec::{RunSpec, Storage};
+use crate::run_spec::{Folder, RunSpec};
 use crate::snapshot::Snapshot;
 
-/// A folder that is filled from the user's files.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Folder {
-    /// A named volume.
-    Volume(model::VolumePath),
-    /// The copies with this name that the instances of an app have.
-    Copies(AppId, String),
-}
-
-/// Where a definition mounts a folder, and with which files.
-#[derive(Debug)]
-pub struct FolderMount<'a> {
-    pub folder: Folder,
-    pub tree: Digest,
-    pub container_path: &'a str,
-}
-
-impl Folder {
-    /// Those of a definition.
-    pub fn all_of(spec: &RunSpec) -> impl Iterator<Item = FolderMount<'_>> {
-        spec.volumes().filter_map(|volume| {
-            let (folder, tree) = match &volume.storage {
-                Storage::Named(mount) => (Self::Volume(mount.path(spec.id())?), mount.tree?),
-                Storage::Copy(copy) => {
-                    (Self::Copies(spec.id().clone(), copy.name.clone()), copy.tree?)
-                }
-                Storage::Files(_)
-                | Storage::Host(_)
-                | Storage::External(_)
-                | Storage::Persistent(_) => return None,
-            };
-            Some(FolderMount { folder, tree, container_path: &volume.container_path })
-        })
-    }
-
-    /// The document with its policy.
-    pub fn key(&self) -> DocumentKey {
-        let name = match self {
-            Self::Volume(path) => format!("volume:{path}"),
-            Self::Copies(app, name) => format!("copy:{app}/{name}"),
-        };
-        DocumentKey { collection: Collection::Folders, name }
-    }
+/// The document with the policy of `folder`.
+pub fn key_of(folder: &Folder) -> DocumentKey {
+    let name = match folder {
+        Folder::Volume(path) => format!("volume:{path}"),
+        Folder::Copies(app, name) => format!("copy:{app}/{name}"),
+    };
+    DocumentKey { collection: Collection::Folders, name }
 }
 
 /// The value of a folder's document.
@@ -66,7 +28,7 @@ pub fn encode(policy: FolderPolicy) -> Bytes {
 impl Snapshot {
     /// `None` until somebody has chosen.
     pub fn policy_of(&self, folder: &Folder) -> Option<FolderPolicy> {
-        let stored = &self.documents.get(&folder.key())?.value;
+        let stored = &self.documents.get(&key_of(folder))?.value;
         FolderPolicy::ALL.into_iter().find(|policy| encode(*policy) == stored)
     }
 
@@ -84,12 +46,12 @@ impl Snapshot {
         &self,
         removed: impl Iterator<Item = &'a RunSpec>,
     ) -> BTreeSet<DocumentKey> {
-        let keys = |spec| Folder::all_of(spec).map(|mount| mount.folder.key());
+        let keys = |spec| Folder::all_of(spec).map(|mount| key_of(&mount.folder));
         let mut abandoned: BTreeSet<_> =
             removed.flat_map(keys).filter(|key| self.documents.contains_key(key)).collect();
         if !abandoned.is_empty() {
             for mount in self.present_specs().flat_map(Folder::all_of) {
-                abandoned.remove(&mount.folder.key());
+                abandoned.remove(&key_of(&mount.folder));
             }
         }
         abandoned

@@ -152,8 +152,10 @@ impl Edit {
             self.project.check(state, project, (tree, replaced))?;
         }
         if self.reverts.is_none() {
-            let mut targets = intents.iter().filter_map(|intent| intent.target.as_ref());
-            targets.try_for_each(|target| state.check_single_writer(&target.spec))?;
+            for Intent { original, target, .. } in intents {
+                let present = original.as_ref().map(|original| &original.spec);
+                target.iter().try_for_each(|target| target.spec.check_single_writer(present))?;
+            }
         }
         project.check_size()?;
         Ok(super::volumes::check(state, intents, tree, self.is_rollback)?)

@@ -218,7 +218,7 @@ impl From<effect::Refusal> for ApiError {
             R::SecretUnknown(..) => {
                 run_spec::InvalidDefinition::rule("/secrets", validation_message).into()
             }
-            R::SecondWriter { .. } => {
+            R::SecondWriter(_) => {
                 run_spec::InvalidDefinition::rule("/instances", validation_message).into()
             }
             R::TooManyInstances(_) | R::SingleInstance(_) => {

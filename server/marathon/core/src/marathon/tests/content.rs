@@ -16,8 +16,8 @@ use crate::Command;
 use crate::command::{AppChange, GroupChange, PutDocument};
 use crate::document::Expected;
 use crate::effect::{Call, Refusal, Reply};
-use crate::folders::{self, Folder};
-use crate::run_spec::RunSpec;
+use crate::folders;
+use crate::run_spec::{Folder, RunSpec};
 
 const TREE: Digest = Digest([1; 32]);
 const NEWER: Digest = Digest([2; 32]);
@@ -263,7 +263,7 @@ fn a_launch_has_the_policy_that_its_folder_has_now_also_in_a_rollback() {
         Vec::from_iter(launches.next().unwrap().synced.clone())
     };
     let choose = |world: &mut World, policy| {
-        let key = Folder::all_of(&folder()).next().unwrap().folder.key();
+        let key = folders::key_of(&Folder::all_of(&folder()).next().unwrap().folder);
         let (value, expected) = (Some(folders::encode(policy)), Expected::Any);
         let put = |request| Command::PutDocument(PutDocument { request, key, value, expected });
         assert_eq!(world.send_request(put), Some(Reply::Done));

@@ -28,20 +28,17 @@ fn kinds() -> [(&'static str, Value); 2] {
 fn every_way_to_a_second_instance_is_refused() {
     for (volume, mark) in kinds() {
         let mut world = World::with_disks();
-        assert_matches!(
-            world.create(db(2, volume, mark.clone())),
-            Err(Refusal::SecondWriter { .. })
-        );
+        assert_matches!(world.create(db(2, volume, mark.clone())), Err(Refusal::SecondWriter(_)));
         world.roll_out(db(1, volume, mark.clone()));
         let mut scaling = mark.clone();
         scaling["autoscale"] = json!({"min": 1, "max": 3, "cpuPercent": 70});
 
-        assert_matches!(world.scale("/shop/db", 2), Err(Refusal::SecondWriter { wanted: 2, .. }));
+        assert_matches!(world.scale("/shop/db", 2), Err(Refusal::SecondWriter(_)));
         for spec in [db(2, volume, mark), db(2, volume, json!({})), db(1, volume, scaling)] {
-            assert_matches!(world.put(spec), Err(Refusal::SecondWriter { .. }));
+            assert_matches!(world.put(spec), Err(Refusal::SecondWriter(_)));
         }
         let doubled = world.group("/shop", GroupChange::ScaleBy(2.0));
-        assert_matches!(doubled, Err(Refusal::SecondWriter { .. }));
+        assert_matches!(doubled, Err(Refusal::SecondWriter(_)));
         world.settle();
         assert_eq!(world.live_tasks().len(), 1, "{volume}");
     }

@@ -10,7 +10,7 @@ use futures_util::future::try_join_all;
 use marathon_core::command::{Command, PutDocument};
 use marathon_core::document::Expected;
 use marathon_core::effect::Refusal;
-use marathon_core::run_spec::RunSpec;
+use marathon_core::run_spec::{self, RunSpec};
 use marathon_core::{Snapshot, folders};
 use model::content::calls::{self, COMPARE, Folder};
 use model::content::{COPY_PREFIX, Digest};
@@ -53,8 +53,8 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
     }
     let state = api.awake().await?;
     let folder = match is_volume {
-        true => folders::Folder::Volume(path.clone()),
-        false => folders::Folder::Copies(app.clone(), path.name().to_owned()),
+        true => run_spec::Folder::Volume(path.clone()),
+        false => run_spec::Folder::Copies(app.clone(), path.name().to_owned()),
     };
     let before = state.policy_of(&folder);
     let policy = policy.or(before);
@@ -71,7 +71,7 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
         copies(&state, &app, path.name())
     };
     if let Some(new) = policy.filter(|_| policy != before) {
-        let (key, value) = (folder.key(), Some(folders::encode(new)));
+        let (key, value) = (folders::key_of(&folder), Some(folders::encode(new)));
         let put = |request| PutDocument { request, key, value, expected: Expected::Any };
         api.perform(Box::new(|request| Command::PutDocument(put(request)))).await?;
     }
@@ -103,8 +103,8 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
     Ok(Json(Comparisons { policy, written }))
 }
 
-fn mounts(spec: &RunSpec, folder: &folders::Folder, tree: Digest) -> bool {
-    folders::Folder::all_of(spec).any(|mounted| mounted.folder == *folder && mounted.tree == tree)
+fn mounts(spec: &RunSpec, folder: &run_spec::Folder, tree: Digest) -> bool {
+    run_spec::Folder::all_of(spec).any(|mounted| mounted.folder == *folder && mounted.tree == tree)
 }
 
 /// The name within the app's group, whether it is that of a volume, and the tree.
