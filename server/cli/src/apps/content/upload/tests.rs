@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use model::release::VERSION;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
@@ -32,8 +33,10 @@ async fn serve(listener: TcpListener, answers: Vec<(u16, String)>) -> Vec<String
             answers.next().unwrap()
         };
         if status > 0 {
-            let response =
-                format!("HTTP/1.1 {status} X\r\ncontent-length: {}\r\n\r\n{text}", text.len());
+            let response = format!(
+                "HTTP/1.1 {status} X\r\nserver: ekiden/{VERSION}\r\ncontent-length: {}\r\n\r\n{text}",
+                text.len()
+            );
             stream.write_all(response.as_bytes()).await.unwrap();
         }
     }
