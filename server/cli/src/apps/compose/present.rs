@@ -40,7 +40,7 @@ pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
     Ok(all)
 }
 
-/// The member `service` of each app in `group`, which `/v2` does not show. An older cluster has none.
+/// The member `service` of each app in `group`, which `/v2` does not show.
 async fn services(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
     let statuses = [StatusCode::NOT_FOUND, StatusCode::FORBIDDEN];
     let whole = match api.get::<Value>(&format!("{DEFINITIONS_PATH}{group}")).await {

@@ -45,7 +45,7 @@ impl Release<'_> {
             let Comparisons { policy, written } = self.compare(id, mount).await.unwrap_or_default();
             // The first write may have come between the comparison and the launch, or a rollback has left the folder.
             if let Some(changes) = policies::changes(&written).filter(|_| policy.is_none()) {
-                let path = self.trees.path_of(mount.name);
+                let path = self.trees.path_of(id, mount.name);
                 warn(&format!(
                     "{id} has written to {path}, which therefore lacks your changes: {changes}"
                 ));

@@ -11,6 +11,7 @@ use compose::{Form, Mount, folder_name};
 use model::PathId;
 use wire::content::{Comparison, Comparisons, FolderPolicy};
 
+use super::trees::folder_names;
 use super::{Release, trees_in};
 use crate::apps::definition::Definition;
 use crate::flags::FolderFlags;
@@ -40,9 +41,9 @@ impl Release<'_> {
             [(FolderPolicy::Keep, &flags.keep), (FolderPolicy::Sync, &flags.sync)]
         {
             for path in paths {
-                let Some((_, mount)) = folders.iter().find(|(_, mount)| names(path, mount)) else {
+                let Some((id, mount)) = folders.iter().find(|(id, it)| names(path, id, it)) else {
                     let known = BTreeSet::from_iter(
-                        folders.iter().map(|(_, it)| self.trees.path_of(it.name)),
+                        folders.iter().map(|(id, it)| self.trees.path_of(id, it.name)),
                     );
                     let known = if known.is_empty() {
                         "none".to_owned()
@@ -54,7 +55,8 @@ impl Release<'_> {
                         policy.name()
                     );
                 };
-                let is_both = policy == FolderPolicy::Sync && given(flags, mount) != Some(policy);
+                let is_both =
+                    policy == FolderPolicy::Sync && given(flags, id, mount) != Some(policy);
                 ensure!(!is_both, "{path} has both --keep and --sync; give one of them");
             }
         }
@@ -70,7 +72,7 @@ impl Release<'_> {
         let (mut seen, mut decisions, mut open) = (BTreeSet::new(), Vec::new(), Vec::new());
         for (id, mount) in self.folders(definition) {
             let mut before = self.deployed.get(id).into_iter().flat_map(trees_in);
-            let is_asked_for = flags.overwrite || given(flags, &mount).is_some();
+            let is_asked_for = flags.overwrite || given(flags, id, &mount).is_some();
             let owner = if mount.form == Form::Volume { id.parent() } else { Some(id.clone()) };
             if (!is_asked_for && before.any(|it| it.0 == mount)) || !seen.insert((owner, mount)) {
                 continue;
@@ -88,7 +90,7 @@ impl Release<'_> {
             if let Some(paths) = replaced {
                 note(&inert_lines(&format!(
                     "Replaced in {} of {id}: {paths}",
-                    self.trees.path_of(mount.name)
+                    self.trees.path_of(id, mount.name)
                 )));
             }
         }
@@ -102,12 +104,12 @@ impl Release<'_> {
         mount: Mount<'d>,
         flags: &FolderFlags,
     ) -> Result<Result<Decision<'d>, String>> {
-        let path = self.trees.path_of(mount.name);
+        let path = self.trees.path_of(id, mount.name);
         let Comparisons { policy: stored, written } =
             self.compare(id, mount).await.with_context(|| {
                 format!("cannot tell whether {id} has written to {path}, so nothing is deployed")
             })?;
-        let mut policy = given(flags, &mount).or(stored);
+        let mut policy = given(flags, id, &mount).or(stored);
         let mut replaced = None;
         if let Some(changes) = changes(&written) {
             let found = inert_lines(&format!(
@@ -129,12 +131,12 @@ impl Release<'_> {
     }
 }
 
-fn names(path: &str, mount: &Mount<'_>) -> bool {
-    path == mount.name || folder_name(path) == mount.name
+fn names(path: &str, id: &PathId, mount: &Mount<'_>) -> bool {
+    path == mount.name || folder_names(id, mount.name).any(|it| it == folder_name(path))
 }
 
-fn given(flags: &FolderFlags, mount: &Mount<'_>) -> Option<FolderPolicy> {
-    let has = |paths: &[String]| paths.iter().any(|path| names(path, mount));
+fn given(flags: &FolderFlags, id: &PathId, mount: &Mount<'_>) -> Option<FolderPolicy> {
+    let has = |paths: &[String]| paths.iter().any(|path| names(path, id, mount));
     has(&flags.keep)
         .then_some(FolderPolicy::Keep)
         .or(has(&flags.sync).then_some(FolderPolicy::Sync))
@@ -211,13 +213,16 @@ mod tests {
 
     #[test]
     fn a_flag_names_a_folder_however_its_path_is_spelled() {
-        let mount = Mount::parse("volume:folder.app.data").unwrap();
-        for path in ["app/data", "./app/data/", "folder.app.data"] {
-            let flags = FolderFlags { sync: vec![path.to_owned()], ..FolderFlags::default() };
-            assert_eq!(given(&flags, &mount), Some(FolderPolicy::Sync), "{path}");
+        let web = PathId::parse("/shop/web").unwrap();
+        let sync =
+            |path: &str| FolderFlags { sync: vec![path.to_owned()], ..FolderFlags::default() };
+        for name in ["folder.app.data", "web.folder.app.data"] {
+            let mount = Mount { form: Form::Volume, name, tree: None };
+            for path in ["app/data", "./app/data/", name] {
+                assert_eq!(given(&sync(path), &web, &mount), Some(FolderPolicy::Sync), "{path}");
+            }
+            let other = FolderFlags { overwrite: true, ..sync("app") };
+            assert_eq!(given(&other, &web, &mount), None);
         }
-        let other =
-            FolderFlags { sync: vec!["app".to_owned()], overwrite: true, ..FolderFlags::default() };
-        assert_eq!(given(&other, &mount), None);
     }
 }

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use compose::{CLUTTER, Summary, folder_name};
 use content_store::hash;
 use content_store::tree::Tree;
+use model::PathId;
 use model::content::{Digest, Permissions};
 
 /// Whoever the container runs as can write to a folder that the user has not made.
@@ -69,9 +70,11 @@ impl Trees {
         Ok(Summary { exists: own.exists, ..known.add(&path, tree) })
     }
 
-    /// What the user calls the writable folder with this name.
-    pub(super) fn path_of(&self, name: &str) -> String {
-        self.known().written.get(name).map_or(name, String::as_str).to_owned()
+    /// What the user calls the writable folder that `id` mounts under this name.
+    pub(super) fn path_of(&self, id: &PathId, name: &str) -> String {
+        let known = self.known();
+        let path = folder_names(id, name).find_map(|it| known.written.get(it));
+        path.map_or(name, String::as_str).to_owned()
     }
 
     pub(super) fn get(&self, root: Digest) -> Option<Arc<Scanned>> {
@@ -105,6 +108,12 @@ impl Scanned {
     }
 }
 
+/// What [`folder_name`] may have given for a mount of `id`. An app that is deployed alone puts its own name in front.
+pub(super) fn folder_names<'a>(id: &PathId, name: &'a str) -> impl Iterator<Item = &'a str> {
+    let without_app = id.name().and_then(|app| name.strip_prefix(app)?.strip_prefix('.'));
+    [name].into_iter().chain(without_app)
+}
+
 fn top_of(tree: &Tree) -> Permissions {
     tree.entries().get(Path::new("")).map_or(OPEN, |it| it.permissions)
 }
@@ -136,5 +145,10 @@ mod tests {
         let gone = trees.scan("gone", None).unwrap();
         assert_eq!((gone.exists, gone.permissions), (false, OPEN));
         assert_eq!(trees.scan("data", None).unwrap().bytes, 0);
+        let web = PathId::parse("/shop/web").unwrap();
+        assert_eq!(
+            ["folder.data", "web.folder.data"].map(|it| trees.path_of(&web, it)),
+            ["data"; 2]
+        );
     }
 }
