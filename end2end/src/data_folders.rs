@@ -356,6 +356,10 @@ async fn populate(cluster: &Cluster) -> Result<()> {
 
 /// Archives a data folder. The zero-filled, preallocated parts of log segments are stored as sparse-file holes.
 async fn pack(data: &Path, archive: &Path) -> Result<()> {
+    // Tar looks for holes only in files that have some already.
+    let mut dig = Command::new("find");
+    dig.arg(data).args(["-name", "*.segment", "-exec", "fallocate", "--dig-holes", "{}", ";"]);
+    ensure!(dig.status().await?.success(), "the log segments could not be made sparse");
     let mut tar = Command::new("tar");
     tar.args(["--create", "--sparse", "--hole-detection=raw", "--sort=name"]);
     tar.args(["--owner=root:0", "--group=root:0", "--use-compress-program=gzip --best"]);
