@@ -246,7 +246,8 @@ impl Cluster {
     /// Runs a command of `ekiden` that manages a cluster, such as `volume list`, and returns its output.
     pub async fn manage(&self, args: &[&str]) -> Result<String> {
         let mut command = Command::new(&self.program);
-        command.args(args).arg(format!("--master={}:5050", self.network.address(1)));
+        let (own, of_task) = args.split_at(args.iter().take_while(|it| **it != "--").count());
+        command.args(own).arg(format!("--master={}:5050", self.network.address(1))).args(of_task);
         let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await?;
         ensure!(
             output.status.success(),

@@ -19,6 +19,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use web::auth::Role;
+use wire::content::{Comparisons, FolderPolicy};
 
 use super::cluster::seal;
 use super::roles::{deployer, expect, with_role};
@@ -406,12 +407,13 @@ async fn written_copies_are_ties_and_no_deployer_overwrites_those_of_an_app_with
 
     let (compare, body) = (
         "POST /ekiden/v1/folders/compare",
-        json!({"app": "/shop/web", "host_path": path, "overwrite": true}),
+        json!({"app": "/shop/web", "host_path": path, "policy": "sync", "overwrite": true}),
     );
-    assert_eq!(
-        expect(&shop, compare, body.clone(), 200).await,
-        r#"{"written":[{"host":"host-S2","conflicts":["a"],"count":1}]}"#
-    );
+    let answer = expect(&shop, compare, body.clone(), 200).await;
+    let Comparisons { policy, written } = serde_json::from_str(&answer).unwrap();
+    let found =
+        Vec::from_iter(written.iter().map(|it| (&*it.host, it.conflicts.join(","), it.count)));
+    assert_eq!((policy, found), (Some(FolderPolicy::Sync), vec![("host-S2", "a".to_owned(), 1)]));
     expect(&bank, compare, body.clone(), 403).await;
     app["container"]["docker"]["privileged"] = json!(true);
     expect(&api, "PUT /v2/apps/shop/web?force=true", app, 200).await;
