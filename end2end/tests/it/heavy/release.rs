@@ -145,7 +145,7 @@ async fn an_edit_keeps_what_the_program_wrote(shop: &Workshop) -> Result<()> {
     let running = outline(shop).await?;
     let (is_done, printed) = shop.attempt(&format!("{DEPLOY} --overwrite")).await?;
     ensure!(
-        !is_done && printed.contains("--keep ./data") && printed.contains("settings"),
+        !is_done && printed.contains("--keep data") && printed.contains("settings"),
         "{printed}"
     );
     ensure!(outline(shop).await? == running, "a refused deploy has changed the project");

@@ -73,7 +73,9 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
     if let Some(new) = policy.filter(|_| policy != before) {
         let (key, value) = (folders::key_of(&folder), Some(folders::encode(new)));
         let put = |request| PutDocument { request, key, value, expected: Expected::Any };
-        api.perform(Box::new(|request| Command::PutDocument(put(request)))).await?;
+        // A deployer may store no document but a secret; the right to this one has been checked above.
+        let unlimited = Api { scope: None, ..api.clone() };
+        unlimited.perform(Box::new(|request| Command::PutDocument(put(request)))).await?;
     }
     // The instances that have started with this tree have left the folder alone, and no deploy would restart them.
     let merges = policy != before
