@@ -6,8 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{History, Page, PageQuery, ReadError};
 
-pub(crate) const SCHEMA: &str = include_str!("../../../../migrations/sqlite/additions/alerts.sql");
-
 /// An alert that has ended. Records are ordered by (`ended_ms`, `id`).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AlertRecord {

@@ -5,7 +5,6 @@ use sqlx::SqliteConnection;
 
 use crate::{History, Page, PageQuery, ReadError};
 
-pub(crate) const SCHEMA: &str = include_str!("../../../../migrations/sqlite/additions/audit.sql");
 /// Used to cap the number of audit records for failed anonymous requests, so that such records cannot fill the
 /// database. The cap is the database's size limit in bytes divided by this value.
 const BYTES_PER_ANONYMOUS_FAILURE: i64 = 32 << 10;

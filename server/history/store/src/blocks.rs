@@ -16,8 +16,6 @@ use crate::file::{self, FileError, Open, Schema};
 
 const SCHEMA: Schema = Schema {
     migrations: &[("blocks", include_str!("../../../../migrations/sqlite/use/0001_blocks.sql"))],
-    additions: &[],
-    columns: &[],
 };
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -191,7 +191,7 @@ mod tests {
         let fill = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000) \
             INSERT INTO deployments SELECT i, i, '[]', '[]', 'succeeded', NULL, i + 5, NULL, NULL, i FROM n";
         let mut file = SqliteConnection::connect("sqlite::memory:").await.unwrap();
-        for statements in [&[HISTORY.migrations[0].1][..], HISTORY.additions, &[fill]].concat() {
+        for statements in HISTORY.migrations.iter().map(|it| it.1).chain([fill]) {
             sqlx::query(statements).execute(&mut file).await.unwrap();
         }
         // Fails the query after that many of SQLite's instructions.

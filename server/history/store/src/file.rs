@@ -17,23 +17,16 @@ pub(crate) struct Schema {
     /// The names and statements of the migrations from an empty file, numbered from 1. The database keeps a checksum of
     /// each, so a released migration must never change.
     pub(crate) migrations: &'static [(&'static str, &'static str)],
-    /// Statements that run at every start, for tables that earlier versions need not know.
-    pub(crate) additions: &'static [&'static str],
-    /// Columns that earlier versions need not know: a query that fails without one, and the statement that adds it.
-    pub(crate) columns: &'static [(&'static str, &'static str)],
 }
 
 pub(crate) const HISTORY: Schema = Schema {
-    migrations: &[("history", include_str!("../../../../migrations/sqlite/0001_history.sql"))],
-    additions: &[
-        crate::audit::SCHEMA,
-        crate::alerts::SCHEMA,
-        include_str!("../../../../migrations/sqlite/additions/deployments_by_end.sql"),
+    migrations: &[
+        ("history", include_str!("../../../../migrations/sqlite/0001_history.sql")),
+        (
+            "audit, alerts and causes",
+            include_str!("../../../../migrations/sqlite/0002_audit_alerts_causes.sql"),
+        ),
     ],
-    columns: &[(
-        "SELECT cause FROM completed_tasks LIMIT 0",
-        "ALTER TABLE completed_tasks ADD COLUMN cause TEXT",
-    )],
 };
 
 /// SQLite's sidecar files. They must never be carried over from an old database to a new one.
@@ -186,14 +179,6 @@ async fn try_open(path: &Path, schema: &Schema, busy_timeout: Duration) -> Resul
     // Use `run_direct` rather than `run`. The future that `run` returns cannot be spawned, because the compiler cannot
     // prove that it is `Send` for every lifetime of the connection.
     migrator(schema).run_direct(None, &mut writer, false).await?;
-    for addition in schema.additions {
-        sqlx::query(*addition).execute(&mut writer).await?;
-    }
-    for (query, addition) in schema.columns {
-        if sqlx::query(*query).execute(&mut writer).await.is_err() {
-            sqlx::query(*addition).execute(&mut writer).await?;
-        }
-    }
     let readers = PoolOptions::new()
         .max_connections(READERS)
         .acquire_timeout(READER_WAIT)
@@ -273,6 +258,31 @@ async fn remove_if_exists(path: &Path) -> Result<(), FileError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_file_keeps_its_rows_with_or_without_what_earlier_releases_added_at_each_start() {
+        let task = "INSERT INTO completed_tasks VALUES \
+            (1, 2, 'F', 'f', 't', 'n', '*', 'S0', 'h', 'e', NULL, 'TASK_FAILED', NULL, 'why', 3, 4, '', 5)";
+        let added = "ALTER TABLE completed_tasks ADD COLUMN cause TEXT; \
+            UPDATE completed_tasks SET cause = 'exited:3'; \
+            CREATE TABLE alerts (id INTEGER PRIMARY KEY, ended_ms, alert, recorded_ms); \
+            INSERT INTO alerts VALUES (1, 2, '{}', 3)";
+        for (more, cause, alerts) in [("", None, 0), (added, Some("exited:3".to_owned()), 1)] {
+            let folder = tempfile::tempdir().unwrap();
+            let path = folder.path().join("history.sqlite");
+            let first = Schema { migrations: &HISTORY.migrations[..1] };
+            let mut earlier = try_open(&path, &first, READER_WAIT).await.unwrap();
+            for statements in [task, more] {
+                sqlx::query(statements).execute(&mut earlier.writer).await.unwrap();
+            }
+            earlier.close().await;
+            let mut today = try_open(&path, &HISTORY, READER_WAIT).await.unwrap();
+            let query = "SELECT message, recorded_ms, cause, (SELECT count(*) FROM alerts) FROM completed_tasks";
+            let rows: Vec<(String, i64, Option<String>, i64)> =
+                sqlx::query_as(query).fetch_all(&mut today.writer).await.unwrap();
+            assert_eq!(rows, [("why".to_owned(), 5, cause, alerts)]);
+        }
+    }
 
     #[tokio::test]
     async fn only_the_newest_damaged_file_is_kept_even_for_a_bare_file_name() {
