@@ -1,8 +1,5 @@
 //! Up to 0.32.0, the Database dialog made ordinary apps. This gives each stored version of them `service.database`.
 
-use std::error::Error;
-
-use model::stored;
 use serde_json::Value;
 
 /// For each of the dialog's engines: the path of its data, and the variable with its password.
@@ -12,12 +9,8 @@ const ENGINES: [(&str, &str, &str); 3] = [
     ("redis", "/data", "REDISCLI_AUTH"),
 ];
 
-pub(crate) fn declare(path: &str, value: &[u8]) -> Result<Option<Vec<u8>>, Box<dyn Error>> {
-    let Some(rest) = path.strip_prefix("/marathon/apps/") else { return Ok(None) };
-    if !matches!(Vec::from_iter(rest.split('/'))[..], [_, "versions", _]) {
-        return Ok(None);
-    }
-    let ((variant, json), times): ((u32, &str), _) = stored::decode_first(value)?;
+/// The new JSON of an app, if it has to change.
+pub(crate) fn declare(json: &str) -> serde_json::Result<Option<String>> {
     // Parsing every version of 10,000 apps would hold up the first leader.
     if !ENGINES.iter().any(|(_, _, variable)| json.contains(variable)) {
         return Ok(None);
@@ -27,7 +20,7 @@ pub(crate) fn declare(path: &str, value: &[u8]) -> Result<Option<Vec<u8>>, Box<d
         return Ok(None);
     };
     app["service"]["database"] = engine.into();
-    Ok(Some([&postcard::to_vec(&(variant, app.to_string()))?, times].concat()))
+    Ok(Some(app.to_string()))
 }
 
 /// The dialog named the volume and the password's secret after the app. The image was the user's choice.

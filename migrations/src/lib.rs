@@ -1,21 +1,53 @@
-//! Turns the records that earlier releases have stored into today's, before Marathon's leader loads them.
+//! Turns what earlier releases have stored into today's records, before a core loads them.
 //!
-//! The schemas of the history are in `sqlite`, beside this crate.
+//! Up to format 24, records were postcard, and began with the number of a variant. The modules here have copies of their
+//! types, which never change, with the names that the fields have in format 25. The schemas of the history are in
+//! `sqlite`, beside this crate.
 //!
-//! **Invariant:** each write replaces one record, and migrating its result changes nothing. So a migration can be
-//! interrupted after any write and repeated. A restored backup lacks the mark, and takes the same way.
+//! **Invariant:** a record tells by its first byte whether it has been migrated, and one that moves is written before
+//! the old one is deleted. So a migration can be interrupted after any write and repeated. A backup has the mark that
+//! it had when it was made, and takes the same way.
 #![forbid(unsafe_code)]
+
+#[macro_use]
+mod earlier;
 
 mod cron;
 mod databases;
+mod definitions;
+mod hosted;
 mod jobs;
+pub mod journal;
+mod marathon;
+mod master;
 
-use model::{RecordWrite, formats};
+use std::collections::{BTreeMap, BTreeSet};
 
-/// The folder of the [`MARK`].
-pub const PREFIX: &str = "/migrations";
-/// The record with the feature level to which all others have been migrated.
-pub const MARK: &str = "/migrations/marathon";
+use bytes::Bytes;
+use model::{RecordWrite, stored};
+
+pub use self::definitions::definition;
+use self::earlier::Outcome;
+
+/// The format of today's records. It rises with each migration, whatever the feature level is.
+const FORMAT: u32 = 25;
+
+/// Where the records of volumes were up to format 24.
+pub const EARLIER_SETS: &str = "/marathon-extensions/residences";
+
+/// The records of one election's leader, which alone may write them.
+#[derive(Debug)]
+pub struct Owner {
+    /// The path of the record with the format to which the others have been migrated.
+    pub mark: &'static str,
+    /// The records that replace one of an earlier format. None, if it is not this owner's.
+    convert: fn(path: &str, value: &[u8], format: u32) -> Outcome<Vec<RecordWrite>>,
+}
+
+/// The leading Mesos master.
+pub const MASTER: Owner = Owner { mark: "/migrations/master", convert: master::convert };
+/// Marathon's leader, with the cores that it hosts.
+pub const MARATHON: Owner = Owner { mark: "/migrations/marathon", convert: marathon::convert };
 
 /// A record that a migration cannot read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -25,36 +57,59 @@ pub struct Damaged {
     reason: String,
 }
 
-/// Returns a record's new value, if it has to change.
-type Step = fn(path: &str, value: &[u8]) -> Result<Option<Vec<u8>>, Box<dyn std::error::Error>>;
-
-const STEPS: [Step; 2] = [databases::declare, jobs::respell_schedules];
-
-/// The writes that bring `records` up to date, of which the last one sets the [`MARK`]. `mark` is its present value.
-///
-/// # Errors
-/// If a record is damaged.
-pub fn upgrade<'a>(
-    mark: Option<&[u8]>,
-    records: impl Iterator<Item = (&'a str, &'a [u8])>,
-) -> Result<Vec<RecordWrite>, Damaged> {
-    let level = formats::LEVEL.to_string();
-    if mark == Some(level.as_bytes()) {
-        return Ok(Vec::new());
-    }
-    let mut writes = Vec::new();
-    // A record without a value is only a folder.
-    for (path, value) in records.filter(|(_, value)| !value.is_empty()) {
-        let mut changed: Option<Vec<u8>> = None;
-        for step in STEPS {
-            let new = step(path, changed.as_deref().unwrap_or(value))
-                .map_err(|error| Damaged { path: path.to_owned(), reason: error.to_string() })?;
-            changed = new.or(changed);
+impl Owner {
+    /// The writes that bring its `records` up to date, of which the last one sets the mark. `mark` is the present value of
+    /// that. The records come in the order of their paths, and those of others may be among them.
+    ///
+    /// # Errors
+    /// If a record is damaged.
+    pub fn upgrade<'a>(
+        &self,
+        mark: Option<&Bytes>,
+        records: impl Iterator<Item = (&'a str, &'a Bytes)>,
+    ) -> Result<Vec<RecordWrite>, Damaged> {
+        let format = mark.and_then(|it| str::from_utf8(it).ok()?.parse().ok()).unwrap_or(0);
+        if format >= FORMAT {
+            return Ok(Vec::new());
         }
-        writes.extend(changed.map(|value| RecordWrite::put(path, value)));
+        let (mut writes, mut overwritten) = (Vec::new(), BTreeSet::new());
+        for (path, value) in records.filter(|(_, value)| is_earlier(value)) {
+            // The parts of a deployment that was one record replace any that an earlier leader has left there.
+            if overwritten.contains(path) {
+                continue;
+            }
+            let new = (self.convert)(path, value, format)
+                .map_err(|error| Damaged { path: path.to_owned(), reason: error.to_string() })?;
+            let has_moved = new.last().is_some_and(|it| it.path != path);
+            overwritten.extend(new.iter().rev().skip(1).map(|it| it.path.clone()));
+            writes.extend(new);
+            writes.extend(has_moved.then(|| RecordWrite::delete(path)));
+        }
+        writes.push(RecordWrite::put(self.mark, FORMAT.to_string()));
+        Ok(writes)
     }
-    writes.push(RecordWrite::put(MARK, level));
-    Ok(writes)
+}
+
+/// `records` as they are once they have been migrated, for a reader that cannot wait for their leader. One that is damaged
+/// stays as it is.
+pub fn as_today<'a>(
+    records: impl Iterator<Item = (&'a str, &'a Bytes)>,
+) -> BTreeMap<String, Bytes> {
+    let mut today = BTreeMap::new();
+    for (path, value) in records {
+        let owners = [MASTER, MARATHON].into_iter().filter(|_| is_earlier(value));
+        let new = Vec::from_iter(owners.flat_map(|it| (it.convert)(path, value, 0)).flatten());
+        if new.is_empty() {
+            today.insert(path.to_owned(), value.clone());
+        }
+        today.extend(new.into_iter().filter_map(|it| Some((it.path, it.value?))));
+    }
+    today
+}
+
+/// A record without a value is only a folder.
+fn is_earlier(value: &[u8]) -> bool {
+    !value.is_empty() && !stored::is_record(value)
 }
 
 #[cfg(test)]

@@ -1,98 +1,123 @@
-//! Migrates records as 0.32.0 has written them.
+//! Migrates records as earlier releases have written them, and loads the result with today's cores.
+//!
+//! A record is given as its bytes, or as a tuple: postcard writes the fields of a struct and the number of a variant as
+//! it writes a tuple of them.
 
-use std::collections::BTreeMap;
+mod hosted;
+mod jobs;
+mod journal;
+mod marathon;
+mod master;
 
-use model::stored;
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use super::*;
 
-type Records = BTreeMap<String, Vec<u8>>;
+type Records = BTreeMap<String, Bytes>;
 
-const TIMES: [i64; 3] = [1_700_000_000_003, 1_700_000_000_002, 1_700_000_000_001];
+/// An `Option` without a value.
+const NONE: Option<()> = None;
 
-fn redis(id: &str, volume: &str) -> Value {
-    json!({"id": id, "service": {"dockerDefaults": true},
-        "env": {"REDISCLI_AUTH": {"secret": "pw"}}, "secrets": {"pw": {"source": format!("{id}-password")}},
-        "container": {"volumes": [{"containerPath": "/data", "hostPath": format!("volume:{volume}")}]}})
+fn bytes(record: impl Serialize) -> Vec<u8> {
+    postcard::to_vec(&record).unwrap()
 }
 
-fn job(cron: &str) -> Vec<u8> {
-    let json = json!({"id": "/report", "task": {"cmd": "true"}, "schedules": [{"cron": cron}]});
-    postcard::to_vec(&(4_u32, "/report", json.to_string(), "*", None::<String>, TIMES[0])).unwrap()
+/// In the first version of its type.
+fn first(record: impl Serialize) -> Vec<u8> {
+    bytes((0_u32, record))
 }
 
-fn earlier() -> Records {
-    let version = |app: Value| postcard::to_vec(&(0_u32, app.to_string(), TIMES)).unwrap();
-    let all = [
-        ("/marathon/apps/shop_cache/versions", Vec::new()),
-        ("/marathon/apps/shop_cache/versions/1", version(redis("/shop/cache", "cache-data"))),
-        ("/marathon/apps/shop_cache/versions/2", version(redis("/shop/cache", "cache-data"))),
-        ("/marathon/apps/shop_own/versions/1", version(redis("/shop/own", "shared"))),
-        ("/jobs/definitions/report", job("0 0 * * jan")),
-        (
-            "/marathon-extensions/changes/1/p0",
-            postcard::to_vec(&(0_u32, 0_u32, job("0 0 * mon *"))).unwrap(),
-        ),
-    ];
-    all.into_iter().map(|(path, value)| (path.to_owned(), value)).collect()
+fn records<const N: usize>(folder: &str, all: [(&str, Vec<u8>); N]) -> Records {
+    all.into_iter().map(|(path, value)| (format!("{folder}/{path}"), value.into())).collect()
+}
+
+fn listed(records: &Records) -> impl Iterator<Item = (&str, &Bytes)> {
+    records.iter().map(|(path, value)| (path.as_str(), value))
 }
 
 fn writes(records: &Records) -> Result<Vec<RecordWrite>, Damaged> {
-    let all = records.iter().map(|(path, value)| (path.as_str(), value.as_slice()));
-    upgrade(records.get(MARK).map(Vec::as_slice), all)
+    let of = |owner: Owner| owner.upgrade(records.get(owner.mark), listed(records));
+    Ok([of(MASTER)?, of(MARATHON)?].concat())
 }
 
 /// Applies at most `count` of the migration's writes.
-fn migrated(mut records: Records, count: usize) -> Records {
+fn interrupted(mut records: Records, count: usize) -> Records {
     for RecordWrite { path, value } in writes(&records).unwrap().into_iter().take(count) {
-        records.insert(path, value.unwrap().into());
+        match value {
+            Some(value) => records.insert(path, value),
+            None => records.remove(&path),
+        };
     }
     records
 }
 
-#[test]
-fn every_version_of_a_database_from_the_dialog_is_declared_and_no_other_app() {
-    let records = migrated(earlier(), usize::MAX);
-    let declared =
-        ["shop_cache/versions/1", "shop_cache/versions/2", "shop_own/versions/1"].map(|path| {
-            let (_, json, times): (u32, &str, [i64; 3]) =
-                stored::decode(&records[&format!("/marathon/apps/{path}")]).unwrap();
-            assert_eq!(times, TIMES);
-            serde_json::from_str::<Value>(json).unwrap()["service"]["database"].clone()
-        });
-    assert_eq!(declared, [json!("redis"), json!("redis"), Value::Null]);
+/// Without the marks.
+fn migrated(records: Records) -> Records {
+    let mut records = interrupted(records, usize::MAX);
+    records.retain(|path, _| !path.starts_with("/migrations/"));
+    records
 }
 
-#[test]
-fn a_refused_schedule_is_respelled_in_its_job_and_in_the_history_of_its_project() {
-    let records = migrated(earlier(), usize::MAX);
-    let cron = |record: &[u8]| {
-        let (_, _, json): (u32, &str, &str) = stored::decode(record).unwrap();
-        serde_json::from_str::<Value>(json).unwrap()["schedules"][0]["cron"].clone()
-    };
-    assert_eq!(cron(&records["/jobs/definitions/report"]), "0 0 * * 1");
-    let (_, _, in_change): (u32, u32, &[u8]) =
-        stored::decode(&records["/marathon-extensions/changes/1/p0"]).unwrap();
-    assert_eq!(cron(in_change), "0 0 * 1 *");
+#[track_caller]
+fn assert_shows(value: &impl std::fmt::Debug, parts: &[&str]) {
+    let shown = format!("{value:?}");
+    for part in parts {
+        assert!(shown.contains(part), "`{part}` is missing in {shown}");
+    }
+}
+
+fn of_every_kind() -> Records {
+    let all = [marathon::first_release(), marathon::later(), hosted::earlier(), jobs::earlier()];
+    all.into_iter().flatten().chain(master::earlier()).collect()
 }
 
 #[test]
 fn a_migration_that_is_interrupted_after_any_write_ends_the_same() {
-    let (whole, count) = (migrated(earlier(), usize::MAX), writes(&earlier()).unwrap().len());
-    assert_eq!(count, 5);
-    for done in 0..=count {
-        assert_eq!(migrated(migrated(earlier(), done), usize::MAX), whole, "after {done} writes");
+    for mark in [None, Some("24")] {
+        let mut earlier = of_every_kind();
+        earlier.extend(mark.map(|it| (MARATHON.mark.to_owned(), it.into())));
+        let whole = interrupted(earlier.clone(), usize::MAX);
+        for done in 0..=writes(&earlier).unwrap().len() {
+            let resumed = interrupted(interrupted(earlier.clone(), done), usize::MAX);
+            assert_eq!(resumed, whole, "after {done} writes");
+        }
+        assert_eq!(writes(&whole), Ok(Vec::new()));
     }
-    assert_eq!(writes(&whole), Ok(Vec::new()));
+}
+
+#[test]
+fn no_record_is_left_in_an_earlier_format_or_a_second_tree() {
+    for (path, value) in migrated(of_every_kind()) {
+        let tree = path.split('/').nth(1).unwrap();
+        assert!(["jobs", "marathon", "master"].contains(&tree), "{path}");
+        assert!(stored::is_record(&value), "{path}");
+    }
+}
+
+#[test]
+fn the_records_of_others_are_left_alone() {
+    let others = records("", [("cluster/features", vec![0, 24]), ("accounts/a", b"{}".to_vec())]);
+    assert_eq!(migrated(others.clone()), others);
+}
+
+#[test]
+fn a_master_that_does_not_lead_reads_the_same_before_during_and_after_a_migration() {
+    let mut earlier = of_every_kind();
+    earlier.retain(|path, _| path.starts_with(EARLIER_SETS) || path.starts_with("/master/agents"));
+    let today = migrated(earlier.clone());
+    assert_eq!(today.len(), 2);
+    for done in 0..=writes(&earlier).unwrap().len() {
+        let mut seen = as_today(listed(&interrupted(earlier.clone(), done)));
+        seen.retain(|path, _| !path.starts_with("/migrations/"));
+        assert_eq!(seen, today, "after {done} writes");
+    }
 }
 
 #[test]
 fn a_damaged_record_is_named() {
-    let records = Records::from([("/jobs/definitions/report".to_owned(), vec![4, 9])]);
-    let error = writes(&records).unwrap_err().to_string();
+    let error = writes(&records("/jobs", [("definitions/report", vec![4, 9])])).unwrap_err();
     assert_eq!(
-        error,
+        error.to_string(),
         "record `/jobs/definitions/report` cannot be migrated: the data ends in the middle of a value"
     );
 }

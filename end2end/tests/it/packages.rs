@@ -58,12 +58,16 @@ const PURGE: &str = r#"
     case $FILE in /backups/*) test -f "$FILE" ;; *) test ! -e "$FILE" ;; esac"#;
 
 /// A file with data of users, and what else such a machine has.
-const PLACES: [(&str, &str); 9] = [
+const PLACES: [(&str, &str); 10] = [
     ("/var/lib/ekiden/agent/volumes/data/a/file", ""),
     ("/var/lib/ekiden/agent/volumes/repositories/a/config", ""),
     ("/var/lib/ekiden/agent/volumes/copies/a/file", ""),
     ("/var/lib/ekiden/agent/left-2026/volumes/data/a/file", ""),
     ("/var/lib/ekiden/master/log/1", "touch /var/lib/ekiden/master/identity"),
+    (
+        "/var/lib/ekiden/master/snapshots/1",
+        r#"touch /var/lib/ekiden/master/identity; echo /marathon-extensions/residences/db > "$FILE""#,
+    ),
     (
         "/srv/my work/volumes/data/a/file",
         r#"mkdir '/srv/my work/meta'; echo 'MESOS_WORK_DIR="/srv/my work"' >> /etc/default/ekiden-agent"#,
@@ -138,7 +142,7 @@ async fn a_release_has_the_same_files_in_each_format_and_purging_spares_the_data
         let variables = [format!("--env=FILE={file}"), format!("--env=SETUP={setup}")];
         let mut args = vec!["run", "--rm", "--network=none", &mount, &variables[0], &variables[1]];
         let script = format!("{DPKG}{script}");
-        args.push("--env=DATA=/marathon-extensions/residences/db");
+        args.push("--env=DATA=/marathon/volumes/sets/db");
         args.extend(["docker.io/busybox", "sh", "-exc", &script]);
         docker(&args).await
     };

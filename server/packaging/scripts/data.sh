@@ -53,9 +53,10 @@ has_repositories() {
 }
 
 # Whether a master has records of volumes here. The passwords of their snapshots, on whichever machine, are derived from
-# the cluster secret, which agents that joined with a token do not have.
+# the cluster secret, which agents that joined with a token do not have. The second path is that of records which no
+# leader has migrated yet.
 has_records() {
-    [ -f "$1/identity" ] && grep -rqsF /marathon-extensions/residences/ "$1/snapshots" "$1/log"
+    [ -f "$1/identity" ] && grep -rqsF -e /marathon/volumes/sets/ -e /marathon-extensions/residences/ "$1/snapshots" "$1/log"
 }
 
 # Prints a line for each place that has data of users, or what opens such data.

@@ -1,13 +1,15 @@
 //! `ekiden init --from`: the backup of a lost cluster, from which a new one goes on.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use bytes::Bytes;
 use coordination::{Config, StateMachine};
 use host::clock::Clock;
 use host::{durable, restic, settings_file};
-use model::RecordWrite;
 use model::copying::Remote;
+use model::{RecordWrite, Timestamp};
 use web::offsite::{self, Backup, Repository};
 
 use super::settings::CLUSTER_SECRET;
@@ -70,11 +72,46 @@ impl Origin {
     /// The new cluster knows no machine of the old one, so it waits for none, and a rehearsal talks to none.
     fn amendments(&self, state: &StateMachine) -> Vec<RecordWrite> {
         let now = Clock.wall();
-        let changed = state.platform().iter().filter_map(|(path, it)| {
-            master_core::record::without_machines(path, &it.value, now)
-                .or_else(|| marathon_core::records::without_machines(path, &it.value))
-        });
+        let stored = state.platform().iter().map(|(path, it)| (path, &it.value));
+        let changed = without_machines(&stored.collect(), now);
         let rehearsal = offsite::rehearse_with(state, &self.repository, &self.backup, now);
-        changed.chain(web::machines::forget_all(state)).chain([rehearsal]).collect()
+        changed.into_iter().chain(web::machines::forget_all(state)).chain([rehearsal]).collect()
+    }
+}
+
+/// The cores know only today's records, so those of an earlier release are migrated first.
+fn without_machines(stored: &BTreeMap<&str, &Bytes>, now: Timestamp) -> Vec<RecordWrite> {
+    let all = || stored.iter().map(|(path, value)| (*path, *value));
+    let migrated = [migrations::MASTER, migrations::MARATHON].into_iter().flat_map(|owner| {
+        // The leader finds a damaged record again, names it, and loads nothing.
+        owner.upgrade(stored.get(owner.mark).copied(), all()).unwrap_or_default()
+    });
+    let migrated = Vec::from_iter(migrated);
+    let mut records = BTreeMap::from_iter(all().map(|(path, value)| (path, Some(value))));
+    records.extend(migrated.iter().map(|it| (it.path.as_str(), it.value.as_ref())));
+    let changed = Vec::from_iter(records.into_iter().filter_map(|(path, value)| {
+        master_core::record::without_machines(path, value?, now)
+            .or_else(|| marathon_core::records::without_machines(path, value?))
+    }));
+    [migrated, changed].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use master_core::record::{Admission, Record};
+
+    use super::*;
+
+    #[test]
+    fn the_backup_of_an_earlier_release_loses_its_machines_too() {
+        let (agent, socket) = ("/master/agents/S0", "/marathon-extensions/network/sockets/S0");
+        let values = [&b"\0\0\0\x0a\0"[..], b"\0\0\x0a\0\0\x02\x50"].map(Bytes::from_static);
+        let stored = BTreeMap::from_iter([agent, socket].into_iter().zip(&values));
+        let now = Timestamp::from_millis(9);
+        let writes = without_machines(&stored, now);
+        let last = BTreeMap::from_iter(writes.iter().map(|it| (it.path.as_str(), &it.value)));
+        assert_eq!([last[socket], last["/marathon/network/sockets/S0"]], [&None, &None]);
+        let record = Record::read(agent, last[agent].as_ref().unwrap()).unwrap();
+        assert!(matches!(record, Record::Agent(it) if it.admission == Admission::Gone(now)));
     }
 }

@@ -258,7 +258,7 @@ impl Agent {
     }
 
     fn journal(entry: Entry) -> Effect {
-        Effect::Journal(Record::V1(entry))
+        Effect::Journal(Record { entry })
     }
 
     /// The executor of a container, unless the container has ended.

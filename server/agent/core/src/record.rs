@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use model::identity::{instance_of, is_run};
 use model::stored;
 use model::{AgentId, ContainerId, Epoch, FrameworkId, TaskId};
@@ -19,11 +20,11 @@ use crate::executor::{End, Ending, Parent};
 use crate::holdings::{Change, Folder};
 use crate::task::TaskKey;
 
-/// A journal record, tagged with its format version.
+/// A journal record. The names of all fields and variants in it are stored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Record {
-    /// The first format.
-    V1(Entry),
+pub struct Record {
+    /// What has happened.
+    pub entry: Entry,
 }
 
 /// The content of a record.
@@ -232,15 +233,15 @@ pub enum Entry {
 /// An encoded protobuf message.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Proto(Vec<u8>);
+pub struct Proto(Bytes);
 
 impl Proto {
     pub(crate) fn of(message: &impl Message) -> Self {
-        Self(message.encode_to_vec())
+        Self(message.encode_to_vec().into())
     }
 
     pub(crate) fn read<M: Message + Default>(&self) -> Result<M, UnreadableRecord> {
-        M::decode(self.0.as_slice()).map_err(|error| UnreadableRecord(error.to_string()))
+        M::decode(&self.0[..]).map_err(|error| UnreadableRecord(error.to_string()))
     }
 }
 
@@ -259,7 +260,7 @@ impl Record {
     /// The bytes that go into the journal.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        postcard::to_vec(self).expect("postcard can encode every field of a record")
+        stored::to_record(self)
     }
 
     /// Decodes what [`Record::to_bytes`] has encoded.
@@ -267,7 +268,7 @@ impl Record {
     /// # Errors
     /// If the bytes are not a record in a known format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, UnreadableRecord> {
-        stored::decode(bytes).map_err(|error| UnreadableRecord(error.to_string()))
+        stored::from_record(bytes).map_err(|error| UnreadableRecord(error.to_string()))
     }
 
     /// Whether the record must be synced to disk so that it survives a power failure. Task records and update records
@@ -275,7 +276,7 @@ impl Record {
     /// The exceptions are the launch and the success of a job's run, which would otherwise be repeated.
     #[must_use]
     pub fn is_synced(&self) -> bool {
-        let Record::V1(entry) = self;
+        let Record { entry } = self;
         let is_of_run = |task: &TaskId| instance_of(task).is_some_and(|(it, _)| is_run(&it));
         if let Entry::Taken { info, .. } = entry {
             return info.read().is_ok_and(|it: v1::TaskInfo| {
@@ -301,7 +302,7 @@ impl Record {
     /// What a new agent takes over from the journal of the one before it: reservations and volumes.
     #[must_use]
     pub fn inherited(mut journal: Vec<Self>) -> Vec<Self> {
-        journal.retain(|Record::V1(entry)| {
+        journal.retain(|Record { entry }| {
             matches!(
                 entry,
                 Entry::Converted(_)
@@ -311,7 +312,7 @@ impl Record {
             )
         });
         if !journal.is_empty() {
-            journal.push(Record::V1(Entry::Left));
+            journal.push(Record { entry: Entry::Left });
         }
         journal
     }
@@ -350,137 +351,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn v1_records_stay_readable() {
-        let (framework, task) = (FrameworkId::from("f"), TaskId::from("t"));
-        let proto = || Proto(vec![10, 1, 97]);
-        let encodings: [(Entry, &[u8]); 12] = [
-            (Entry::Admitted { agent: "S0".into() }, &[0, 2, b'S', b'0']),
-            (Entry::Follows { epoch: Epoch(300) }, &[1, 172, 2]),
-            (Entry::Framework { info: proto() }, &[2, 3, 10, 1, 97]),
-            (
-                Entry::Taken {
-                    framework: framework.clone(),
-                    launch_id: "l".to_owned(),
-                    info: proto(),
-                    container: "c".into(),
-                },
-                &[3, 1, b'f', 1, b'l', 3, 10, 1, 97, 1, b'c'],
-            ),
-            (
-                Entry::Updated {
-                    framework: framework.clone(),
-                    task: task.clone(),
-                    status: proto(),
-                },
-                &[4, 1, b'f', 1, b't', 3, 10, 1, 97],
-            ),
-            (
-                Entry::Acknowledged {
-                    framework: framework.clone(),
-                    task: task.clone(),
-                    uuid: vec![7; 2],
-                },
-                &[5, 1, b'f', 1, b't', 2, 7, 7],
-            ),
-            (
-                Entry::KillOrdered {
-                    framework: framework.clone(),
-                    task: task.clone(),
-                    grace_ms: 300,
-                },
-                &[6, 1, b'f', 1, b't', 172, 2],
-            ),
-            (Entry::OutOfTime { framework: framework.clone(), task }, &[10, 1, b'f', 1, b't']),
-            (Entry::FrameworkEnded { framework }, &[7, 1, b'f']),
-            (Entry::Left, &[8]),
-            (Entry::Generation { generation: 300 }, &[11, 172, 2]),
-            (Entry::Booted { boot: "b".to_owned() }, &[9, 1, b'b']),
-        ];
-        for (entry, bytes) in encodings {
-            let record = Record::V1(entry);
-            let is_synced = matches!(
-                record,
-                Record::V1(Entry::Admitted { .. } | Entry::Left | Entry::Generation { .. })
-            );
-            assert_eq!(record.to_bytes(), [&[0], bytes].concat(), "{record:?}");
-            assert_eq!(Record::from_bytes(&record.to_bytes()), Ok(record.clone()));
-            assert_eq!(record.is_synced(), is_synced);
-        }
-    }
-
-    #[test]
-    fn the_records_of_custom_executors_stay_readable() {
-        let (framework, launch_id, info) = (FrameworkId::from("f"), "l".to_owned(), Proto(vec![7]));
-        let name = ContainerName::listed(crate::container::Kind::Process, "n");
-        let end = End {
-            at: model::Timestamp::from_millis(1),
-            failed_to_launch: false,
-            wait_status: Some(9),
-        };
-        let taken = Entry::ExecutorTaken {
-            framework: framework.clone(),
-            launch_id: launch_id.clone(),
-            info: info.clone(),
-            container: "c".into(),
-        };
-        let encodings: [(Entry, &[u8]); 6] = [
-            (taken, &[12, 1, b'f', 1, b'l', 1, 7, 1, b'c']),
-            (
-                Entry::TaskQueued { name: name.clone(), launch_id, info },
-                &[13, 1, 1, b'n', 1, b'l', 1, 7],
-            ),
-            (Entry::ExecutorStarted { name: name.clone() }, &[14, 1, 1, b'n']),
-            (
-                Entry::KillForwarded { framework, task: "t".into(), grace_ms: Some(5) },
-                &[15, 1, b'f', 1, b't', 1, 5],
-            ),
-            (
-                Entry::ExecutorEnding { name: name.clone(), ending: Ending::NotReregistered },
-                &[16, 1, 1, b'n', 2],
-            ),
-            (Entry::ExecutorEnded { name, end }, &[17, 1, 1, b'n', 2, 0, 1, 18]),
-        ];
-        for (entry, bytes) in encodings {
-            let (record, bytes) = (Record::V1(entry), [&[0], bytes].concat());
-            assert_eq!((record.to_bytes(), Record::from_bytes(&bytes)), (bytes, Ok(record)));
-        }
-    }
-
-    #[test]
-    fn the_records_of_volumes_stay_readable() {
-        let bytes: &[u8] = &[1, b'r', 1, b'v', 1, 2, b'/', b'm', 1, b'n'];
-        let folder: Folder = postcard::from_bytes(bytes).unwrap();
-        assert_eq!(
-            [folder.path("/w"), folder.link("/w")],
-            ["/m/volumes/data/n", "/m/volumes/roles/r/v"]
-        );
-        let change = Change {
-            removed: vec![Proto(vec![5])],
-            added: vec![Proto(vec![6])],
-            created: vec![folder.clone()],
-            destroyed: vec![(folder.clone(), model::Timestamp::from_millis(1))],
-            operation: Some(Proto(vec![7])),
-        };
-        for (entry, bytes) in [
-            (
-                Entry::Converted(change.into()),
-                [&[0, 18, 1, 1, 5, 1, 1, 6, 1], bytes, &[1], bytes, &[2, 1, 1, 7]].concat(),
-            ),
-            (Entry::OperationAcknowledged { uuid: vec![7] }, vec![0, 19, 1, 7]),
-            (
-                Entry::Mounts {
-                    name: ContainerName::listed(crate::container::Kind::Process, "n"),
-                    folders: vec![folder.clone()],
-                },
-                [&[0, 21, 1, 1, b'n', 1], bytes].concat(),
-            ),
-            (
-                Entry::Leased { folder: folder.clone(), is_leased: true },
-                [&[0, 22], bytes, &[1]].concat(),
-            ),
-            (Entry::FolderDeleted { folder }, [&[0, 20], bytes].concat()),
+    fn a_record_round_trips_and_only_some_are_synced() {
+        for (entry, is_synced) in [
+            (Entry::Admitted { agent: "S0".into() }, true),
+            (Entry::Left, true),
+            (Entry::Generation { generation: 300 }, true),
+            (Entry::Follows { epoch: Epoch(300) }, false),
+            (Entry::framework(&v1::FrameworkInfo::default()), false),
+            (Entry::OutOfTime { framework: "f".into(), task: "t".into() }, false),
+            (Entry::Booted { boot: "b".to_owned() }, false),
         ] {
-            assert_eq!(Record::from_bytes(&bytes), Ok(Record::V1(entry)));
+            let record = Record { entry };
+            assert_eq!(record.is_synced(), is_synced, "{record:?}");
+            assert_eq!(Record::from_bytes(&record.to_bytes()), Ok(record));
         }
     }
 

@@ -128,7 +128,7 @@ impl Driver {
     }
 
     async fn write(&mut self, records: &[Record]) -> Result<(), Error> {
-        for Record::V1(entry) in records {
+        for Record { entry } in records {
             if let Entry::Admitted { agent } = entry {
                 self.work_dir.admit(agent.as_str())?;
             }
@@ -137,7 +137,7 @@ impl Driver {
         self.journal.append(records).await?;
         if records
             .iter()
-            .any(|Record::V1(it)| matches!(it, Entry::Converted(_) | Entry::Mounts { .. }))
+            .any(|Record { entry: it }| matches!(it, Entry::Converted(_) | Entry::Mounts { .. }))
         {
             self.describe_volumes().await;
         }

@@ -96,7 +96,7 @@ impl NewFolders {
     /// logged, and tried again before a container mounts any volume.
     pub(crate) async fn create_for(&mut self, records: &[Record], work_dir: &Path) {
         let mut is_due = false;
-        for Record::V1(entry) in records {
+        for Record { entry } in records {
             is_due |= matches!(entry, Entry::Converted(_) | Entry::Mounts { .. });
             if let Entry::Converted(change) = entry {
                 self.0.extend(change.created.iter().cloned());

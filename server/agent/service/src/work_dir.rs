@@ -184,7 +184,7 @@ impl WorkDir {
         records: &[Record],
         config: &AgentConfig,
     ) -> Option<String> {
-        let agent = records.iter().rev().find_map(|Record::V1(entry)| match entry {
+        let agent = records.iter().rev().find_map(|Record { entry }| match entry {
             Entry::Admitted { agent } => Some(Some(agent)),
             Entry::Left => Some(None),
             _ => None,

@@ -10,6 +10,7 @@ mod message;
 use std::fmt;
 
 use proto::mesos::v1;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub use self::message::is_missing_image;
 use crate::TaskState;
@@ -101,6 +102,18 @@ impl fmt::Display for EndCause {
             Self::MachineLost => f.write_str("machine_lost"),
             Self::Other => f.write_str("other"),
         }
+    }
+}
+
+impl Serialize for EndCause {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for EndCause {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Ok(Self::parse(&String::deserialize(from)?).unwrap_or(Self::Other))
     }
 }
 

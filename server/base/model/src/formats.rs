@@ -9,7 +9,8 @@ pub const LEVEL: u16 = 24;
 /// The sample of that level in `end2end/fixtures/data-folders`.
 pub const DATA_FOLDER: &str = "0.33.0";
 
-// The files of one machine. Nobody else reads them, so they need no level. The history counts its own migrations.
+// The files of one machine. Nobody else reads them, so they need no level. The history and the
+// crate `migrations` count their own migrations.
 
 /// The files of a master's log.
 pub const LOG_FILE: u32 = 1;

@@ -20,6 +20,11 @@ impl RecordWrite {
         Self { path: path.into(), value: Some(value.into()) }
     }
 
+    /// Writes `value` in the encoding of [`crate::stored::to_record`].
+    pub fn of(path: &impl ToString, value: &impl Serialize) -> Self {
+        Self::put(path.to_string(), crate::stored::to_record(value))
+    }
+
     /// Deletes the record at `path`.
     pub fn delete(path: impl Into<String>) -> Self {
         Self { path: path.into(), value: None }

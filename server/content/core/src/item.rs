@@ -1,4 +1,4 @@
-//! An image or a tree in the store. It is stored in postcard, so the order of all fields and variants is a format.
+//! An image or a tree in the store. The names of its fields and variants are stored.
 
 use std::collections::BTreeSet;
 

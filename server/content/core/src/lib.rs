@@ -16,6 +16,6 @@ mod snapshot;
 pub use content::{Content, Member, Needs};
 pub use effect::Effect;
 pub use item::{Item, Kind, Name};
-pub use records::{Records, without_machines};
+pub use records::{PREFIX, Records, without_machines};
 pub use request::{Change, Refusal};
 pub use snapshot::{Agent, Snapshot};

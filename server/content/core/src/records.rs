@@ -3,28 +3,34 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::content::Digest;
-use model::stored;
+use model::stored::{self, from_record};
 use model::{AgentId, RecordWrite, VolumeId};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::Item;
 
-const PREFIX: &str = "/marathon-extensions/content";
+/// The folder of these records.
+pub const PREFIX: &str = "/marathon/content";
 
-/// A value with the version of its format, in postcard. A new version is a new variant at the end.
+/// A swept root that is still off site.
 #[derive(Serialize, Deserialize)]
-enum Stored<T> {
-    V1(T),
+pub(crate) struct Leftover {
+    /// Its fingerprint.
+    pub(crate) location: String,
+}
+
+/// The era in which an agent has last reported, and its volumes that were unwritten then.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Unwritten {
+    pub(crate) era: u64,
+    pub(crate) volumes: BTreeSet<VolumeId>,
 }
 
 /// The path of a record.
 #[derive(Debug)]
 pub(crate) enum Path {
     Item(Digest),
-    /// A swept root that is still off site, with the fingerprint of the location.
     Leftover(Digest),
-    /// The era in which an agent has last reported, and its volumes that were unwritten then.
     Unwritten(AgentId),
 }
 
@@ -47,8 +53,7 @@ impl Path {
     }
 
     pub(crate) fn put(self, value: impl Serialize) -> RecordWrite {
-        let value = postcard::to_vec(&Stored::V1(value));
-        RecordWrite::put(self.text(), value.expect("every list in a record has a length"))
+        RecordWrite::of(&self.text(), &value)
     }
 
     pub(crate) fn delete(self) -> RecordWrite {
@@ -60,7 +65,7 @@ impl Path {
 pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
     match Path::parse(path)? {
         path @ Path::Item(_) => {
-            Some(path.put(Item { holders: BTreeSet::new(), ..read(value).ok()? }))
+            Some(path.put(Item { holders: BTreeSet::new(), ..from_record(value).ok()? }))
         }
         path @ Path::Unwritten(_) => Some(path.delete()),
         Path::Leftover(_) => None,
@@ -82,15 +87,17 @@ impl Records {
     /// If it cannot be read.
     pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), stored::Undecodable> {
         match Path::parse(path) {
-            Some(Path::Item(root)) => drop(self.items.insert(root, read(value)?)),
-            Some(Path::Leftover(root)) => drop(self.leftovers.insert(root, read(value)?)),
-            Some(Path::Unwritten(agent)) => drop(self.unwritten.insert(agent, read(value)?)),
+            Some(Path::Item(root)) => drop(self.items.insert(root, from_record(value)?)),
+            Some(Path::Leftover(root)) => {
+                let Leftover { location } = from_record(value)?;
+                self.leftovers.insert(root, location);
+            }
+            Some(Path::Unwritten(agent)) => {
+                let Unwritten { era, volumes } = from_record(value)?;
+                self.unwritten.insert(agent, (era, volumes));
+            }
             None => {}
         }
         Ok(())
     }
-}
-
-fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, stored::Undecodable> {
-    stored::decode(value).map(|Stored::V1(it)| it)
 }

@@ -1,7 +1,6 @@
 //! What a definition takes from the content store: its images, and the trees that it mounts or fetches.
 
 use model::content::{COPY_PREFIX, Digest, FILES_PREFIX, ImageName};
-use serde_json::Value;
 
 use crate::{Body, Fetch, RunSpec, Storage};
 
@@ -119,27 +118,4 @@ impl RunSpec {
         let images = workloads.iter_mut().filter_map(|it| it.container.as_mut()?.docker.as_mut());
         images.for_each(|it| pin(&mut it.image));
     }
-}
-
-/// Compat: before 0.27.0, what began with `files:` or `copy:` was a relative path. Puts `./` in front of those in a stored
-/// definition, and returns whether there were any.
-pub fn spell_out_relative_paths(definition: &mut Value) -> bool {
-    let Some(members) = definition.as_object_mut() else { return false };
-    let mut has_changed = false;
-    for (name, member) in members {
-        match (name.as_str(), member) {
-            ("hostPath" | "host" | "uri", Value::String(path))
-                if path.starts_with(FILES_PREFIX) || path.starts_with(COPY_PREFIX) =>
-            {
-                path.insert_str(0, "./");
-                has_changed = true;
-            }
-            ("container", inner) => has_changed |= spell_out_relative_paths(inner),
-            ("containers" | "volumes" | "fetch" | "artifacts", Value::Array(all)) => {
-                all.iter_mut().for_each(|it| has_changed |= spell_out_relative_paths(it));
-            }
-            _ => {}
-        }
-    }
-    has_changed
 }

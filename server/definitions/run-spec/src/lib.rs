@@ -60,7 +60,7 @@ pub use container::{
     Container, ContainerNetwork, Containerizer, Docker, Ipc, Linux, Networking, Parameter,
     PortDefinition, PortMapping, Protocol, Seccomp,
 };
-pub use content::{OwnCopy, Root, Tree, spell_out_relative_paths};
+pub use content::{OwnCopy, Root, Tree};
 pub use default_network::{name_networks, name_pod_networks};
 pub use domains::VirtualHost;
 pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};

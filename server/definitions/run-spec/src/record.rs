@@ -1,9 +1,8 @@
 //! A definition is stored as its canonical JSON.
 //!
-//! If an older record lacks a field, the field gets its default. The JSON needs no format version of its own, because
-//! the enclosing record has one.
+//! A field that the record lacks gets its default.
 
-use super::{InvalidDefinition, RunSpec, read, spell_out_relative_paths};
+use super::{InvalidDefinition, RunSpec, read};
 use crate::render;
 
 impl RunSpec {
@@ -22,16 +21,6 @@ impl RunSpec {
     /// # Errors
     /// If the bytes do not contain a valid definition.
     pub fn restore(record: &[u8]) -> Result<Self, InvalidDefinition> {
-        Self::of_record(record).or_else(|invalid| {
-            let mut former = serde_json::from_slice(record).unwrap_or_default();
-            if !spell_out_relative_paths(&mut former) {
-                return Err(invalid);
-            }
-            Self::of_record(former.to_string().as_bytes())
-        })
-    }
-
-    fn of_record(record: &[u8]) -> Result<Self, InvalidDefinition> {
         // Inside a string the quotes would be escaped, and no label or variable of an app has a list as its value.
         if str::from_utf8(record).is_ok_and(|text| text.contains(r#""containers":["#)) {
             return Self::assemble_pod(read(record)?);

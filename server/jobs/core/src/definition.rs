@@ -15,7 +15,7 @@ use wire::jobs::{self as json, UNLIMITED};
 use wire::marathon::PostedApp;
 use wording::unknown::{dropped, members, unknown};
 
-use crate::dialect::{chronos, metronome};
+use crate::dialect::chronos;
 use crate::{JobId, Schedule};
 
 /// The members of an app that mean something for a job.
@@ -72,16 +72,7 @@ pub struct Definition {
     pub(crate) defaults: Defaults,
     /// The size of `json`.
     pub(crate) bytes: usize,
-    pub(crate) rules: Rules,
-}
-
-/// The rules for schedules under which a definition is stored. Version 0.26.0 has corrected them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rules {
-    Current,
-    Former,
-    /// The former ones, by which it was due at other times.
-    Outdated,
+    pub(crate) is_rescheduled: bool,
 }
 
 impl Definition {
@@ -118,7 +109,7 @@ impl Definition {
             dependencies,
             defaults,
             bytes,
-            rules: Rules::Current,
+            is_rescheduled: false,
         })
     }
 
@@ -128,24 +119,9 @@ impl Definition {
         Self::parse(json, defaults, Timestamp::default()).ok()
     }
 
-    /// Like [`Self::parse`], for a definition that was stored under the former rules.
-    pub(crate) fn parse_former(
-        mut json: json::Definition,
-        defaults: Defaults,
-        version: Timestamp,
-    ) -> Result<Self, InvalidDefinition> {
-        let before = Vec::from_iter(json.schedules.iter().map(Schedule::former));
-        metronome::correct(&mut json);
-        let new = Self::parse(json, defaults, version)?;
-        let mut pairs = new.schedules.iter().zip(before);
-        let agree =
-            pairs.all(|(now, before)| before.is_none_or(|it| now.agrees_with(&it, version)));
-        Ok(Self { rules: if agree { Rules::Former } else { Rules::Outdated }, ..new })
-    }
-
-    /// Whether it is due at other times than when it was stored. Storing it again ends that.
+    /// Whether an upgrade has changed the times at which it is due. Storing it again ends that.
     pub fn is_rescheduled(&self) -> bool {
-        self.rules == Rules::Outdated
+        self.is_rescheduled
     }
 
     /// The same job with its image pinned, as by [`RunSpec::pin_images`]; `None` if that changes nothing.

@@ -2,28 +2,22 @@
 
 use std::sync::Arc;
 
-use model::cause::EndCause;
-use model::stored;
+use model::stored::from_record;
 use model::{FrameworkId, RecordWrite, Timestamp};
-use run_spec::{InvalidDefinition, spell_out_relative_paths};
 use serde::{Deserialize, Serialize};
-use wire::jobs as json;
 
-use crate::definition::Rules;
 use crate::job::Ledger;
 use crate::{Defaults, Definition, Job, JobId, Run, Snapshot};
 
 /// All records are below this path.
 pub const PREFIX: &str = "/jobs";
 
-/// In postcard. A new version of a record is a new variant at the end.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Record {
-    Framework(FrameworkId),
-    FormerDefinition(Stored),
+    Framework { id: FrameworkId },
+    Definition(Stored),
     Ledger(JobId, Ledger),
     Run(JobId, Arc<Run>),
-    Definition(Stored),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -32,33 +26,22 @@ pub(crate) struct Stored {
     json: String,
     defaults: Defaults,
     version: Timestamp,
+    is_rescheduled: bool,
 }
 
 impl Record {
     pub(crate) fn of(definition: &Definition) -> Self {
-        let (job, json) = (definition.id().clone(), serde_json::json!(definition.json).to_string());
-        let stored = Stored {
-            job,
-            json,
+        Self::Definition(Stored {
+            job: definition.id().clone(),
+            json: serde_json::json!(definition.json).to_string(),
             defaults: definition.defaults.clone(),
             version: definition.task.version,
-        };
-        match definition.rules {
-            Rules::Current => Self::Definition(stored),
-            Rules::Former | Rules::Outdated => Self::FormerDefinition(stored),
-        }
+            is_rescheduled: definition.is_rescheduled,
+        })
     }
 
-    /// A run is followed by the cause of each attempt that has ended. Earlier versions stop before those, and read the messages.
     pub(crate) fn put(&self) -> RecordWrite {
-        let attempts = if let Self::Run(_, run) = self { &run.attempts[..] } else { &[] };
-        let ends = attempts.iter().filter_map(|it| it.end.as_ref());
-        let causes = Vec::from_iter(ends.map(|it| it.cause.as_ref().map(EndCause::to_string)));
-        let value = match causes.is_empty() {
-            true => postcard::to_vec(self),
-            false => postcard::to_vec(&(self, causes)),
-        };
-        RecordWrite::put(self.path(), value.expect("every list in a record has a length"))
+        RecordWrite::of(&self.path(), self)
     }
 
     pub(crate) fn delete(&self) -> RecordWrite {
@@ -67,8 +50,8 @@ impl Record {
 
     fn path(&self) -> String {
         match self {
-            Self::Framework(_) => format!("{PREFIX}/framework"),
-            Self::Definition(it) | Self::FormerDefinition(it) => {
+            Self::Framework { .. } => format!("{PREFIX}/framework"),
+            Self::Definition(it) => {
                 format!("{PREFIX}/definitions/{}", it.job.safe_path())
             }
             Self::Ledger(job, _) => format!("{PREFIX}/ledgers/{}", job.safe_path()),
@@ -87,42 +70,20 @@ impl Snapshot {
             return Ok(()); // A folder.
         }
         let orphan = "its job has no definition";
-        let (record, rest) = stored::decode_first(value)?;
-        match record {
-            Record::Framework(id) => self.framework = Some(id),
-            Record::FormerDefinition(it) => self.load_definition(it, Definition::parse_former)?,
-            Record::Definition(it) => self.load_definition(it, Definition::parse)?,
+        match from_record(value)? {
+            Record::Framework { id } => self.framework = Some(id),
+            Record::Definition(Stored { job, json, defaults, version, is_rescheduled }) => {
+                let parsed = Definition::parse(serde_json::from_str(&json)?, defaults, version)?;
+                let definition = Arc::new(Definition { is_rescheduled, ..parsed });
+                self.jobs.insert(job, Arc::new(Job::new(definition)));
+            }
             Record::Ledger(job, ledger) => {
                 Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).ledger = ledger
             }
-            Record::Run(job, mut run) => {
-                let causes: Vec<Option<&str>> = stored::decode(rest).unwrap_or_default();
-                let ends =
-                    Arc::make_mut(&mut run).attempts.iter_mut().filter_map(|it| it.end.as_mut());
-                for (at, end) in ends.enumerate() {
-                    let named = causes.get(at).copied().flatten();
-                    end.cause = EndCause::recorded(named, &end.state, &end.message);
-                }
+            Record::Run(job, run) => {
                 Arc::make_mut(self.jobs.get_mut(&job).ok_or(orphan)?).runs.insert(run.number, run);
             }
         }
-        Ok(())
-    }
-
-    fn load_definition(
-        &mut self,
-        stored: Stored,
-        parse: fn(json::Definition, Defaults, Timestamp) -> Result<Definition, InvalidDefinition>,
-    ) -> Result<(), Box<dyn std::error::Error>> {
-        let Stored { job, json, defaults, version } = stored;
-        let mut definition = parse(serde_json::from_str(&json)?, defaults.clone(), version);
-        if definition.is_err() {
-            let mut former: serde_json::Value = serde_json::from_str(&json)?;
-            if former.get_mut("task").is_some_and(spell_out_relative_paths) {
-                definition = parse(serde_json::from_value(former)?, defaults, version);
-            }
-        }
-        self.jobs.insert(job, Arc::new(Job::new(Arc::new(definition?))));
         Ok(())
     }
 }

@@ -1,5 +1,4 @@
-//! One run of a job. These types are stored as they are: variants may only be added at the end, and a new field needs a new
-//! version in [`crate::records`].
+//! One run of a job. These types are stored as they are, with the names of their fields and variants.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -110,8 +109,6 @@ pub struct End {
     /// Such as `TASK_FAILED`.
     pub state: String,
     pub message: String,
-    /// Why. It is stored after the run; see [`crate::records`].
-    #[serde(skip)]
     pub cause: Option<EndCause>,
 }
 

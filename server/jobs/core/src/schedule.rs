@@ -87,31 +87,6 @@ impl Schedule {
         has_passed.then(|| Self { late_start: Some(time), ..self.clone() })
     }
 
-    /// `json` as masters before 0.26.0 read it; `None` if they cannot.
-    pub(crate) fn former(json: &json::Schedule) -> Option<Self> {
-        let zone = TimeZone::get(json.timezone.as_deref().unwrap_or("UTC")).ok()?;
-        let rule = match &json.cron {
-            Some(line) => Rule::Cron { line: Line::former(line)?, zone },
-            None => series(json, &zone).ok()?,
-        };
-        Some(Self { id: String::new(), json: json.clone(), rule, late_start: None })
-    }
-
-    /// Whether the two are due on the same days, as far as the first 400 after `since` show.
-    pub(crate) fn agrees_with(&self, other: &Self, since: Timestamp) -> bool {
-        let is_same = match (&self.rule, &other.rule) {
-            (Rule::Series { first, .. }, Rule::Series { first: theirs, .. }) => {
-                first.time_zone() == theirs.time_zone()
-            }
-            (own, theirs) => own == theirs,
-        };
-        let next_day = |it: &Timestamp| {
-            Some(Timestamp::from_millis(self.next_after(*it)?.as_millis() + 86_400_000 - 1))
-        };
-        let mut days = std::iter::successors(Some(since), next_day).take(400);
-        is_same || days.all(|it| self.next_after(it) == other.next_after(it))
-    }
-
     /// Its next few times after `time`, by the clocks of its zone.
     pub fn upcoming(&self, time: Timestamp) -> Vec<String> {
         let zone = match &self.rule {

@@ -1,8 +1,7 @@
 //! Change records: who changed what, and with what outcome. This module also reconstructs the tree of apps and groups
 //! as of any recorded change.
 //!
-//! These types are serialised directly to storage. To keep stored records readable, add a new variant only at the end
-//! of its enum, and do not add fields.
+//! These types are stored as they are, with the names of their fields and variants.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -89,8 +88,8 @@ pub enum Outcome {
     /// A client rolled it back.
     RolledBack,
     /// A canary or blue/green upgrade, or a job that the deployment waited for, failed. The string gives the reason.
-    /// The cause is stored apart from it, and is missing only if an earlier version's reason is not understood.
-    Failed(String, #[serde(skip)] Option<Box<Failure>>),
+    /// The cause is missing only if an earlier version's reason is not understood.
+    Failed(String, Option<Box<Failure>>),
     /// The deployment ended while the leader ran an older Ekiden version that does not record outcomes.
     Unknown,
 }

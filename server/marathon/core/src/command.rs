@@ -321,9 +321,7 @@ pub struct Caller {
     pub ip: String,
     /// Path of the request.
     pub uri: String,
-    /// The user or principal that made the request. This field is stored separately, at the end of the change record,
-    /// so that older Ekiden versions ignore it.
-    #[serde(skip)]
+    /// The user or principal that made the request.
     pub user: Option<String>,
 }
 

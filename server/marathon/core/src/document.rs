@@ -11,8 +11,7 @@ pub(crate) const MAX_NAME_BYTES: usize = 2_048;
 pub(crate) const MAX_VALUE_BYTES: usize = 256 * 1_024;
 pub(crate) const MAX_PER_COLLECTION: usize = 10_000;
 
-/// The collection that a document belongs to, which indicates the document's purpose. Variants are serialised by index,
-/// so add new variants at the end of this enum.
+/// The collection that a document belongs to, which indicates the document's purpose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Collection {
     /// Webhooks.

@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use model::AppId;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use wire::domains::{Domain, Https, Name, Settings, Source};
 
 use crate::document::{Collection, Document, DocumentKey};
@@ -71,19 +71,12 @@ pub(crate) fn bare_host(name: &str) -> &str {
     name.split([':', '/']).next().unwrap_or_default().trim_end_matches('.')
 }
 
-/// The value of a document. Existing variants never change.
-#[derive(Serialize, Deserialize)]
-enum Stored<T> {
-    V1(T),
-}
-
 pub(crate) fn encode<T: Serialize>(value: T) -> Bytes {
-    serde_json::to_vec(&Stored::V1(value)).expect("domains serialise to JSON").into()
+    serde_json::to_vec(&value).expect("domains serialise to JSON").into()
 }
 
 fn decode<T: serde::de::DeserializeOwned + Default>(document: Option<&Document>) -> T {
-    let stored = document.and_then(|it| serde_json::from_slice(&it.value).ok());
-    stored.map_or_else(T::default, |Stored::V1(it)| it)
+    document.and_then(|it| serde_json::from_slice(&it.value).ok()).unwrap_or_default()
 }
 
 pub(crate) fn key_of(app: &AppId) -> DocumentKey {

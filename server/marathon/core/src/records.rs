@@ -1,39 +1,46 @@
-//! The durable records: their paths below `/marathon` and their encoding.
+//! The durable records: their paths below `/marathon`, and one type for each.
 //!
 //! Every record is small. There are records for:
 //! * the framework id and the root group's version;
-//! * each app's versions, the pointer to its current version, and its last failure;
+//! * each app's versions, the pointer to its current version, its last failure, its strategy and its scaling;
 //! * each instance that has been launched;
-//! * each running deployment, as a head record plus part records.
+//! * each running deployment and each change, as a head record plus part records;
+//! * groups and documents.
 //!
-//! Values are encoded with postcard and tagged with a format version. Task states and instance conditions are stored by
-//! name, so that their enum variants can be reordered.
+//! The hosted cores have folders of their own. The encoding is that of [`model::stored::to_record`], so the names of
+//! fields and variants are stored.
 
+mod change;
 mod deployment;
 pub(crate) mod exits;
-pub mod extensions;
 mod paths;
 pub(crate) mod project;
 mod stored;
 
 use bytes::Bytes;
-use model::{AppId, FrameworkId, InstanceId, RecordWrite, Timestamp};
-use serde::de::DeserializeOwned;
+use model::stored::{Mark, from_record};
+use model::{AgentId, AppId, FrameworkId, InstanceId, RecordWrite, Timestamp};
+use serde::{Deserialize, Serialize};
+use wire::scaling::Course;
 
+use crate::document::{Document, DocumentKey};
+use crate::identity::DeploymentId;
 use crate::instance::Instance;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::TaskFailure;
+use crate::strategy::{StagedUpgrade, Strategy};
 
-pub(crate) use deployment::{
-    Head, Part, StoredDeployment, put_head, put_parts, read_head, read_part,
+pub(crate) use change::{
+    ChangePart, MAX_GROUP_BYTES, delete_change, group_bytes, put_change, put_change_head,
+    put_group, read_change,
 };
+pub(crate) use deployment::{Head, Part, StoredDeployment, put_head, put_parts};
 pub use network_core::{encryption, isolation};
 pub use paths::PREFIX;
 pub(crate) use paths::Path;
-pub(crate) use stored::{Extended, Stored};
 
 /// All that a leader loads is below these.
-pub const FOLDERS: [&str; 3] = [jobs_core::records::PREFIX, PREFIX, extensions::PREFIX];
+pub const FOLDERS: [&str; 2] = [jobs_core::records::PREFIX, PREFIX];
 
 /// What becomes of a record when all machines are lost, if it has to change.
 pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
@@ -58,17 +65,45 @@ impl DamagedRecord {
     }
 }
 
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Framework {
+    pub(crate) id: FrameworkId,
+}
+
+/// The present version of an app or of the root group.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Pointer {
+    pub(crate) version: Timestamp,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Vacating {
+    pub(crate) since: Timestamp,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Stage {
+    strategy: wire::strategy::Strategy,
+    index: usize,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct StoredDocument {
+    pub(crate) key: DocumentKey,
+    pub(crate) document: Document,
+}
+
 pub(crate) fn put_framework(framework: &FrameworkId) -> RecordWrite {
-    put(&Path::Framework, &Stored::V1(framework.clone()))
+    Path::Framework.put(&Framework { id: framework.clone() })
 }
 
 pub(crate) fn put_root_version(version: Timestamp) -> RecordWrite {
-    put(&Path::Root, &Stored::V1(version))
+    Path::Root.put(&Pointer { version })
 }
 
 /// Returns the write that records `version` as the app's current version.
 pub(crate) fn put_pointer(app: &AppId, version: Timestamp) -> RecordWrite {
-    put(&Path::Pointer(app.clone()), &Stored::V1(version))
+    Path::Pointer(app.clone()).put(&Pointer { version })
 }
 
 /// Maximum size of a record in bytes, slightly below the replicated log's limit of 1 MiB.
@@ -80,24 +115,45 @@ pub(crate) const MAX_CHANGE_BYTES: usize = 40_000_000;
 
 pub(crate) fn put_version(definition: &VersionedRunSpec) -> RecordWrite {
     let path = Path::Version(definition.spec.id().clone(), definition.version);
-    put(&path, &Stored::V1(stored::Definition::from(definition)))
+    path.put(&stored::Definition::from(definition))
 }
 
-/// The cause follows the record. Earlier versions stop before it, and read the message as they always did.
 pub(crate) fn put_failure(app: &AppId, failure: &TaskFailure) -> RecordWrite {
-    let (path, stored) = (Path::Failure(app.clone()), stored::Failure::from(failure));
-    match &failure.cause {
-        Some(cause) => put(&path, &Stored::V1((stored, cause.to_string()))),
-        None => put(&path, &Stored::V1(stored)),
-    }
+    Path::Failure(app.clone()).put(&stored::Failure::from(failure))
 }
 
 pub(crate) fn put_instance(instance: &Instance) -> RecordWrite {
-    put(&Path::Instance(instance.id.clone()), &stored::InstanceRecord::from(instance))
+    Path::Instance(instance.id.clone()).put(&stored::StoredInstance::from(instance))
 }
 
-pub(crate) fn delete(path: &Path) -> RecordWrite {
-    RecordWrite::delete(path.to_string())
+pub(crate) fn put_strategy(app: &AppId, strategy: &Strategy) -> RecordWrite {
+    Path::Strategy(app.clone()).put(strategy.json())
+}
+
+pub(crate) fn put_course(app: &AppId, course: &Course) -> RecordWrite {
+    Path::Course(app.clone()).put(course)
+}
+
+pub(crate) fn put_vacating(agent: &AgentId, since: Timestamp) -> RecordWrite {
+    Path::Vacating(agent.clone()).put(&Vacating { since })
+}
+
+pub(crate) fn put_pause(deployment: &DeploymentId) -> RecordWrite {
+    Path::Pause(deployment.clone()).put(&Mark {})
+}
+
+pub(crate) fn put_stage(
+    deployment: &DeploymentId,
+    app: &AppId,
+    upgrade: &StagedUpgrade,
+) -> RecordWrite {
+    let stage = Stage { strategy: upgrade.strategy.json().clone(), index: upgrade.index };
+    Path::Stage(deployment.clone(), app.clone()).put(&stage)
+}
+
+pub(crate) fn put_document(key: &DocumentKey, document: &Document) -> RecordWrite {
+    Path::Document(document.record)
+        .put(&StoredDocument { key: key.clone(), document: document.clone() })
 }
 
 pub(crate) fn read_version(
@@ -110,11 +166,8 @@ pub(crate) fn read_version(
 }
 
 pub(crate) fn read_failure(path: &str, value: &Bytes) -> Result<TaskFailure, DamagedRecord> {
-    let (Stored::V1(failure), rest): (Stored<stored::Failure>, _) =
-        model::stored::decode_first(value).map_err(|error| DamagedRecord::new(path, error))?;
-    failure
-        .restore(model::stored::decode(rest).ok())
-        .map_err(|reason| DamagedRecord::new(path, reason))
+    let failure: stored::Failure<'_> = read(path, value)?;
+    failure.restore().map_err(|reason| DamagedRecord::new(path, reason))
 }
 
 pub(crate) fn read_instance(
@@ -122,42 +175,26 @@ pub(crate) fn read_instance(
     id: InstanceId,
     value: &Bytes,
 ) -> Result<Instance, DamagedRecord> {
-    let record: stored::InstanceRecord =
-        model::stored::decode(value).map_err(|error| DamagedRecord::new(path, error))?;
-    record.restore(id).map_err(|reason| DamagedRecord::new(path, reason))
+    let instance: stored::StoredInstance<'_> = read(path, value)?;
+    instance.restore(id).map_err(|reason| DamagedRecord::new(path, reason))
 }
 
-pub(crate) fn read<T: DeserializeOwned>(path: &str, value: &Bytes) -> Result<T, DamagedRecord> {
-    let Stored::V1(value) =
-        model::stored::decode(value).map_err(|error| DamagedRecord::new(path, error))?;
-    Ok(value)
+pub(crate) fn read_strategy(path: &str, value: &Bytes) -> Result<Strategy, DamagedRecord> {
+    Strategy::parse(read(path, value)?).map_err(|error| DamagedRecord::new(path, error))
 }
 
-/// Reads a value, and the addition to it or else the default.
-fn read_extended<T: DeserializeOwned, More: DeserializeOwned + Default>(
+pub(crate) fn read_stage(path: &str, value: &Bytes) -> Result<StagedUpgrade, DamagedRecord> {
+    let Stage { strategy, index } = read(path, value)?;
+    let strategy = Strategy::parse(strategy).map_err(|error| DamagedRecord::new(path, error))?;
+    StagedUpgrade::at(strategy, index)
+        .ok_or_else(|| DamagedRecord::new(path, format!("its strategy has no stage {index}")))
+}
+
+pub(crate) fn read<'a, T: Deserialize<'a>>(
     path: &str,
-    value: &Bytes,
-) -> Result<(T, More), DamagedRecord> {
-    Ok(match model::stored::decode(value).map_err(|error| DamagedRecord::new(path, error))? {
-        Extended::V1(value) => (value, More::default()),
-        Extended::V2(value, more) => (value, more),
-    })
-}
-
-fn put_extended(
-    path: &impl ToString,
-    value: impl serde::Serialize,
-    more: Option<impl serde::Serialize>,
-) -> RecordWrite {
-    match more {
-        Some(more) => put(path, &Extended::V2(value, more)),
-        None => put(path, &Stored::V1(value)),
-    }
-}
-
-fn put<T: serde::Serialize>(path: &impl ToString, value: &T) -> RecordWrite {
-    let bytes = postcard::to_vec(value).expect("postcard can serialize every type in this module");
-    RecordWrite::put(path.to_string(), bytes)
+    value: &'a [u8],
+) -> Result<T, DamagedRecord> {
+    from_record(value).map_err(|error| DamagedRecord::new(path, error))
 }
 
 #[cfg(test)]

@@ -82,21 +82,3 @@ impl Snapshot {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::document::Document;
-    use crate::records::extensions::{Extensions, put_document};
-
-    #[test]
-    fn a_secret_is_stored_where_older_leaders_skip_it() {
-        let key = DocumentKey::from(&SecretPath::parse("db").unwrap());
-        let document = Document { value: "sealed".into(), revision: 1, record: 7 };
-        let write = put_document(&key, &document);
-        assert_eq!(write.path, "/marathon-extensions/secrets/7");
-        let mut loaded = Extensions::default();
-        loaded.add(&write.path, write.value.as_ref().unwrap()).unwrap();
-        assert_eq!(loaded.documents[&key], document);
-    }
-}

@@ -22,8 +22,7 @@ pub struct Group {
     pub dependencies: BTreeSet<PathId>,
     /// Time of the last change in or below the group.
     pub version: Timestamp,
-    /// Whether what is new in this top-level group runs in the role of its name. Records have it as an addition.
-    #[serde(skip)]
+    /// Whether what is new in this top-level group runs in the role of its name.
     pub enforces_role: bool,
 }
 

@@ -52,14 +52,8 @@ impl leader::Candidate for Candidate {
     }
 
     fn migration(&self) -> anyhow::Result<Vec<model::RecordWrite>> {
-        let (marks, loaded) = (
-            self.session.load(migrations::PREFIX),
-            records::FOLDERS.map(|it| self.session.load(it)),
-        );
-        let mark =
-            marks.iter().find(|(path, _)| *path == migrations::MARK).map(|(_, value)| &value[..]);
-        let records = loaded.iter().flat_map(|records| records.iter());
-        Ok(migrations::upgrade(mark, records.map(|(path, value)| (path, &value[..])))?)
+        let (mark, all) = (self.session.load(migrations::MARATHON.mark), self.session.load("/"));
+        Ok(migrations::MARATHON.upgrade(mark.iter().next().map(|(_, it)| it), all.iter())?)
     }
 
     fn recover(&self, _: &Leadership) -> anyhow::Result<Marathon> {

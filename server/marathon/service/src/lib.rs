@@ -99,8 +99,10 @@ pub fn offsite_repositories(session: &Session) -> std::collections::BTreeSet<Str
 
 fn recorded_sets(session: &Session) -> volumes_core::Records {
     let mut records = volumes_core::Records::default();
-    for (path, value) in session.load(volumes_core::Records::SETS).iter() {
-        let _reported_by_the_leader = records.add(path, value);
+    // A leader of the previous release may be writing them. In this order, one that is being migrated is not missed.
+    let loaded = [migrations::EARLIER_SETS, volumes_core::Records::SETS].map(|it| session.load(it));
+    for (path, value) in migrations::as_today(loaded.iter().flat_map(|it| it.iter())) {
+        let _reported_by_the_leader = records.add(&path, &value);
     }
     records
 }

@@ -48,7 +48,7 @@ struct TestService {
     master: Arc<Master>,
     calls: mpsc::UnboundedReceiver<(String, Call)>,
     node: Node,
-    _master_leads: Leadership,
+    master_leads: Leadership,
     service: Service,
     stop: CancellationToken,
     tracker: TaskTracker,
@@ -130,14 +130,14 @@ impl TestService {
             history,
             Backups::new(node.cluster(), folder),
         );
-        Self { master, calls: received, node, _master_leads: leads, service, stop, tracker }
+        Self { master, calls: received, node, master_leads: leads, service, stop, tracker }
     }
 
     async fn stop(self) {
         self.stop.cancel();
         self.tracker.close();
         *self.master.stream.lock().await = None;
-        drop(self._master_leads);
+        drop(self.master_leads);
         self.node.shutdown().await;
     }
 
@@ -191,8 +191,7 @@ impl TestService {
         let settings = MarathonConfig::new("127.0.0.1", 8080).core;
         let start =
             Start { generation: 0, settings, seed: 0, now: Clock.now(), wall: Clock.wall() };
-        let stored =
-            [records::PREFIX, records::extensions::PREFIX].map(|it| self.node.session().load(it));
+        let stored = records::FOLDERS.map(|it| self.node.session().load(it));
         Marathon::recover(start, stored.iter().flat_map(|records| records.iter()))
             .unwrap()
             .snapshot()
@@ -347,5 +346,26 @@ async fn a_message_from_an_executor_becomes_an_event() {
         event = json!(tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap());
     }
     assert_eq!((&event["slaveId"], &event["message"]), (&json!("M-S0"), &json!([1, -1])));
+    cluster.stop().await;
+}
+
+#[tokio::test]
+async fn the_volumes_that_a_leader_of_the_previous_release_has_recorded_are_found() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = TestService::start(folder.path()).await;
+    cluster.snapshot().await;
+    let set = json!({"label": "db.instance-1", "app": "/db", "instance": "db.instance-1", "incarnation": 2,
+        "agent": "S0", "host": "h", "attributes": [], "volumes": [{"id": "db#data#1", "name": "data", "size": 1}],
+        "footprint": [0, 0, 0], "ports": [], "created_at": 5, "turn": 1, "was_running": true, "is_confirmed": true,
+        "standing": "Held"})
+    .to_string();
+    // The variant 0, and the text after its length.
+    let mut record = vec![0];
+    prost::encode_length_delimiter(set.len(), &mut record).unwrap();
+    record.extend(set.bytes());
+    let write = model::RecordWrite::put("/marathon-extensions/residences/db.instance-1", record);
+    let session = cluster.node.session();
+    session.write(&cluster.master_leads.fence, vec![write]).await.unwrap();
+    assert_eq!(recorded_volumes(&session, &"S0".into()), ["db#data#1".into()]);
     cluster.stop().await;
 }

@@ -1,7 +1,4 @@
 //! The master's durable records: one per agent, one per framework, and the operator's settings (called switches).
-//!
-//! Each value is an enum with one variant per format version, encoded with postcard. To change a format, add a new
-//! variant. Values in the old formats then stay readable.
 
 mod switches;
 
@@ -17,8 +14,8 @@ use crate::switches::InvalidSwitch;
 
 pub use self::switches::SwitchRecord;
 
-/// The folders that hold the records of the master.
-pub const PREFIXES: [&str; 2] = ["/master", switches::PREFIX];
+/// The folder that holds the records of the master.
+pub const PREFIX: &str = "/master";
 const AGENTS: &str = "/master/agents/";
 const FRAMEWORKS: &str = "/master/frameworks/";
 
@@ -62,13 +59,18 @@ pub struct FrameworkRecord {
 }
 
 #[derive(Serialize, Deserialize)]
-enum StoredAgent {
-    V1 { description: Vec<u8>, nonce: Vec<u8>, admitted_at: Timestamp, admission: Admission },
+struct StoredAgent {
+    description: Bytes,
+    nonce: Bytes,
+    admitted_at: Timestamp,
+    admission: Admission,
 }
 
 #[derive(Serialize, Deserialize)]
-enum StoredFramework {
-    V1 { info: Vec<u8>, epoch: u64, registered_at: Timestamp },
+struct StoredFramework {
+    info: Bytes,
+    epoch: u64,
+    registered_at: Timestamp,
 }
 
 /// Why a record cannot be read.
@@ -123,17 +125,16 @@ impl Record {
         let format = |source| UnreadableRecord::Format { path: path.to_owned(), source };
         let message = |source| UnreadableRecord::Message { path: path.to_owned(), source };
         if let Some(id) = path.strip_prefix(AGENTS).and_then(AgentId::named) {
-            let StoredAgent::V1 { description, nonce, admitted_at, admission } =
-                stored::decode(value).map_err(format)?;
-            let description = AgentDescription::decode(description.as_slice()).map_err(message)?;
-            let nonce = Bytes::from(nonce);
+            let StoredAgent { description, nonce, admitted_at, admission } =
+                stored::from_record(value).map_err(format)?;
+            let description = AgentDescription::decode(description).map_err(message)?;
             let record = AgentRecord { id, description, nonce, admitted_at, admission };
             return Ok(Self::Agent(Box::new(record)));
         }
         if let Some(id) = path.strip_prefix(FRAMEWORKS).and_then(FrameworkId::named) {
-            let StoredFramework::V1 { info, epoch, registered_at } =
-                stored::decode(value).map_err(format)?;
-            let info = FrameworkInfo::decode(info.as_slice()).map_err(message)?;
+            let StoredFramework { info, epoch, registered_at } =
+                stored::from_record(value).map_err(format)?;
+            let info = FrameworkInfo::decode(info).map_err(message)?;
             let record = FrameworkRecord { id, info, epoch, registered_at };
             return Ok(Self::Framework(Box::new(record)));
         }
@@ -155,13 +156,13 @@ impl AgentRecord {
 
     /// Returns the write that stores this record.
     pub fn put(&self) -> RecordWrite {
-        let stored = StoredAgent::V1 {
-            description: self.description.encode_to_vec(),
-            nonce: self.nonce.to_vec(),
+        let stored = StoredAgent {
+            description: self.description.encode_to_vec().into(),
+            nonce: self.nonce.clone(),
             admitted_at: self.admitted_at,
             admission: self.admission,
         };
-        RecordWrite::put(Self::path(&self.id), encode(&stored))
+        RecordWrite::of(&Self::path(&self.id), &stored)
     }
 
     /// Returns the write that removes the record of an agent.
@@ -173,22 +174,18 @@ impl AgentRecord {
 impl FrameworkRecord {
     /// Returns the write that stores this record.
     pub fn put(&self) -> RecordWrite {
-        let stored = StoredFramework::V1 {
-            info: self.info.encode_to_vec(),
+        let stored = StoredFramework {
+            info: self.info.encode_to_vec().into(),
             epoch: self.epoch,
             registered_at: self.registered_at,
         };
-        RecordWrite::put(format!("{FRAMEWORKS}{}", self.id), encode(&stored))
+        RecordWrite::of(&format!("{FRAMEWORKS}{}", self.id), &stored)
     }
 
     /// Returns the write that removes the record of a framework.
     pub fn delete(id: &FrameworkId) -> RecordWrite {
         RecordWrite::delete(format!("{FRAMEWORKS}{id}"))
     }
-}
-
-fn encode(stored: &impl Serialize) -> Vec<u8> {
-    postcard::to_vec(stored).expect("records hold only bytes and numbers, which always encode")
 }
 
 #[cfg(test)]
@@ -231,22 +228,5 @@ mod tests {
         let format = Record::read("/master/agents/m-S0", b"\xff").unwrap_err();
         assert!(format.to_string().contains("/master/agents/m-S0"));
         assert!(matches!(Record::read("/master/x", b""), Err(UnreadableRecord::Path(_))));
-    }
-
-    #[test]
-    fn a_record_written_by_the_first_version_is_readable() {
-        // The fields are: format variant 0, a protobuf description with version "1.11.0" (field 3), the nonce, the
-        // zigzag-encoded time, and `Admitted`.
-        let mut bytes = vec![0];
-        let description = agent().description.encode_to_vec();
-        bytes.push(u8::try_from(description.len()).unwrap());
-        bytes.extend(description);
-        bytes.extend([5]);
-        bytes.extend(b"nonce");
-        bytes.extend([10, 0]);
-        let Record::Agent(read) = Record::read("/master/agents/m-S0", &bytes).unwrap() else {
-            panic!("an agent's record was read as something else")
-        };
-        assert_eq!(*read, AgentRecord { admission: Admission::Admitted, ..agent() });
     }
 }

@@ -18,7 +18,7 @@ pub struct Recovery {
 }
 
 impl Master {
-    /// Creates a master at `now` from the records below [`crate::record::PREFIXES`].
+    /// Creates a master at `now` from the records below [`crate::record::PREFIX`].
     ///
     /// The reconnect time-outs for frameworks and agents start now. Until an agent has re-registered, its tasks are
     /// unknown and reconciliation requests for them get no reply.

@@ -48,12 +48,16 @@ impl leader::Candidate for Candidate {
             .into()
     }
 
+    fn migration(&self) -> anyhow::Result<Vec<model::RecordWrite>> {
+        let (mark, all) = (self.session.load(migrations::MASTER.mark), self.session.load("/"));
+        Ok(migrations::MASTER.upgrade(mark.iter().next().map(|(_, it)| it), all.iter())?)
+    }
+
     fn recover(&self, leadership: &Leadership) -> anyhow::Result<Recovery> {
         let start = self.shared.clock.now();
         let Shared { config, clock, .. } = &*self.shared;
-        let loaded = record::PREFIXES.map(|prefix| self.session.load(prefix));
-        let records = loaded.iter().flat_map(|folder| folder.iter());
-        let records = records.map(|(path, value)| (path, value.as_ref()));
+        let loaded = self.session.load(record::PREFIX);
+        let records = loaded.iter().map(|(path, value)| (path, value.as_ref()));
         let recovery = Master::recover(
             config.core(&self.id, leadership.epoch),
             clock.now(),

@@ -58,9 +58,7 @@ impl Meters {
     pub(super) fn read(&self) -> BTreeMap<String, f64> {
         let (mut bytes, mut voters) = (0_usize, 0);
         if let Some((session, members)) = &self.log {
-            for prefix in record::PREFIXES {
-                bytes += session.load(prefix).iter().map(|(_, value)| value.len()).sum::<usize>();
-            }
+            bytes = session.load(record::PREFIX).iter().map(|(_, value)| value.len()).sum();
             let votes = |member: &&Member| matches!(member.role, Role::Leader | Role::Follower);
             voters = members.borrow().iter().filter(votes).count();
         }

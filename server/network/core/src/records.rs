@@ -3,22 +3,26 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use model::stored;
+use model::stored::{self, Mark, from_record};
 use model::{AgentId, RecordWrite};
 use overlay::encryption::{PublicKey, Stage};
 use overlay::pool::Pool;
 use overlay::{Ranges, Service};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::Encryption;
 
-const PREFIX: &str = "/marathon-extensions/network";
+/// The folder of these records.
+pub const PREFIX: &str = "/marathon/network";
 
-/// A value with the version of its format, in postcard. A new version is a new variant at the end.
 #[derive(Serialize, Deserialize)]
-enum Stored<T> {
-    V1(T),
+pub(crate) struct Key {
+    pub(crate) key: PublicKey,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Socket {
+    pub(crate) socket: SocketAddr,
 }
 
 /// The path of a record. Claims are stored by their slots, so no crash can leave an address with two holders.
@@ -60,14 +64,13 @@ impl Path {
             Self::Subnet(slot) => format!("{PREFIX}/subnets/{slot}"),
             Self::Address(slot) => format!("{PREFIX}/addresses/{slot}"),
         };
-        let encode = |it| postcard::to_vec(&Stored::V1(it)).expect("these records have no lists");
-        RecordWrite { path, value: value.map(|it| encode(it).into()) }
+        RecordWrite { path, value: value.map(|it| stored::to_record(&it).into()) }
     }
 }
 
 /// The write that turns isolation on or off.
 pub fn isolation(is_isolated: bool) -> RecordWrite {
-    Path::Isolation.write(is_isolated.then_some(true))
+    Path::Isolation.write(is_isolated.then_some(Mark {}))
 }
 
 /// The write that makes a new cluster's network encrypted from its start.
@@ -100,19 +103,17 @@ impl Records {
     /// If it cannot be read.
     pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), stored::Undecodable> {
         match Path::parse(path) {
-            Some(Path::Ranges) => self.ranges = Some(read(value)?),
-            Some(Path::Isolation) => self.is_isolated = read(value)?,
-            Some(Path::Encryption) => self.encryption = read(value)?,
-            Some(Path::Key(agent)) => drop(self.keys.insert(agent, read(value)?)),
-            Some(Path::Socket(agent)) => drop(self.sockets.insert(agent, read(value)?)),
-            Some(Path::Subnet(slot)) => self.subnets.restore(slot, read(value)?),
-            Some(Path::Address(slot)) => self.addresses.restore(slot, read(value)?),
+            Some(Path::Ranges) => self.ranges = Some(from_record(value)?),
+            Some(Path::Isolation) => self.is_isolated = true,
+            Some(Path::Encryption) => self.encryption = from_record(value)?,
+            Some(Path::Key(agent)) => drop(self.keys.insert(agent, from_record::<Key>(value)?.key)),
+            Some(Path::Socket(agent)) => {
+                self.sockets.insert(agent, from_record::<Socket>(value)?.socket);
+            }
+            Some(Path::Subnet(slot)) => self.subnets.restore(slot, from_record(value)?),
+            Some(Path::Address(slot)) => self.addresses.restore(slot, from_record(value)?),
             None => {}
         }
         Ok(())
     }
-}
-
-fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, stored::Undecodable> {
-    stored::decode(value).map(|Stored::V1(it)| it)
 }

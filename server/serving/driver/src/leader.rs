@@ -20,8 +20,8 @@ use self::unreadable::Unreadable;
 /// How long a master waits before it campaigns for leadership again. If the master could not read the stored state, it
 /// uses a separate back-off instead.
 const PAUSE: Duration = Duration::from_millis(250);
-/// A record has at most 1 MiB, and the log takes 64 MiB in one write.
-const MIGRATED_AT_ONCE: usize = 32;
+/// The bytes of one write of a migration. Each is a commit to wait for, and the log takes at most 64 MiB at once.
+const MIGRATED_AT_ONCE: usize = 4 << 20;
 
 /// A service that runs on the one master that wins its election.
 pub trait Candidate: Send + Sync {
@@ -81,10 +81,22 @@ async fn migrate<C: Candidate>(
     session: &Session,
     leadership: &Leadership,
 ) -> anyhow::Result<()> {
-    for step in candidate.migration()?.chunks(MIGRATED_AT_ONCE) {
+    for step in steps(&candidate.migration()?) {
         session.write(&leadership.fence, step.to_vec()).await?;
     }
     Ok(())
+}
+
+fn steps(mut writes: &[RecordWrite]) -> impl Iterator<Item = &[RecordWrite]> {
+    std::iter::from_fn(move || {
+        let mut bytes = 0;
+        let fitting = writes.iter().take_while(|write| {
+            bytes += write.path.len() + write.value.as_ref().map_or(0, Bytes::len);
+            bytes <= MIGRATED_AT_ONCE
+        });
+        let count = fitting.count().max(1);
+        writes.split_off(..count)
+    })
 }
 
 /// Leads until the leadership is over. Returns how long to wait before the next campaign.
@@ -113,4 +125,20 @@ async fn lead<C: Candidate>(
     leading.await;
     info!("{name} is no longer the leader");
     PAUSE
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_migration_takes_few_commits_and_none_is_too_large() {
+        let counts = |count, bytes| {
+            let writes = vec![RecordWrite::put("/a", vec![0; bytes]); count];
+            Vec::from_iter(steps(&writes).map(<[_]>::len))
+        };
+        assert_eq!(counts(10_000, 300), [10_000]);
+        assert_eq!(counts(7, 1 << 20), [3, 3, 1]);
+        assert!(counts(0, 0).is_empty());
+    }
 }

@@ -270,9 +270,9 @@ impl World {
         let state = &mut self.machines[machine];
         if survives {
             state.journal.append(records);
-            let converts = records
-                .iter()
-                .any(|agent_core::Record::V1(it)| matches!(it, agent_core::Entry::Converted(_)));
+            let converts = records.iter().any(|agent_core::Record { entry: it }| {
+                matches!(it, agent_core::Entry::Converted(_))
+            });
             if let Some(agent) = state.agent.as_ref().filter(|_| converts) {
                 state.disk.describe(agent.driver.pipeline.core());
             }

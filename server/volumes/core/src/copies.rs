@@ -135,7 +135,7 @@ pub enum Duty {
 }
 
 /// The order to an agent to delete a repository.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Discard {
     /// When it is given up.
     pub(crate) until: Timestamp,

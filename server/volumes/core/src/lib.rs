@@ -38,7 +38,7 @@ pub use effect::Effect;
 pub use inventory::{Export, Inventory};
 pub use matching::LocalVolume;
 pub use owner::Owner;
-pub use records::{Records, without_machines};
+pub use records::{PREFIX, Records, without_machines};
 pub use request::{
     CopyChange, CopyRefusal, NewVolume, Refusal, Restore, VolumeChange, VolumeRefusal,
 };

@@ -5,23 +5,20 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 use model::copying::Place;
-use model::stored;
+use model::stored::{Mark, Undecodable, from_record};
 use model::{AgentId, AppId, InstanceId, RecordWrite, VolumeId, VolumePath};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
 
 use crate::copies::Discard;
 use crate::{NewVolume, Owner, Tie, VolumeSet};
 
-const PREFIX: &str = "/marathon-extensions";
+/// The folder of these records.
+pub const PREFIX: &str = "/marathon/volumes";
 
-type Error = Box<dyn std::error::Error>;
-
-/// A value with the version of its format, in postcard. A new version is a new variant at the end.
 #[derive(Serialize, Deserialize)]
-enum Stored<T> {
-    V1(T),
+struct Era {
+    era: u64,
 }
 
 /// The path of a record.
@@ -44,14 +41,14 @@ impl Path {
         let parts: Vec<&str> = path.strip_prefix(PREFIX)?.split('/').skip(1).collect();
         let app = |text: &str| AppId::parse(&format!("/{}", text.replace('_', "/"))).ok();
         Some(match *parts.as_slice() {
-            ["residences", label] => Self::Set(InstanceId::named(label)?),
-            ["protections", id] => Self::Protection(Owner::App(app(id)?)),
-            ["volumes", "protections", path] => Self::Protection(Owner::Name(decode(path)?)),
-            ["volumes", "requests", path] => Self::Request(decode(path)?),
-            ["volumes", "aliases", id] => Self::Alias(app(id)?),
-            ["volumes", "ties", id] => Self::Tie(app(id)?),
-            ["volumes", "default-protection"] => Self::DefaultProtection,
-            ["volumes", "era"] => Self::Era,
+            ["sets", label] => Self::Set(InstanceId::named(label)?),
+            ["app-protections", id] => Self::Protection(Owner::App(app(id)?)),
+            ["protections", path] => Self::Protection(Owner::Name(decode(path)?)),
+            ["requests", path] => Self::Request(decode(path)?),
+            ["aliases", id] => Self::Alias(app(id)?),
+            ["ties", id] => Self::Tie(app(id)?),
+            ["default-protection"] => Self::DefaultProtection,
+            ["era"] => Self::Era,
             ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
             _ => return None,
         })
@@ -61,16 +58,8 @@ impl Path {
         RecordWrite::delete(self.to_string())
     }
 
-    fn put(self, value: impl Serialize) -> RecordWrite {
-        let bytes = postcard::to_vec(&Stored::V1(value)).expect("every list has a length");
-        RecordWrite::put(self.to_string(), bytes)
-    }
-
-    /// A record in JSON can get further members without a new version.
-    fn put_json(self, value: &impl Serialize) -> RecordWrite {
-        self.put(
-            serde_json::to_string(value).expect("the records have only string keys and integers"),
-        )
+    fn put(self, value: &impl Serialize) -> RecordWrite {
+        RecordWrite::of(&self, value)
     }
 }
 
@@ -79,23 +68,23 @@ impl fmt::Display for Path {
         match self {
             Self::Set(label) => write!(f, "{}/{label}", Records::SETS),
             Self::Protection(Owner::App(app)) => {
-                write!(f, "{PREFIX}/protections/{}", app.safe_path())
+                write!(f, "{PREFIX}/app-protections/{}", app.safe_path())
             }
             Self::Protection(Owner::Name(path)) => {
-                write!(f, "{PREFIX}/volumes/protections/{}", encode(path))
+                write!(f, "{PREFIX}/protections/{}", encode(path))
             }
-            Self::Request(path) => write!(f, "{PREFIX}/volumes/requests/{}", encode(path)),
-            Self::Alias(app) => write!(f, "{PREFIX}/volumes/aliases/{}", app.safe_path()),
-            Self::Tie(app) => write!(f, "{PREFIX}/volumes/ties/{}", app.safe_path()),
-            Self::DefaultProtection => write!(f, "{PREFIX}/volumes/default-protection"),
-            Self::Era => write!(f, "{PREFIX}/volumes/era"),
+            Self::Request(path) => write!(f, "{PREFIX}/requests/{}", encode(path)),
+            Self::Alias(app) => write!(f, "{PREFIX}/aliases/{}", app.safe_path()),
+            Self::Tie(app) => write!(f, "{PREFIX}/ties/{}", app.safe_path()),
+            Self::DefaultProtection => write!(f, "{PREFIX}/default-protection"),
+            Self::Era => write!(f, "{PREFIX}/era"),
             Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
         }
     }
 }
 
 pub(crate) fn put_set(set: &VolumeSet) -> RecordWrite {
-    Path::Set(set.label.clone()).put_json(set)
+    Path::Set(set.label.clone()).put(set)
 }
 
 /// Names may have characters that the paths of records may not.
@@ -110,31 +99,31 @@ fn decode(text: &str) -> Option<VolumePath> {
 }
 
 pub(crate) fn put_request(path: &VolumePath, wanted: &NewVolume) -> RecordWrite {
-    Path::Request(path.clone()).put_json(wanted)
+    Path::Request(path.clone()).put(wanted)
 }
 
 pub(crate) fn put_alias(app: &AppId) -> RecordWrite {
-    Path::Alias(app.clone()).put(())
+    Path::Alias(app.clone()).put(&Mark {})
 }
 
 pub(crate) fn put_tie(app: &AppId, tie: &Tie) -> RecordWrite {
-    Path::Tie(app.clone()).put_json(tie)
+    Path::Tie(app.clone()).put(tie)
 }
 
 pub(crate) fn put_protection(owner: &Owner, protection: &Protection) -> RecordWrite {
-    Path::Protection(owner.clone()).put_json(protection)
+    Path::Protection(owner.clone()).put(protection)
 }
 
 pub(crate) fn put_default_protection(protection: &Protection) -> RecordWrite {
-    Path::DefaultProtection.put_json(protection)
+    Path::DefaultProtection.put(protection)
 }
 
 pub(crate) fn put_era(era: u64) -> RecordWrite {
-    Path::Era.put(era)
+    Path::Era.put(&Era { era })
 }
 
 pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) -> RecordWrite {
-    Path::Discard(agent.clone(), repository.to_owned()).put((discard.until, &discard.known_parts))
+    Path::Discard(agent.clone(), repository.to_owned()).put(discard)
 }
 
 /// The decoded records.
@@ -152,7 +141,7 @@ pub struct Records {
 
 impl Records {
     /// The folder of the records of sets.
-    pub const SETS: &str = "/marathon-extensions/residences";
+    pub const SETS: &str = "/marathon/volumes/sets";
 
     /// The volumes on `agent` that nobody has deleted.
     pub fn volumes_on(&self, agent: &AgentId) -> Vec<VolumeId> {
@@ -174,21 +163,18 @@ impl Records {
     ///
     /// # Errors
     /// If it cannot be read.
-    pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), Error> {
+    pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), Undecodable> {
         match Path::parse(path) {
-            Some(Path::Set(_)) => self.sets.push(read_json(value)?),
-            Some(Path::Protection(of)) => drop(self.protections.insert(of, read_json(value)?)),
-            Some(Path::Request(path)) => drop(self.requested.insert(path, read_json(value)?)),
+            Some(Path::Set(_)) => self.sets.push(from_record(value)?),
+            Some(Path::Protection(of)) => drop(self.protections.insert(of, from_record(value)?)),
+            Some(Path::Request(path)) => drop(self.requested.insert(path, from_record(value)?)),
             Some(Path::Alias(app)) => drop(self.aliases.insert(app)),
-            Some(Path::Tie(app)) => self.ties.push((app, read_json(value)?)),
+            Some(Path::Tie(app)) => self.ties.push((app, from_record(value)?)),
             Some(Path::Discard(agent, name)) => {
-                // Versions before 0.23.0 write only the time, and read no further.
-                let (until, known_parts) =
-                    read(value).or_else(|_| read(value).map(|until| (until, None)))?;
-                self.discards.push((agent, name, Discard { until, known_parts }));
+                self.discards.push((agent, name, from_record(value)?));
             }
-            Some(Path::DefaultProtection) => self.default_protection = read_json(value)?,
-            Some(Path::Era) => self.era = read(value)?,
+            Some(Path::DefaultProtection) => self.default_protection = from_record(value)?,
+            Some(Path::Era) => self.era = from_record::<Era>(value)?.era,
             None => {}
         }
         Ok(())
@@ -201,7 +187,7 @@ pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
     let Path::Set(_) = path else {
         return matches!(path, Path::Discard(..) | Path::Tie(_)).then(|| path.delete());
     };
-    let mut set: VolumeSet = read_json(value).ok()?;
+    let mut set: VolumeSet = from_record(value).ok()?;
     let copies = Arc::make_mut(&mut set.copies);
     copies.is_away = true;
     copies.problems.clear();
@@ -215,12 +201,4 @@ pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
     // A volume in use stays even without a snapshot, so that nothing starts empty in its place.
     let is_of_use = set.is_held() || (set.is_described() && set.copies.snapshot(None).is_some());
     Some(if is_of_use { put_set(&VolumeSet { is_confirmed: true, ..set }) } else { path.delete() })
-}
-
-fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, stored::Undecodable> {
-    stored::decode(value).map(|Stored::V1(it)| it)
-}
-
-fn read_json<T: DeserializeOwned>(value: &[u8]) -> Result<T, Error> {
-    Ok(serde_json::from_str(&read::<String>(value)?)?)
 }

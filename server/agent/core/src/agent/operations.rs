@@ -107,7 +107,7 @@ impl Agent {
         Conversion::restoring(volume)?
             .apply(&self.holdings.total(&self.settings.description.info.resources)?)?;
         self.holdings.apply(&change)?;
-        Ok(Record::V1(Entry::Converted(Box::new(change))))
+        Ok(Record { entry: Entry::Converted(Box::new(change)) })
     }
 
     pub(super) fn acknowledge_operation(&mut self, uuid: &Bytes) -> Vec<Effect> {

@@ -74,7 +74,7 @@ impl Agent {
             counts: Default::default(),
             wall: Timestamp::default(),
         };
-        for Record::V1(entry) in records {
+        for Record { entry } in records {
             agent.replay(entry)?;
         }
         if let Some(boot) = agent.settings.description.boot_id.clone() {
@@ -135,7 +135,7 @@ impl Agent {
     /// The record that a restarted agent must append if it reuses the existing journal without compacting it.
     #[must_use]
     pub fn boot_record(&self) -> Option<Record> {
-        self.boot.clone().map(|boot| Record::V1(Entry::Booted { boot }))
+        self.boot.clone().map(|boot| Record { entry: Entry::Booted { boot } })
     }
 
     /// The compacted journal: the minimal records from which [`Agent::recover`] rebuilds exactly this state.
@@ -159,7 +159,7 @@ impl Agent {
         entries.extend(self.frameworks.values().map(|info| Entry::framework(info)));
         let from_earlier_boots = self.executors.values().filter(|it| it.is_from_earlier_boot);
         entries.extend(from_earlier_boots.flat_map(|executor| self.checkpoint_of(executor)));
-        entries.extend(self.boot_record().map(|Record::V1(booted)| booted));
+        entries.extend(self.boot_record().map(|booted| booted.entry));
         let completed =
             self.completed.values().flatten().filter_map(|name| self.executors.get(name));
         let others =
@@ -170,7 +170,7 @@ impl Agent {
                 .iter()
                 .map(|framework| Entry::FrameworkEnded { framework: framework.clone() }),
         );
-        entries.into_iter().map(Record::V1).collect()
+        entries.into_iter().map(|entry| Record { entry }).collect()
     }
 
     /// The journal entries that rebuild one executor with its tasks.

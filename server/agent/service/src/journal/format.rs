@@ -9,13 +9,11 @@
 //! the initial ones were synced when the file was created. Any other invalid data counts as damage. A torn record was
 //! never acknowledged, so it is dropped. A damaged record may describe a running container, so it is not dropped; the
 //! whole file is rejected instead.
-//!
-//! The legacy format has no file header and no header checksums. Such files are read as strictly as their format
-//! allows, and are no longer written.
 
 use std::ops::Range;
 
 use agent_core::Record;
+use migrations::journal::{self, Headless};
 
 /// The first bytes of a file in the current format. Legacy files start with a record length instead. The two cannot be
 /// confused: read as a length, these bytes far exceed the maximum record size.
@@ -27,12 +25,6 @@ const FILE_HEADER: usize = MAGIC.len() + 8 + 4;
 
 /// Size of a record header: the body length, the body checksum, and a checksum of those two fields.
 const RECORD_HEADER: usize = 12;
-
-/// Size of a record header in the legacy format, which has no header checksum.
-const LEGACY_HEADER: usize = 8;
-
-/// Maximum length of a valid record; a greater length means that the file is damaged.
-const MAX_RECORD: usize = 32 << 20;
 
 /// The contents of a file.
 #[derive(Debug, PartialEq)]
@@ -91,7 +83,10 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Content, Unreadable> {
     if bytes.starts_with(&MAGIC[..4]) || MAGIC.starts_with(bytes) {
         return decode_current(bytes);
     }
-    decode_legacy(bytes)
+    let Headless { records, valid_length } =
+        Headless::read(bytes).map_err(|offset| Unreadable::Damaged { offset })?;
+    let records = records.into_iter().map(|(offset, body)| read(body, offset));
+    Ok(Content { records: records.collect::<Result<_, _>>()?, valid_length })
 }
 
 fn decode_current(bytes: &[u8]) -> Result<Content, Unreadable> {
@@ -118,8 +113,7 @@ fn current_format_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Unrea
     let Some(header) = bytes.get(at..at + RECORD_HEADER) else {
         return Ok(None);
     };
-    let is_header_valid =
-        crc32fast::hash(&header[..LEGACY_HEADER]) == read_u32(header, LEGACY_HEADER);
+    let is_header_valid = crc32fast::hash(&header[..8]) == read_u32(header, 8);
     let end = at + RECORD_HEADER + read_u32(header, 0) as usize;
     match bytes.get(at + RECORD_HEADER..end) {
         None if is_header_valid => Ok(None),
@@ -132,41 +126,10 @@ fn current_format_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Unrea
     }
 }
 
-fn decode_legacy(bytes: &[u8]) -> Result<Content, Unreadable> {
-    let (mut records, mut at) = (Vec::new(), 0);
-    while let Some((body, end)) = legacy_record(bytes, at) {
-        records.push(read(body, at)?);
-        at = end;
-    }
-    let is_end = is_unwritten(bytes, at..declared_end(bytes, at).unwrap_or(at));
-    let looks_torn = declared_end(bytes, at)
-        .is_none_or(|end| end > bytes.len() && end <= at + LEGACY_HEADER + MAX_RECORD);
-    // A record with a corrupt length can look like an incomplete (torn) write. Only the last record can be torn, so if
-    // valid records follow, this record is damaged.
-    let has_later_records =
-        || (at + 1..bytes.len()).any(|next| legacy_record(bytes, next).is_some());
-    if (is_end || looks_torn) && !has_later_records() {
-        Ok(Content { records, valid_length: at })
-    } else {
-        Err(Unreadable::Damaged { offset: at })
-    }
-}
-
-fn declared_end(bytes: &[u8], at: usize) -> Option<usize> {
-    let header = bytes.get(at..at + LEGACY_HEADER)?;
-    Some(at + LEGACY_HEADER + read_u32(header, 0) as usize)
-}
-
-fn legacy_record(bytes: &[u8], at: usize) -> Option<(&[u8], usize)> {
-    let end = declared_end(bytes, at)?;
-    let body = bytes.get(at + LEGACY_HEADER..end)?;
-    let is_valid = !body.is_empty() && crc32fast::hash(body) == read_u32(bytes, at + 4);
-    is_valid.then_some((body, end))
-}
-
 fn read(body: &[u8], offset: usize) -> Result<Record, Unreadable> {
-    Record::from_bytes(body)
-        .map_err(|error| Unreadable::Unknown { offset, reason: error.to_string() })
+    journal::record(body)
+        .and_then(|body| Record::from_bytes(&body).map_err(|error| error.to_string()))
+        .map_err(|reason| Unreadable::Unknown { offset, reason })
 }
 
 /// Whether the `invalid` bytes never reached the disk: the file ends in zeros from somewhere among them.

@@ -7,15 +7,17 @@ use super::*;
 use crate::tests::small_disk::SmallDisk;
 
 fn acknowledged(task: &str, uuid: u8) -> Record {
-    Record::V1(Entry::Acknowledged {
-        framework: "F".into(),
-        task: task.parse().unwrap(),
-        uuid: vec![uuid; 16],
-    })
+    Record {
+        entry: Entry::Acknowledged {
+            framework: "F".into(),
+            task: task.parse().unwrap(),
+            uuid: vec![uuid; 16],
+        },
+    }
 }
 
 fn admitted() -> Record {
-    Record::V1(Entry::Admitted { agent: "S0".into() })
+    Record { entry: Entry::Admitted { agent: "S0".into() } }
 }
 
 #[tokio::test]
@@ -63,7 +65,7 @@ async fn compaction_bounds_the_size_of_the_journal() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("journal");
     let mut journal = Journal::begin(&path, &[admitted()]).await.unwrap();
-    let many = vec![acknowledged("a-task-with-a-name-of-some-length", 1); 50_000];
+    let many = vec![acknowledged("a-task-with-a-name-of-some-length", 1); 30_000];
     let mut longest = 0;
     for _ in 0..20 {
         journal.append(&many).await.unwrap();

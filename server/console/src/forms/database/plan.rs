@@ -274,16 +274,19 @@ mod tests {
 
     #[test]
     fn the_migration_recognises_each_database_that_is_not_declared_yet() {
+        #[derive(serde::Deserialize)]
+        struct Stored<'a> {
+            json: &'a [u8],
+        }
         for engine in Engine::ALL {
             let mut app =
                 plan(&wish(&[("engine", engine.name())]).unwrap(), None).unwrap().apps.remove(0);
             app["service"].as_object_mut().unwrap().remove("database");
             let spec = RunSpec::parse(serde_json::from_value(app).unwrap()).unwrap();
-            let record = postcard::to_vec(&(0_u32, spec.to_record())).unwrap();
-            let records = [("/marathon/apps/shop_my-db/versions/1", &record[..])];
-            let writes = migrations::upgrade(None, records.into_iter()).unwrap();
-            let (_, json): (u32, &[u8]) =
-                model::stored::decode(writes[0].value.as_ref().unwrap()).unwrap();
+            let record = postcard::to_vec(&(0_u32, spec.to_record(), [0_i64; 3])).unwrap().into();
+            let records = [("/marathon/apps/shop_my-db/versions/1", &record)];
+            let (_, record) = migrations::as_today(records.into_iter()).pop_first().unwrap();
+            let Stored { json } = model::stored::from_record(&record).unwrap();
             assert_eq!(json!(RunSpec::restore(json).unwrap().database()), engine.name());
         }
     }

@@ -13,7 +13,7 @@ use model::content::messages::Order;
 use super::jobs::Urgency;
 use super::{Content, Timer};
 use crate::item::Saved;
-use crate::records::Path;
+use crate::records::{Leftover, Path};
 use crate::{Effect, Item};
 
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
@@ -63,7 +63,7 @@ impl Content {
     pub(super) fn leave_offsite(&mut self, root: Digest, item: &Item) {
         self.offsite.unsaved.remove(&root);
         if let Some(Saved { location, .. }) = item.saved.clone() {
-            self.persist(Path::Leftover(root).put(&location));
+            self.persist(Path::Leftover(root).put(Leftover { location: location.clone() }));
             self.offsite.leftovers.insert(root, location);
         }
     }

@@ -9,7 +9,7 @@ use model::{AgentId, VolumeId};
 
 use super::Content;
 use crate::Effect;
-use crate::records::Path;
+use crate::records::{Path, Unwritten};
 
 impl Content {
     /// What was recorded in another era is from a backup, and may have been written to since.
@@ -37,7 +37,8 @@ impl Content {
             return self.forget_unwritten(agent);
         }
         if self.state.unwritten.get(agent) != Some(&unwritten) {
-            self.persist(Path::Unwritten(agent.clone()).put((self.era, &unwritten)));
+            let record = Unwritten { era: self.era, volumes: unwritten.clone() };
+            self.persist(Path::Unwritten(agent.clone()).put(record));
             self.state.unwritten.insert(agent.clone(), unwritten);
         }
         self.effects.push(Effect::Seeded(agent.clone(), volumes));

@@ -87,15 +87,6 @@ fn a_pod_has_trees_and_pinned_images_but_no_own_copies() {
     assert_eq!(RunSpec::restore(&pinned.to_record()).unwrap(), pinned);
 }
 
-#[test]
-fn a_stored_relative_path_that_looks_like_content_still_loads() {
-    for path in ["files:x", "copy:x"] {
-        let record = String::from_utf8(spec(&mounting("old", "RW")).to_record()).unwrap();
-        let loaded = RunSpec::restore(record.replace("\"old\"", &format!("{path:?}")).as_bytes());
-        assert_eq!(loaded.unwrap(), spec(&mounting(&format!("./{path}"), "RW")));
-    }
-}
-
 fn permitting(permissions: Value) -> Value {
     let files = json!({"/key": "k", "/run": "#!/bin/sh"});
     with(nginx(), json!({"configFiles": files, "filePermissions": permissions}))

@@ -219,16 +219,6 @@ fn our_line(line: &str) -> String {
     format!("{} +{}", fields[..4].join(" "), fields[4..].join(" "))
 }
 
-/// Masters before 0.26.0 stored Metronome's lines as they came, and not where they came from. The three members that this
-/// dialect always sets tell it.
-pub(crate) fn correct(job: &mut json::Definition) {
-    for it in &mut job.schedules {
-        if job.overlap == Some(Overlap::Allow) && it.id.is_some() && it.overlap.is_some() {
-            it.cron = it.cron.as_deref().map(our_line);
-        }
-    }
-}
-
 /// An error about our definition, with Metronome's names.
 pub fn renamed(error: InvalidDefinition) -> InvalidDefinition {
     let paths = [

@@ -48,7 +48,7 @@ impl Jobs {
     /// The master has accepted a subscription to `role`.
     pub fn subscribed(&mut self, framework: &FrameworkId, role: Role) {
         if self.state.framework.replace(framework.clone()).as_ref() != Some(framework) {
-            self.store(&Record::Framework(framework.clone()));
+            self.store(&Record::Framework { id: framework.clone() });
         }
         let (roles, grown) = ([(role, false)].into(), self.turns.keys().cloned().collect());
         self.subscription = Subscription { roles, grown, ..Subscription::default() };
@@ -65,7 +65,7 @@ impl Jobs {
     pub fn removed(&mut self) {
         self.disconnected();
         if let Some(framework) = self.state.framework.take() {
-            self.erase(&Record::Framework(framework));
+            self.erase(&Record::Framework { id: framework });
         }
         for (id, job) in self.state.jobs.clone() {
             for run in job.active().filter(|it| it.live_attempt().is_some()) {

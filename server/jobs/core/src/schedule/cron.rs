@@ -60,12 +60,6 @@ impl Line {
         Ok(Self { cron: Box::new(cron), days_early })
     }
 
-    /// As masters before 0.26.0 read it; `None` if they cannot.
-    pub(super) fn former(text: &str) -> Option<Self> {
-        let line = if text.starts_with('@') { text.to_owned() } else { format!("0 {text}") };
-        Some(Self { cron: Box::new(parser().parse(&line).ok()?), days_early: 0 })
-    }
-
     pub(super) fn next_after(&self, time: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
         let is_hourly = (0..24).all(|hour| self.cron.pattern.hour_match(hour).unwrap_or(false));
         if is_hourly && self.days_early == 0 {

@@ -504,13 +504,8 @@ fn check_sizes(
     }
     for (id, Transition { before, after }) in groups {
         for group in before.iter().chain(after) {
-            let write = records::extensions::put_group(id, Some(group));
-            let bytes = write.path.len() + write.value.map_or(0, |value| value.len());
-            Refusal::check_size(
-                format_args!("Group '{id}'"),
-                bytes,
-                records::extensions::MAX_GROUP_BYTES,
-            )?;
+            let bytes = records::group_bytes(id, group);
+            Refusal::check_size(format_args!("Group '{id}'"), bytes, records::MAX_GROUP_BYTES)?;
             // The group is stored twice: in its own record and in the change record.
             total += 2 * bytes;
         }

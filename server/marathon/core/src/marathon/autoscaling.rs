@@ -7,7 +7,7 @@ use model::AppId;
 use wire::scaling::{Course, Reason, Step};
 
 use super::Marathon;
-use crate::records::extensions::{self, Path};
+use crate::records::{self, Path};
 use crate::run_spec::{RunSpec, VersionedRunSpec};
 use crate::scaling::{Order, with_number};
 
@@ -126,7 +126,7 @@ impl Marathon {
 
     fn store_course(&mut self, app: &AppId, course: Course) {
         if course != self.course_of(app) {
-            self.persist(extensions::put_course(app, &course));
+            self.persist(records::put_course(app, &course));
         }
         self.state.courses.insert(app.clone(), Arc::new(course));
     }

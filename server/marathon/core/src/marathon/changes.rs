@@ -14,7 +14,7 @@ use crate::edit::{Edit, Planned};
 use crate::effect::{Deploying, Refusal, Reply};
 use crate::events;
 use crate::identity::DeploymentId;
-use crate::records::{self, Path, extensions};
+use crate::records::{self, Path};
 use crate::roster::Coverage;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::App;
@@ -142,8 +142,8 @@ impl Marathon {
                     self.state.departures.remove(&intent.app);
                     self.backoffs.reset(&intent.app);
                     self.forget_course(&intent.app);
-                    self.persist(records::delete(&Path::Pointer(intent.app.clone())));
-                    self.persist(records::delete(&Path::Failure(intent.app.clone())));
+                    self.persist(Path::Pointer(intent.app.clone()).delete());
+                    self.persist(Path::Failure(intent.app.clone()).delete());
                 }
             }
             self.launches.mark_stale(&intent.app);
@@ -153,7 +153,7 @@ impl Marathon {
         // change.
         self.persist_root_version(plan.version);
         for (id, group) in change.groups.iter().filter(|(id, _)| !id.is_root()) {
-            self.persist(extensions::put_group(id, group.after.as_ref()));
+            self.persist(records::put_group(id, group.after.as_ref()));
         }
         if plan.steps.is_empty() && !change.project.is_empty() {
             self.commit_alone(plan.version);
@@ -202,7 +202,7 @@ impl Marathon {
         let at = self.wall().max(version);
         let Some(change) = self.state.changes.get_mut(&version) else { return };
         Arc::make_mut(change).end = Some(End { at, outcome });
-        let head = extensions::put_change_head(change);
+        let head = records::put_change_head(change);
         // If a new change supersedes this change, this change's outcome must be written before the new change is
         // committed. In the opposite order, a crash between the two writes would lose the record of why the deployment
         // ended.

@@ -16,7 +16,7 @@ use crate::edit::Edit;
 use crate::effect::{Refusal, Reply};
 use crate::identity::DeploymentId;
 use crate::instance::Instance;
-use crate::records::extensions::{self, Path};
+use crate::records::{self, Path};
 use crate::strategy::{Phase, StagedUpgrade};
 use crate::{events, render};
 
@@ -221,7 +221,7 @@ impl Marathon {
         tracing::info!("deployment {id} has been {}", if is_paused { "paused" } else { "resumed" });
         self.update_deployment(id, |deployment| deployment.is_paused = is_paused);
         self.persist(if is_paused {
-            extensions::put_pause(id)
+            records::put_pause(id)
         } else {
             Path::Pause(id.clone()).delete()
         });

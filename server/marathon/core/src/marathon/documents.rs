@@ -8,7 +8,7 @@ use crate::document::{
     Document, DocumentKey, Expected, MAX_NAME_BYTES, MAX_PER_COLLECTION, MAX_VALUE_BYTES,
 };
 use crate::effect::Refusal;
-use crate::records::extensions::{self, Path};
+use crate::records::{self, Path};
 
 impl Marathon {
     pub(super) fn put_document(&mut self, put: PutDocument) -> Result<(), Refusal> {
@@ -50,13 +50,13 @@ impl Marathon {
         // Limit the revision to 53 bits, so that every JSON parser can read it without losing precision.
         let revision = self.entropy.below(1 << 53);
         let document = Document { value, revision, record: existing.unwrap_or(revision) };
-        self.persist(extensions::put_document(&key, &document));
+        self.persist(records::put_document(&key, &document));
         self.state.documents.insert(key, document);
     }
 
     pub(super) fn delete_document(&mut self, key: &DocumentKey) {
         if let Some(document) = self.state.documents.remove(key) {
-            self.persist(Path::of_document(key, &document).delete());
+            self.persist(Path::Document(document.record).delete());
         }
     }
 }

@@ -61,7 +61,9 @@ impl Marathon {
         mut stored: BTreeMap<InstanceId, Counted>,
     ) {
         for instance in instances {
-            let Some((exits, run)) = stored.remove(&instance.id) else { continue };
+            let Some(Counted { exits, incarnation: run }) = stored.remove(&instance.id) else {
+                continue;
+            };
             instance.exits = exits;
             if !instance.condition.is_terminal() && (exits.is_final || run == instance.incarnation)
             {

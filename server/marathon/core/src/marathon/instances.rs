@@ -186,7 +186,7 @@ impl Marathon {
             }
         }
         if instance.incarnation > 0 {
-            self.persist(records::delete(&Path::Instance(id.clone())));
+            self.persist(Path::Instance(id.clone()).delete());
         }
         self.forget_exits(&instance);
     }

@@ -13,7 +13,7 @@ use volumes_core::VolumeChange;
 use super::Marathon;
 use crate::change::{Change, Outcome};
 use crate::deployment::{Deployment, Intent};
-use crate::records::extensions::Path;
+use crate::records::Path;
 use crate::run_spec::VersionedRunSpec;
 
 impl Marathon {
@@ -23,7 +23,7 @@ impl Marathon {
         if project.is_empty() {
             return;
         }
-        self.persist_ahead(Path::Unapplied(*version).put(()));
+        self.persist_ahead(Path::Unapplied(*version).put(&model::stored::Mark {}));
         for (key, it) in &project.documents {
             match &it.after {
                 Some(value) => self.write_document(key.clone(), value.0.clone()),

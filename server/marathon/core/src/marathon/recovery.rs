@@ -3,32 +3,40 @@
 //! Any changes that the last leader did not store are lost. Instances that were only waiting to be launched have no
 //! record; the first reconciliation schedules them again.
 
-mod extensions;
+mod changes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use content_core::Content;
+use imbl::OrdMap;
 use jobs_core::Jobs;
-use model::{AppId, Instant, Timestamp};
+use model::{AgentId, AppId, Instant, PathId, Timestamp};
 use network_core::Network;
 use runtime::Now;
 use volumes_core::Volumes;
+use wire::scaling::Course;
 
 use super::Marathon;
 use super::instances::Write;
+use crate::change::Change;
 use crate::deployment::{Action, ActionKind, Deployment, DeploymentPlan, DeploymentStep, Intent};
+use crate::document::{Document, DocumentKey};
 use crate::entropy::Entropy;
 use crate::health::Checks;
 use crate::identity::DeploymentId;
 use crate::instance::{Condition, Goal, Instance};
-use crate::records::{self, DamagedRecord, Head, Part, Path, StoredDeployment};
+use crate::records::{
+    self, ChangePart, DamagedRecord, Head, Part, Path, Pointer, StoredDeployment, StoredDocument,
+    read,
+};
 use crate::run_spec::VersionedRunSpec;
 use crate::settings::Settings;
 use crate::snapshot::{App, Snapshot, TaskFailure};
+use crate::strategy::{StagedUpgrade, Strategy};
 use crate::timers::Timer;
-use crate::tree::Tree;
+use crate::tree::{Group, Tree};
 use crate::wall_clock::WallClock;
 
 /// What a core needs to start, apart from its records.
@@ -54,7 +62,18 @@ pub(super) struct Records {
     pub(super) instances: Vec<Instance>,
     /// The stored deployments, oldest first.
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
-    extensions: records::extensions::Extensions,
+    groups: BTreeMap<PathId, Group>,
+    /// Without what is in `change_parts` and `project_parts`.
+    changes: BTreeMap<Timestamp, Change>,
+    change_parts: Vec<(Timestamp, usize, ChangePart)>,
+    project_parts: BTreeMap<Timestamp, BTreeMap<usize, Bytes>>,
+    unapplied: BTreeSet<Timestamp>,
+    strategies: OrdMap<AppId, Strategy>,
+    courses: BTreeMap<AppId, Course>,
+    vacating: BTreeMap<AgentId, Timestamp>,
+    pauses: BTreeSet<DeploymentId>,
+    stages: Vec<(DeploymentId, AppId, StagedUpgrade)>,
+    documents: OrdMap<DocumentKey, Document>,
     network: network_core::Records,
     content: content_core::Records,
     volumes: volumes_core::Records,
@@ -62,6 +81,24 @@ pub(super) struct Records {
     jobs: jobs_core::Snapshot,
     heads: BTreeMap<DeploymentId, Head>,
     parts: BTreeMap<(DeploymentId, u32), Part>,
+}
+
+impl Records {
+    /// Adds a record below `/marathon` that is not one of Marathon's own.
+    fn load_hosted(&mut self, path: &str, value: &[u8]) -> Result<(), DamagedRecord> {
+        let added = if path.starts_with(network_core::PREFIX) {
+            self.network.add(path, value)
+        } else if path.starts_with(content_core::PREFIX) {
+            self.content.add(path, value)
+        } else if path.starts_with(volumes_core::PREFIX) {
+            self.volumes.add(path, value)
+        } else if value.is_empty() {
+            Ok(()) // A folder.
+        } else {
+            return Err(DamagedRecord::new(path, "unknown type of record"));
+        };
+        added.map_err(|error| DamagedRecord::new(path, error))
+    }
 }
 
 impl Marathon {
@@ -143,22 +180,20 @@ impl Marathon {
             let app_state = App { definition, counts, last_failure, setbacks, failures, coverage };
             core.state.apps.insert(app.clone(), Arc::new(app_state));
         }
-        for ((_, id), stored) in records.deployments {
+        for ((_, id), stored) in std::mem::take(&mut records.deployments) {
             core.restore_deployment(id, stored)?;
         }
-        let vacating = std::mem::take(&mut records.extensions.vacating);
-        let unapplied = std::mem::take(&mut records.extensions.unapplied);
-        core.restore_extensions(records.extensions)?;
+        core.restore_changes_and_controls(&mut records)?;
         core.with_volumes(|it| it.restore(records.volumes));
         core.restore_exits(&mut records.instances, records.exits);
         for instance in records.instances {
             core.restore_instance(instance);
         }
-        core.restore_vacating(&vacating);
+        core.restore_vacating(&records.vacating);
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));
         core.with_content(|it, _| it.restore(records.content));
-        core.restore_jobs(records.jobs, unapplied, seed);
+        core.restore_jobs(records.jobs, records.unapplied, seed);
         core.with_network(|network, apps| network.restore(records.network, apps));
         let Snapshot { instances, versions, locks, .. } = &core.state;
         for app in instances.keys().chain(versions.keys()).chain(locks.keys()) {
@@ -176,36 +211,53 @@ impl Marathon {
         if path.starts_with(jobs_core::records::PREFIX) {
             return records.jobs.load(value).map_err(|error| DamagedRecord::new(path, error));
         }
-        if path.starts_with(records::extensions::PREFIX) {
-            records.network.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
-            records.exits.extend(records::exits::load(path, value)?);
-            records.content.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
-            records.volumes.add(path, value).map_err(|error| DamagedRecord::new(path, error))?;
-            return records.extensions.add(path, value);
-        }
-        match Path::parse(path) {
-            None if value.is_empty() => {} // A folder.
-            None => return Err(DamagedRecord::new(path, "unknown type of record")),
-            Some(Path::Framework) => self.state.framework = Some(records::read(path, value)?),
-            Some(Path::Root) => self.state.root_version = records::read(path, value)?,
-            Some(Path::Pointer(app)) => {
-                records.pointers.insert(app, records::read(path, value)?);
+        let Some(parsed) = Path::parse(path) else { return records.load_hosted(path, value) };
+        match parsed {
+            Path::Framework => {
+                self.state.framework = Some(read::<records::Framework>(path, value)?.id);
             }
-            Some(Path::Failure(app)) => {
+            Path::Root => self.state.root_version = read::<Pointer>(path, value)?.version,
+            Path::Pointer(app) => {
+                records.pointers.insert(app, read::<Pointer>(path, value)?.version);
+            }
+            Path::Failure(app) => {
                 records.failures.insert(app, records::read_failure(path, value)?);
             }
-            Some(Path::Version(app, version)) => {
+            Path::Version(app, version) => {
                 let definition = Arc::new(records::read_version(path, &app, value)?);
                 self.state.versions.entry(app).or_default().insert(version, definition);
             }
-            Some(Path::Instance(id)) => {
-                records.instances.push(records::read_instance(path, id, value)?);
+            Path::Instance(id) => records.instances.push(records::read_instance(path, id, value)?),
+            Path::Exits(id) => drop(records.exits.insert(id, read(path, value)?)),
+            Path::Deployment(id) => drop(records.heads.insert(id, read(path, value)?)),
+            Path::DeploymentPart(id, part) => {
+                records.parts.insert((id, part), read(path, value)?);
             }
-            Some(Path::Deployment(id)) => {
-                records.heads.insert(id, records::read_head(path, value)?);
+            Path::Group(id) => drop(records.groups.insert(id, read(path, value)?)),
+            Path::Change(version) => {
+                records.changes.insert(version, records::read_change(path, version, value)?);
             }
-            Some(Path::DeploymentPart(id, part)) => {
-                records.parts.insert((id, part), records::read_part(path, value)?);
+            Path::ChangePart(version, number) => {
+                records.change_parts.push((version, number, read(path, value)?));
+            }
+            Path::ProjectPart(version, number) => {
+                records.project_parts.entry(version).or_default().insert(number, value.clone());
+            }
+            Path::Unapplied(version) => drop(records.unapplied.insert(version)),
+            Path::Strategy(app) => {
+                records.strategies.insert(app, records::read_strategy(path, value)?);
+            }
+            Path::Course(app) => drop(records.courses.insert(app, read(path, value)?)),
+            Path::Vacating(agent) => {
+                records.vacating.insert(agent, read::<records::Vacating>(path, value)?.since);
+            }
+            Path::Pause(deployment) => drop(records.pauses.insert(deployment)),
+            Path::Stage(deployment, app) => {
+                records.stages.push((deployment, app, records::read_stage(path, value)?));
+            }
+            Path::Document(_) => {
+                let StoredDocument { key, document } = read(path, value)?;
+                records.documents.insert(key, document);
             }
         }
         Ok(())
@@ -214,26 +266,13 @@ impl Marathon {
     /// Reassembles each deployment from its head record and part records. A missing part is an error. Parts without a
     /// head belong to changes that were never committed, and are deleted.
     fn assemble_deployments(&mut self, records: &mut Records) -> Result<(), DamagedRecord> {
-        let mut single_record = BTreeSet::new();
         for (id, head) in std::mem::take(&mut records.heads) {
-            let deployment = match head {
-                Head::V1(deployment) => {
-                    single_record.insert(id.clone());
-                    deployment
-                }
-                Head::V2(head) => {
-                    self.writes.note_parts(&id, head.parts);
-                    head.assemble(&id, &mut records.parts)?
-                }
-            };
+            self.writes.note_parts(&id, head.parts);
+            let deployment = head.assemble(&id, &mut records.parts)?;
             records.deployments.insert((deployment.version, id), deployment);
         }
-        // Delete the leftover parts, unless their deployment is stored in the old single-record format. Such a
-        // deployment is about to be rewritten in parts, at the same paths.
         for (id, part) in std::mem::take(&mut records.parts).into_keys() {
-            if !single_record.contains(&id) {
-                self.persist(records::delete(&Path::DeploymentPart(id, part)));
-            }
+            self.persist(Path::DeploymentPart(id, part).delete());
         }
         Ok(())
     }
@@ -279,9 +318,6 @@ impl Marathon {
         }
         let plan = DeploymentPlan::new(id.clone(), stored.version, steps, intents);
         let deployment = Deployment::new(plan, stored.current_step);
-        if !self.writes.has_parts(&id) {
-            self.persist_deployment(&deployment); // Converts the old single-record format.
-        }
         self.await_step(&deployment);
         self.state.deployments.insert(id, Arc::new(deployment));
         Ok(())

@@ -66,7 +66,7 @@ impl Marathon {
                 self.persist(records::put_pointer(app, version));
             }
             None if pointers.remove(app).is_some() => {
-                self.persist(records::delete(&Path::Pointer(app.clone())));
+                self.persist(Path::Pointer(app.clone()).delete());
             }
             None => {}
         }
@@ -78,7 +78,7 @@ impl Marathon {
             if records.pointers.contains_key(&app) {
                 records.failures.insert(app, failure);
             } else {
-                self.persist(records::delete(&Path::Failure(app)));
+                self.persist(Path::Failure(app).delete());
             }
         }
     }
@@ -95,7 +95,7 @@ impl Marathon {
         }
         for (app, version) in uncommitted {
             self.state.versions.get_mut(&app).map(|versions| versions.remove(&version));
-            self.persist(records::delete(&Path::Version(app, version)));
+            self.persist(Path::Version(app, version).delete());
         }
     }
 }

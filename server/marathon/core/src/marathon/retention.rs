@@ -10,7 +10,7 @@ use model::{AppId, Timestamp};
 use super::Marathon;
 use crate::change::Kind;
 use crate::deployment::Intent;
-use crate::records::{self, Path, extensions};
+use crate::records::{self, Path};
 
 impl Marathon {
     /// Deletes all but the newest change records. The limit applies separately to scaling changes and to all other
@@ -48,7 +48,7 @@ impl Marathon {
             let earlier = stored.copied().filter(|stored| *stored < version).collect();
             self.delete_unused_versions(app, earlier);
         }
-        extensions::delete_change(&change).for_each(|write| self.persist(write));
+        records::delete_change(&change).for_each(|write| self.persist(write));
         // If this change removed any apps, queue them for reconciliation. Reconciliation deletes their versions.
         for (app, _) in change.apps.iter().filter(|(_, app)| app.after.is_none()) {
             self.pending.touch(app);
@@ -75,7 +75,7 @@ impl Marathon {
         }
         for version in versions {
             self.state.versions.get_mut(app).map(|versions| versions.remove(&version));
-            self.persist(records::delete(&Path::Version(app.clone(), version)));
+            self.persist(Path::Version(app.clone(), version).delete());
         }
     }
 
@@ -87,7 +87,7 @@ impl Marathon {
             return;
         }
         for version in self.state.versions.remove(app).unwrap_or_default().keys() {
-            self.persist(records::delete(&Path::Version(app.clone(), *version)));
+            self.persist(Path::Version(app.clone(), *version).delete());
         }
     }
 }

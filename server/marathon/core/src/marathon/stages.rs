@@ -16,7 +16,7 @@ use crate::edit::{Edit, InheritedUpgrade};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
 use crate::instance::{Condition, Goal, Instance};
-use crate::records::extensions::{self, Path};
+use crate::records::{self, Path};
 use crate::run_spec::VersionedRunSpec;
 use crate::strategy::{Phase, StagedUpgrade, Strategy};
 use crate::timers::Timer;
@@ -39,7 +39,7 @@ impl Marathon {
             self.join(watched.spec.role());
         }
         if strategy != Strategy::default() {
-            self.persist(extensions::put_strategy(app, &strategy));
+            self.persist(records::put_strategy(app, &strategy));
             self.state.strategies.insert(app.clone(), strategy);
         } else if self.state.strategies.remove(app).is_some() {
             self.persist(Path::Strategy(app.clone()).delete());
@@ -64,7 +64,7 @@ impl Marathon {
         });
         let staged: OrdMap<AppId, StagedUpgrade> = staged.collect();
         for (app, upgrade) in &staged {
-            self.persist_ahead(extensions::put_stage(&plan.id, app, upgrade));
+            self.persist_ahead(records::put_stage(&plan.id, app, upgrade));
         }
         staged
     }
@@ -245,7 +245,7 @@ impl Marathon {
             upgrade.strategy.stages().len()
         );
         if let Some(next) = StagedUpgrade::at(upgrade.strategy.clone(), passed) {
-            self.persist(extensions::put_stage(id, app, &next));
+            self.persist(records::put_stage(id, app, &next));
             self.update_deployment(id, |deployment| {
                 drop(deployment.staged.insert(app.clone(), next))
             });

@@ -106,7 +106,7 @@ impl Marathon {
     pub(super) fn framework_removed(&mut self) {
         self.disconnected();
         if self.state.framework.take().is_some() {
-            self.persist(records::delete(&Path::Framework));
+            self.persist(Path::Framework.delete());
         }
         let all = self.state.instances.values().flat_map(|instances| instances.values());
         let with_task = all.filter(|i| i.condition.is_active() || i.condition.is_unreachable());

@@ -22,7 +22,7 @@ use crate::effect::Call;
 use crate::health::Checks;
 use crate::instance::Instance;
 use crate::offer::{InverseOffer, Offer};
-use crate::records::extensions::{self, Path};
+use crate::records::{self, Path};
 use crate::timers::Timer;
 
 /// How long Marathon waits, after subscribing, for the master to resend an inverse offer. The master cannot resend the
@@ -141,7 +141,7 @@ impl Marathon {
         let known: BTreeSet<AgentId> = self.vacating.agents.keys().cloned().collect();
         known.difference(&due).for_each(|agent| self.stop_vacating(agent));
         let new = &due - &known;
-        new.iter().for_each(|agent| self.persist(extensions::put_vacating(agent, wall)));
+        new.iter().for_each(|agent| self.persist(records::put_vacating(agent, wall)));
         self.start_vacating(&new);
     }
 

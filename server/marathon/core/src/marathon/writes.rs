@@ -41,10 +41,6 @@ impl Writes {
         self.parts.insert(deployment.clone(), count);
     }
 
-    pub(super) fn has_parts(&self, deployment: &DeploymentId) -> bool {
-        self.parts.contains_key(deployment)
-    }
-
     /// Drains the pending writes, in the order in which they must be performed.
     pub(super) fn take(&mut self) -> Vec<RecordWrite> {
         let mut writes = std::mem::take(&mut self.queued);
@@ -66,7 +62,7 @@ impl Marathon {
     /// Stores a new change record. The change does not count as committed until the root group's version is at least as
     /// new as the change's version.
     pub(super) fn persist_change(&mut self, change: &Change) {
-        records::extensions::put_change(change).for_each(|write| self.persist_ahead(write));
+        records::put_change(change).for_each(|write| self.persist_ahead(write));
     }
 
     /// Writes one of a change's records before the change is committed.
@@ -95,9 +91,9 @@ impl Marathon {
     /// Deletes a deployment's records: the head record first, and then the parts. This order is safe if the deletion is
     /// interrupted, because recovery discards parts that have no head.
     pub(super) fn delete_deployment(&mut self, id: &DeploymentId) {
-        self.persist(records::delete(&Path::Deployment(id.clone())));
+        self.persist(Path::Deployment(id.clone()).delete());
         for part in 0..self.writes.parts.remove(id).unwrap_or(0) {
-            self.persist(records::delete(&Path::DeploymentPart(id.clone(), part)));
+            self.persist(Path::DeploymentPart(id.clone(), part).delete());
         }
     }
 

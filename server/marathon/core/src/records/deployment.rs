@@ -1,25 +1,22 @@
 //! A deployment is stored as one head record plus part records. The parts list the apps that the deployment changes.
 //!
 //! Each part holds a limited number of apps, so record sizes are bounded. The parts are written once, before the head.
-//! The head holds the part count and the current step; a part without a head has no effect. The old format had
-//! everything in one record.
+//! The head holds the part count and the current step; a part without a head has no effect.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
-use model::stored;
 use model::{AppId, RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::{DamagedRecord, Path, Stored, put, read};
+use super::{DamagedRecord, Path};
 use crate::deployment::{ActionKind, Deployment, DeploymentPlan};
 use crate::identity::DeploymentId;
 use crate::run_spec::VersionedRunSpec;
 
 /// A running deployment. The record refers to app definitions by version; the definitions themselves are stored with
 /// each app's versions.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StoredDeployment {
     pub(crate) version: Timestamp,
     /// For each step, the name and the app of each action.
@@ -29,19 +26,9 @@ pub(crate) struct StoredDeployment {
     pub(crate) current_step: usize,
 }
 
-/// A deployment's main record, as opposed to the part records that list its apps.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Head {
-    /// The old format, with everything in one record.
-    V1(StoredDeployment),
-    /// The current format, with the apps in separate parts.
-    V2(MultiPartHead),
-}
-
-/// The head record of a deployment that is stored as several records. The deployment's apps are in the other records,
-/// which are called parts.
+/// A deployment's main record. Its apps are in the other records, which are called parts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct MultiPartHead {
+pub(crate) struct Head {
     version: Timestamp,
     current_step: usize,
     /// How many parts there are.
@@ -49,11 +36,14 @@ pub(crate) struct MultiPartHead {
 }
 
 /// One part record, holding a subset of a deployment's apps.
-pub(crate) type Part = Vec<PartOfApp>;
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Part {
+    apps: Vec<PartOfApp>,
+}
 
 /// What a deployment does to one app.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PartOfApp {
+struct PartOfApp {
     app: AppId,
     /// The app's version before the deployment.
     original: Option<Timestamp>,
@@ -81,8 +71,7 @@ pub(crate) fn put_parts(plan: &DeploymentPlan, apps: usize) -> Vec<RecordWrite> 
             target: version(&intent.target),
             actions: actions.remove(&intent.app).unwrap_or_default(),
         });
-        let part: Part = part.collect();
-        put(&Path::DeploymentPart(plan.id.clone(), number), &Stored::V1(part))
+        Path::DeploymentPart(plan.id.clone(), number).put(&Part { apps: part.collect() })
     };
     (0..).zip(parts).map(put_part).collect()
 }
@@ -90,19 +79,10 @@ pub(crate) fn put_parts(plan: &DeploymentPlan, apps: usize) -> Vec<RecordWrite> 
 /// Returns the write that stores a deployment's head record.
 pub(crate) fn put_head(deployment: &Deployment, parts: u32) -> RecordWrite {
     let (version, current_step) = (deployment.plan.version, deployment.current_step);
-    let head = Head::V2(MultiPartHead { version, current_step, parts });
-    put(&Path::Deployment(deployment.plan.id.clone()), &head)
+    Path::Deployment(deployment.plan.id.clone()).put(&Head { version, current_step, parts })
 }
 
-pub(crate) fn read_head(path: &str, value: &Bytes) -> Result<Head, DamagedRecord> {
-    stored::decode(value).map_err(|error| DamagedRecord::new(path, error))
-}
-
-pub(crate) fn read_part(path: &str, value: &Bytes) -> Result<Part, DamagedRecord> {
-    read(path, value)
-}
-
-impl MultiPartHead {
+impl Head {
     /// Assembles the deployment from its parts, which are taken out of `parts`.
     pub(crate) fn assemble(
         self,
@@ -117,7 +97,7 @@ impl MultiPartHead {
                 let path = Path::DeploymentPart(id.clone(), number).to_string();
                 DamagedRecord::new(&path, "it is missing, although its deployment refers to it")
             })?;
-            for PartOfApp { app, original, target, actions } in part {
+            for PartOfApp { app, original, target, actions } in part.apps {
                 for (step, name) in actions {
                     let step = step.saturating_sub(1);
                     if stored.steps.len() <= step {

@@ -7,17 +7,21 @@ use jobs_core::{Definition, JobId};
 use model::{RecordWrite, Timestamp, VolumePath};
 use serde::{Deserialize, Serialize};
 
-use super::extensions::Path;
-use super::{DamagedRecord, read};
+use super::{DamagedRecord, Path, read};
 use crate::change::Transition;
 use crate::document::DocumentKey;
 use crate::project::{ProjectChange, Value};
 
-/// One record. The two definitions of a job would not fit into one. A new variant goes at the end.
+/// One record. The two definitions of a job would not fit into one.
+#[derive(Debug, Serialize, Deserialize)]
+struct Record {
+    part: Part,
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 enum Part {
-    JobBefore(Vec<u8>),
-    JobAfter(Vec<u8>),
+    JobBefore(Bytes),
+    JobAfter(Bytes),
     Document(DocumentKey, Transition<Value>),
     Run(JobId),
     Volume(String),
@@ -26,8 +30,8 @@ enum Part {
 
 fn parts(change: &ProjectChange) -> impl Iterator<Item = Part> {
     let jobs = change.jobs.values().flat_map(|Transition { before, after }| {
-        let before = before.iter().map(|it| Part::JobBefore(it.to_bytes()));
-        before.chain(after.iter().map(|it| Part::JobAfter(it.to_bytes())))
+        let before = before.iter().map(|it| Part::JobBefore(it.to_bytes().into()));
+        before.chain(after.iter().map(|it| Part::JobAfter(it.to_bytes().into())))
     });
     jobs.chain(change.documents.iter().map(|(key, it)| Part::Document(key.clone(), it.clone())))
         .chain(change.runs.iter().cloned().map(Part::Run))
@@ -36,7 +40,8 @@ fn parts(change: &ProjectChange) -> impl Iterator<Item = Part> {
 }
 
 pub(crate) fn put(version: Timestamp, change: &ProjectChange) -> Vec<RecordWrite> {
-    parts(change).enumerate().map(|(at, it)| Path::ProjectPart(version, at).put(it)).collect()
+    let put = |(at, part)| Path::ProjectPart(version, at).put(&Record { part });
+    parts(change).enumerate().map(put).collect()
 }
 
 pub(crate) fn paths(version: Timestamp, change: &ProjectChange) -> impl Iterator<Item = Path> {
@@ -56,7 +61,7 @@ pub(crate) fn assemble(
         let job =
             |it: &[u8]| Definition::from_bytes(it).map_err(|it| DamagedRecord::new(&path, it));
         let none = || Transition { before: None, after: None };
-        match read(&path, value)? {
+        match read::<Record>(&path, value)?.part {
             Part::JobBefore(bytes) => {
                 let (old, jobs) = (job(&bytes)?, &mut change.jobs);
                 jobs.entry(old.id().clone()).or_insert_with(none).before.replace(old);

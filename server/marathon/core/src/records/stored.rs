@@ -1,8 +1,9 @@
-//! The serialized form of each record. To change a format, add a variant to [`Stored`]; never edit an existing one.
+//! The records of definitions, failures and instances. Task states and conditions are stored under their public names.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use model::cause::EndCause;
 use model::standing::Standing;
 use model::{AgentId, AppId, Attributes, InstanceId, Role, TaskId, TaskState, Timestamp};
@@ -12,33 +13,17 @@ use crate::instance::{Condition, Goal, Instance, Run, Task};
 use crate::run_spec::{RunSpec, VersionInfo, VersionedRunSpec};
 use crate::snapshot::TaskFailure;
 
-/// A value with the version of its format.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Stored<T> {
-    /// The first format.
-    V1(T),
-}
-
-/// A value that a later format has added to. It is written in the first format whenever there is no addition.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Extended<T, More> {
-    /// As [`Stored::V1`].
-    V1(T),
-    /// Of a pod.
-    V2(T, More),
-}
-
 /// A stored app definition: its canonical JSON and its version timestamps.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Definition {
-    json: Vec<u8>,
+    json: Bytes,
     version: Timestamp,
     info: VersionInfo,
 }
 
 impl From<&VersionedRunSpec> for Definition {
     fn from(from: &VersionedRunSpec) -> Self {
-        Self { json: from.spec.to_record(), version: from.version, info: from.info }
+        Self { json: from.spec.to_record().into(), version: from.version, info: from.info }
     }
 }
 
@@ -54,9 +39,10 @@ impl Definition {
 
 /// The last failure of an app.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Failure {
+pub(super) struct Failure<'a> {
     task: TaskId,
-    state: String,
+    state: &'a str,
+    cause: Option<EndCause>,
     message: String,
     host: String,
     agent: Option<AgentId>,
@@ -64,11 +50,12 @@ pub(super) struct Failure {
     timestamp: Timestamp,
 }
 
-impl From<&TaskFailure> for Failure {
+impl From<&TaskFailure> for Failure<'_> {
     fn from(from: &TaskFailure) -> Self {
         Self {
             task: from.task.clone(),
-            state: from.state.name().to_owned(),
+            state: from.state.name(),
+            cause: from.cause.clone(),
             message: from.message.clone(),
             host: from.host.clone(),
             agent: from.agent.clone(),
@@ -78,11 +65,11 @@ impl From<&TaskFailure> for Failure {
     }
 }
 
-impl Failure {
-    pub(super) fn restore(self, cause: Option<&str>) -> Result<TaskFailure, String> {
+impl Failure<'_> {
+    pub(super) fn restore(self) -> Result<TaskFailure, String> {
         Ok(TaskFailure {
-            cause: EndCause::recorded(cause, &self.state, &self.message),
-            state: task_state(&self.state)?,
+            cause: self.cause,
+            state: task_state(self.state)?,
             task: self.task,
             message: self.message,
             host: self.host,
@@ -93,94 +80,61 @@ impl Failure {
     }
 }
 
-/// The record of an instance. It is written in the earliest format that holds all of it.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) enum InstanceRecord {
-    V1(StoredInstance),
-    /// With several tasks.
-    V2(StoredInstance, Vec<StoredTask>),
-    /// With its number, and the task whose namespaces it uses.
-    V3(StoredInstance, Option<u32>, Option<TaskId>),
-}
-
-impl From<&Instance> for InstanceRecord {
-    fn from(from: &Instance) -> Self {
-        let standing = from.run.as_ref().map(|it| it.standing.clone());
-        match (StoredTask::all_of(from), standing.filter(|it| *it != Standing::default())) {
-            // A pod is no service.
-            (Some(tasks), _) => Self::V2(from.into(), tasks),
-            (None, Some(it)) => Self::V3(from.into(), it.number, it.guest_of),
-            (None, None) => Self::V1(from.into()),
-        }
-    }
-}
-
-impl InstanceRecord {
-    pub(super) fn restore(self, id: InstanceId) -> Result<Instance, String> {
-        match self {
-            Self::V1(stored) => stored.restore(id, Vec::new()),
-            Self::V2(stored, tasks) => stored.restore(id, tasks),
-            Self::V3(stored, number, guest_of) => {
-                let mut instance = stored.restore(id, Vec::new())?;
-                if let Some(run) = &mut instance.run {
-                    run.standing = Standing { number, guest_of, ..Standing::default() };
-                }
-                Ok(instance)
-            }
-        }
-    }
-}
-
 /// An instance that was launched at least once.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct StoredInstance {
+pub(super) struct StoredInstance<'a> {
     app: AppId,
     version: Timestamp,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     decommissioned: bool,
-    condition: String,
+    condition: &'a str,
     since: Timestamp,
     incarnation: u64,
-    run: Option<StoredRun>,
+    run: Option<StoredRun<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     healthy: Option<bool>,
 }
 
 /// A run with the id and state of its first task, which is all that an app needs.
 #[derive(Debug, Serialize, Deserialize)]
-struct StoredRun {
+struct StoredRun<'a> {
     id: TaskId,
     agent: AgentId,
-    host: Arc<str>,
+    host: &'a str,
     attributes: Attributes,
     role: Role,
-    state: Option<String>,
+    state: Option<&'a str>,
     staged_at: Timestamp,
     started_at: Option<Timestamp>,
     ports: Vec<u16>,
     addresses: Vec<IpAddr>,
+    /// Only if there are several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    tasks: Vec<StoredTask<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    number: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    guest_of: Option<TaskId>,
 }
 
-impl From<&Instance> for StoredInstance {
-    fn from(from: &Instance) -> Self {
+impl<'a> From<&'a Instance> for StoredInstance<'a> {
+    fn from(from: &'a Instance) -> Self {
         Self {
             app: from.app.clone(),
             version: from.version,
             decommissioned: from.goal == Goal::Decommissioned,
-            condition: from.condition.name().to_owned(),
+            condition: from.condition.name(),
             since: from.since,
             incarnation: from.incarnation,
-            run: from.run.as_ref().map(StoredRun::from),
+            run: from.run.as_ref().map(|run| StoredRun::of(run, from.condition)),
             healthy: from.healthy,
         }
     }
 }
 
-impl StoredInstance {
-    pub(super) fn restore(
-        self,
-        id: InstanceId,
-        tasks: Vec<StoredTask>,
-    ) -> Result<Instance, String> {
-        let condition = Condition::from_name(&self.condition)?;
+impl StoredInstance<'_> {
+    pub(super) fn restore(self, id: InstanceId) -> Result<Instance, String> {
+        let condition = Condition::from_name(self.condition)?;
         Ok(Instance {
             id,
             app: self.app,
@@ -189,7 +143,7 @@ impl StoredInstance {
             condition,
             since: self.since,
             incarnation: self.incarnation,
-            run: self.run.map(|it| it.restore(condition, self.since, tasks)).transpose()?,
+            run: self.run.map(|it| it.restore(condition, self.since)).transpose()?,
             healthy: self.healthy,
             exits: Default::default(),
             checks: Default::default(),
@@ -199,44 +153,46 @@ impl StoredInstance {
     }
 }
 
-impl From<&Run> for StoredRun {
-    fn from(from: &Run) -> Self {
+impl<'a> StoredRun<'a> {
+    /// `condition` is that of its instance.
+    fn of(from: &'a Run, condition: Condition) -> Self {
+        let several = if from.tasks.len() > 1 { &from.tasks[..] } else { &[] };
         Self {
             id: from.lead().clone(),
             agent: from.agent.clone(),
-            host: Arc::clone(&from.host),
+            host: &from.host,
             attributes: (*from.attributes).clone(),
             role: from.role.clone(),
-            state: from.tasks[0].state.map(|state| state.name().to_owned()),
+            state: from.tasks[0].state.map(|state| state.name()),
             staged_at: from.staged_at,
             started_at: from.started_at,
             ports: from.ports.clone(),
             addresses: from.addresses.clone(),
+            tasks: several.iter().map(|task| StoredTask::of(task, condition)).collect(),
+            number: from.standing.number,
+            guest_of: from.standing.guest_of.clone(),
         }
     }
-}
 
-impl StoredRun {
-    /// Without `tasks`, its only task has the condition of its instance.
-    fn restore(
-        self,
-        condition: Condition,
-        since: Timestamp,
-        tasks: Vec<StoredTask>,
-    ) -> Result<Run, String> {
+    /// A single task has the condition of its instance.
+    fn restore(self, condition: Condition, since: Timestamp) -> Result<Run, String> {
         let mut tasks =
-            tasks.into_iter().map(StoredTask::restore).collect::<Result<Vec<_>, _>>()?;
+            self.tasks.into_iter().map(StoredTask::restore).collect::<Result<Vec<_>, _>>()?;
         if tasks.is_empty() {
-            let state = self.state.as_deref().map(task_state).transpose()?;
+            let state = self.state.map(task_state).transpose()?;
             tasks = vec![Task::new(self.id, condition, state, since)];
         }
         Ok(Run {
             agent: self.agent,
-            host: self.host,
+            host: self.host.into(),
             attributes: Arc::new(self.attributes),
             role: self.role,
             staged_at: self.staged_at,
-            standing: Default::default(),
+            standing: Standing {
+                number: self.number,
+                guest_of: self.guest_of,
+                ..Standing::default()
+            },
             started_at: self.started_at,
             ports: self.ports,
             addresses: self.addresses,
@@ -247,35 +203,29 @@ impl StoredRun {
 
 /// One of several tasks of a run.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct StoredTask {
+struct StoredTask<'a> {
     id: TaskId,
-    condition: String,
-    state: Option<String>,
+    condition: &'a str,
+    state: Option<&'a str>,
     since: Timestamp,
 }
 
-impl StoredTask {
-    /// The tasks of an instance that has several.
-    pub(super) fn all_of(instance: &Instance) -> Option<Vec<Self>> {
-        let run = instance.run.as_ref().filter(|run| run.tasks.len() > 1)?;
+impl StoredTask<'_> {
+    fn of(task: &Task, of_instance: Condition) -> Self {
         // A kill that has only been decided on must last too.
-        let is_killed = instance.condition == Condition::Killing;
-        let stored = |task: &Task| {
-            let is_killed = is_killed && task.condition.life_stage().is_some();
-            let condition = if is_killed { Condition::Killing } else { task.condition };
-            Self {
-                id: task.id.clone(),
-                condition: condition.name().to_owned(),
-                state: task.state.map(|state| state.name().to_owned()),
-                since: task.since,
-            }
-        };
-        Some(run.tasks.iter().map(stored).collect())
+        let is_killed = of_instance == Condition::Killing && task.condition.life_stage().is_some();
+        let condition = if is_killed { Condition::Killing } else { task.condition };
+        Self {
+            id: task.id.clone(),
+            condition: condition.name(),
+            state: task.state.map(|state| state.name()),
+            since: task.since,
+        }
     }
 
     fn restore(self) -> Result<Task, String> {
-        let state = self.state.as_deref().map(task_state).transpose()?;
-        Ok(Task::new(self.id, Condition::from_name(&self.condition)?, state, self.since))
+        let state = self.state.map(task_state).transpose()?;
+        Ok(Task::new(self.id, Condition::from_name(self.condition)?, state, self.since))
     }
 }
 

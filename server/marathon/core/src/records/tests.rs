@@ -28,6 +28,13 @@ fn every_path_round_trips() {
         (Path::Instance(InstanceId::from("a.instance-1")), "/marathon/instances/a.instance-1"),
         (Path::Deployment(DeploymentId::new("d")), "/marathon/deployments/d"),
         (Path::DeploymentPart(DeploymentId::new("d"), 12), "/marathon/deployments/d/12"),
+        (Path::Exits(InstanceId::from("a.instance-1")), "/marathon/exits/a.instance-1"),
+        (Path::Group(id("/g/h")), "/marathon/groups/g_h"),
+        (Path::Change(Timestamp::from_millis(5)), "/marathon/changes/5"),
+        (Path::ChangePart(Timestamp::from_millis(5), 1), "/marathon/changes/5/1"),
+        (Path::ProjectPart(Timestamp::from_millis(5), 1), "/marathon/changes/5/p1"),
+        (Path::Stage(DeploymentId::new("d"), id("/g/a")), "/marathon/stages/d/g_a"),
+        (Path::Document(9), "/marathon/documents/9"),
     ];
     for (path, text) in paths {
         assert_eq!(path.to_string(), text);
@@ -92,34 +99,9 @@ fn a_definition_round_trips_and_must_match_the_app_in_its_path() {
     assert!(error.reason.contains("/web/nginx"), "{error}");
 }
 
-/// Records written by the first release must stay readable in all later releases.
-#[test]
-fn records_from_the_first_release_are_still_readable() {
-    let root = Bytes::from_static(&[0, 128, 208, 149, 255, 188, 49]);
-    assert_eq!(read("/marathon/root", &root), Ok(Timestamp::from_millis(850_000_000_000)));
-    let framework = Bytes::from_static(b"\x00\x06M-0000");
-    assert_eq!(read("/marathon/framework", &framework), Ok(FrameworkId::from("M-0000")));
-
-    let path = "/marathon/instances/nginx.instance-1";
-    let bytes = Bytes::from_static(include_bytes!("golden/instance.v1"));
-    let instance = read_instance(path, InstanceId::from("nginx.instance-1"), &bytes).unwrap();
-    assert_eq!((instance.condition, instance.incarnation), (Condition::Provisioned, 2));
-    assert_eq!(instance.run.unwrap().ports, [31_030]);
-
-    let path = "/marathon/apps/nginx/versions/5";
-    let bytes = Bytes::from_static(include_bytes!("golden/version.v1"));
-    let definition = read_version(path, &id("/nginx"), &bytes).unwrap();
-    assert_eq!(definition.spec.service_ports(), [33_180]);
-
-    let bytes = Bytes::from_static(include_bytes!("golden/deployment.v1"));
-    let Ok(Head::V1(deployment)) = read_head("/marathon/deployments/d", &bytes) else { panic!() };
-    assert_eq!(deployment.current_step, 2);
-    assert_eq!(deployment.steps[0], [("StartApplication".to_owned(), id("/nginx"))]);
-}
-
 #[test]
 fn a_damaged_record_names_its_path() {
-    let error = read::<Timestamp>("/marathon/root", &Bytes::from_static(&[1])).unwrap_err();
+    let error = read::<Pointer>("/marathon/root", &[1]).err().unwrap();
     assert!(error.to_string().starts_with("record `/marathon/root` cannot be read: "));
 }
 
@@ -131,14 +113,11 @@ fn round_trip(plan: DeploymentPlan, current_step: usize, size: usize) -> StoredD
     for write in &written {
         let Some(Path::DeploymentPart(owner, number)) = Path::parse(&write.path) else { panic!() };
         assert_eq!(owner, id);
-        parts.insert(
-            (owner, number),
-            read_part(&write.path, write.value.as_ref().unwrap()).unwrap(),
-        );
+        parts.insert((owner, number), read(&write.path, write.value.as_ref().unwrap()).unwrap());
     }
     let count = u32::try_from(written.len()).unwrap();
     let head = put_head(&Deployment::new(plan, current_step), count);
-    let Ok(Head::V2(head)) = read_head(&head.path, &head.value.unwrap()) else { panic!() };
+    let head: Head = read(&head.path, &head.value.unwrap()).unwrap();
     let read = head.assemble(&id, &mut parts).unwrap();
     assert!(parts.is_empty(), "every part is used");
     read

@@ -39,7 +39,9 @@ impl Version {
     pub(super) fn spec(&self) -> Result<RunSpec, ApiError> {
         match self {
             Self::Stored(stored) => Ok(stored.spec.clone()),
-            Self::Past(record) => Ok(RunSpec::restore(record.definition.as_bytes())?),
+            Self::Past(record) => {
+                Ok(RunSpec::restore(&migrations::definition(record.definition.as_bytes()))?)
+            }
         }
     }
 

@@ -71,7 +71,7 @@ async fn marathon_campaigns_again_after_its_session_is_closed() {
     // Closing the session also ended the mock Mesos master's leadership. Make the master campaign again, so that
     // Marathon has a master to subscribe to.
     let session = cluster.node.session();
-    cluster._master_leads = session.campaign(Election::Mesos, info).await.unwrap();
+    cluster.master_leads = session.campaign(Election::Mesos, info).await.unwrap();
     assert_ne!(session.id(), before);
     let again = cluster.subscribed().await;
     assert_eq!(

@@ -1,11 +1,9 @@
 //! Records of operator settings (switches): weights, quotas, maintenance and deactivated agents.
-//!
-//! These records are stored outside `/master`, because older Ekiden releases refuse to become leader if they find an
-//! unknown record there. If an older release leads during a rolling upgrade, it simply ignores these settings.
 
 use std::sync::Arc;
 
 use allocator::{Amounts, Quota, Weight};
+use bytes::Bytes;
 use imbl::OrdMap;
 use model::stored;
 use model::{AgentId, RecordWrite, Role, Timestamp};
@@ -14,14 +12,13 @@ use proto::mesos::v1::DurationInfo;
 use proto::mesos::v1::maintenance::Schedule;
 use serde::{Deserialize, Serialize};
 
-use super::{UnreadableRecord, encode};
+use super::UnreadableRecord;
 use crate::switches::{Drain, Machine, Maintenance};
 
-pub(super) const PREFIX: &str = "/master-switches";
-const WEIGHTS: &str = "/master-switches/weights";
-const QUOTAS: &str = "/master-switches/quotas";
-const MAINTENANCE: &str = "/master-switches/maintenance";
-const DEACTIVATED: &str = "/master-switches/deactivated/";
+const WEIGHTS: &str = "/master/weights";
+const QUOTAS: &str = "/master/quotas";
+const MAINTENANCE: &str = "/master/maintenance";
+const DEACTIVATED: &str = "/master/deactivated/";
 
 /// Record of an operator setting.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,28 +35,29 @@ pub enum SwitchRecord {
 }
 
 #[derive(Serialize, Deserialize)]
-enum StoredWeights {
-    V1 { thousandths: Vec<(String, u64)> },
+struct StoredWeights {
+    thousandths: Vec<(String, u64)>,
 }
 
 #[derive(Serialize, Deserialize)]
-enum StoredQuotas {
+struct StoredQuotas {
     /// Each role with its guarantees and its limits.
-    V1(Vec<(Role, Amounts, Amounts)>),
+    quotas: Vec<(Role, Amounts, Amounts)>,
 }
 
 #[derive(Serialize, Deserialize)]
-enum StoredMaintenance {
-    V1 { schedule: Vec<u8>, down: Vec<(String, String)> },
+struct StoredMaintenance {
+    schedule: Bytes,
+    down: Vec<(String, String)>,
 }
 
 #[derive(Serialize, Deserialize)]
-enum StoredDeactivation {
-    V1 { drain: Option<DrainV1> },
+struct StoredDeactivation {
+    drain: Option<StoredDrain>,
 }
 
 #[derive(Serialize, Deserialize)]
-struct DrainV1 {
+struct StoredDrain {
     started_at: Timestamp,
     max_grace_nanos: Option<i64>,
     mark_gone: bool,
@@ -70,14 +68,14 @@ impl SwitchRecord {
     pub(super) fn read(path: &str, value: &[u8]) -> Result<Self, UnreadableRecord> {
         let format = |source| UnreadableRecord::Format { path: path.to_owned(), source };
         if path == WEIGHTS {
-            let StoredWeights::V1 { thousandths } = stored::decode(value).map_err(format)?;
+            let StoredWeights { thousandths } = stored::from_record(value).map_err(format)?;
             let weights = thousandths.into_iter();
             let weights = weights.map(|(role, n)| (Role::from(role), Weight::from_thousandths(n)));
             return Ok(Self::Weights(weights.collect()));
         }
         if path == QUOTAS {
-            let StoredQuotas::V1(stored) = stored::decode(value).map_err(format)?;
-            let quotas = stored.into_iter().map(|(role, guarantees, limits)| {
+            let StoredQuotas { quotas } = stored::from_record(value).map_err(format)?;
+            let quotas = quotas.into_iter().map(|(role, guarantees, limits)| {
                 Quota::new(guarantees, limits).map(|it| (role, it))
             });
             return quotas
@@ -86,8 +84,9 @@ impl SwitchRecord {
                 .map_err(UnreadableRecord::Quota);
         }
         if path == MAINTENANCE {
-            let StoredMaintenance::V1 { schedule, down } = stored::decode(value).map_err(format)?;
-            let schedule = Schedule::decode(schedule.as_slice())
+            let StoredMaintenance { schedule, down } =
+                stored::from_record(value).map_err(format)?;
+            let schedule = Schedule::decode(schedule)
                 .map_err(|source| UnreadableRecord::Message { path: path.to_owned(), source })?;
             let down = down.iter().map(|(hostname, ip)| Machine::new(hostname, ip)).collect();
             let maintenance =
@@ -98,7 +97,7 @@ impl SwitchRecord {
             .strip_prefix(DEACTIVATED)
             .and_then(AgentId::named)
             .ok_or_else(|| UnreadableRecord::Path(path.to_owned()))?;
-        let StoredDeactivation::V1 { drain } = stored::decode(value).map_err(format)?;
+        let StoredDeactivation { drain } = stored::from_record(value).map_err(format)?;
         let drain = drain.map(|stored| Drain {
             started_at: stored.started_at,
             max_grace_period: stored
@@ -115,36 +114,30 @@ impl SwitchRecord {
             Self::Weights(weights) => {
                 let stored =
                     weights.iter().map(|(role, weight)| (role.to_string(), weight.thousandths()));
-                RecordWrite::put(
-                    WEIGHTS,
-                    encode(&StoredWeights::V1 { thousandths: stored.collect() }),
-                )
+                RecordWrite::of(&WEIGHTS, &StoredWeights { thousandths: stored.collect() })
             }
             Self::Quotas(quotas) => {
                 let stored = quotas
                     .iter()
                     .map(|(role, it)| (role.clone(), it.guarantees().clone(), it.limits().clone()));
-                RecordWrite::put(QUOTAS, encode(&StoredQuotas::V1(stored.collect())))
+                RecordWrite::of(&QUOTAS, &StoredQuotas { quotas: stored.collect() })
             }
             Self::Maintenance(maintenance) => {
                 let down = maintenance.down().iter().map(Machine::id);
-                let stored = StoredMaintenance::V1 {
-                    schedule: maintenance.schedule().encode_to_vec(),
+                let stored = StoredMaintenance {
+                    schedule: maintenance.schedule().encode_to_vec().into(),
                     down: down.map(|id| (id.hostname().to_owned(), id.ip().to_owned())).collect(),
                 };
-                RecordWrite::put(MAINTENANCE, encode(&stored))
+                RecordWrite::of(&MAINTENANCE, &stored)
             }
             Self::Deactivated(id, drain) => {
-                let drain = drain.map(|drain| DrainV1 {
+                let drain = drain.map(|drain| StoredDrain {
                     started_at: drain.started_at,
                     max_grace_nanos: drain.max_grace_period.map(|period| period.nanoseconds),
                     mark_gone: drain.mark_gone,
                     is_drained: drain.is_drained,
                 });
-                RecordWrite::put(
-                    format!("{DEACTIVATED}{id}"),
-                    encode(&StoredDeactivation::V1 { drain }),
-                )
+                RecordWrite::of(&format!("{DEACTIVATED}{id}"), &StoredDeactivation { drain })
             }
         }
     }

@@ -49,8 +49,9 @@ impl Relay {
     pub fn new(session: Session, accounts: Option<Accounts>, stop: CancellationToken) -> Self {
         let records = move |id: &AgentId| {
             let loaded = session.load(&AgentRecord::path(id));
-            let (path, value) = loaded.iter().next()?;
-            let Ok(Record::Agent(record)) = Record::read(path, value) else { return None };
+            // Any master relays, also while one of the previous release leads.
+            let (path, value) = migrations::as_today(loaded.iter()).pop_first()?;
+            let Ok(Record::Agent(record)) = Record::read(&path, &value) else { return None };
             Some(*record)
         };
         Self { records: Box::new(records), accounts, stop }

@@ -13,7 +13,7 @@ use overlay::{Endpoint, Entry, Machine, Site};
 
 use super::encryption::TOO_OLD;
 use super::{GATHERING, Network};
-use crate::records::Path;
+use crate::records::{Path, Socket};
 use crate::{Apps, Effect};
 
 /// An agent that follows the map reports every 10 s. After this long, what it has said no longer counts.
@@ -240,7 +240,7 @@ impl Network {
 
     fn set_socket(&mut self, agent: &AgentId, socket: Option<SocketAddr>) {
         self.peer(agent).socket = socket;
-        self.persist(Path::Socket(agent.clone()).write(socket));
+        self.persist(Path::Socket(agent.clone()).write(socket.map(|socket| Socket { socket })));
         if socket.is_none() {
             self.set_key(agent, None);
         }

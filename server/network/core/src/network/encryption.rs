@@ -15,7 +15,7 @@ use overlay::messages::Notice;
 
 use super::Network;
 use super::agents::Peer;
-use crate::records::Path;
+use crate::records::{Key, Path};
 use crate::{Apps, Effect, Encryption};
 
 pub(super) const TOO_OLD: &str =
@@ -112,7 +112,7 @@ impl Network {
 
     pub(super) fn set_key(&mut self, agent: &AgentId, key: Option<PublicKey>) {
         if self.peer(agent).key != key {
-            self.persist(Path::Key(agent.clone()).write(key.as_ref()));
+            self.persist(Path::Key(agent.clone()).write(key.clone().map(|key| Key { key })));
             self.feed.set(Entry::PublicKey(agent.clone(), key.clone()));
             self.peer(agent).key = key;
         }

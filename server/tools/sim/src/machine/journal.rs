@@ -91,7 +91,7 @@ mod tests {
 
     fn acknowledged(number: u8) -> Record {
         let (framework, task) = ("F".into(), "t".into());
-        Record::V1(Entry::Acknowledged { framework, task, uuid: vec![number] })
+        Record { entry: Entry::Acknowledged { framework, task, uuid: vec![number] } }
     }
 
     #[test]
@@ -100,11 +100,11 @@ mod tests {
         for seed in 0..50 {
             let mut random = Random::new(seed);
             let mut journal = Journal::default();
-            journal.append(&[Record::V1(Entry::Admitted { agent: "S".into() })]);
+            journal.append(&[Record { entry: Entry::Admitted { agent: "S".into() } }]);
             journal.append(&[acknowledged(1), acknowledged(2)]);
             journal.lose_unsynced(&mut random);
             let records = journal.open();
-            assert!(matches!(records[0], Record::V1(Entry::Admitted { .. })));
+            assert!(matches!(records[0], Record { entry: Entry::Admitted { .. } }));
             losses += usize::from(records.len() < 3);
         }
         assert!(losses > 10);

@@ -41,8 +41,7 @@ impl World {
         self.check.epochs.elected(id.as_str(), fence.epoch);
         let info = MasterInfo { id: id.to_string(), port: 5_050, ..MasterInfo::default() };
         let config = Config::new(info, fence.epoch);
-        let is_own = |path: &str| record::PREFIXES.iter().any(|prefix| path.starts_with(*prefix));
-        let records = state.iter().filter(|(path, _)| is_own(path));
+        let records = state.iter().filter(|(path, _)| path.starts_with(record::PREFIX));
         let records = records.map(|(path, value)| (path, value.as_ref()));
         let recovery = match Master::recover(config, self.now, self.wall(), records) {
             Ok(recovery) => recovery,

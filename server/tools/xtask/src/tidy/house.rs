@@ -84,10 +84,10 @@ const MAY_USE: [(&str, &[&str]); 71] = [
     ("web", &["console-data", "logs", "net", "openapi", "store", "trimming"]),
     ("driver", &["web"]),
     // The services. None knows another, except through its port, but Marathon's serves the routes of jobs.
-    ("agent-service", &["containerizer", "content-store", "driver", "nameserver"]),
+    ("agent-service", &["containerizer", "content-store", "driver", "migrations", "nameserver"]),
     ("jobs-service", &["jobs-core", "web"]),
     ("marathon-service", &["driver", "jobs-service", "marathon-messages", "migrations"]),
-    ("master-service", &["driver", "master-core"]),
+    ("master-service", &["driver", "master-core", "migrations"]),
     ("dns", &["nameserver", "web"]),
     ("lb", &["web"]),
     ("cli", &["compose", "content-store", "marathon-core", "web", "wording"]),

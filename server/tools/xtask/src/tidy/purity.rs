@@ -30,7 +30,7 @@ const PURE: [&str; 21] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 47] = [
+const ALLOWED: [&str; 49] = [
     "agent-core",
     "allocator",
     "console-data",
@@ -53,6 +53,7 @@ const ALLOWED: [&str; 47] = [
     "zookeeper-core",
     "base64",
     "bytes",
+    "crc32fast",
     "croner",
     "encoding_rs",
     "foldhash",
@@ -68,6 +69,7 @@ const ALLOWED: [&str; 47] = [
     "prost",
     "rangemap",
     "regex",
+    "rmp-serde",
     "serde",
     "serde_json",
     "serde_path_to_error",

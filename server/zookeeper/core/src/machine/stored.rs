@@ -96,9 +96,8 @@ pub struct StoredNode {
 }
 
 impl Piece {
-    /// Encodes a node as `Node` if possible, and as `ExtendedNode` otherwise. Older versions of Ekiden cannot read
-    /// `ExtendedNode`, but only ZooKeeper clients can set the properties that require it. So if a cluster has never
-    /// served ZooKeeper clients, older versions can still read its snapshots.
+    /// Encodes a node as `Node`, which is shorter, unless it has properties that only ZooKeeper clients can set. Masters of
+    /// neighbouring releases exchange snapshots, and must make the same bytes of the same state.
     fn of_node(path: &str, node: &Znode) -> Self {
         // Destructure exhaustively, so that a new field causes a compile error until it is handled here.
         let Znode {

@@ -17,7 +17,7 @@ fn a_task_is_journalled_before_its_container_is_launched() {
     let effects = harness.run("nginx.1");
     let journalled = effects
         .iter()
-        .position(|e| matches!(e, Effect::Journal(Record::V1(Entry::Taken { .. }))))
+        .position(|e| matches!(e, Effect::Journal(Record { entry: Entry::Taken { .. } })))
         .unwrap();
     let launched = effects.iter().position(|e| matches!(e, Effect::Launch(..))).unwrap();
     assert!(journalled < launched);

@@ -26,7 +26,10 @@ fn a_new_agent_registers_with_its_nonce_and_keeps_its_id() {
         terms: terms(),
         master: None,
     }));
-    assert_eq!(effects[0], Effect::Journal(Record::V1(Entry::Admitted { agent: "S5".into() })));
+    assert_eq!(
+        effects[0],
+        Effect::Journal(Record { entry: Entry::Admitted { agent: "S5".into() } })
+    );
     harness.restart();
     let opened = harness.open();
     let [agent_frame::Body::Reregister(reregister)] = &frames(&opened)[..] else {

@@ -13,19 +13,21 @@ const LEGACY_JOURNAL: &[u8] = include_bytes!("first-form.journal");
 const SECTOR: usize = 512;
 
 fn acknowledged(task: &str, uuid: u8) -> Record {
-    Record::V1(Entry::Acknowledged {
-        framework: "F".into(),
-        task: model::TaskId::named(task).unwrap(),
-        uuid: vec![uuid; 16],
-    })
+    Record {
+        entry: Entry::Acknowledged {
+            framework: "F".into(),
+            task: model::TaskId::named(task).unwrap(),
+            uuid: vec![uuid; 16],
+        },
+    }
 }
 
 fn some_records() -> Vec<Record> {
     vec![
-        Record::V1(Entry::Admitted { agent: "S0".into() }),
+        Record { entry: Entry::Admitted { agent: "S0".into() } },
         acknowledged("a", 1),
         acknowledged("b", 0),
-        Record::V1(Entry::Left),
+        Record { entry: Entry::Left },
         acknowledged("c", 255),
     ]
 }
@@ -181,7 +183,7 @@ fn legacy_files_are_read_if_truncated_and_rejected_if_corrupt() {
 fn a_stored_legacy_journal_is_decoded() {
     let content = decode(LEGACY_JOURNAL).unwrap();
     assert_eq!(content.valid_length, LEGACY_JOURNAL.len());
-    let kinds: Vec<_> = content.records.iter().map(|Record::V1(entry)| kind(entry)).collect();
+    let kinds: Vec<_> = content.records.iter().map(|Record { entry }| kind(entry)).collect();
     assert_eq!(
         kinds,
         [

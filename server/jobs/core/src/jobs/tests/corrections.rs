@@ -47,44 +47,26 @@ fn a_time_that_has_passed_counts_for_its_starting_deadline() {
 }
 
 #[test]
-fn a_stored_schedule_whose_meaning_has_changed_is_marked_until_it_is_stored_again() {
-    for (schedule, has_changed, next) in [
-        (json!({"id": "s", "overlap": "allow", "cron": "0 9 1-7 * 1"}), true, "01-04"),
-        (json!({"cron": "0 3 */1 * 3"}), true, "01-06"),
-        (json!({"at": "2026-03-01T02:00:00+08:00", "every": "P1M"}), true, "01-31"),
-        (json!({"at": "2026-03-01T02:00:00+08:00", "every": "P1D"}), false, "01-01"),
-        (json!({"cron": "0 9 1-7 * 1"}), false, "01-01"),
-        (json!({"cron": "@daily"}), false, "01-02"),
-    ] {
-        let mut world = World::with(json!({"overlap": "allow", "schedules": [schedule]}));
-        let definition = Definition::clone(&world.job("/a").definition);
-        let former =
-            Record::of(&Definition { rules: crate::definition::Rules::Former, ..definition }).put();
-        world.records.insert(former.path.clone(), former);
-        world.fail_over(1);
-        let job = world.job("/a");
-        assert_eq!(job.definition.is_rescheduled(), has_changed, "{schedule}");
-        assert_eq!(&job.next_due.unwrap().to_string()[5..10], next, "{schedule}");
+fn a_rescheduled_job_is_marked_until_it_is_stored_again() {
+    let mut world = World::with(json!({"schedules": [{"cron": "0 3 */1 * 3"}]}));
+    let definition = Definition::clone(&world.job("/a").definition);
+    let marked = Record::of(&Definition { is_rescheduled: true, ..definition }).put();
+    world.records.insert(marked.path.clone(), marked);
+    world.fail_over(1);
+    let job = world.job("/a");
+    assert!(job.definition.is_rescheduled());
 
-        world.put(json!(job.definition.json)).unwrap();
-        world.fail_over(1);
-        assert!(!world.job("/a").definition.is_rescheduled(), "{schedule}");
-    }
+    world.put(json!(job.definition.json)).unwrap();
+    world.fail_over(1);
+    assert!(!world.job("/a").definition.is_rescheduled());
 }
 
 #[test]
-fn a_job_has_no_own_copies_but_a_stored_path_that_looks_like_one_still_loads() {
+fn a_job_has_no_own_copies() {
     let parse = |path: &str| {
         let volumes = json!([{"containerPath": "/data", "hostPath": path, "mode": "RW"}]);
         let task = json!({"container": {"docker": {"image": "x"}, "volumes": volumes}});
         Definition::of_client(serde_json::from_value(json!({"id": "/a", "task": task})).unwrap())
     };
-    assert!(parse("copy:x").is_none());
-    let mut record = Record::of(&parse("former").unwrap()).put().value.unwrap().to_vec();
-    let at = record.windows(6).position(|it| it == b"former").unwrap();
-    record[at..at + 6].copy_from_slice(b"copy:x");
-    let mut loaded = Snapshot::default();
-    loaded.load(&record).unwrap();
-    let job = loaded.jobs.values().next().unwrap();
-    assert_eq!(job.definition.spec(), parse("./copy:x").unwrap().spec());
+    assert!(parse("copy:x").is_none() && parse("./copy:x").is_some());
 }

@@ -69,7 +69,7 @@ fn a_step_is_one_record_that_makes_no_version_and_survives_a_failover() {
     world.written.clear();
     world.step(5);
     world.written.retain(|it| !it.contains("/instances/"));
-    assert_eq!(world.written, ["/marathon-extensions/scaling/shop_web"]);
+    assert_eq!(world.written, ["/marathon/scaling/shop_web"]);
     assert!(world.core.state.root_version == version && world.core.state.locks.is_empty());
     let tasks = world.live_tasks();
     world.restart();

@@ -7,7 +7,6 @@ use super::operator::{apps, canary, cluster, depending, groups, marked};
 use super::world::{World, id};
 use crate::change::{Kind, Moment, Outcome};
 use crate::command::{AppChange, Control, GroupChange, GroupUpdate};
-use crate::records::extensions::PREFIX;
 
 fn shop(mark: char) -> GroupUpdate {
     groups([
@@ -82,16 +81,22 @@ fn groups_canaries_and_rollbacks_survive_a_crash_after_any_effect() {
     }
 }
 
-/// Runs `act` as if the leader were running an older release, which ignores the records in `/marathon-extensions`.
+/// Whether the first release ignored this record. The data of a cluster that it has led may have stale ones.
+fn is_newer(path: &str) -> bool {
+    let known = ["framework", "root", "apps", "instances", "deployments"];
+    path.strip_prefix("/marathon/").is_some_and(|rest| !known.iter().any(|it| rest.starts_with(it)))
+}
+
+/// Runs `act` as if the leader were running that release.
 fn under_an_older_leader(world: &mut World, act: impl FnOnce(&mut World)) {
     let mut hidden = world.records.clone();
-    hidden.retain(|path, _| path.starts_with(PREFIX));
-    world.records.retain(|path, _| !path.starts_with(PREFIX));
+    hidden.retain(|path, _| is_newer(path));
+    world.records.retain(|path, _| !is_newer(path));
     world.keep(0, 10);
     world.restart();
     world.wait(2);
     act(world);
-    world.records.retain(|path, _| !path.starts_with(PREFIX));
+    world.records.retain(|path, _| !is_newer(path));
     world.records.extend(hidden);
     world.keep(50, 10);
     world.restart();
@@ -165,10 +170,22 @@ fn the_history_is_dropped_if_an_older_leader_deleted_versions_it_needs() {
 }
 
 #[test]
-fn records_from_a_newer_release_are_left_alone() {
+fn a_record_of_an_unknown_kind_stops_the_leader() {
     let mut world = with_canary();
-    world.records.insert(format!("{PREFIX}/pods/a"), vec![9].into());
-    let records = world.records.clone();
-    world.restart();
-    assert_eq!(world.records, records);
+    world.records.insert("/marathon/pods/a".to_owned(), vec![9].into());
+    assert_eq!(world.recovered().unwrap_err().reason, "unknown type of record");
+}
+
+#[test]
+fn a_field_that_is_unknown_is_skipped_in_every_record() {
+    let mut world = with_canary();
+    world.deploy_group("/s", shop('b'));
+    for (path, value) in &mut world.records {
+        // A strategy is stored in the type of the API, which refuses a misspelt member.
+        if !path.starts_with("/marathon/strategies/") && !path.starts_with("/jobs/") {
+            // The first byte counts the fields.
+            *value = [&[value[0] + 1], &b"\xa3new\x92\x01\xa1x"[..], &value[1..]].concat().into();
+        }
+    }
+    world.assert_stored();
 }

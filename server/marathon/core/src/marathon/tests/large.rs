@@ -11,19 +11,13 @@ use serde_json::json;
 use super::world::{World, app, id, world, world_of, world_with};
 use crate::command::{AfterKill, AppChange, TaskSelection};
 use crate::effect::{Refusal, Reply};
-use crate::instance::Condition;
-use crate::records::{self, Head, Path};
-use crate::run_spec::RunSpec;
+use crate::records::Path;
 
 /// The stored deployment records, by path.
 fn deployment_records(world: &World) -> BTreeMap<String, Bytes> {
     let records =
         world.records.iter().filter(|(path, _)| path.starts_with("/marathon/deployments/"));
     records.map(|(path, value)| (path.clone(), value.clone())).collect()
-}
-
-fn put(spec: RunSpec) -> AppChange {
-    AppChange::Put { spec: Box::new(spec), based_on: None }
 }
 
 #[test]
@@ -40,7 +34,7 @@ fn a_change_of_10_000_apps_uses_small_records_and_resumes_after_a_restart() {
     for (path, value) in &world.records {
         // Large records are stored in parts. Allow a larger size for the parts of a change record, because each of them
         // holds up to 256 apps. In this test, each part of a deployment record holds only one app.
-        let limit = if path.contains("/changes/") { 256 * 25 } else { 1_000 };
+        let limit = if path.contains("/changes/") { 256 * 42 } else { 1_000 };
         assert!(value.len() < limit, "{path} has {} bytes", value.len());
     }
     assert_eq!(deployment_records(&world).len(), 1 + 10_001);
@@ -84,54 +78,6 @@ fn start_all_tasks(world: &mut World) {
         world.set_state(&task, TaskState::Running);
     }
     world.settle();
-}
-
-/// Stores the running deployment in the old single-record format.
-fn store_as_single_record(world: &mut World) {
-    let id = world.deployments()[0].plan.id.clone();
-    let path = Path::Deployment(id.clone()).to_string();
-    let Ok(Head::V2(head)) = records::read_head(&path, &world.records[&path]) else { panic!() };
-    let mut parts = BTreeMap::new();
-    for number in 0..head.parts {
-        let path = Path::DeploymentPart(id.clone(), number).to_string();
-        let value = world.records.remove(&path).unwrap();
-        parts.insert((id.clone(), number), records::read_part(&path, &value).unwrap());
-    }
-    let whole = Head::V1(head.assemble(&id, &mut parts).unwrap());
-    world.records.insert(path, postcard::to_vec(&whole).unwrap().into());
-}
-
-#[test]
-fn a_single_record_deployment_is_converted_despite_a_crash_at_any_point() {
-    for last in 0..12 {
-        let mut world = world(2);
-        world.holds_tasks = true;
-        world.create(app("/old", 1, json!({}))).unwrap();
-        world.settle();
-        start_all_tasks(&mut world);
-        let changes = vec![
-            AppChange::Create(app("/a", 1, json!({}))),
-            AppChange::Create(app("/b", 2, json!({"dependencies": ["/a"]}))),
-            put(app("/old", 1, json!({"labels": {"a": "b"}}))),
-        ];
-        world.change(changes, false).unwrap();
-        store_as_single_record(&mut world);
-        world.crashes_after = Some(world.performed + last);
-        world.restart();
-        assert_eq!(world.deployments().len(), 1, "crash after {last}");
-        assert_eq!(deployment_records(&world).len(), 4, "crash after {last}");
-        assert_eq!(world.core.snapshot().locks.len(), 3);
-        world.holds_tasks = false;
-        start_all_tasks(&mut world);
-        for _ in 0..3 {
-            world.advance(Duration::from_secs(30));
-        }
-        assert!(deployment_records(&world).is_empty(), "crash after {last}");
-        assert_eq!(world.conditions("/b"), [Condition::Running; 2], "crash after {last}");
-        assert_eq!(world.conditions("/old"), [Condition::Running]);
-        let old = world.core.snapshot().apps[&id("/old")].definition.clone();
-        assert_eq!(old.spec.labels()["a"], "b");
-    }
 }
 
 #[test]

@@ -192,7 +192,7 @@ fn a_drain_does_not_complete_while_storage_is_full() {
 fn the_switches_of_an_agent_that_an_older_leader_removed_are_dropped() {
     let mut cluster = cluster().agent(TOTAL);
     cluster.operate_ok(Switch::Deactivate("m-S0".into()));
-    cluster.records.retain(|path, _| !path.starts_with("/master/"));
+    cluster.records.retain(|path, _| path.starts_with("/master/deactivated/"));
     assert_eq!(cluster.records.len(), 1);
     assert!(cluster.fail_over().records.is_empty());
 }

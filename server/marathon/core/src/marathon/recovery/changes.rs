@@ -1,27 +1,28 @@
 //! Restores change records, groups, strategies and documents. This runs after the apps and deployments have been
 //! restored.
 //!
-//! These records may be newer than the app records (after a crash), or stale (if the previous leader ran an older
-//! Ekiden release). In a conflict, the app and deployment records take precedence.
+//! These records may be newer than the app records (after a crash), or stale (if they are from a cluster that the
+//! first release has led). In a conflict, the app and deployment records take precedence.
 
 use std::collections::BTreeMap;
+use std::mem::take;
 use std::sync::Arc;
 
 use model::{PathId, Timestamp};
 
+use super::Records;
 use crate::change::{Change, Outcome};
 use crate::document::Collection;
 use crate::marathon::Marathon;
-use crate::records::extensions::{self, Extensions, Path};
-use crate::records::{DamagedRecord, project};
+use crate::records::{self, ChangePart, DamagedRecord, Path, project};
 use crate::tree::{Group, ancestors};
 
 impl Marathon {
-    pub(super) fn restore_extensions(
+    pub(super) fn restore_changes_and_controls(
         &mut self,
-        mut stored: Extensions,
+        stored: &mut Records,
     ) -> Result<(), DamagedRecord> {
-        for (version, number, (apps, groups)) in stored.parts {
+        for (version, number, ChangePart { apps, groups }) in take(&mut stored.change_parts) {
             match stored.changes.get_mut(&version) {
                 Some(change) => {
                     change.apps.extend(apps);
@@ -30,7 +31,7 @@ impl Marathon {
                 None => self.persist(Path::ChangePart(version, number).delete()),
             }
         }
-        for (version, parts) in stored.projects {
+        for (version, parts) in take(&mut stored.project_parts) {
             match stored.changes.get_mut(&version) {
                 Some(change) => change.project = project::assemble(version, &parts)?,
                 // A later change could get the same version.
@@ -39,17 +40,17 @@ impl Marathon {
                     .for_each(|at| self.persist_ahead(Path::ProjectPart(version, at).delete())),
             }
         }
-        self.restore_changes(stored.changes);
+        self.restore_changes(take(&mut stored.changes));
         self.restore_last_steps();
         self.restore_groups(&stored.groups);
-        self.restore_courses(stored.courses);
+        self.restore_courses(take(&mut stored.courses));
 
-        for id in stored.pauses {
+        for id in take(&mut stored.pauses) {
             if !self.update_deployment(&id, |deployment| deployment.is_paused = true) {
                 self.persist(Path::Pause(id).delete());
             }
         }
-        for (id, app, upgrade) in stored.stages {
+        for (id, app, upgrade) in take(&mut stored.stages) {
             let unfinished = self.state.deployments.get_mut(&id).filter(|deployment| {
                 deployment
                     .plan
@@ -65,8 +66,8 @@ impl Marathon {
             self.moves.enable(app, strategy.rebalances());
             self.pending.touch(app);
         }
-        self.state.strategies = stored.strategies;
-        self.state.documents = stored.documents;
+        self.state.strategies = take(&mut stored.strategies);
+        self.state.documents = take(&mut stored.documents);
         let balancers = self.state.documents_in(Collection::Balancers).map(|(name, _)| name.into());
         for name in balancers.collect::<Vec<_>>() {
             self.watch_balancer(name);
@@ -84,7 +85,7 @@ impl Marathon {
                 // Delete the change record before making any other write. A change record counts as committed once the
                 // root group's version reaches the record's version. The next change will raise the root group's
                 // version. So an uncommitted record that was left in place would then look committed.
-                extensions::delete_change(&change).for_each(|write| self.persist_ahead(write));
+                records::delete_change(&change).for_each(|write| self.persist_ahead(write));
                 continue;
             }
             let is_running = self.state.deployments.contains_key(&change.deployment);
@@ -92,7 +93,7 @@ impl Marathon {
             // exist, the last leader crashed between the two writes. The deployment will resume, so discard the
             // outcome.
             if change.end.take_if(|_| is_running).is_some() {
-                self.persist_ahead(extensions::put_change_head(&change));
+                self.persist_ahead(records::put_change_head(&change));
             }
             let lacks_end = !is_running && change.end.is_none();
             self.state.changes.insert(version, Arc::new(change));
@@ -142,7 +143,7 @@ impl Marathon {
             .map(|(id, _)| id)
             .filter(|id| !stored.contains_key(id));
         for id in stored.keys().chain(added).filter(|id| stored.get(id) != tree.group(id)) {
-            self.persist(extensions::put_group(id, tree.group(id)));
+            self.persist(records::put_group(id, tree.group(id)));
         }
     }
 }
