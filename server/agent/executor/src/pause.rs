@@ -21,9 +21,10 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(2);
 
 pub(crate) fn run(note: &Path, limit: Duration) -> ExitCode {
+    // An earlier pause of the same volumes may have removed the note as it ended. No users would then pass for a pause.
+    let Ok(text) = fs::read_to_string(note) else { return ExitCode::FAILURE };
     // A Ctrl-C that ends the agent must not end this process too.
     let _ = setsid();
-    let text = fs::read_to_string(note).unwrap_or_default();
     let folders: Vec<_> = text.lines().map(str::to_owned).collect();
     let deadline = now() + limit;
     let is_released = stop_all(&folders, deadline).is_some_and(|has_users| {
@@ -74,5 +75,15 @@ fn input_ends_before(deadline: Duration) -> bool {
             Err(Errno::INTR) => {}
             ready => return ready.is_ok_and(|count| count > 0),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_without_its_note_fails() {
+        assert_eq!(run(Path::new("/nonexistent"), Duration::from_secs(1)), ExitCode::FAILURE);
     }
 }
