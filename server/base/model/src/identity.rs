@@ -26,7 +26,7 @@ pub fn container_of(task: &TaskId) -> Option<&str> {
 
 /// The id of the task that a custom executor is named after. Marathon calls its executors `marathon-<task id>`.
 pub fn task_of_executor(executor: &ExecutorId) -> &str {
-    executor.as_str().strip_prefix("marathon-").unwrap_or(executor.as_str())
+    executor.as_str().trim_prefix("marathon-")
 }
 
 /// Whether it is the run of a job.

@@ -27,7 +27,7 @@ pub(crate) fn read(sheet: &Path) -> Result<String> {
 /// The name in `@import "name.css";` or `@import url("name.css");`.
 fn imported(line: &str) -> Option<&str> {
     let rest = line.trim().strip_prefix("@import")?.trim();
-    let rest = rest.strip_prefix("url(").unwrap_or(rest);
+    let rest = rest.trim_prefix("url(");
     let quote = rest.chars().next().filter(|quote| matches!(quote, '"' | '\''))?;
     rest[1..].split(quote).next().filter(|name| !name.contains("://"))
 }
