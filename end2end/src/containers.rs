@@ -93,6 +93,13 @@ pub async fn inspect(engine: &[&str], ids: &str) -> Result<Vec<Container>> {
     Ok(found)
 }
 
+/// Makes the image `name` from `busybox`, with a `VOLUME` at `/data`.
+pub async fn make_image_with_volume(name: &str) -> Result<()> {
+    let base = docker(&["create", "busybox", "sh"]).await?;
+    docker(&["commit", "--change=VOLUME /data", base.trim(), name]).await?;
+    docker(&["rm", base.trim()]).await.map(drop)
+}
+
 /// Runs `docker` and returns its output.
 pub async fn docker(args: &[&str]) -> Result<String> {
     let output = output_of(args).await?;

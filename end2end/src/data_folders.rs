@@ -118,7 +118,12 @@ pub fn recorded_state(name: &str) -> Result<Value> {
 /// Unpacks a data folder and returns a cluster for it, not yet started. The cluster is configured not to remove old
 /// history or old sandboxes.
 pub async fn unpack(name: &str) -> Result<Cluster> {
-    let network = Network::wait_for(NETWORK).await?;
+    unpack_on(name, NETWORK).await
+}
+
+/// The same for a folder that was written on another network.
+pub async fn unpack_on(name: &str, network: u8) -> Result<Cluster> {
+    let network = Network::wait_for(network).await?;
     let data = TempDir::with_prefix("ekiden-")?;
     let mut tar = Command::new("tar");
     tar.arg("--extract").arg("--gzip").arg("--file").arg(archive(name));

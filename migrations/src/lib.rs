@@ -16,6 +16,7 @@ mod cron;
 mod databases;
 mod definitions;
 mod hosted;
+pub mod image_volumes;
 mod jobs;
 pub mod journal;
 mod marathon;

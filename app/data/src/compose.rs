@@ -25,6 +25,8 @@ pub struct Pasted {
     /// The folder that the text has come from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub folder: Option<Folder>,
+    /// Whether the user is still typing. Then no image is looked up, so the plan is only to be shown.
+    pub is_draft: bool,
 }
 
 /// A folder on the user's machine.
@@ -57,8 +59,10 @@ pub struct Upload {
     pub root: String,
     pub group: String,
     pub name: String,
-    /// The blob of the root. All others are files of the [`Folder`].
+    /// The blob of the root.
     pub list: String,
+    /// The blobs that were given as text, by the digits of their SHA-256. All others are files of the [`Folder`].
+    pub texts: BTreeMap<String, String>,
 }
 
 /// A refusal is an ordinary answer, because the console asks while one types.

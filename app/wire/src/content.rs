@@ -10,8 +10,6 @@ use serde::{Deserialize, Serialize};
 pub const PATH: &str = "/ekiden/v1/content";
 /// Takes a [`Lookup`], and answers with a [`Found`].
 pub const LOOKUP_PATH: &str = "/ekiden/v1/images/lookup";
-/// Takes an [`Adoption`], and answers with [`Adopted`].
-pub const ADOPT_PATH: &str = "/ekiden/v1/images/adopt";
 /// Takes a [`Compare`], and answers with [`Comparisons`].
 pub const COMPARE_PATH: &str = "/ekiden/v1/folders/compare";
 
@@ -145,22 +143,6 @@ pub struct Found {
     /// The member `Healthcheck` of its configuration; `None` if no agent has told.
     #[serde(default)]
     pub healthcheck: Option<serde_json::Value>,
-}
-
-/// Has the data in the `VOLUME`s of an app's running containers go into the volumes that their successors have there.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Adoption {
-    pub app: String,
-    /// In the containers.
-    pub paths: Vec<String>,
-}
-
-/// The answer to an [`Adoption`].
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Adopted {
-    /// For each instance that has such data, its machine. A named volume has to be made there.
-    pub hosts: Vec<String>,
 }
 
 /// What a deploy does to a writable folder once a program has written to it.

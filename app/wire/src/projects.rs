@@ -60,9 +60,9 @@ pub struct Posted {
     /// All jobs of the project. Those that it had and that are missing here are removed. Without the list, all stay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jobs: Option<Vec<Value>>,
-    /// The jobs that the project has, if it has not been deployed by this request before.
-    #[serde(default)]
-    pub former_jobs: Vec<String>,
+    /// The command line of 0.32.0 lists the jobs from compose files here, which the cluster now finds by itself.
+    #[serde(default, rename = "formerJobs", skip_serializing)]
+    pub unused: serde::de::IgnoredAny,
     /// The jobs to run after the apps, one at a time, unless they have succeeded since they last changed.
     #[serde(default)]
     pub run: Vec<String>,

@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use end2end::axe;
 use end2end::browser::{Browser, BrowserProfile, hook};
 use end2end::cluster::Cluster;
+use end2end::containers::make_image_with_volume;
 
 use crate::additions::succeeds;
 use crate::command_line::shell::Shell;
@@ -13,18 +14,20 @@ use crate::command_line::shell::Shell;
 const FILE: &str = r#"name: blog
 services:
   api:
-    image: busybox
+    image: ekiden-test-pasted
     network_mode: none
     command: sleep 1000
     environment: {DB_PASSWORD: "${DB_PASSWORD:?}"}
-    volumes: ["./app.conf:/app.conf:ro"]
+    volumes: ["./app.conf:/app.conf", "./cache:/cache"]
     cpu_percent: 5
+    stop_signal: SIGKILL
     depends_on: {migrate: {condition: service_completed_successfully}}
   migrate: {image: busybox, network_mode: none}
 "#;
 
 #[tokio::test]
 async fn a_pasted_file_is_completed_shown_and_created() -> Result<()> {
+    make_image_with_volume("ekiden-test-pasted").await?;
     let cluster = Cluster::start(1).await?;
     Browser::run("compose", BrowserProfile::ENGLISH, async |browser| {
         axe::install(browser).await?;
@@ -73,5 +76,9 @@ async fn a_pasted_file_is_completed_shown_and_created() -> Result<()> {
             && printed.contains("cpu_percent"),
         "{printed}"
     );
+    let line = "ekiden exec blog/api -- sh -c 'echo one >/data/a; echo two >/cache/b'
+        ekiden app restart blog/api >/dev/null 2>&1; ekiden exec blog/api -- cat /data/a /cache/b";
+    let printed = succeeds(&Shell::new(&cluster)?, line).await?;
+    ensure!(printed == "one\ntwo\n", "the data has not lasted: {printed}");
     Ok(())
 }

@@ -2,7 +2,6 @@
 //! `cargo xtask test --all` runs them, and CI has a cheaper test of each behaviour.
 
 mod adding;
-mod adoption;
 mod comparison;
 mod compose_tutorial;
 mod databases;

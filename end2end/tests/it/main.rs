@@ -45,6 +45,7 @@ mod manual;
 mod master_killed;
 mod names;
 mod offsite;
+mod older_project;
 mod operations;
 mod other_machine;
 mod overview;

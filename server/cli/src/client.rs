@@ -6,6 +6,7 @@
 mod failure;
 mod release;
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -44,8 +45,8 @@ pub struct Client {
     preferred: AtomicUsize,
     /// Whether any server has ever answered. Until then, a wrong address is likelier than a failover.
     had_contact: AtomicBool,
-    /// Whether the cluster's release has been found to suit this program.
-    is_release_checked: AtomicBool,
+    /// The cluster's version, once that has been found to suit this program.
+    release: OnceLock<String>,
     /// The path that is requested to check whether a server is available. The request fails if the server cannot reach
     /// a leader.
     probe: &'static str,
@@ -68,7 +69,7 @@ impl Client {
             addresses,
             preferred: 0.into(),
             had_contact: false.into(),
-            is_release_checked: false.into(),
+            release: OnceLock::new(),
             probe,
             login,
         }

@@ -12,6 +12,7 @@ mod domains;
 mod find;
 mod forecast;
 mod history;
+mod images;
 mod incidents;
 mod instances;
 mod jobs;
@@ -36,6 +37,7 @@ mod waits;
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::response::Response;
 use console_data::compose::{Pasted, Plan};
 use console_data::domains::{Domains, DomainsQuery};
@@ -68,6 +70,7 @@ use super::files::Download;
 use super::forecast::PossibleOffers;
 
 pub(super) use self::jobs::upcoming as upcoming_runs;
+pub(crate) use self::pasted::files::UserFiles;
 pub(crate) use self::task_files::find as find_sandbox;
 pub use changes::mark_changes;
 pub(super) use task_files::routes as task_file_routes;
@@ -77,6 +80,8 @@ pub(super) use volumes::routes as volume_routes;
 #[derive(Clone)]
 pub struct AppsConsole {
     observer: Observer,
+    /// Marathon's public API.
+    api: Router,
     usage: Option<Usage>,
     traffic: Option<Traffic>,
     names: Option<Names>,
@@ -97,12 +102,18 @@ impl AppsConsole {
         Self {
             offers: observer.mesos.as_ref().map(|it| PossibleOffers::new(it.other.clone())),
             observer,
+            api: Router::new(),
             usage: None,
             traffic: None,
             names: None,
             forecasts: forecast::Worker::default(),
             live_output: LastLines::live(),
         }
+    }
+
+    /// Adds Marathon's public API, through which the images of a compose file are looked up.
+    pub fn with_api(self, api: Router) -> Self {
+        Self { api, ..self }
     }
 
     /// Adds the charts of use.

@@ -345,7 +345,7 @@ async fn submit(
 }
 
 /// Sends a request to Marathon on behalf of the user who sent `head`, and returns the response body.
-async fn exchange(
+pub(crate) async fn exchange(
     marathon: Router,
     method: &str,
     path: String,

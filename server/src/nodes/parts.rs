@@ -403,6 +403,7 @@ impl<'a> Parts<'a> {
         let alerts = self.watch_alerts(observer.clone(), handle.config());
         let router = router.merge(alerts.routes());
         let apps = AppsConsole::new(observer)
+            .with_api(router.clone())
             .with_usage(self.usage.clone())
             .with_traffic(self.watch_traffic(&handle), self.look_up_names());
         let apps = Arc::new(apps);

@@ -1,24 +1,19 @@
-//! The folder of a new project: its list for the server, and the upload of what its services mount.
+//! The folder of a new project: its list for the server, and the files that may have to be uploaded.
 //!
 //! **Invariant:** of a file that the compose file does not use, only the name, the size and the digest leave the machine.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use apps_kit::api::exchange;
-use apps_kit::files::tar::{Archive, Member};
-use apps_kit::files::{self, Chosen, Progress, blob, is_program, js};
+use apps_kit::files::store::Meter;
+use apps_kit::files::{Chosen, Progress, is_program};
 use apps_kit::i18n::files::FileWords;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use console_data::compose::{self, Listed, Upload};
-use console_data::escape;
+use console_data::compose::{self, Listed};
 use kit::boot::Lang;
 use leptos::prelude::*;
 use leptos::wasm_bindgen::JsValue;
 use sha2::{Digest as _, Sha256};
-use wire::content::{Claim, Lack, PATH};
-
-use crate::i18n::ComposeWords;
 
 /// The most bytes of a file that is sent inside a request.
 pub(crate) const MAX_TEXT: usize = 1 << 20;
@@ -27,10 +22,6 @@ const MAIN_FILES: [&str; 4] =
     ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 /// How much is read at a time.
 const PIECE: usize = 2 << 20;
-/// How often the store may lack the very same bytes before the upload is given up.
-const PATIENCE: usize = 5;
-
-type Meter = RwSignal<Option<Progress>>;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Folder {
@@ -97,75 +88,13 @@ impl Folder {
         Ok(self)
     }
 
-    /// Claims each tree, and sends what the store lacks of it. Files that were `typed` may be among that.
-    pub(crate) async fn upload(
-        &self,
-        lang: Lang,
-        uploads: &[Upload],
-        typed: &BTreeMap<String, String>,
-        meter: Meter,
-    ) -> Result<(), String> {
+    /// Its files, by the digits of their SHA-256.
+    pub(crate) fn blobs(&self) -> BTreeMap<String, JsValue> {
         let digest = |it: &Chosen| {
             Some((self.listed.files.get(&it.path)?.digest.clone(), it.blob().clone()))
         };
-        let mut blobs = BTreeMap::from_iter(self.files.iter().filter_map(digest));
-        let texts = uploads.iter().map(|it| &it.list).chain(typed.values());
-        blobs.extend(texts.map(|it| (hex(&Sha256::digest(it)), blob(&[it.into()]))));
-        for upload in uploads {
-            send(lang, upload, &blobs, meter).await?;
-        }
-        Ok(())
+        self.files.iter().filter_map(digest).collect()
     }
-}
-
-async fn send(
-    lang: Lang,
-    Upload { root, group, name, .. }: &Upload,
-    blobs: &BTreeMap<String, JsValue>,
-    meter: Meter,
-) -> Result<(), String> {
-    let claim =
-        serde_json::json!(Claim { group: group.clone(), name: name.clone(), ..Claim::default() })
-            .to_string();
-    let (mut lacks, mut failure) = (Vec::new(), ComposeWords::of(lang).stalled.to_owned());
-    loop {
-        let answer =
-            exchange("PUT", &format!("{PATH}/{root}"), &claim).await.map_err(|it| it.reason())?;
-        // The other answer is the item, once the store has it.
-        let Ok(lack) = wire::lean::from_str::<Lack>(&answer) else { return Ok(()) };
-        let repeats = lacks.iter().filter(|it| **it == lack).count();
-        if repeats == PATIENCE || meter.is_disposed() {
-            return Err(failure);
-        } else if repeats > 0 {
-            js::pause(1_000).await;
-        }
-        let body = bundle(&lack, blobs);
-        let (total, doing) = (js::size(&body, "size"), FileWords::of(lang).uploading);
-        let path =
-            format!("{PATH}/{root}/blobs?group={}&agent={}", escape(group), escape(&lack.agent));
-        let report = |done| meter.try_set(Some(Progress { doing, done, total })).is_none();
-        // The next claim finds out what has arrived, or names another agent.
-        if let Err(refusal) = files::send(lang, ("POST", &path), &body, report).await {
-            failure = refusal.reason();
-        }
-        lacks.push(lack);
-    }
-}
-
-/// An archive of the blobs that the store lacks, each from where it has broken off.
-fn bundle(lack: &Lack, blobs: &BTreeMap<String, JsValue>) -> JsValue {
-    let mut archive = Archive::default();
-    for gap in &lack.blobs {
-        let digits = gap.digest.rsplit(':').next().unwrap_or_default();
-        let rest = blobs.get(digits).map(|it| js::call(it, "slice", &[(gap.offset as f64).into()]));
-        if let Some(Ok(rest)) = rest {
-            archive.add(
-                Member { name: &format!("{digits}.{}", gap.offset), ..Member::default() },
-                &rest,
-            );
-        }
-    }
-    archive.finish()
 }
 
 fn hex(bytes: &[u8]) -> String {

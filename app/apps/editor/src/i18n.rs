@@ -44,7 +44,6 @@ words! {
         drop: "Drop the project's folder, a compose file or a .env here.", "请把项目文件夹、Compose 文件或 .env 拖到这里。";
         no_file: "The folder has no compose.yaml or docker-compose.yml at its top.", "文件夹的顶层没有 compose.yaml 或 docker-compose.yml。";
         forget: "Remove the folder", "移除文件夹";
-        stalled: "The upload makes no progress. Try again; only the rest is sent.", "上传没有进展。请重试，届时只会发送剩余部分。";
         review: "Review as a Change", "作为更改来查看";
         label: "Compose file or docker run line", "Compose 文件或 docker run 命令";
         empty: "Paste a compose file or a docker run line into the editor.", "请把 Compose 文件或 docker run 命令粘贴到编辑器中。";

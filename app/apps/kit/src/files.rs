@@ -4,6 +4,7 @@ mod chosen;
 pub mod js;
 mod listing;
 mod sending;
+pub mod store;
 pub mod tar;
 
 use kit::boot::Boot;

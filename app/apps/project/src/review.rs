@@ -19,6 +19,7 @@ use wire::projects::Plan;
 
 use crate::i18n::{self as say, ProjectWords};
 use crate::{Project, api};
+use apps_kit::files::store;
 use apps_kit::fit::PAUSE;
 use apps_kit::i18n::{AppWords, phrases};
 use apps_kit::urls;
@@ -51,6 +52,8 @@ struct Review {
     /// Why the last attempt to deploy has failed.
     failure: RwSignal<Option<String>>,
     is_busy: RwSignal<bool>,
+    /// It is not shown, since only texts are uploaded here.
+    progress: store::Meter,
 }
 
 pub(crate) fn dialogs(project: Project) -> AnyView {
@@ -82,8 +85,9 @@ impl Review {
             };
             Some(Draft { group: project.group.get_value(), change, lang: lang.tag().to_owned() })
         });
-        let (answer, failure, is_busy) = Default::default();
-        let this = Self { project, is_file, variables, question, answer, failure, is_busy };
+        let (answer, failure, is_busy, progress) = Default::default();
+        let this =
+            Self { project, is_file, variables, question, answer, failure, is_busy, progress };
         Effect::new(move |last: Option<()>| {
             let Some(draft) = question.get() else { return };
             this.ask_later(draft, last.map(|()| PAUSE).unwrap_or_default());
@@ -135,7 +139,15 @@ impl Review {
         let (lang, toasts, unsent) = (Boot::here().lang, Toasts::here(), self.project.unsent);
         self.is_busy.set(true);
         spawn_local(async move {
-            match api::deploy(&asked.group, &proposal, !plan.locked_by.is_empty()).await {
+            let deploying = async {
+                let uploading =
+                    store::upload(lang, &proposal.uploads, BTreeMap::new(), self.progress);
+                uploading
+                    .await
+                    .map_err(|message| FailedChange { message, ..FailedChange::default() })?;
+                api::deploy(&asked.group, &proposal, !plan.locked_by.is_empty()).await
+            };
+            match deploying.await {
                 Ok(deployment) => {
                     let link = deployment.map(|id| {
                         (urls::deployment(&id), phrases::deployment(lang, urls::short(&id)))

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wire::projects::Source;
 
-use crate::compose::{Folder, Remark};
+use crate::compose::{Folder, Remark, Upload};
 use crate::{AppChange, Fit};
 
 /// Takes a [`Draft`] by POST, and answers with a [`Proposal`]. It changes nothing.
@@ -100,6 +100,8 @@ pub struct Proposal {
     pub revision: String,
     /// The method and the body for `/ekiden/v1/projects/GROUP`, or why there are none.
     pub request: Option<(String, String)>,
+    /// What has to be in the store before the request is sent.
+    pub uploads: Vec<Upload>,
     pub refusal: Option<Remark>,
     pub warnings: Vec<Remark>,
     /// The variables to ask for, each with whether its deployed value stands in for an answer.

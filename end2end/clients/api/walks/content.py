@@ -95,4 +95,3 @@ def ask_about_writer(apps: Api, tree: str) -> None:
     question = {"app": APP, "host_path": f"copy:html@{tree}"}
     until("the app runs", lambda: apps("getAppStatus", id=APP).json["row"]["tally"]["running"])
     until("the app has written", lambda: apps("compareFolder", question).json["written"])
-    apps("adoptImageVolumes", {"app": APP, "paths": ["/data"]})

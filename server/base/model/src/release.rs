@@ -11,6 +11,11 @@ pub fn too_far(other: &str) -> Option<Ordering> {
     distant(other, VERSION)
 }
 
+/// Whether `other` is of an earlier release than this program.
+pub fn is_older(other: &str) -> bool {
+    number(other).is_some_and(|it| Some(it) < number(VERSION))
+}
+
 fn distant(other: &str, own: &str) -> Option<Ordering> {
     let (other, own) = (number(other)?, number(own)?);
     let (older, newer) = (other.min(own), other.max(own));
@@ -27,6 +32,11 @@ fn number(version: &str) -> Option<(u32, u32)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_earlier_release_is_older() {
+        assert_eq!(["0.32.9", VERSION, "99.0.0", ""].map(is_older), [true, false, false, false]);
+    }
 
     #[test]
     fn only_neighbouring_releases_work_together() {

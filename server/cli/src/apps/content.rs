@@ -2,7 +2,6 @@
 //!
 //! **Invariant:** everything is read, built and pushed before the first upload, and uploaded before anything else changes.
 
-mod adoption;
 mod changes;
 mod choice;
 pub(crate) mod commands;
@@ -39,16 +38,14 @@ pub(super) struct Release<'a> {
     pub(super) listing: Listing,
     /// The present definitions of the apps and jobs that it may concern.
     pub(super) deployed: BTreeMap<PathId, Value>,
-    /// The apps that take on the present behaviour now, with the `VOLUME`s of their images.
-    pub(super) adoptions: Vec<(PathId, Vec<String>)>,
     /// The images from the user's engine, by their roots.
     images: BTreeMap<Digest, (docker::Image, Load)>,
 }
 
 impl<'a> Release<'a> {
     pub(super) fn new(api: &'a Api, trees: &'a Trees, listing: Listing) -> Self {
-        let (deployed, adoptions, images) = Default::default();
-        Self { api, trees, listing, deployed, adoptions, images }
+        let (deployed, images) = Default::default();
+        Self { api, trees, listing, deployed, images }
     }
 
     /// Whether the store lacks something that the definition brings along.

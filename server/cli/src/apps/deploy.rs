@@ -37,7 +37,7 @@ pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()
     }
     ensure!(
         sources.len() == 1 && flags.compose == ComposeFlags::default(),
-        "several files, --project-name, --env-file, --profile and --adopt are for compose files, but {} has no `services`",
+        "several files, --project-name, --env-file and --profile are for compose files, but {} has no `services`",
         sources[0].name
     );
     Box::pin(run_plain(target, &sources[0], &flags)).await
@@ -66,7 +66,7 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
         warn(&format!(
             "without the cluster's store, an `image` beside `build` is left to the agents: {reason}"
         ));
-        wishes.iter_mut().for_each(|it| it.is_former = true);
+        wishes.iter_mut().for_each(|it| it.lacks_store = true);
     }
     let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
     for (wish, image) in wishes.iter().zip(images) {
@@ -121,7 +121,7 @@ pub(super) async fn deployed(api: &Api, id: &PathId, kind: Kind) -> Result<Optio
 }
 
 /// Has the cluster check a definition, and prints nothing.
-pub(super) async fn check(api: &Api, definition: &Definition) -> Result<()> {
+async fn check(api: &Api, definition: &Definition) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
     Box::pin(Plan::of(api, definition.jobs())).await?;
     if *kind != Kind::Job {
@@ -131,7 +131,7 @@ pub(super) async fn check(api: &Api, definition: &Definition) -> Result<()> {
 }
 
 /// What the definition names in the store is there, unless this is a dry run.
-pub(super) async fn deploy(
+async fn deploy(
     api: &Api,
     definition: &Definition,
     flags: &DeployFlags,
@@ -156,8 +156,6 @@ pub(super) async fn deploy(
         // The user sees what changes in a folder before being asked about it.
         files.lines().for_each(note);
         Box::pin(release.settle(definition, &flags.folders)).await?;
-        // A job that is stored can run at once, and would have a shared volume made on any machine.
-        Box::pin(release.adopt(definition)).await?;
     }
     Box::pin(jobs.carry_out(api, flags.dry_run)).await?;
     if *kind == Kind::Job {

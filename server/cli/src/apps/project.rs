@@ -28,8 +28,6 @@ use crate::output::{GREEN, note, paint, print};
 /// What goes with the definition of a group.
 #[derive(Default)]
 pub(super) struct Extras {
-    /// The jobs that it has, if it was last deployed piece by piece.
-    pub(super) former_jobs: Vec<String>,
     /// The jobs that run after the apps.
     pub(super) run: Vec<String>,
     /// Those of them that apps wait for.
@@ -38,11 +36,16 @@ pub(super) struct Extras {
     pub(super) source: Option<Source>,
 }
 
-/// What there is at `id` beside apps. `None` if the cluster takes no such project from this user, as when `id`
+/// What there is at `id` beside apps.
+pub(super) async fn show(api: &Api, id: &PathId) -> Result<Project> {
+    api.get(&format!("{PATH}{id}")).await
+}
+
+/// The same; `None` if the cluster takes no such project from this user, as when `id`
 /// reaches beyond the user's groups.
 pub(super) async fn find(api: &Api, id: &PathId) -> Result<Option<Project>> {
     let statuses = [StatusCode::FORBIDDEN, StatusCode::UNPROCESSABLE_ENTITY];
-    match api.get(&format!("{PATH}{id}")).await {
+    match show(api, id).await {
         Err(error) if statuses.iter().any(|it| Failure::has_status(&error, *it)) => Ok(None),
         project => project.map(Some),
     }
@@ -74,7 +77,6 @@ pub(super) async fn deploy(
         // The user sees what changes in a folder before being asked about it.
         files.lines().for_each(note);
         Box::pin(release.settle(definition, &flags.folders)).await?;
-        Box::pin(release.adopt(definition)).await?;
     }
     jobs.tell(flags.dry_run)?;
     let is_meant = |job: &str| {
@@ -103,16 +105,16 @@ pub(super) async fn deploy(
 }
 
 fn posted(definition: &Definition, extras: Extras) -> Posted {
-    let Extras { former_jobs, run, secrets, source, .. } = extras;
+    let Extras { run, secrets, source, .. } = extras;
     // As with `apps`, a file without the list leaves what there is.
     let has_jobs = definition.parts.iter().any(|it| definition.json_of(it)["jobs"].is_array());
     Posted {
         group: definition.body(),
         jobs: has_jobs.then(|| definition.jobs().into_iter().map(|it| it.1.clone()).collect()),
-        former_jobs,
         run,
         secrets: secrets.into_iter().map(|(path, it)| (path, BASE64_STANDARD.encode(it))).collect(),
         source,
+        ..Posted::default()
     }
 }
 

@@ -1,7 +1,6 @@
 //! Compares the cluster's release with this program's, before the first request. No command has to expect another API.
 
 use std::cmp::Ordering;
-use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::{Result, bail};
 use bytes::Bytes;
@@ -15,7 +14,7 @@ use super::{Client, PROBE_TIMEOUT, request};
 impl Client {
     /// Fails if the server that has answered the probe is more than one release away.
     pub(super) async fn check_release(&self, address: &str, probe: &Response<Bytes>) -> Result<()> {
-        if self.is_release_checked.load(Relaxed) {
+        if self.release.get().is_some() {
             return Ok(());
         }
         let named = probe.headers().get(SERVER).and_then(|it| it.to_str().ok());
@@ -27,11 +26,16 @@ impl Client {
             Some(Ordering::Less) => "upgrade the cluster, or use its own `ekiden`",
             Some(_) => "upgrade this program",
             None => {
-                self.is_release_checked.store(true, Relaxed);
+                self.release.get_or_init(|| version);
                 return Ok(());
             }
         };
         bail!("{address} runs Ekiden {version}, more than one release from this {VERSION}; {cure}")
+    }
+
+    /// Whether the cluster, which has answered already, runs the release before this program's.
+    pub(crate) fn is_cluster_older(&self) -> bool {
+        self.release.get().is_some_and(|it| release::is_older(it))
     }
 
     /// A proxy may replace the header, and Marathon's port did not always send it.

@@ -313,9 +313,6 @@ pub struct ComposeFlags {
     /// Also deploys the compose services with this profile. May be repeated.
     #[arg(long, value_name = "NAME")]
     pub profile: Vec<String>,
-    /// Gives a project of an older version Docker's restarts, names, ports, networks, images and folders. Its services restart.
-    #[arg(long)]
-    pub adopt: bool,
 }
 
 #[derive(Debug, Args)]

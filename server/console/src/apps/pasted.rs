@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use compose::{Input, Kind, Member, Place, Problem, Project, Published, Store, translate};
+use compose::{Input, Kind, Member, Place, Problem, Project, Published, translate};
 use console_data::Fit;
 use console_data::compose::{Item, Pasted, Plan, Remark, Role};
 use jobs_core::dialect::typed;
@@ -20,61 +20,72 @@ use marathon_core::run_spec::{InvalidDefinition, RunSpec};
 use marathon_core::{Settings, Snapshot};
 use model::{PathId, Timestamp};
 use serde_json::{Value, json};
+use wire::content::Lookup;
 use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
 use wording::Lang;
 
 use self::files::UserFiles;
+use super::images::{Attempt, Images};
 use super::{AppsConsole, review};
 
 impl AppsConsole {
     pub(super) async fn plan_for(&self, pasted: Pasted) -> Result<Plan, ConsoleError> {
+        let (plan, open) = self.plan_with(pasted.clone(), Images::default()).await?;
+        if pasted.is_draft || open.is_empty() {
+            return Ok(plan);
+        }
+        match self.look_up(open).await {
+            Ok(images) => Ok(self.plan_with(pasted, images).await?.0),
+            Err(text) => Ok(refused(plan, Remark { text, ..Remark::default() })),
+        }
+    }
+
+    /// Also returns what is to be looked up, if the plan can be carried out.
+    async fn plan_with(
+        &self,
+        pasted: Pasted,
+        images: Images,
+    ) -> Result<(Plan, Vec<Lookup>), ConsoleError> {
         let ((snapshot, _), settings) = (self.state()?, self.observer.marathon.settings());
         let state = Arc::clone(&snapshot);
-        let has_store = state.content.agents.values().any(|it| !it.is_deactivated);
-        let store =
-            if has_store && pasted.folder.is_some() { Store::Available } else { Store::Unused };
         let planning = self.forecasts.run(move || {
             let lang = Lang::from_tag(&pasted.lang).unwrap_or_default();
-            let plan = Plan::default();
-            let mut planner = Planner { state: &state, settings: &settings, store, lang, plan };
+            let (plan, open) = Default::default();
+            let mut planner =
+                Planner { state: &state, settings: &settings, images, lang, plan, open };
             let specs = planner.translate(pasted).and_then(|(project, source)| {
                 let specs = planner.check(&project)?;
                 planner.send_as_one(&project, source);
                 Ok(specs)
             });
-            (planner.plan, specs)
+            (planner.plan, planner.open, specs)
         });
-        let (plan, specs) = match planning.await? {
-            (plan, Ok(specs)) => (plan, specs),
-            (plan, Err(refusal)) => {
-                return Ok(Plan {
-                    refusal: Some(refusal),
-                    requests: Vec::new(),
-                    items: Vec::new(),
-                    ..plan
-                });
-            }
+        let (plan, open, specs) = match planning.await? {
+            (plan, open, Ok(specs)) => (plan, open, specs),
+            (plan, _, Err(refusal)) => return Ok((refused(plan, refusal), Vec::new())),
         };
         if let beyond @ Some(_) =
             specs.iter().find_map(|(_, it)| self.beyond_role(&snapshot, it, None))
         {
-            return Ok(Plan {
-                fit: Some(Fit { beyond, ..Fit::default() }),
-                requests: Vec::new(),
-                ..plan
-            });
+            let fit = Some(Fit { beyond, ..Fit::default() });
+            return Ok((Plan { fit, requests: Vec::new(), ..plan }, Vec::new()));
         }
         let apps = specs.into_iter().filter(|(kind, _)| !kind.is_job()).map(|(_, it)| it).collect();
-        Ok(Plan { fit: Some(self.fit_of(&snapshot, apps, true, None).await?), ..plan })
+        Ok((Plan { fit: Some(self.fit_of(&snapshot, apps, true, None).await?), ..plan }, open))
     }
+}
+
+fn refused(plan: Plan, refusal: Remark) -> Plan {
+    Plan { refusal: Some(refusal), requests: Vec::new(), items: Vec::new(), fit: None, ..plan }
 }
 
 struct Planner<'a> {
     state: &'a Snapshot,
     settings: &'a Settings,
-    store: Store,
+    images: Images,
     lang: Lang,
     plan: Plan,
+    open: Vec<Lookup>,
 }
 
 impl Planner<'_> {
@@ -96,9 +107,6 @@ impl Planner<'_> {
             .map_err(|text| Remark { text, ..Remark::default() })?;
         let overrides = files.overrides();
         let mut input = Input {
-            knows_services: true,
-            store: self.store,
-            volumes: Some(Vec::new()),
             environment: [("PWD".to_owned(), ".".to_owned())].into(),
             env_files: Vec::from_iter(files.has(".env").then(|| ".env".to_owned())),
             answers: variables,
@@ -123,14 +131,14 @@ impl Planner<'_> {
             input.group = Some(input.parent.clone());
             translation = translate(&input);
         }
-        // A project has one behaviour and one name, so what joins it has to know them. It may have volumes too.
+        // A project has one name, so what joins it has to know that. It may have volumes too.
         if let Ok(Project { group, .. }) = &translation.project {
             let apps = self.state.apps.iter().map(|(id, it)| (id, &it.definition.spec));
             let jobs = self.state.jobs.jobs.iter().map(|(id, it)| (id, it.definition.spec()));
             (input.deployed, input.deployed_jobs) = (members(group, apps), members(group, jobs));
-            input.volumes = Some(self.state.volumes.names_for(group));
+            input.volumes = self.state.volumes.names_for(group);
             input.ties = self.state.volumes.engine_ties(group);
-            translation = translate(&input);
+            Attempt { translation, open: self.open } = self.images.translate(&mut input);
         }
         self.plan.warnings =
             translation.warnings.iter().map(|it| self.remark(&it.place, &it.problem)).collect();
@@ -155,7 +163,7 @@ impl Planner<'_> {
         Ok((project, source))
     }
 
-    /// With a store, the translation counts on its caller to build images. A browser cannot.
+    /// The translation counts on its caller to build images. A browser cannot.
     fn refuse_builds(&mut self, project: &Project) -> Result<(), Remark> {
         for Member { image, place, .. } in
             project.members.iter().filter(|it| it.image.build.is_some())
@@ -239,10 +247,6 @@ impl Planner<'_> {
             );
             specs.push((*kind, spec));
         }
-        let ports = self.state.apps.iter().flat_map(|(id, app)| {
-            app.definition.spec.service_ports().into_iter().map(|it| (it, id.to_string()))
-        });
-        project.check_ports(ports.collect()).map_err(|it| self.remark(&it.place, &it.problem))?;
         // Unlike a request to the group, this leaves its other apps alone.
         if specs.iter().any(|(kind, _)| !kind.is_job()) {
             self.plan
@@ -302,8 +306,6 @@ fn members<'a>(
 
 fn item(member: &Member, spec: &RunSpec) -> Item {
     let port = |it: &Published| match it {
-        Published::Balanced { inner, outer: None, .. } => inner.to_string(),
-        Published::Balanced { inner, outer: Some(outer), .. } => format!("{outer} → {inner}"),
         Published::Claimed { inner, outer: None, .. } => inner.clone(),
         Published::Claimed { inner, outer: Some(outer), .. } => format!("{outer} → {inner}"),
         Published::Direct { inner, outer, .. } => format!("{outer} → {inner}"),

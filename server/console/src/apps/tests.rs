@@ -11,6 +11,7 @@ mod find;
 mod folders;
 mod forms;
 mod history;
+mod images;
 mod jobs;
 mod lists;
 mod logs;

@@ -9,7 +9,7 @@ use crate::lending::Lending;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::service::Usage;
-use crate::{Entry, Input, Place, Problem, Project, Remark, Result, Summary, Translation};
+use crate::{Input, Place, Problem, Project, Remark, Result, Summary, Translation};
 
 pub(crate) const MAX_SERVICES: usize = 500;
 /// Each service follows all of them once.
@@ -20,15 +20,11 @@ pub(crate) const MAX_MIB: usize = 32;
 
 pub(crate) struct Context<'a> {
     pub(crate) input: &'a Input<'a>,
-    /// As [`Input::is_current`] says.
-    pub(crate) is_current: bool,
-    /// As [`Input::is_like_docker`] says.
-    pub(crate) is_like_docker: bool,
     /// How the user's paths are mounted, by the names that their volumes would have.
     pub(crate) usage: BTreeMap<String, Usage>,
     /// Those of `.env`.
     pub(crate) variables: BTreeMap<String, String>,
-    /// With Docker's behaviour, the value of `$COMPOSE_PROJECT_NAME`: the name as Compose spells it.
+    /// The value of `$COMPOSE_PROJECT_NAME`: the name as Compose spells it.
     pub(crate) project_name: Option<String>,
     /// The first required variable without a value. Reading goes on, to find the others.
     pub(crate) lack: Option<Remark>,
@@ -53,8 +49,6 @@ impl<'a> Context<'a> {
         let (variables, secrets, volumes, files, asked, warnings) = Default::default();
         Self {
             input,
-            is_current: input.is_current(),
-            is_like_docker: input.is_like_docker(),
             usage: BTreeMap::new(),
             variables,
             project_name: None,
@@ -121,17 +115,11 @@ impl<'a> Context<'a> {
         self.input.answers.contains_key(name) && wire::hidden::is_secret(name)
     }
 
-    pub(crate) fn entry(&mut self, path: &str, place: &Place) -> Result<Entry> {
+    /// A file that may be missing.
+    pub(crate) fn file(&mut self, path: &str, place: &Place) -> Result<Option<Vec<u8>>> {
         let unreadable = |reason| place.has(Problem::Unreadable { path: path.to_owned(), reason });
-        let entry = self.input.disk.read(tidied(path)).map_err(unreadable)?;
-        let bytes = match &entry {
-            Entry::Missing => 0,
-            Entry::File(bytes) => bytes.len(),
-            Entry::Folder(files) => {
-                files.iter().map(|(name, it)| size_of::<Node>() + name.len() + it.len()).sum()
-            }
-        };
-        self.spend(bytes, place).map(|()| entry)
+        let bytes = self.input.disk.read(tidied(path)).map_err(unreadable)?;
+        self.spend(bytes.as_ref().map_or(0, Vec::len), place).map(|()| bytes)
     }
 
     pub(crate) fn tree(&self, path: &str, top: Option<Permissions>, at: &Place) -> Result<Summary> {
@@ -142,12 +130,7 @@ impl<'a> Context<'a> {
     /// A file that has to exist.
     pub(crate) fn bytes(&mut self, path: &str, place: &Place) -> Result<Vec<u8>> {
         self.files.insert(tidied(path).to_owned());
-        match self.entry(path, place)? {
-            Entry::File(bytes) => Ok(bytes),
-            Entry::Missing | Entry::Folder(_) => {
-                Err(place.has(Problem::MissingFile(path.to_owned())))
-            }
-        }
+        self.file(path, place)?.ok_or_else(|| place.has(Problem::MissingFile(path.to_owned())))
     }
 
     pub(crate) fn text(&mut self, path: &str, place: &Place) -> Result<String> {

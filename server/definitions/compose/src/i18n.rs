@@ -53,11 +53,6 @@ impl Problem {
                 "files are not fetched from a registry or a repository; download it, and give its path",
                 "不会从镜像仓库或代码仓库获取文件；请先下载，再写出它的路径"
             ),
-            Self::NeedsAdoption => say!(
-                lang,
-                "needs a cluster of version 0.28, and for an older project `ekiden deploy --adopt`",
-                "需要 0.28 版的集群；较早部署的项目还需运行 `ekiden deploy --adopt`"
-            ),
             Self::NoServices => say!(
                 lang,
                 "there is no service to run; add one under `services`, or choose a profile",
@@ -161,11 +156,6 @@ impl Problem {
                 "this image is not built; push it first, or run `ekiden deploy --build`",
                 "不会构建该镜像；请先推送它，或运行 `ekiden deploy --build`"
             ),
-            Self::NotIncluded => say!(
-                lang,
-                "has no effect before version 0.28 of the cluster, and for an older project `ekiden deploy --adopt`",
-                "在集群升级到 0.28 版之前不起作用；较早部署的项目还需运行 `ekiden deploy --adopt`"
-            ),
             Self::NotSharedByName(name) => say!(
                 lang,
                 "the project has a volume with this key already, and keeps it; other projects find it as `{name}`, not by its `name`",
@@ -196,16 +186,6 @@ impl Problem {
                 "`{path}` is missing, so an empty folder is mounted in its place",
                 "`{path}` 不存在，因此将挂载一个空文件夹"
             ),
-            Self::BecomesVolume(path) => say!(
-                lang,
-                "`{path}` brings no files, so it becomes a persistent volume in the cluster",
-                "`{path}` 没有附带文件，因此将成为集群中的持久卷"
-            ),
-            Self::ReadOnly(path) => say!(
-                lang,
-                "`{path}` becomes a read-only copy, and nothing written there is kept; add `:ro`, or use a named volume for data",
-                "`{path}` 将成为只读副本，写入的内容不会保留。请加上 `:ro`，或用命名卷保存数据"
-            ),
             Self::Writable(path) => say!(
                 lang,
                 "`{path}` becomes a volume, which ties the service to its machine once it is written to; `:ro` avoids that",
@@ -231,25 +211,10 @@ impl Problem {
                 "`{name}` is not declared under `volumes`, and is created anyway",
                 "`{name}` 未在 `volumes` 中声明，但仍会创建"
             ),
-            Self::NotIsolated => say!(
-                lang,
-                "all services are on the cluster's one network, which isolates nothing",
-                "所有服务都在集群的同一个网络上，彼此不隔离"
-            ),
             Self::NotReserved => say!(
                 lang,
                 "GPUs are passed in, but not reserved; choose an agent that has them with `x-ekiden.constraints`",
                 "GPU 会传入容器，但不会预留；请用 `x-ekiden.constraints` 选择带 GPU 的机器"
-            ),
-            Self::PortTaken { port, app } => say!(
-                lang,
-                "port {port} is published by `{app}` already; choose another",
-                "端口 {port} 已由 `{app}` 发布，请换一个"
-            ),
-            Self::BalancersPort(port) => say!(
-                lang,
-                "load balancers normally keep port {port} for themselves; publish another, or add `x-ekiden.vhost`",
-                "负载均衡器通常自己占用端口 {port}；请发布其他端口，或添加 `x-ekiden.vhost`"
             ),
             Self::NotPublished => say!(
                 lang,
@@ -273,13 +238,8 @@ impl Problem {
             ),
             Self::NoHealthCheck(name) => say!(
                 lang,
-                "`{name}` has no `healthcheck` with a `test`, so only its start is awaited; its image's check does not count",
-                "`{name}` 没有带 `test` 的 `healthcheck`，因此只等待它启动；镜像自带的检查不算在内"
-            ),
-            Self::AlwaysRestarts => say!(
-                lang,
-                "the service is restarted whenever it ends; for one that runs once, set `deploy.mode: replicated-job`",
-                "该服务每次结束后都会重启；如果只需运行一次，请设置 `deploy.mode: replicated-job`"
+                "neither `{name}` nor its image has a health check, so only its start is awaited",
+                "`{name}` 及其镜像都没有健康检查，因此只等待它启动"
             ),
             Self::BadGroup => say!(
                 lang,
@@ -298,6 +258,26 @@ impl Problem {
                 lang,
                 "the external secret `{path}` does not exist; set it first",
                 "外部密钥 `{path}` 不存在，请先设置"
+            ),
+            Self::ImageStays { name, why } => say!(
+                lang,
+                "{name} is not found, so the service is not replaced; correct the name: {why}",
+                "未找到 {name}，因此不会替换该服务；请更正名称：{why}"
+            ),
+            Self::NoDigest(name) => say!(
+                lang,
+                "{name} has come from no registry, so it cannot be pinned; each agent runs its own image of that name",
+                "{name} 并非来自镜像仓库，因此无法固定版本；每个节点都会运行自己的同名镜像"
+            ),
+            Self::ImageNotFound { name, why, is_kept: true } => say!(
+                lang,
+                "{name} is not found, so it stays what it is: {why}",
+                "未找到 {name}，因此保持不变：{why}"
+            ),
+            Self::ImageNotFound { name, why, is_kept: false } => say!(
+                lang,
+                "{name} is not found, so it is not pinned, and the data in its `VOLUME`s lasts only from the next deploy that finds it: {why}",
+                "未找到 {name}，因此不会固定版本；要等某次部署找到它之后，其 `VOLUME` 中的数据才会持久保存：{why}"
             ),
             Self::Refused(why) => {
                 say!(lang, "the cluster would refuse it: {why}", "集群会拒绝它：{why}")

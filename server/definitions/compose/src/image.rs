@@ -2,12 +2,14 @@
 
 use std::fmt;
 
+use model::content::Digest;
 use model::lifetime::ImageCheck;
 use run_spec::cleaned_path;
 use serde_json::Value;
+use wire::content::{Found, Pull};
 use wire::projects::IMAGE_VOLUMES_LABEL;
 
-use crate::{Form, Mount, task_of};
+use crate::{Form, Mount, Problem, has_unkept_volumes, task_of};
 
 /// The name that the file has for a pinned image.
 pub(crate) const NAME_LABEL: &str = wire::projects::IMAGE_LABEL;
@@ -33,6 +35,19 @@ pub enum Policy {
     /// Each deploy looks the tag up again.
     Always,
     Build,
+}
+
+impl Policy {
+    /// How far the agents look for the image `written`; `None` if the pin that is deployed stays. `is_asked` is `--pull`.
+    pub fn pull(self, written: &str, is_pinned: bool, is_asked: bool) -> Option<Pull> {
+        let is_fresh = Digest::split(written).1.is_none() && (is_asked || self == Self::Always);
+        match self {
+            _ if is_pinned && !is_fresh => None,
+            Self::Never => Some(Pull::Never),
+            _ if is_fresh => Some(Pull::Always),
+            Self::Missing | Self::Always | Self::Build => Some(Pull::Missing),
+        }
+    }
 }
 
 /// What `docker build` is told. Paths start from the project's folder.
@@ -87,6 +102,37 @@ impl Resolved {
     /// A name that is left to the agents.
     pub fn unseen(written: &str) -> Self {
         Self { written: written.to_owned(), name: written.to_owned(), volumes: None, check: None }
+    }
+
+    /// What the agents' answer makes of `written`, with a warning. `kept` is what is deployed under that name.
+    pub fn looked_up(
+        written: &str,
+        outcome: Result<&Found, &String>,
+        kept: Option<&Self>,
+    ) -> (Self, Option<Problem>) {
+        let Found { digest, image, healthcheck } = match outcome {
+            Ok(found) => found,
+            Err(why) => {
+                let (name, why, is_kept) = (written.to_owned(), why.clone(), kept.is_some());
+                let resolved = kept.cloned().unwrap_or_else(|| Self::unseen(written));
+                return (resolved, Some(Problem::ImageNotFound { name, why, is_kept }));
+            }
+        };
+        let (name, own) = Digest::split(written);
+        let digest = own.or(digest.as_ref().and_then(|it| it.parse().ok()));
+        let name = Digest::join(name, digest);
+        let is_news = digest.is_none() && kept.is_none_or(|it| it.name != name);
+        let (volumes, check) =
+            (Some(image.volumes.clone()), healthcheck.as_ref().map(ImageCheck::of));
+        let resolved = Self { written: written.to_owned(), name, volumes, check };
+        (resolved, is_news.then(|| Problem::NoDigest(written.to_owned())))
+    }
+
+    /// Like Compose, which pulls first, a deploy does not give up an image that runs for one that nobody has found. Nor does
+    /// it replace a container without knowing where that has its data.
+    pub fn may_replace(&self, deployed: &Value) -> bool {
+        let is_same = Self::recorded(deployed).is_none_or(|it| it.written == self.written);
+        self.volumes.is_some() || (is_same && !has_unkept_volumes(deployed))
     }
 
     /// What an earlier deploy has recorded in a definition.

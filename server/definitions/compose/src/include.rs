@@ -10,7 +10,7 @@ use crate::context::{Context, MAX_DEPTH, tidied};
 use crate::load::{self, Origin};
 use crate::node::{Node, Tag, Value};
 use crate::paths::{folder_of, joined, spelt};
-use crate::{Entry, Problem, Result, dotenv};
+use crate::{Problem, Result, dotenv};
 
 /// What a project passes on.
 const LISTS: [&str; 6] = ["services", "volumes", "networks", "secrets", "configs", "models"];
@@ -77,7 +77,7 @@ fn variables(item: &Node, folder: &str, cx: &mut Context<'_>) -> Result<BTreeMap
         dotenv::read(file.text()?, false, &file.place, &mut all, cx)?;
     }
     // A Python environment is often a folder of that name, and too large to read.
-    if named.is_empty() && matches!(cx.input.disk.read(tidied(&default)), Ok(Entry::File(_))) {
+    if named.is_empty() && matches!(cx.input.disk.read(tidied(&default)), Ok(Some(_))) {
         dotenv::read(&default, false, &item.place, &mut all, cx)?;
     }
     Ok(all)

@@ -3,8 +3,7 @@
 //! `load` makes one tree of the files, with `include` and `lending`. `service` reads each service from it, `order` and
 //! `restarts` settle what concerns several, and `project` writes the definitions. Only the cluster validates those.
 //!
-//! A caller with a content store translates twice: the first outcome says which images are wanted, and the second is told
-//! what they are.
+//! A caller translates twice: the first outcome says which images are wanted, and the second is told what they are.
 //!
 //! **Invariants:**
 //! * The same input gives the same definitions, so deploying it again restarts nothing.
@@ -12,9 +11,9 @@
 #![forbid(unsafe_code)]
 
 mod context;
+mod deployed;
 mod dotenv;
 mod folders;
-mod generation;
 mod i18n;
 mod image;
 mod include;
@@ -42,8 +41,8 @@ use model::{PathId, VolumePath};
 use wire::content::Tie;
 
 use self::context::Context;
+pub use self::deployed::{has_unkept_volumes, task_of};
 pub use self::folders::{CLUTTER, Form, Mount, Summary, Writable, files_name, folder_name};
-pub use self::generation::{Difference, GENERATION_LABEL, Store, task_of};
 pub use self::image::{Build, BuildSecret, Policy, Resolved, Wanted, image_volumes};
 pub use self::project::{Member, Project, Published};
 pub use self::remark::{Place, Problem, Remark};
@@ -76,19 +75,12 @@ pub struct Input<'a> {
     pub deployed: BTreeMap<String, serde_json::Value>,
     /// The same for its jobs that have come from a compose file.
     pub deployed_jobs: BTreeMap<String, serde_json::Value>,
-    /// Whether images and files can be uploaded.
-    pub store: Store,
-    /// Whether the cluster knows the member `service`.
-    pub knows_services: bool,
-    /// Whether a project with the former behaviour takes on the present one.
-    pub adopt: bool,
     /// What the image of each service is, by the last part of its id.
     pub images: BTreeMap<String, Resolved>,
     /// The data that keeps the group's apps on their machines.
     pub ties: Vec<Tie>,
-    /// The named volumes that the user may see: all of the group, and those of other groups that can be mounted. Without
-    /// them, a volume's `name` has no effect.
-    pub volumes: Option<Vec<VolumePath>>,
+    /// The named volumes that the user may see: all of the group, and those of other groups that can be mounted.
+    pub volumes: Vec<VolumePath>,
 }
 
 impl<'a> Input<'a> {
@@ -107,55 +99,27 @@ impl<'a> Input<'a> {
             name: None,
             deployed: BTreeMap::new(),
             deployed_jobs: BTreeMap::new(),
-            store: Store::Unused,
-            knows_services: false,
-            adopt: false,
             images: BTreeMap::new(),
             ties: Vec::new(),
-            volumes: None,
+            volumes: Vec::new(),
         }
     }
 }
 
 /// The user's files.
 pub trait Disk: Debug + Sync {
-    /// What is at `path`, which starts from the project's folder unless it is absolute or begins with `~`.
+    /// The content of the file at `path`, which starts from the project's folder unless it is absolute or begins with `~`.
+    /// `None` if nothing is there, or a folder.
     ///
     /// # Errors
     /// With the reason why it cannot be read.
-    fn read(&self, path: &str) -> std::result::Result<Entry, String>;
+    fn read(&self, path: &str) -> std::result::Result<Option<Vec<u8>>, String>;
 
-    /// The same as a tree, perhaps with other permissions for its top. Only a translation with a store asks for it.
+    /// The file or the folder at `path` as a tree of the store, perhaps with other permissions for its top.
     ///
     /// # Errors
     /// With the reason why it cannot be read.
-    fn tree(&self, _path: &str, _top: Option<Permissions>) -> std::result::Result<Summary, String> {
-        Err("only `ekiden deploy` uploads files".to_owned())
-    }
-}
-
-/// What a path leads to.
-#[derive(Debug)]
-pub enum Entry {
-    Missing,
-    File(Vec<u8>),
-    /// All files below a folder, by their paths within it.
-    Folder(BTreeMap<String, Vec<u8>>),
-}
-
-/// Texts by their paths.
-impl Disk for BTreeMap<String, String> {
-    fn read(&self, path: &str) -> std::result::Result<Entry, String> {
-        let prefix = format!("{path}/");
-        let below = self.range(prefix.clone()..).map_while(|(name, text)| {
-            Some((name.strip_prefix(&prefix)?.to_owned(), text.clone().into()))
-        });
-        Ok(match (self.get(path), BTreeMap::from_iter(below)) {
-            (Some(text), _) => Entry::File(text.clone().into()),
-            (None, files) if files.is_empty() => Entry::Missing,
-            (None, files) => Entry::Folder(files),
-        })
-    }
+    fn tree(&self, path: &str, top: Option<Permissions>) -> std::result::Result<Summary, String>;
 }
 
 /// The outcome, and what was noticed on the way to it.
@@ -177,6 +141,16 @@ pub fn translate(input: &Input<'_>) -> Translation {
     let mut cx = Context::new(input);
     let project = load::all(&mut cx).and_then(|root| project::read(&root, &mut cx));
     cx.finish(project)
+}
+
+/// The group that the files are meant for. Their services are not read, and so no folder is.
+///
+/// # Errors
+/// If the files cannot be loaded, or the project has no name.
+pub fn group(input: &Input<'_>) -> Result<PathId> {
+    let mut cx = Context::new(input);
+    let root = load::all(&mut cx)?;
+    project::group(&cx).ok_or_else(|| root.place.has(Problem::NoName))
 }
 
 /// The value of a setting such as `COMPOSE_FILE`, from the shell or else the env files. No compose file is read.

@@ -54,9 +54,7 @@ pub(crate) fn all(cx: &mut Context<'_>) -> Result<Node> {
     }
     name_project(&documents, cx)?;
     let mut root = stack(documents, &Origin::default(), cx)?;
-    if cx.is_like_docker {
-        lending::resolve(&mut root, cx)?;
-    }
+    lending::resolve(&mut root, cx)?;
     Ok(root)
 }
 
@@ -65,9 +63,7 @@ pub(crate) fn stack(documents: Vec<Node>, origin: &Origin, cx: &mut Context<'_>)
     let mut root = Node::default();
     for mut document in documents {
         prepare_document(&mut document, &origin.folder, cx)?;
-        if cx.is_like_docker {
-            include::import(&mut document, origin, cx)?;
-        }
+        include::import(&mut document, origin, cx)?;
         let original = document.clone();
         for service in document.each_mut("services") {
             extend(service, &original, 0, cx)?;
@@ -94,9 +90,8 @@ pub(crate) fn documents_of(path: &Node, cx: &mut Context<'_>) -> Result<Vec<Node
 
 fn prepare_document(document: &mut Node, folder: &str, cx: &mut Context<'_>) -> Result<()> {
     prepare(document, "", cx)?;
-    if cx.is_like_docker {
-        let mut builds = document.each_mut("services").filter_map(|it| it.member_mut("build"));
-        builds.try_for_each(spell_out_build)?;
+    for build in document.each_mut("services").filter_map(|it| it.member_mut("build")) {
+        spell_out_build(build)?;
     }
     paths::rebase(document, folder);
     Ok(())
@@ -130,10 +125,8 @@ fn name_project(documents: &[Node], cx: &mut Context<'_>) -> Result<()> {
     let given = cx.variable(PROJECT_NAME).filter(|it| !it.is_empty()).cloned();
     let name = chosen.or(given).or(name);
     cx.variables.extend(name.map(|it| (PROJECT_NAME.to_owned(), it)));
-    if cx.is_like_docker {
-        let deployed = project_name::deployed(cx).map(str::to_owned);
-        cx.project_name = Some(deployed.unwrap_or_else(|| project_name::written(cx)));
-    }
+    let deployed = project_name::deployed(cx).map(str::to_owned);
+    cx.project_name = Some(deployed.unwrap_or_else(|| project_name::written(cx)));
     Ok(())
 }
 

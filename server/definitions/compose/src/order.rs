@@ -58,8 +58,7 @@ pub(crate) fn connect(
         }
     }
     for link in node.list("links")? {
-        let (name, alias) = link.text()?.split_once(':').unzip();
-        all[id].links.extend(alias.map(str::to_owned).zip(name.map(id_of)));
+        let name = link.text()?.split_once(':').map(|(name, _)| name);
         wanted.push((name.unwrap_or(link.text()?), link, Condition::Started));
     }
     for (name, at, condition) in wanted {
@@ -67,8 +66,7 @@ pub(crate) fn connect(
             at.place.has(Problem::Unknown { name: name.to_owned(), list: "services" })
         })?;
         // Such a job is known to end, and that is the only sign of its start that a deployment can wait for.
-        let ends =
-            condition == Condition::Completed || (cx.is_like_docker && other.kind == Kind::Once);
+        let ends = condition == Condition::Completed || other.kind == Kind::Once;
         if other.kind.is_job() && (!ends || other.instances == 0) {
             // Waiting for its end instead could take for ever.
             cx.warn(at, Problem::OptionIgnored(name.to_owned()));
@@ -77,7 +75,7 @@ pub(crate) fn connect(
         if condition == Condition::Healthy && other.own.get("healthChecks").is_none() {
             cx.warn(at, Problem::NoHealthCheck(name.to_owned()));
         }
-        if cx.is_like_docker && !other.kind.is_job() && all[id].kind != Kind::Scheduled {
+        if !other.kind.is_job() && all[id].kind != Kind::Scheduled {
             let need = match condition {
                 Condition::Healthy if at.read("required", Node::switch)? == Some(false) => {
                     Need::Checked

@@ -5,20 +5,17 @@ use std::fmt;
 use std::net::IpAddr;
 
 use model::PathId;
-use model::protocol::OwnLabel;
 use serde_json::{Value, json};
-use wire::marathon::additions::{FILE_PERMISSIONS, SERVICE};
+use wire::marathon::additions::SERVICE;
 
 use crate::context::{Context, MAX_SERVICES};
-use crate::generation::GENERATION;
+use crate::deployed::LABEL;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::order::{self, Services};
 use crate::restarts::Restarts;
-use crate::service::{OF_BALANCERS, Service, count_mounts, id_of, slug};
-use crate::{
-    Difference, GENERATION_LABEL, Kind, Place, Problem, Result, Store, Wanted, project_name,
-};
+use crate::service::{Service, count_mounts, id_of, slug};
+use crate::{Kind, Place, Problem, Result, Wanted, project_name};
 
 const PROFILES: &str = "COMPOSE_PROFILES";
 
@@ -44,17 +41,11 @@ pub struct Member {
     pub definition: Value,
     pub published: Vec<Published>,
     pub image: Wanted,
-    /// The `VOLUME`s of its image that have got a lasting place.
-    pub image_volumes: Vec<String>,
-    /// Empty if it has the present behaviour.
-    pub differences: BTreeSet<Difference>,
 }
 
 /// A port that is reached from outside.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Published {
-    /// Through the load balancers. `index` counts the ports of the app.
-    Balanced { index: usize, inner: u16, outer: Option<u16> },
     /// Wherever the cluster decides, for the port of the app that `index` counts.
     Claimed { index: usize, inner: String, outer: Option<u16> },
     /// On the agent of each instance, perhaps only at one address. The ports may be ranges.
@@ -80,66 +71,17 @@ impl Project {
         };
         json!({"id": self.group.as_str(), "apps": list(false), "jobs": list(true)})
     }
-
-    /// Marathon lets two apps have one service port, and a load balancer then serves only one of them.
-    ///
-    /// # Errors
-    /// If a port is published twice, or is among those `taken` by other apps.
-    pub fn check_ports(&self, mut taken: BTreeMap<u16, String>) -> Result<()> {
-        for Member { id, place, published, .. } in &self.members {
-            for it in published {
-                if let Published::Balanced { outer: Some(port), .. } = *it
-                    && !OF_BALANCERS.contains(&port)
-                    && let Some(app) = taken.insert(port, id.to_string())
-                {
-                    return Err(place.has(Problem::PortTaken { port, app }));
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Takes out every use of a secret, so that the cluster can check the rest before that is stored.
-    pub fn forgo_secret(&mut self, path: &str) {
-        let name = path.rsplit('/').next().unwrap_or_default();
-        for Member { kind, definition, .. } in &mut self.members {
-            let task = if kind.is_job() { &mut definition["task"] } else { definition };
-            let volumes = task["container"]["volumes"].as_array().into_iter().flatten();
-            let files = volumes.filter(|it| it["secret"] == name);
-            let files = Vec::from_iter(files.map(|it| it["containerPath"].clone()));
-            if let Some(Value::Object(all)) = task.get_mut(FILE_PERMISSIONS) {
-                all.retain(|path, _| files.iter().all(|it| it != path));
-            }
-            for list in ["/secrets", "/env", "/container/volumes"] {
-                match task.pointer_mut(list) {
-                    Some(Value::Object(all)) => {
-                        all.retain(|_, it| it["secret"] != name && it["source"] != path)
-                    }
-                    Some(Value::Array(all)) => all.retain(|it| it["secret"] != name),
-                    _ => {}
-                }
-            }
-        }
-    }
 }
 
 pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
-    read_head(root, cx)?;
+    read_head(root)?;
     let nodes = chosen(root, cx)?;
     let (awaited, mut all) = (order::awaited(&nodes)?, Services::new());
-    if cx.input.store != Store::Unused {
-        nodes.iter().try_for_each(|(_, node)| count_mounts(node, cx))?;
-    }
+    nodes.iter().try_for_each(|(_, node)| count_mounts(node, cx))?;
     for &(name, node) in &nodes {
         let mut service = Service::read((name, node), awaited.contains(name), root, cx)?;
-        if cx.is_like_docker {
-            service.task[SERVICE]["dockerDefaults"] = true.into();
-        } else {
-            service.own["labels"][OwnLabel::DockerDefaults.key()] = "true".into();
-        }
-        if cx.is_current {
-            service.own["labels"][GENERATION_LABEL] = GENERATION.into();
-        }
+        service.task[SERVICE]["dockerDefaults"] = true.into();
+        service.own["labels"][LABEL.0] = LABEL.1.into();
         if let Some(namesake) = all.insert(service.id.clone(), service) {
             return Err(node.place.has(Problem::Twice(namesake.id)));
         }
@@ -147,13 +89,8 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     crate::service::settle_machines(&mut all, cx)?;
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
-    if !cx.is_like_docker {
-        spread_aliases(&mut all, cx)?;
-    }
-    let restarts = Restarts::read(&nodes, &mut all, cx)?;
-    if cx.is_like_docker {
-        nodes.iter().try_for_each(|(_, node)| crate::spelling::check(node))?;
-    }
+    let restarts = Restarts::read(&nodes)?;
+    nodes.iter().try_for_each(|(_, node)| crate::spelling::check(node))?;
     root.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
 
     let group = group(cx).ok_or_else(|| root.place.has(Problem::NoName))?;
@@ -174,17 +111,12 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     Ok(Project { group, members, secrets })
 }
 
-fn read_head(root: &Node, cx: &mut Context<'_>) -> Result<()> {
+fn read_head(root: &Node) -> Result<()> {
     // Docker ignores this too.
     root.at("version")?;
-    // It is still there only with the former behaviour.
-    root.at("include")?.iter().for_each(|it| cx.skip(it, Problem::NotIncluded));
     // Whatever is declared and not used is then named itself.
     for list in ["volumes", "configs", "secrets"] {
         root.at(list)?;
-    }
-    if let Some(networks) = root.at("networks")?.filter(|it| it.depth() > 0 && !cx.is_like_docker) {
-        cx.skip(networks, Problem::NotIsolated);
     }
     Ok(())
 }
@@ -199,9 +131,7 @@ fn chosen<'a>(root: &'a Node, cx: &mut Context<'_>) -> Result<Vec<(&'a str, &'a 
         let profiles = node.read("profiles", Node::words)?.unwrap_or_default();
         cx.asked.extend((!profiles.is_empty()).then(|| PROFILES.to_owned()));
         if profiles.is_empty()
-            || cx.input.deployed.contains_key(&id_of(name))
-            // A job that leaves the project is removed.
-            || (cx.input.knows_services && cx.input.deployed_jobs.contains_key(&id_of(name)))
+            || cx.input.member(&id_of(name)).is_some()
             || active.contains("*")
             || profiles.iter().any(|it| active.contains(it))
         {
@@ -220,24 +150,6 @@ fn chosen<'a>(root: &'a Node, cx: &mut Context<'_>) -> Result<Vec<(&'a str, &'a 
 pub(crate) fn group(cx: &Context<'_>) -> Option<PathId> {
     let name = cx.variables.get(PROJECT_NAME).map(|it| slug(it)).filter(|it| !it.is_empty());
     cx.input.group.clone().or_else(|| PathId::resolve(&name?, &cx.input.parent).ok())
-}
-
-/// Puts into each service's `/etc/hosts` its own names, and those of the others that the name server does not know.
-fn spread_aliases(all: &mut Services, cx: &mut Context<'_>) -> Result<()> {
-    let of = |it: &Service| {
-        Vec::from_iter(it.aliases.iter().flatten().map(|name| (name.clone(), it.id.clone())))
-    };
-    let mut shared = Vec::from_iter(all.values().flat_map(of));
-    shared.retain(|(name, _)| !all.contains_key(&name.to_ascii_lowercase().replace('_', "-")));
-    for service in all.values_mut().filter(|it| it.aliases.is_some()) {
-        for (name, id) in BTreeMap::from_iter(
-            shared.iter().cloned().chain(of(service)).chain(service.links.clone()),
-        ) {
-            cx.spend(size_of::<Value>() * 3 + name.len() + id.len(), &service.place)?;
-            service.parameters.insert(("add-host", format!("{name}:{id}")));
-        }
-    }
-    Ok(())
 }
 
 fn within(group: &PathId, name: &str) -> String {
@@ -271,7 +183,5 @@ fn member(service: &Service, group: &PathId, is_awaited: bool) -> Result<Member>
         definition,
         published: published.clone(),
         image: service.wanted.clone(),
-        image_volumes: service.image_volumes.clone(),
-        differences: service.differences.clone(),
     })
 }

@@ -44,7 +44,6 @@ pub enum Problem {
         group: String,
     },
     Remote,
-    NeedsAdoption,
     NoServices,
     NoName,
     NoImage,
@@ -83,16 +82,11 @@ pub enum Problem {
     NetworkOf(String),
     NoNetworkToShare(String),
     OpenQuote,
-    PortTaken {
-        port: u16,
-        app: String,
-    },
     // The warnings.
     NoEffect,
     OptionIgnored(String),
     Unset(String),
     NotBuilt,
-    NotIncluded,
     UnseenVolumes(String),
     /// The name by which other projects find the volume.
     NotSharedByName(String),
@@ -101,8 +95,6 @@ pub enum Problem {
     OtherProfile,
     LeftOut(String),
     EmptyFolder(String),
-    BecomesVolume(String),
-    ReadOnly(String),
     Writable(String),
     CopiesKeepData(String),
     VolumeKeepsData {
@@ -111,20 +103,30 @@ pub enum Problem {
     },
     OnAgent(String),
     Undeclared(String),
-    NotIsolated,
     NoNames,
-    BalancersPort(u16),
     NotPublished,
     NotSecret(String),
     NotReserved,
     NoHealthCheck(String),
-    AlwaysRestarts,
     // For callers that know the cluster.
     BadGroup,
     Exists(String),
     Replaces(String),
     NoSecret(String),
     Refused(String),
+    /// The agents have this image, but from no registry.
+    NoDigest(String),
+    /// An image that is not found would replace one that runs.
+    ImageStays {
+        name: String,
+        why: String,
+    },
+    /// No agent has found the image. `is_kept` says whether the deployed one of that name stays.
+    ImageNotFound {
+        name: String,
+        why: String,
+        is_kept: bool,
+    },
 }
 
 impl Place {

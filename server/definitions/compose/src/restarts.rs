@@ -5,12 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use wire::marathon::additions::{CONFIG_FILES, SERVICE};
 
-use crate::context::Context;
 use crate::node::Node;
-use crate::order::Services;
 use crate::service::id_of;
 use crate::units::fnv;
-use crate::{Difference, Kind, Member, Result, task_of};
+use crate::{Kind, Member, Result, task_of};
 
 /// A change of these replaces a container under Docker. The number of instances is not among them.
 const REPLACING: [&str; 6] =
@@ -20,19 +18,11 @@ const REPLACING: [&str; 6] =
 pub(crate) struct Restarts(BTreeMap<String, Vec<String>>);
 
 impl Restarts {
-    pub(crate) fn read(
-        nodes: &[(&str, &Node)],
-        all: &mut Services,
-        cx: &Context<'_>,
-    ) -> Result<Self> {
+    pub(crate) fn read(nodes: &[(&str, &Node)]) -> Result<Self> {
         let mut found = BTreeMap::<_, Vec<_>>::new();
         for (name, node) in nodes {
-            let Some(service) = all.get_mut(&id_of(name)) else { continue };
             for (other, link) in node.members_at("depends_on")? {
-                if !cx.is_like_docker {
-                    let key = Difference::Honoured("depends_on.restart");
-                    service.differences.extend(link.has("restart").then_some(key));
-                } else if link.read("restart", Node::switch)? == Some(true) {
+                if link.read("restart", Node::switch)? == Some(true) {
                     found.entry(id_of(name)).or_default().push(id_of(other));
                 }
             }

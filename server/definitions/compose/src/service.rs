@@ -16,7 +16,7 @@ mod network;
 pub(crate) mod options;
 mod ports;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use indexmap::IndexSet;
 use serde_json::{Value, json};
@@ -25,10 +25,9 @@ pub use self::lifetime::Kind;
 pub(crate) use self::local::Usage;
 pub(crate) use self::machine::settle_machines;
 pub(crate) use self::mounts::count_mounts;
-pub(crate) use self::ports::OF_BALANCERS;
 use crate::context::Context;
 use crate::node::Node;
-use crate::{Difference, Place, Problem, Published, Result, Wanted};
+use crate::{Place, Problem, Published, Result, Wanted};
 
 #[derive(Debug, Default)]
 pub(crate) struct Service {
@@ -48,10 +47,8 @@ pub(crate) struct Service {
     pub(crate) mounts: Vec<Value>,
     /// The names of the group's secrets that it uses.
     pub(crate) secrets: BTreeSet<String>,
-    /// Its further names; `None` if it is not on the cluster's network.
-    pub(crate) aliases: Option<BTreeSet<String>>,
-    /// Its own names for other services.
-    pub(crate) links: BTreeMap<String, String>,
+    /// Whether it has an address of its own on the cluster's network.
+    pub(crate) is_attached: bool,
     pub(crate) dependencies: BTreeSet<String>,
     pub(crate) published: Vec<Published>,
     /// Whether an instance has something that its successor needs.
@@ -59,8 +56,6 @@ pub(crate) struct Service {
     /// Whether each instance has a lasting folder of its own.
     pub(crate) has_copies: bool,
     pub(crate) wanted: Wanted,
-    pub(crate) image_volumes: Vec<String>,
-    pub(crate) differences: BTreeSet<Difference>,
 }
 
 /// Reads one service.
@@ -125,7 +120,7 @@ impl Reader<'_, '_> {
             self.parameter("entrypoint", words.next().map_or("", |it| it));
         }
         let count = entrypoint.as_ref().map(|it| it.iter().skip_while(|it| it.is_empty()).count());
-        if let Some(count) = count.filter(|it| *it != 1 && self.cx.is_like_docker) {
+        if let Some(count) = count.filter(|it| *it != 1) {
             self.service.task["service"]["entrypointWords"] = count.into();
         }
         if let arguments @ [_, ..] = &Vec::from_iter(words)[..] {

@@ -15,22 +15,45 @@ mod volumes;
 
 use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
+use model::content::Digest;
 use model::{Role, Timestamp};
 use run_spec::RunSpec;
 use serde_json::{Value, json};
 
 use super::*;
 
+/// Files of root with mode 644, but for those named `key`.
+#[derive(Debug)]
+struct Texts(BTreeMap<String, String>);
+
+impl Disk for Texts {
+    fn read(&self, path: &str) -> std::result::Result<Option<Vec<u8>>, String> {
+        Ok(self.0.get(path).map(|it| it.clone().into()))
+    }
+
+    fn tree(&self, path: &str, top: Option<Permissions>) -> std::result::Result<Summary, String> {
+        let own = match path {
+            "key" => Permissions { mode: 0o600, uid: 70, gid: 0 },
+            _ => Permissions::default_for(&[]),
+        };
+        let permissions = top.unwrap_or(own);
+        Ok(Summary {
+            digest: Digest([permissions.mode.to_le_bytes()[0]; 32]),
+            exists: self.0.keys().any(|it| std::path::Path::new(it).starts_with(path)),
+            is_file: self.0.contains_key(path),
+            bytes: self.0.get(path).map_or(0, |it| it.len() as u64),
+            permissions,
+        })
+    }
+}
+
 fn pairs(all: &[(&str, &str)]) -> BTreeMap<String, String> {
     all.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
 fn with(text: &str, disk: &[(&str, &str)], change: impl FnOnce(&mut Input<'_>)) -> Translation {
-    on(text, &pairs(disk), change)
-}
-
-fn on(text: &str, disk: &dyn Disk, change: impl FnOnce(&mut Input<'_>)) -> Translation {
-    let mut input = Input::new(vec![("c.yaml".to_owned(), text.to_owned())], disk);
+    let disk = Texts(pairs(disk));
+    let mut input = Input::new(vec![("c.yaml".to_owned(), text.to_owned())], &disk);
     input.name = Some("Shop".to_owned());
     change(&mut input);
     let translation = translate(&input);
@@ -96,9 +119,9 @@ x-note: mine
 services:
   a:
     image: i
-    enviroment: {A: b}
+    fragrance: {A: b}
     deploy: {replicas: 2, rollback_config: {order: x}}
-    ports: [{target: 80, mode: host}]
+    ports: [{target: 80, pace: fast}]
     x-ekiden: {vhots: a}
 volumes: {unused: }
 models: {}");
@@ -110,9 +133,9 @@ models: {}");
     assert_eq!(
         named,
         [
-            (7, "enviroment"),
+            (7, "fragrance"),
             (8, "deploy.rollback_config"),
-            (9, "ports.mode"),
+            (9, "ports.pace"),
             (10, "x-ekiden.vhots"),
             (11, "volumes.unused"),
             (12, "models")
@@ -124,10 +147,6 @@ models: {}");
 #[test]
 fn what_cannot_work_is_refused_with_its_place_and_the_cure() {
     for (text, words) in [
-        (
-            "services:\n  a:\n    build: .".to_owned(),
-            "c.yaml:3: services.a.build: images are not built here; run `ekiden deploy`",
-        ),
         ("services: {a: }".to_owned(), "has no image"),
         ("services:".to_owned(), "no service to run"),
         ("services: [".to_owned(), "not valid YAML"),
@@ -138,7 +157,7 @@ fn what_cannot_work_is_refused_with_its_place_and_the_cure() {
         (file("depends_on: [b]"), "`b` is not among the `services`"),
         (file("depends_on: [a]"), "leads back to `a`"),
         (file("extends: a"), "leads back to `a`"),
-        (file("network_mode: 'service:vpn'"), "not supported"),
+        (file("network_mode: 'container:vpn'"), "not supported"),
         (file("volumes: ['${UNSET}:/data']"), "volumes: must be written like"),
         (file("env_file: a.env"), "`a.env` is missing"),
         (
@@ -177,15 +196,15 @@ fn a_small_file_cannot_take_all_memory_or_the_stack() {
 
 #[test]
 fn a_run_line_means_what_its_compose_file_does() {
-    let line = "$ sudo docker run -dit --name a -p8080:80 \\ \r\n -e 'A=$b c' -e \"P=$P\" -m=1g --cap-add X \\\n --mount src=data,dst=/data -v $(pwd)/a.conf:/a.conf:ro i sh -c 'x; y'";
+    let line = "$ sudo docker run -dit --name api -p8080:80 \\ \r\n -e 'A=$b c' -e \"P=$P\" -m=1g --cap-add X \\\n --mount src=data,dst=/data -v $(pwd)/a.conf:/a.conf:ro i sh -c 'x; y'";
     let same = file(
-        "stdin_open: true, tty: true, ports: ['8080:80'], environment: {A: $$b c, P: p}, mem_limit: 1g, cap_add: [X], volumes: ['data:/data', './a.conf:/a.conf:ro'], command: [sh, -c, 'x; y']",
-    );
+        "container_name: api, stdin_open: true, tty: true, ports: ['8080:80'], environment: {A: $$b c, P: p}, mem_limit: 1g, cap_add: [X], volumes: ['data:/data', './a.conf:/a.conf:ro'], command: [sh, -c, 'x; y']",
+    ).replace("{a:", "{api:");
     let [line, same] = [line, &same].map(|it| {
         with(it, &[("a.conf", "x")], |it| it.environment = pairs(&[("PWD", "."), ("P", "p")]))
     });
-    assert_eq!((line.json("a"), line.problems()), (same.json("a"), vec![]));
-    assert_eq!(of("docker run --rm i echo").member("i").kind, Kind::Once);
+    assert_eq!((line.json("api"), line.problems()), (same.json("api"), vec![]));
+    assert_eq!(of("docker run --rm i echo").json("i")["service"]["lifetime"]["restart"], "no");
     assert_eq!(
         of("docker run localhost:5000/team/web:1").json("web")["container"]["docker"]["image"],
         "localhost:5000/team/web:1"

@@ -55,20 +55,25 @@ impl RunSpec {
         self.service()?.database
     }
 
+    /// The paths of its image's `VOLUME`s, as far as the deploy of a compose file has recorded them.
+    pub fn image_volumes(&self) -> Vec<String> {
+        let label = self.labels.get(IMAGE_VOLUMES_LABEL);
+        let paths: Vec<String> =
+            label.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
+        paths.iter().map(|it| cleaned_path(it)).collect()
+    }
+
     /// The names of the named volumes that only one of its instances may have, each with the reason.
     pub fn single_writer_volumes(&self) -> Vec<(&str, SingleWriter)> {
-        let of_image = self.labels.get(IMAGE_VOLUMES_LABEL);
-        let of_image: Vec<String> =
-            of_image.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
+        let of_image = self.image_volumes();
         // A compose file's translation names the volume after its service. Any other one is shared on purpose.
         let own = format!("{}.", self.id().name().unwrap_or_default());
         let writable = self.volumes().filter(|volume| volume.is_writable);
         let reasons = writable.filter_map(|volume| {
             let Storage::Named(mount) = &volume.storage else { return None };
             let path = &volume.container_path;
-            let is_of_image = mount.tree.is_none()
-                && mount.name.starts_with(&own)
-                && of_image.iter().any(|declared| cleaned_path(declared) == *path);
+            let is_of_image =
+                mount.tree.is_none() && mount.name.starts_with(&own) && of_image.contains(path);
             let reason = match self.database() {
                 Some(_) => Some(SingleWriter::Database),
                 None => is_of_image.then(|| SingleWriter::ImageVolume(path.clone())),

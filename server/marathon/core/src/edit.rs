@@ -83,8 +83,9 @@ impl Edit {
                 }
             }
             GroupChange::Up(mut project) => {
+                let composed = project.composed_jobs(state, id);
                 edit.merge(tree, id, std::mem::take(&mut project.group));
-                edit.project = ProjectEdit::up(state, id, *project);
+                edit.project = ProjectEdit::up(state, id, *project, composed);
             }
             GroupChange::Amend(amendment) => {
                 edit.apps.extend(amendment.apps.into_iter().map(put));

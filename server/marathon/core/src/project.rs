@@ -37,8 +37,6 @@ pub struct Project {
     pub group: GroupUpdate,
     /// `None` leaves the jobs as they are.
     pub jobs: Option<Vec<Arc<Definition>>>,
-    /// The jobs that it has, if it has no record yet.
-    pub former_jobs: BTreeSet<JobId>,
     /// Those of `jobs` that run after the apps, unless they have succeeded since they last changed.
     pub run: Vec<JobId>,
     /// Encrypted values; `None` for one that is stored already.

@@ -102,21 +102,6 @@ paths:
         "200":
           description: The image. If there is none, the answer is 404 with the message of the Docker Engine.
           content: {application/json: {schema: {$ref: "#/components/schemas/FoundImage"}}}
-  /ekiden/v1/images/adopt:
-    post:
-      operationId: adoptImageVolumes
-      x-role: deployer
-      summary: Passes the data in the `VOLUME`s of an app's containers on to the volumes of their successors.
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema: {$ref: "#/components/schemas/ImageAdoption"}
-            example: {app: /shop/web, paths: [/data]}
-      responses:
-        "200":
-          description: The machines that have such data.
-          content: {application/json: {schema: {$ref: "#/components/schemas/AdoptedVolumes"}}}
   /ekiden/v1/folders/compare:
     post:
       operationId: compareFolder
@@ -241,21 +226,6 @@ components:
           description: The member `Healthcheck` of the image's configuration, in Docker's format, or null if no agent has told.
           type: [object, "null"]
           x-free-form: true
-    ImageAdoption:
-      type: object
-      required: [app, paths]
-      additionalProperties: false
-      properties:
-        app: {type: string}
-        paths: {type: array, items: {type: string}, description: The paths of the `VOLUME`s in the containers.}
-    AdoptedVolumes:
-      type: object
-      required: [hosts]
-      properties:
-        hosts:
-          description: The machine of each instance that has such data. A named volume has to be created there.
-          type: array
-          items: {type: string}
     FolderCompare:
       type: object
       required: [app, host_path]

@@ -127,10 +127,6 @@ components:
             stay.
           type: array
           items: {$ref: "#/components/schemas/JobDefinition"}
-        formerJobs:
-          description: The jobs that the project has, if it has not been deployed by this operation before.
-          type: array
-          items: {type: string}
         run:
           description: >-
             The jobs to run after the apps, one at a time, unless they have succeeded since they last changed. A migration

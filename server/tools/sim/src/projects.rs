@@ -70,7 +70,6 @@ fn release(number: u32, now: Timestamp) -> Project {
         },
         run: jobs.iter().map(|it| it.id().clone()).collect(),
         jobs: Some(jobs),
-        former_jobs: BTreeSet::new(),
         secrets: [(key(), Some(mark.into()))].into(),
         source: Some(Source { files, given: vec![FILE.to_owned()], profiles: Vec::new() }),
         now,

@@ -14,7 +14,7 @@ use crate::api as compose;
 use crate::folder::{self, Folder, MAX_TEXT};
 use apps_kit::announce::announce;
 use apps_kit::api::Outcome;
-use apps_kit::files::{Chosen, Progress};
+use apps_kit::files::{Chosen, Progress, store};
 use apps_kit::fit::PAUSE;
 use apps_kit::handover::Handover;
 use apps_kit::i18n::phrases::Done;
@@ -69,6 +69,7 @@ impl Import {
                 files: files.get(),
                 lang: lang.tag().to_owned(),
                 folder: folder.with(|it| Some(it.as_ref()?.listed.clone())),
+                is_draft: true,
             })
         });
         let import = Self {
@@ -89,7 +90,7 @@ impl Import {
         };
         Effect::new(move |_| match question.get() {
             Some(asked) => set_timeout(
-                move || spawn_local(async move { drop(import.ask(&asked).await) }),
+                move || spawn_local(async move { drop(import.ask(&asked, true).await) }),
                 PAUSE,
             ),
             None => {
@@ -139,11 +140,12 @@ impl Import {
     }
 
     /// `None` if the user has typed on, the server has not answered, or it needs more of the folder.
-    async fn ask(self, asked: &Pasted) -> Option<Plan> {
+    async fn ask(self, asked: &Pasted, is_draft: bool) -> Option<Plan> {
         let if_wanted =
             || self.question.try_with_untracked(|it| it.as_ref() == Some(asked)).filter(|it| *it);
         if_wanted()?;
-        let answer = compose::plan(asked).await.map_err(|it| it.reason());
+        let answer =
+            compose::plan(&Pasted { is_draft, ..asked.clone() }).await.map_err(|it| it.reason());
         let project = compose::project(asked, answer.as_ref().ok()).await;
         if_wanted()?;
         self.project.set(project);
@@ -192,7 +194,7 @@ impl Import {
     async fn create(self) -> Result<Option<String>, String> {
         let (asked, plan) = loop {
             let Some(asked) = self.question.try_get_untracked().flatten() else { return Ok(None) };
-            match self.ask(&asked).await {
+            match self.ask(&asked, false).await {
                 Some(plan) => break (asked, plan),
                 None if self.question.try_with_untracked(|it| it.as_ref() == Some(&asked))
                     == Some(true) =>
@@ -206,8 +208,11 @@ impl Import {
         if project.is_none() && plan.requests.is_empty() {
             return Ok(None);
         }
-        if let Some(folder) = self.folder.get_untracked() {
-            folder.upload(self.lang, &plan.uploads, &asked.files, self.progress).await?;
+        // The review of a project uploads what is text, but does not have the files of a folder.
+        let blobs = self.folder.with_untracked(|it| it.as_ref().map(Folder::blobs));
+        if project.is_none() || blobs.is_some() {
+            store::upload(self.lang, &plan.uploads, blobs.unwrap_or_default(), self.progress)
+                .await?;
         }
         if let Some(group) = project {
             let page = format!("{}&tab=file&modal=review-file", urls::group(&group));

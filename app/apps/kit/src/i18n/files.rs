@@ -16,6 +16,7 @@ words! {
         type_instead: "Type instead", "改为输入";
         reading: "Reading", "正在读取";
         uploading: "Uploading", "正在上传";
+        stalled: "The upload makes no progress. Try again; only the rest is sent.", "上传没有进展。请重试，届时只会发送剩余部分。";
     }
 }
 

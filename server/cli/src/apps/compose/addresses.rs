@@ -10,14 +10,14 @@ use model::PathId;
 use tokio::time::{Instant, sleep};
 
 use crate::apps::Api;
-use crate::output::{note, print, warn};
+use crate::output::{print, warn};
 
 /// How long balancers get to open the ports. One may first have to wait for the machine's port of the last instance.
 const PATIENCE: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(100);
 
 pub(super) async fn show(api: &Api, project: &Project) -> Result<()> {
-    let (mut lacks_balancer, deadline) = (false, Instant::now() + PATIENCE);
+    let deadline = Instant::now() + PATIENCE;
     for Member { id, published, .. } in project.members.iter().filter(|it| !it.published.is_empty())
     {
         let detail = Box::pin(settled(api, id, deadline)).await?;
@@ -27,24 +27,6 @@ pub(super) async fn show(api: &Api, project: &Project) -> Result<()> {
         }
         for port in published {
             let (inner, addresses) = match port {
-                Published::Balanced { index, inner, .. } => {
-                    let Some(port) = detail.addresses.as_ref().and_then(|it| it.ports.get(*index))
-                    else {
-                        continue;
-                    };
-                    if let Some(number) = port.service_port.filter(|_| port.is_blocked) {
-                        note(&format!(
-                            "A load balancer cannot open port {number} for {id}; publish another, or use `x-ekiden.vhost`."
-                        ));
-                    }
-                    lacks_balancer |= !port.is_balanced() && !port.is_blocked;
-                    let by_port = if port.served_ports.is_empty() {
-                        &port.endpoints
-                    } else {
-                        &port.served_ports
-                    };
-                    (inner.to_string(), [&port.served_hosts[..], by_port].concat())
-                }
                 Published::Claimed { index, inner, .. } => {
                     let Some(port) = detail.addresses.as_ref().and_then(|it| it.ports.get(*index))
                     else {
@@ -64,11 +46,6 @@ pub(super) async fn show(api: &Api, project: &Project) -> Result<()> {
             };
             addresses.iter().try_for_each(|it| print(&format!("{id} {inner} -> {it}\n")))?;
         }
-    }
-    if lacks_balancer {
-        note(
-            "The address of an instance may change when it is replaced. `ekiden lb --group=external` serves the ports of the file.",
-        );
     }
     Ok(())
 }

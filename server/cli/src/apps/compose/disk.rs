@@ -1,21 +1,19 @@
 //! Reads the files and folders that a compose file names.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use compose::{Disk, Entry, Summary};
-use marathon_core::run_spec::{MAX_CONFIG_BYTES, MAX_CONFIG_FILES};
+use compose::{Disk, Summary};
+use marathon_core::run_spec::MAX_CONFIG_BYTES;
 use model::content::Permissions;
-use walkdir::WalkDir;
 
 use crate::apps::content::Trees;
 
 impl Disk for Trees {
-    fn read(&self, path: &str) -> Result<Entry, String> {
-        entry(&self.locate(path)).map_err(|it| it.to_string())
+    fn read(&self, path: &str) -> Result<Option<Vec<u8>>, String> {
+        file(&self.locate(path)).map_err(|it| it.to_string())
     }
 
     fn tree(&self, path: &str, top: Option<Permissions>) -> Result<Summary, String> {
@@ -23,30 +21,18 @@ impl Disk for Trees {
     }
 }
 
-fn entry(path: &Path) -> Result<Entry> {
-    if !path.try_exists()? {
-        return Ok(Entry::Missing);
+fn file(path: &Path) -> Result<Option<Vec<u8>>> {
+    if !path.try_exists()? || path.is_dir() {
+        return Ok(None);
     }
-    let (mut files, mut left) = (BTreeMap::new(), MAX_CONFIG_BYTES);
-    for found in WalkDir::new(path)
-        .follow_links(true)
-        .into_iter()
-        .filter_entry(|it| it.file_name() != ".git")
-    {
-        let (found, mut bytes) = (found?, Vec::new());
-        if found.file_type().is_dir() {
-            continue;
-        }
-        ensure!(found.file_type().is_file(), "{} is no ordinary file", found.path().display());
-        File::open(found.path())?.take(left as u64 + 1).read_to_end(&mut bytes)?;
-        ensure!(
-            bytes.len() <= left && files.len() < MAX_CONFIG_FILES,
-            "it has more than {MAX_CONFIG_BYTES} bytes or {MAX_CONFIG_FILES} files; put such files into the image, and data into a named volume"
-        );
-        left -= bytes.len();
-        files.insert(found.path().strip_prefix(path)?.to_string_lossy().into_owned(), bytes);
-    }
-    Ok(files.remove("").map_or(Entry::Folder(files), Entry::File))
+    ensure!(path.is_file(), "{} is no ordinary file", path.display());
+    let mut bytes = Vec::new();
+    File::open(path)?.take(MAX_CONFIG_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    ensure!(
+        bytes.len() <= MAX_CONFIG_BYTES,
+        "it has more than {MAX_CONFIG_BYTES} bytes; put such files into the image, and data into a named volume"
+    );
+    Ok(Some(bytes))
 }
 
 #[cfg(test)]
@@ -56,20 +42,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_is_read_whole_or_refused() {
+    fn a_file_is_read_whole_or_refused() {
         let root = tempfile::tempdir().unwrap();
         let folder = Trees::new(root.path().into());
-        for path in ["site/a/b.txt", "site/.git/HEAD"].map(|it| root.path().join(it)) {
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, "x").unwrap();
-        }
-        assert!(
-            matches!(folder.read("site"), Ok(Entry::Folder(all)) if all.keys().eq(["a/b.txt"]))
-        );
-        assert!(matches!(folder.read("site/a/b.txt"), Ok(Entry::File(it)) if it == b"x"));
-        assert!(matches!(folder.read("gone"), Ok(Entry::Missing)));
+        fs::create_dir(root.path().join("site")).unwrap();
+        fs::write(root.path().join("site/small"), "x").unwrap();
+        fs::write(root.path().join("site/large"), vec![b'x'; MAX_CONFIG_BYTES + 1]).unwrap();
+        assert_eq!(folder.read("site/small"), Ok(Some(b"x".to_vec())));
+        assert_eq!([folder.read("site"), folder.read("gone")], [Ok(None), Ok(None)]);
         assert!(folder.read("/dev/zero").unwrap_err().contains("no ordinary file"));
-        fs::write(root.path().join("site/large"), vec![b'x'; MAX_CONFIG_BYTES]).unwrap();
-        assert!(folder.read("site").unwrap_err().contains("named volume"));
+        assert!(folder.read("site/large").unwrap_err().contains("named volume"));
     }
 }

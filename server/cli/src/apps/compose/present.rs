@@ -4,23 +4,16 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
 use compose::{Input, Project, task_of};
-use http::StatusCode;
 use model::protocol::OwnLabel;
 use model::{PathId, VolumePath};
 use serde_json::Value;
 use wire::marathon::additions::{DEFINITIONS_PATH, SERVICE};
-use wire::routes::{Port, ROUTES_PATH, Routes};
 use wire::volumes::{self, State};
 
 use crate::apps::{Api, Kind, deploy};
-use crate::client::Failure;
 
 /// The definitions of the apps directly in `group`, by the last parts of their ids.
 pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
-    ensure!(
-        !group.is_root(),
-        "a project needs a group of its own, but --project-name is `/`; give a name"
-    );
     if api.rows(group).await?.iter().all(|it| it.id == group.as_str()) {
         return Ok(BTreeMap::new());
     }
@@ -42,11 +35,7 @@ pub(super) async fn apps(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
 
 /// The member `service` of each app in `group`, which `/v2` does not show.
 async fn services(api: &Api, group: &PathId) -> Result<BTreeMap<String, Value>> {
-    let statuses = [StatusCode::NOT_FOUND, StatusCode::FORBIDDEN];
-    let whole = match api.get::<Value>(&format!("{DEFINITIONS_PATH}{group}")).await {
-        Err(error) if statuses.iter().any(|it| Failure::has_status(&error, *it)) => Value::Null,
-        whole => whole?,
-    };
+    let whole = api.get::<Value>(&format!("{DEFINITIONS_PATH}{group}")).await?;
     let apps = whole["apps"].as_array().into_iter().flatten();
     Ok(apps
         .filter_map(|it| Some((it["id"].as_str()?.to_owned(), it.get(SERVICE)?.clone())))
@@ -86,13 +75,7 @@ pub(super) async fn volumes(api: &Api, group: &PathId) -> Result<Vec<VolumePath>
     Ok(paths.collect())
 }
 
-/// The TCP ports that a port of an app keeps from others.
-fn numbers(port: &Port) -> impl Iterator<Item = u16> {
-    let claimed = port.claim.filter(|it| port.is_tcp && !it.is_taken);
-    claimed.map(|it| it.port).into_iter().chain([port.service_port])
-}
-
-/// Refuses a project that would take the place or the port of something else.
+/// Refuses a project that would take the place of something else.
 pub(super) async fn check(
     api: &Api,
     project: &Project,
@@ -106,12 +89,8 @@ pub(super) async fn check(
         let was_app = apps.contains_key(id.name().unwrap_or_default());
         let was_job = jobs.iter().any(|it| it.id == id.as_str());
         // One change can put an app in the place of a job of the same project, and the reverse.
-        let is_own = input.knows_services && input.member(id.name().unwrap_or_default()).is_some();
-        if kind.is_job() && was_app && !is_own {
-            bail!(
-                "{id} is an app, and would become a job; rename the service, or run `ekiden app destroy {id}` first"
-            );
-        } else if !kind.is_job() && was_job && !is_own {
+        let is_own = input.member(id.name().unwrap_or_default()).is_some();
+        if !kind.is_job() && was_job && !is_own {
             bail!(
                 "{id} is a job, and would become an app; rename the service, or run `ekiden job remove {id}` first"
             );
@@ -122,18 +101,7 @@ pub(super) async fn check(
         is_known || is_forced,
         "{group} has only other services than this file; choose another group with --project-name, or replace them with --force"
     );
-    if !is_forced {
-        check_orphans(project, input)?;
-    }
-    let routes = api.get::<Routes>(ROUTES_PATH).await?;
-    let is_own =
-        |id: &str| id.strip_prefix(&format!("{group}/")).is_some_and(|it| apps.contains_key(it));
-    let others = routes.apps.iter().filter(|it| !is_own(&it.id));
-    Ok(project.check_ports(
-        others
-            .flat_map(|app| app.ports.iter().flat_map(numbers).map(|it| (it, app.id.clone())))
-            .collect(),
-    )?)
+    if is_forced { Ok(()) } else { check_orphans(project, input) }
 }
 
 /// People set this variable to bring up one project from several files in turn, whose services Compose then leaves alone.
@@ -145,7 +113,7 @@ fn check_orphans(project: &Project, input: &Input<'_>) -> Result<()> {
         names.filter(|name| project.members.iter().all(|it| it.id.name() != Some(*name))),
     );
     ensure!(
-        !is_set || !input.is_like_docker() || orphans.is_empty(),
+        !is_set || orphans.is_empty(),
         "COMPOSE_IGNORE_ORPHANS asks to keep the services that these files lack, but a deploy removes them from {}: {}; name their files too, or remove them with --force",
         project.group,
         orphans.join(", ")
@@ -159,10 +127,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::apps::content::Trees;
 
     #[test]
     fn services_that_the_user_has_asked_to_keep_are_not_removed() {
-        let disk = BTreeMap::<String, String>::new();
+        let disk = Trees::new(".".into());
         let text = "name: shop\nservices: {web: {image: i}}".to_owned();
         let mut input = Input::new(vec![(String::new(), text)], &disk);
         let project = translate(&input).project.unwrap();

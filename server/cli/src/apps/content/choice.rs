@@ -16,8 +16,8 @@ pub(in crate::apps) struct Wish {
     pub(in crate::apps) wanted: Wanted,
     /// What is deployed, if that has been pinned.
     pub(in crate::apps) before: Option<Resolved>,
-    /// Whether only a flag pins its image: in a project with the former behaviour, or without a store.
-    pub(in crate::apps) is_former: bool,
+    /// Whether only a flag pins its image: the cluster has no store.
+    pub(in crate::apps) lacks_store: bool,
 }
 
 /// What is to be done for a wish.
@@ -42,17 +42,6 @@ impl Wish {
         self.before.as_ref().filter(|it| it.written == self.written())
     }
 
-    /// Like Compose, which pulls first, a deploy does not give up an image that runs for one that nobody has found.
-    pub(in crate::apps) fn check_found(&self, image: &Resolved) -> anyhow::Result<()> {
-        anyhow::ensure!(
-            image.volumes.is_some() || self.before.is_none() || self.kept().is_some(),
-            "{} would get the image {}, which is not found, so nothing has changed; correct its name, or deploy it with --force",
-            self.id,
-            crate::output::inert_lines(&image.written)
-        );
-        Ok(())
-    }
-
     /// `local` is what the user's engine has under its name.
     pub(super) fn step(&self, flags: ImageFlags, local: Option<&Image>) -> Step {
         let (Wanted { name, build, policy, .. }, written) = (&self.wanted, self.written());
@@ -62,20 +51,19 @@ impl Wish {
             return Step::Build;
         } else if ImageName::of(&written).is_some() {
             return if build.is_some() { Step::Build } else { Step::Pushed };
-        } else if self.is_former && self.before.is_none() && !flags.pull {
+        } else if self.lacks_store && self.before.is_none() && !flags.pull {
             return Step::Done(Resolved::unseen(&written));
         } else if build.is_some() && *policy == Policy::Build {
             return Step::Build;
         }
+        let pull = policy.pull(&written, self.kept().is_some(), flags.pull);
         let has_digest = Digest::split(&written).1.is_some();
-        let is_fresh = !has_digest && (flags.pull || *policy == Policy::Always);
-        match (local.filter(|_| !has_digest), self.kept().filter(|_| !is_fresh)) {
+        match (local.filter(|_| !has_digest), self.kept().filter(|_| pull.is_none())) {
             (Some(local), _) if local.digest_at(&written).is_none() => Step::Upload(local.clone()),
             // An image that the store knows by its id is neither read nor sent.
             (Some(local), Some(kept)) if is_stored(kept) => Step::Upload(local.clone()),
             (_, Some(kept)) => Step::Done(kept.clone()),
-            (_, None) if *policy == Policy::Never => Step::LookUp(Pull::Never),
-            (_, None) => Step::LookUp(if is_fresh { Pull::Always } else { Pull::Missing }),
+            (_, None) => Step::LookUp(pull.unwrap_or_default()),
         }
     }
 }
@@ -110,7 +98,7 @@ mod tests {
             policy: if has("always") { Policy::Always } else { Policy::Missing },
             platform: None,
         };
-        Wish { id: PathId::parse("/a").unwrap(), wanted, before, is_former: has("former") }
+        Wish { id: PathId::parse("/a").unwrap(), wanted, before, lacks_store: has("storeless") }
     }
 
     #[test]
@@ -118,29 +106,22 @@ mod tests {
         let kept = Step::Done(wish("pinned").before.unwrap());
         for (words, flags, step) in [
             ("build", NONE, Step::Build),
-            ("build former", NONE, Step::Build),
+            ("build storeless", NONE, Step::Build),
             ("image build", NONE, Step::LookUp(Pull::Missing)),
             ("image build", BUILD, Step::Build),
             ("image build stored", NONE, Step::Build),
             ("image build pinned", NONE, kept.clone()),
-            ("image build former", NONE, Step::Done(Resolved::unseen("web"))),
-            ("image build former", BUILD, Step::Build),
-            ("image former always", BUILD, Step::Done(Resolved::unseen("web"))),
-            ("image former", PULL, Step::LookUp(Pull::Always)),
-            ("image former pinned", NONE, kept.clone()),
+            ("image build storeless", NONE, Step::Done(Resolved::unseen("web"))),
+            ("image build storeless", BUILD, Step::Build),
+            ("image storeless always", BUILD, Step::Done(Resolved::unseen("web"))),
+            ("image storeless", PULL, Step::LookUp(Pull::Always)),
+            ("image storeless pinned", NONE, kept.clone()),
             ("image pinned", NONE, kept),
             ("image other", NONE, Step::LookUp(Pull::Missing)),
             ("image pinned always", NONE, Step::LookUp(Pull::Always)),
         ] {
             assert_eq!(wish(words).step(flags, None), step, "{words}");
         }
-    }
-
-    #[test]
-    fn an_image_that_is_not_found_replaces_none_that_is_deployed() {
-        let is_accepted = |words| wish(words).check_found(&Resolved::unseen("web")).is_ok();
-        assert_eq!(["image", "image pinned", "image other"].map(is_accepted), [true, true, false]);
-        wish("image other").check_found(&wish("pinned").before.unwrap()).unwrap();
     }
 
     #[test]
@@ -154,7 +135,7 @@ mod tests {
             ("image", from("base"), true),
             ("image", from("docker.io/library/web"), false),
             ("image stored", from("web"), true),
-            ("image former", Image::default(), false),
+            ("image storeless", Image::default(), false),
         ] {
             let step = wish(words).step(NONE, Some(&local));
             assert_eq!(step == Step::Upload(local), is_uploaded, "{words}");

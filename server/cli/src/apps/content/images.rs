@@ -88,14 +88,13 @@ impl Release<'_> {
         Ok(wishes.iter().filter_map(|it| all.get(&it.id).cloned()).collect())
     }
 
-    /// Asks for the `HEALTHCHECK`s that are still unknown: of pushed images, and of pins from before the project was adopted.
+    /// Asks for the `HEALTHCHECK`s that are still unknown: of pushed images, and of pins from before 0.28.0.
     pub(in crate::apps) async fn learn_checks(
         &self,
         draft: &Project,
         input: &mut Input<'_>,
     ) -> Result<()> {
-        let is_like_docker = input.is_like_docker();
-        for member in draft.members.iter().filter(|it| is_like_docker && !it.kind.is_job()) {
+        for member in draft.members.iter().filter(|it| !it.kind.is_job()) {
             let image = input.images.get_mut(member.id.name().unwrap_or_default());
             let Some(image) = image.filter(|it| it.check.is_none() && it.volumes.is_some()) else {
                 continue;
@@ -224,32 +223,14 @@ async fn find_locally(cases: &mut [Case<'_>], built: &[Case<'_>], flags: ImageFl
 
 /// The next step, and what to tell the user.
 fn after_lookup(wish: &Wish, outcome: &Outcome, local: Option<Image>) -> (Step, Option<String>) {
-    let written = wish.written();
     let is_stored = |it: &Resolved| ImageName::of(&it.name).is_some();
     match (outcome, local, wish.kept()) {
-        (Ok(Found { digest, image, healthcheck }), _, kept) => {
-            let (name, own) = Digest::split(&written);
-            let digest = own.or(digest.as_ref().and_then(|it| it.parse().ok()));
-            let name = Digest::join(name, digest);
-            let remark = (digest.is_none() && kept.is_none_or(|it| it.name != name)).then(|| {
-                format!("{written} has come from no registry, so it cannot be pinned; each agent runs its own image of that name")
-            });
-            let (volumes, check) =
-                (Some(image.volumes.clone()), healthcheck.as_ref().map(ImageCheck::of));
-            (Step::Done(Resolved { written, name, volumes, check }), remark)
-        }
         (Err(_), ..) if wish.wanted.build.is_some() => (Step::Build, None),
         // A registry that is down must not put an old image from the user's engine in the place of a pin.
         (Err(_), Some(local), kept) if kept.is_none_or(is_stored) => (Step::Upload(local), None),
-        (Err(why), _, Some(kept)) => {
-            let remark = format!("{written} is not found, so it stays what it is: {why}");
-            (Step::Done(kept.clone()), Some(remark))
-        }
-        (Err(why), _, None) => {
-            let remark = format!(
-                "{written} is found neither here nor by the agents, so it is not pinned: {why}"
-            );
-            (Step::Done(Resolved::unseen(&written)), Some(remark))
+        (_, _, kept) => {
+            let (resolved, problem) = Resolved::looked_up(&wish.written(), outcome.as_ref(), kept);
+            (Step::Done(resolved), problem.map(|it| it.text(wording::Lang::En)))
         }
     }
 }
@@ -265,7 +246,7 @@ mod tests {
     fn what_the_agents_do_not_find_is_built_uploaded_kept_or_left_to_them() {
         let wanted = Wanted { name: Some("web:1".into()), ..Wanted::default() };
         let mut wish =
-            Wish { id: PathId::parse("/a").unwrap(), wanted, before: None, is_former: false };
+            Wish { id: PathId::parse("/a").unwrap(), wanted, before: None, lacks_store: false };
         let (digest, gone, local) = (Digest([1; 32]), Err("no such image".into()), Image::default);
         let found = Ok(Found { digest: Some(digest.to_string()), ..Found::default() });
         let (Step::Done(pin), None) = after_lookup(&wish, &found, None) else { panic!("no pin") };

@@ -96,7 +96,7 @@ impl Definition {
                 id: id.clone(),
                 wanted: wanted.clone(),
                 before,
-                is_former: false,
+                lacks_store: false,
             })
         };
         local.builds.iter().filter_map(wish).collect()

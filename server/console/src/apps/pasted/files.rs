@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use compose::{CLUTTER, Disk, Entry, Mount, Project, Summary};
+use compose::{CLUTTER, Disk, Mount, Project, Summary};
 use console_data::compose::{Folder, Listed, Upload};
 use console_data::escape;
 use content_store::hash;
@@ -25,8 +25,8 @@ const READABLE: Permissions = Permissions { mode: 0o755, uid: 0, gid: 0 };
 /// Whoever the container runs as can write to a folder that the user has not made.
 const OPEN: Permissions = Permissions { mode: 0o777, ..READABLE };
 
-#[derive(Debug)]
-pub(in crate::apps) struct UserFiles {
+#[derive(Debug, Default)]
+pub(crate) struct UserFiles {
     files: BTreeMap<String, File>,
     asked: Mutex<Asked>,
 }
@@ -36,6 +36,8 @@ struct File {
     size: u64,
     digest: Digest,
     is_program: bool,
+    /// Whether it was given as text, and not as a file of the folder.
+    is_typed: bool,
     content: Option<Vec<u8>>,
 }
 
@@ -43,8 +45,8 @@ struct File {
 #[derive(Debug, Default)]
 struct Asked {
     unread: BTreeSet<String>,
-    /// The list of each tree, by its root.
-    lists: BTreeMap<Digest, String>,
+    /// The path and the list of each tree, by its root.
+    lists: BTreeMap<Digest, (String, String)>,
 }
 
 impl UserFiles {
@@ -59,12 +61,15 @@ impl UserFiles {
                 .ok_or_else(|| format!("the `digest` of {path} must be 64 hexadecimal digits"))?;
             let content = content.map(|it| BASE64_STANDARD.decode(it)).transpose();
             let content = content.map_err(|_| format!("the `content` of {path} must be Base64"))?;
-            files.insert(path, File { size, digest, is_program, content });
+            files.insert(path, File { size, digest, is_program, is_typed: false, content });
         }
         for (path, text) in typed {
             let (size, digest) = (text.len() as u64, hash::of(text.as_bytes()));
             let is_program = text.starts_with("#!");
-            files.insert(path, File { size, digest, is_program, content: Some(text.into()) });
+            files.insert(
+                path,
+                File { size, digest, is_program, is_typed: true, content: Some(text.into()) },
+            );
         }
         Ok(Self { files, asked: Mutex::default() })
     }
@@ -90,22 +95,33 @@ impl UserFiles {
     }
 
     /// The trees that the members mount, each once.
-    pub(super) fn uploads(&self, project: &Project) -> Vec<Upload> {
+    pub(in crate::apps) fn uploads(&self, project: &Project) -> Vec<Upload> {
         let (asked, mut all) = (self.asked(), Vec::<Upload>::new());
         for member in &project.members {
             // An app in no group claims for itself.
             let group = if project.group.is_root() { &member.id } else { &project.group };
             for (Mount { name, tree, .. }, _) in Mount::all(&member.definition) {
-                let Some((root, list)) = tree.and_then(|it| asked.lists.get_key_value(&it)) else {
+                let Some((root, (path, list))) = tree.and_then(|it| asked.lists.get_key_value(&it))
+                else {
                     continue;
                 };
                 let (root, group) = (root.to_string(), group.to_string());
                 if !all.iter().any(|it| it.root == root && it.group == group) {
-                    all.push(Upload { root, group, name: name.to_owned(), list: list.clone() });
+                    let (name, list, texts) = (name.to_owned(), list.clone(), self.typed_at(path));
+                    all.push(Upload { root, group, name, list, texts });
                 }
             }
         }
         all
+    }
+
+    /// The texts that were typed for `path` or below it, by the digits of their digests.
+    fn typed_at(&self, path: &str) -> BTreeMap<String, String> {
+        let all =
+            self.files.get(path).into_iter().chain(self.below(path).into_iter().map(|it| it.2));
+        let text =
+            |it: &File| Some((it.digest.hex(), String::from_utf8(it.content.clone()?).ok()?));
+        all.filter(|it| it.is_typed).filter_map(text).collect()
     }
 
     fn asked(&self) -> MutexGuard<'_, Asked> {
@@ -151,26 +167,14 @@ impl UserFiles {
 }
 
 impl Disk for UserFiles {
-    fn read(&self, path: &str) -> Result<Entry, String> {
-        let (file, below) = (self.files.get(path), self.below(path));
-        let all = file.into_iter().chain(below.iter().map(|(.., it)| *it));
-        let size =
-            all.filter(|it| it.content.is_none()).fold(0, |sum, it| it.size.saturating_add(sum));
-        if size > MAX_READ {
+    fn read(&self, path: &str) -> Result<Option<Vec<u8>>, String> {
+        let Some(file @ File { size, content, .. }) = self.files.get(path) else { return Ok(None) };
+        if content.is_none() && *size > MAX_READ {
             return Err(format!(
                 "it has {size} bytes, and the console reads at most {MAX_READ}; use `ekiden deploy`"
             ));
         }
-        Ok(match file {
-            Some(file) => Entry::File(self.content(path, file)),
-            None if below.is_empty() => Entry::Missing,
-            None => Entry::Folder(
-                below
-                    .iter()
-                    .map(|(name, path, it)| ((*name).to_owned(), self.content(path, it)))
-                    .collect(),
-            ),
-        })
+        Ok(Some(self.content(path, file)))
     }
 
     fn tree(&self, path: &str, top: Option<Permissions>) -> Result<Summary, String> {
@@ -181,7 +185,7 @@ impl Disk for UserFiles {
         let tree = tree.with_top(permissions);
         let (list, exists) = (tree.list(), self.has(path) || !self.below(path).is_empty());
         let digest = hash::of(&list);
-        self.asked().lists.insert(digest, String::from_utf8_lossy_owned(list));
+        self.asked().lists.insert(digest, (path.to_owned(), String::from_utf8_lossy_owned(list)));
         Ok(Summary { digest, exists, is_file: tree.is_file(), bytes: tree.bytes(), permissions })
     }
 }
@@ -207,7 +211,7 @@ mod tests {
         let scanned = Tree::scan(&top.path().join("site")).unwrap();
         let files = folder(&["site/index.html", "site/图/a b%", "site.txt"]);
         let summary = files.tree("site", None).unwrap();
-        let listed = Tree::parse(files.asked().lists[&summary.digest].as_bytes()).unwrap();
+        let listed = Tree::parse(files.asked().lists[&summary.digest].1.as_bytes()).unwrap();
         let outline = |tree: &Tree| {
             let all = tree.entries().iter();
             Vec::from_iter(
@@ -221,8 +225,8 @@ mod tests {
     #[test]
     fn only_what_is_read_is_asked_for_and_no_path_leaves_its_tree() {
         let files = folder(&[".env", "large", "data/.gitkeep", "a/../b"]);
-        assert!(matches!(files.read(".env"), Ok(Entry::File(_))));
-        assert!(matches!(files.read("gone"), Ok(Entry::Missing)));
+        assert!(files.read(".env").unwrap().is_some());
+        assert_eq!(files.read("gone"), Ok(None));
         assert_eq!(files.unread(), [".env"]);
         let data = files.tree("data", None).unwrap();
         assert_eq!((data.exists, data.bytes, data.permissions), (true, 0, OPEN));

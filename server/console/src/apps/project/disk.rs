@@ -6,18 +6,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use compose::{Disk, Entry, Mount, Summary, task_of};
+use compose::{Disk, Mount, Summary, task_of};
+use console_data::compose::Folder;
 use content_store::hash;
 use model::content::Permissions;
 use serde_json::Value;
 use wire::marathon::additions::{CONFIG_FILES, FILE_PERMISSIONS};
 
+use crate::apps::UserFiles;
+
 /// What stands in for a path.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Kept {
     Text(String, Permissions),
-    /// A folder that has become config files, by their paths in it.
-    Texts(BTreeMap<String, Vec<u8>>),
+    /// A folder that an earlier release has made into config files, by their paths in it.
+    Texts(BTreeMap<String, String>),
     /// It is in the cluster's store.
     Tree(Summary),
 }
@@ -33,6 +36,8 @@ impl Kept {
 #[derive(Debug)]
 pub(super) struct Files {
     known: BTreeMap<String, Kept>,
+    /// Those of them that are text, which can become new trees.
+    pub(super) texts: UserFiles,
     /// Whether any other path is a file with its [`mark`], and not missing.
     has_marks: bool,
     others: Mutex<BTreeSet<String>>,
@@ -40,43 +45,47 @@ pub(super) struct Files {
 
 impl Files {
     pub(super) fn new(known: BTreeMap<String, Kept>, has_marks: bool) -> Self {
-        Self { known, has_marks, others: Mutex::default() }
+        let texts = known.iter().flat_map(|(path, kept)| match kept {
+            Kept::Text(text, _) => vec![(path.clone(), text.clone())],
+            Kept::Texts(all) => {
+                all.iter().map(|(name, it)| (format!("{path}/{name}"), it.clone())).collect()
+            }
+            Kept::Tree(_) => Vec::new(),
+        });
+        let texts = UserFiles::new(texts.collect(), Folder::default()).unwrap_or_default();
+        Self { known, texts, has_marks, others: Mutex::default() }
     }
 
-    /// The paths that were needed and are not known.
+    /// The paths that have got a mark.
     pub(super) fn others(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.others.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn get(&self, path: &str, is_needed: bool) -> Option<Kept> {
-        let known = self.known.get(path).cloned();
-        if known.is_none() && (is_needed || self.has_marks) {
+    /// The mark that stands in for `path`.
+    fn mark(&self, path: &str) -> Option<String> {
+        let is_marked = self.has_marks && !self.known.contains_key(path);
+        is_marked.then(|| {
             self.others().insert(path.to_owned());
-        }
-        known.or_else(|| self.has_marks.then(|| Kept::text(mark(path))))
+            mark(path)
+        })
     }
 }
 
 impl Disk for Files {
-    fn read(&self, path: &str) -> Result<Entry, String> {
-        Ok(match self.get(path, false) {
-            Some(Kept::Text(text, _)) => Entry::File(text.into()),
-            Some(Kept::Texts(all)) => Entry::Folder(all),
-            Some(Kept::Tree(_)) | None => Entry::Missing,
-        })
+    fn read(&self, path: &str) -> Result<Option<Vec<u8>>, String> {
+        self.mark(path).map_or_else(|| self.texts.read(path), |it| Ok(Some(it.into())))
     }
 
-    fn tree(&self, path: &str, _top: Option<Permissions>) -> Result<Summary, String> {
-        match self.get(path, true) {
-            Some(Kept::Text(text, permissions)) => {
-                let (digest, bytes) = (hash::of(text.as_bytes()), text.len() as u64);
-                Ok(Summary { digest, exists: true, is_file: true, bytes, permissions })
-            }
-            Some(Kept::Tree(summary)) => Ok(summary),
-            Some(Kept::Texts(_)) | None => {
-                Err("it is not deployed; give its text, or use `ekiden deploy` for a folder"
-                    .to_owned())
-            }
+    fn tree(&self, path: &str, top: Option<Permissions>) -> Result<Summary, String> {
+        if let Some(mark) = self.mark(path) {
+            let (digest, bytes) = (hash::of(mark.as_bytes()), mark.len() as u64);
+            let permissions = Permissions::default_for(&[]);
+            return Ok(Summary { digest, exists: true, is_file: true, bytes, permissions });
+        }
+        match self.known.get(path) {
+            Some(Kept::Tree(summary)) => Ok(*summary),
+            Some(Kept::Text(_, own)) => self.texts.tree(path, top.or(Some(*own))),
+            Some(Kept::Texts(_)) | None => self.texts.tree(path, top),
         }
     }
 }

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use compose::{Disk, task_of, translate};
-use compose::{Input, Kind, Member, Place, Problem, Project, Resolved, Store, Translation};
-use console_data::compose::{Folder, Remark};
+use compose::{Disk, task_of};
+use compose::{Input, Kind, Member, Place, Problem, Project, Resolved, Translation};
+use console_data::compose::{Folder, Remark, Upload};
 use console_data::project::Proposal;
 use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
@@ -17,6 +17,7 @@ use marathon_core::document::Collection;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, render};
 use model::PathId;
 use serde_json::{Value, json};
+use wire::content::Lookup;
 use wire::projects::{Posted, Source};
 use wording::say;
 
@@ -24,8 +25,8 @@ use super::disk::{self, Files, Kept};
 use super::members::{Defined, Definitions};
 use super::proposal::{Ground, job_change};
 use super::recall::Marks;
-use crate::apps::pasted::files::UserFiles;
-use crate::apps::review;
+use crate::apps::images::{self, Attempt, Images};
+use crate::apps::{UserFiles, review};
 
 type Texts = BTreeMap<String, String>;
 
@@ -37,6 +38,7 @@ pub(super) struct Redeploy<'a> {
     pub(super) others: &'a Texts,
     /// With this, no file is taken from what is deployed.
     pub(super) folder: Option<&'a Folder>,
+    pub(super) images: &'a Images,
 }
 
 /// What stands in for the variables and the files that the user has not given.
@@ -54,13 +56,13 @@ struct Recalled {
 }
 
 impl Redeploy<'_> {
-    /// Returns the definitions of the apps that change.
+    /// Returns the definitions of the apps that change, and what is to be looked up.
     pub(super) fn propose(
         &self,
         source: &Source,
         stored: Option<&Source>,
         proposal: &mut Proposal,
-    ) -> Result<Vec<RunSpec>, Remark> {
+    ) -> Result<(Vec<RunSpec>, Vec<Lookup>), Remark> {
         if let Some(Err(text)) = self.folder.map(|it| UserFiles::new(Texts::new(), it.clone())) {
             return Err(Remark { text, ..Remark::default() });
         }
@@ -79,8 +81,8 @@ impl Redeploy<'_> {
             |it: &str| recalled.values.contains_key(it) || recalled.passwords.contains_key(it);
         let unanswered = Recalled { marks_files: true, ..Recalled::default() };
         let mut asked = self.translate(source, &unanswered).variables;
-        let Translation { project, warnings, variables, files, .. } =
-            self.translate(source, &recalled);
+        let (Attempt { translation, open }, uploads) = self.attempt(source, &recalled, self.images);
+        let Translation { project, warnings, variables, files, .. } = translation;
         asked.extend(Vec::from_iter(variables.into_iter().filter(|it| !asked.contains(it))));
         proposal.variables = asked.into_iter().map(|it| (it.clone(), is_known(&it))).collect();
         let is_kept = |path: &String| {
@@ -115,8 +117,9 @@ impl Redeploy<'_> {
         proposal.drift =
             formerly.filter_map(|it| Some((it.id.to_string(), self.drift(it)?))).collect();
         let posted = self.posted(&project, former.as_ref(), source, proposal);
+        proposal.uploads = uploads;
         proposal.request = Some(("PUT".to_owned(), json!(posted).to_string()));
-        Ok(apps)
+        Ok((apps, open))
     }
 
     fn posted(
@@ -146,30 +149,43 @@ impl Redeploy<'_> {
         Posted {
             group: json!({"apps": apps}),
             jobs: Some(listed(true).collect()),
-            former_jobs: Vec::new(),
             run: once.map(|it| it.id.to_string()).collect(),
             secrets: secrets.map(|(path, it)| (path.clone(), BASE64_STANDARD.encode(it))).collect(),
             source: Some(source.clone()),
+            ..Posted::default()
         }
     }
 
+    /// With the images that are deployed.
     fn translate(&self, source: &Source, recalled: &Recalled) -> Translation {
+        self.attempt(source, recalled, &Images::default()).0.translation
+    }
+
+    fn attempt(
+        &self,
+        source: &Source,
+        recalled: &Recalled,
+        images: &Images,
+    ) -> (Attempt, Vec<Upload>) {
         let kept =
             source.files.iter().map(|(path, text)| (from_project(source, path), text.clone()));
         let texts = Texts::from_iter(self.others.clone().into_iter().chain(kept));
+        let uploads = |files: &UserFiles, of: &Attempt| {
+            of.translation.project.as_ref().map(|it| files.uploads(it)).unwrap_or_default()
+        };
         if let Some(files) =
             self.folder.and_then(|it| UserFiles::new(texts.clone(), it.clone()).ok())
         {
-            let has_store = self.ground.state.content.agents.values().any(|it| !it.is_deactivated);
-            let store = if has_store { Store::Available } else { Store::Unavailable };
-            let mut last = self.translate_from(&files, files.has(".env"), store, source, recalled);
+            let mut last =
+                images.translate(&mut self.input(&files, files.has(".env"), source, recalled));
             if let Some(path) = files.unread().pop() {
-                last.project = Err(compose::Remark {
+                last.translation.project = Err(compose::Remark {
                     place: Place::default(),
                     problem: Problem::MissingFile(path),
                 });
             }
-            return last;
+            let uploads = uploads(&files, &last);
+            return (last, uploads);
         }
         let has_dotenv = texts.contains_key(".env");
         let texts = texts.into_iter().map(|(path, it)| (path, Kept::text(it)));
@@ -177,22 +193,21 @@ impl Redeploy<'_> {
             recalled.files.clone().into_iter().chain(texts).collect(),
             recalled.marks_files,
         );
-        let mut last = self.translate_from(&disk, has_dotenv, Store::Unavailable, source, recalled);
-        last.files.extend(Vec::from_iter(
-            disk.others().iter().filter(|it| !last.files.contains(it)).cloned(),
-        ));
-        last
+        let mut last = images.translate(&mut self.input(&disk, has_dotenv, source, recalled));
+        let files = &mut last.translation.files;
+        files
+            .extend(Vec::from_iter(disk.others().iter().filter(|it| !files.contains(it)).cloned()));
+        let uploads = uploads(&disk.texts, &last);
+        (last, uploads)
     }
 
-    /// Images whose names are as before keep their digests, as with `ekiden deploy`.
-    fn translate_from(
+    fn input<'a>(
         &self,
-        disk: &dyn Disk,
+        disk: &'a dyn Disk,
         has_dotenv: bool,
-        store: Store,
         source: &Source,
         recalled: &Recalled,
-    ) -> Translation {
+    ) -> Input<'a> {
         let Ground { state, group, .. } = *self.ground;
         let env_files = Vec::from_iter(has_dotenv.then(|| ".env".to_owned()));
         let given = source
@@ -200,16 +215,14 @@ impl Redeploy<'_> {
             .iter()
             .map(|it| (it.clone(), source.files.get(it).cloned().unwrap_or_default()));
         let mut input = Input {
-            knows_services: true,
             environment: recalled.values.clone(),
             env_files,
             answers: recalled.passwords.clone().into_iter().chain(self.variables.clone()).collect(),
             profiles: source.profiles.clone(),
             group: Some(group.clone()),
             name: group.name().map(str::to_owned),
-            volumes: Some(state.volumes.names_for(group)),
+            volumes: state.volumes.names_for(group),
             ties: state.volumes.engine_ties(group),
-            store,
             ..Input::new(given.collect(), disk)
         };
         input.environment.insert("PWD".to_owned(), ".".to_owned());
@@ -224,16 +237,7 @@ impl Redeploy<'_> {
                 member.id().name().filter(|_| is_own).map(|it| (it.to_owned(), json_of(member))),
             );
         }
-        // A project that was made without the store goes on without it.
-        if !input.is_current() {
-            input.store = Store::Unused;
-        }
-        let first = translate(&input);
-        let members = first.project.iter().flat_map(|it| &it.members);
-        input.images = members
-            .filter_map(|it| Some((it.id.name()?.to_owned(), self.deployed_image(it)?)))
-            .collect();
-        if input.images.is_empty() { first } else { translate(&input) }
+        input
     }
 
     /// The volumes that the deployed version of `new` mounts, and `new` does not.
@@ -252,8 +256,7 @@ impl Redeploy<'_> {
     }
 
     fn deployed_image(&self, member: &Member) -> Option<Resolved> {
-        let recorded = Resolved::recorded(&self.deployed(&member.id)?)?;
-        member.image.name.as_ref().is_none_or(|it| *it == recorded.written).then_some(recorded)
+        images::kept(member, &self.deployed(&member.id)?)
     }
 
     fn recall(&self, stored: &Source) -> Recalled {

@@ -10,11 +10,13 @@ use marathon_core::run_spec::RunSpec;
 use marathon_core::{Settings, Snapshot};
 use model::{Instant, PathId};
 use serde_json::json;
+use wire::content::Lookup;
 use wire::projects::Edits;
 use wording::{Lang, say};
 
 use super::file::Redeploy;
 use super::members::Defined;
+use crate::apps::images::Images;
 use crate::apps::usage::RowUse;
 use crate::apps::{AppsConsole, difference};
 
@@ -32,6 +34,25 @@ pub(super) struct Ground<'a> {
 
 impl AppsConsole {
     pub(in crate::apps) async fn propose(&self, draft: Draft) -> Result<Proposal, ConsoleError> {
+        let (proposal, open) = self.propose_with(draft.clone(), Images::default()).await?;
+        if open.is_empty() {
+            return Ok(proposal);
+        }
+        match self.look_up(open).await {
+            Ok(images) => Ok(self.propose_with(draft, images).await?.0),
+            Err(text) => {
+                let refusal = Some(Remark { text, ..Remark::default() });
+                Ok(Proposal { refusal, request: None, ..proposal })
+            }
+        }
+    }
+
+    /// Also returns what is to be looked up, if the draft can be deployed.
+    async fn propose_with(
+        &self,
+        draft: Draft,
+        images: Images,
+    ) -> Result<(Proposal, Vec<Lookup>), ConsoleError> {
         let (group, whole) = self.to_deploy(&draft.group)?;
         let revision = whole.revision_of(&group).to_string();
         let (stored, now) = (super::present_source(&whole, &group), self.observer.marathon.now());
@@ -43,20 +64,26 @@ impl AppsConsole {
             let ground = Ground { state: &seen, settings: &settings, group: &group, now, lang };
             let mut proposal = Proposal { revision, ..Proposal::default() };
             let apps = match &draft.change {
-                DraftChange::Edits(edits) => of_edits(&ground, edits, &mut proposal),
+                DraftChange::Edits(edits) => {
+                    of_edits(&ground, edits, &mut proposal).map(|it| (it, Vec::new()))
+                }
                 DraftChange::File { source, variables, others, folder } => {
                     let folder = folder.as_ref();
-                    let redeploy = Redeploy { ground: &ground, variables, others, folder };
+                    let redeploy =
+                        Redeploy { ground: &ground, variables, others, folder, images: &images };
                     redeploy.propose(source, stored.as_ref(), &mut proposal)
                 }
             };
             (proposal, apps)
         });
         Ok(match planning.await? {
-            (proposal, Err(refusal)) => Proposal { refusal: Some(refusal), ..proposal },
-            (proposal, Ok(apps)) if apps.is_empty() => proposal,
-            (proposal, Ok(apps)) => {
-                Proposal { fit: Some(self.fit_of(&state, apps, false, None).await?), ..proposal }
+            (proposal, Err(refusal)) => {
+                (Proposal { refusal: Some(refusal), ..proposal }, Vec::new())
+            }
+            (proposal, Ok((apps, open))) if apps.is_empty() => (proposal, open),
+            (proposal, Ok((apps, open))) => {
+                let fit = Some(self.fit_of(&state, apps, false, None).await?);
+                (Proposal { fit, ..proposal }, open)
             }
         })
     }

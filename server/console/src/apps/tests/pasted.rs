@@ -1,24 +1,21 @@
 //! The plan for a pasted compose file.
 
-use std::sync::Arc;
-
 use axum::Extension;
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use console_data::compose::{PATH, Plan};
-use model::protocol::OwnLabel;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
 use web::auth::policy::samples::deployer;
 
-use super::{ChangeFeed, Core, Router, apps_router, command, config};
+use super::{Core, Router, command};
 
 async fn plan(router: &Router, group: &str, members: &str) -> Plan {
     let text = format!("services: {{a: {{image: i, {members}}}}}");
     ask(router, json!({"text": text, "group": group, "lang": "zh-CN"})).await
 }
 
-async fn ask(router: &Router, body: Value) -> Plan {
+pub(super) async fn ask(router: &Router, body: Value) -> Plan {
     let body = body.to_string();
     let request =
         Request::post(PATH).header("host", "m:8080").header("content-type", "application/json");
@@ -82,24 +79,6 @@ async fn include_and_extends_find_only_the_files_that_were_sent() {
 }
 
 #[tokio::test]
-async fn a_pasted_project_is_like_docker_unless_its_group_is_older() {
-    let core = Core::new();
-    let container = json!({"type": "DOCKER", "docker": {"image": "i"}});
-    let old = json!({"id": "/old/b", "container": container,
-        "labels": {OwnLabel::DockerDefaults.key(): "true"}});
-    core.create(old.to_string().as_bytes(), 1);
-    for (group, is_like_docker) in [("/new", true), ("/old", false)] {
-        let console = core.console();
-        let router = apps_router(Arc::new(console), ChangeFeed::new().1, config());
-        let Plan { requests, refusal, .. } = plan(&router, group, "").await;
-        assert_eq!(refusal, None);
-        let body: Value = serde_json::from_str(&requests[0].1).unwrap();
-        let apps = body.pointer("/group/apps").unwrap_or(&body);
-        assert_eq!(apps[0]["service"].is_object(), is_like_docker, "{group}");
-    }
-}
-
-#[tokio::test]
 async fn a_pasted_project_is_one_change_with_its_file_unless_its_group_has_other_apps() {
     let core = Core::new();
     core.create(&command("/bank/other"), 1);
@@ -137,4 +116,21 @@ async fn of_a_folder_only_the_files_that_are_used_are_asked_for() {
     let Plan { items, requests, .. } = ask(&router, asked(&files)).await;
     assert_eq!((&*items[0].id, &*items[0].image, items[0].instances), ("/my-shop/a", "i:1", 2));
     assert!(requests[0].1.contains("compose.override.yaml") && !requests[0].1.contains("TAG=1"));
+}
+
+#[tokio::test]
+async fn typed_files_and_missing_folders_are_uploaded_like_those_of_a_folder() {
+    let text = "services: {a: {image: i, volumes: ['./a.conf:/a.conf', './data:/data']}}";
+    let asked = json!({"text": text, "files": {"a.conf": "listen 80", "other": "x"}});
+    let Plan { uploads, files, requests, .. } = ask(&Core::new().router(), asked).await;
+    let all =
+        uploads.iter().map(|it| (&*it.name, Vec::from_iter(it.texts.values().map(String::as_str))));
+    assert_eq!(
+        Vec::from_iter(all),
+        [("folder.a.conf", vec!["listen 80"]), ("folder.data", vec![])]
+    );
+    assert!(
+        uploads.iter().all(|it| requests[0].1.contains(&format!("volume:{}@{}", it.name, it.root)))
+    );
+    assert_eq!(files, ["a.conf"]);
 }

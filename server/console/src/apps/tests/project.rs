@@ -41,7 +41,7 @@ fn shop() -> AppId {
     AppId::parse("/shop").unwrap()
 }
 
-fn file(text: &str, variables: Value) -> DraftChange {
+pub(super) fn file(text: &str, variables: Value) -> DraftChange {
     let files = [("compose.yaml".to_owned(), text.to_owned())].into();
     let source = Source { files, given: vec!["compose.yaml".to_owned()], profiles: Vec::new() };
     let variables = serde_json::from_value(variables).unwrap();
@@ -53,7 +53,7 @@ fn edit(member: &str, field: Field, [was, value]: [&str; 2]) -> FieldEdit {
     FieldEdit { member: format!("/shop/{member}"), field, was, value }
 }
 
-fn draft(change: DraftChange) -> Draft {
+pub(super) fn draft(change: DraftChange) -> Draft {
     Draft { group: "/shop".to_owned(), change, lang: "en".to_owned() }
 }
 
@@ -98,7 +98,11 @@ impl Core {
     }
 
     async fn deploy(self: &Arc<Self>, change: DraftChange) {
-        let (change, before) = (self.change_of(&self.propose(change).await), self.revision());
+        self.send(&self.propose(change).await);
+    }
+
+    pub(super) fn send(&self, proposal: &Proposal) {
+        let (change, before) = (self.change_of(proposal), self.revision());
         let request = RequestId(1);
         self.apply(Command::ChangeGroup(ChangeGroup {
             request,
@@ -256,6 +260,24 @@ secrets: {key: {file: key.txt}}";
     core.deploy(first).await;
     let same = core.propose(file(text, json!({}))).await;
     assert!(same.files.is_empty() && core.plan(&same).is_empty, "{same:?} {:?}", core.plan(&same));
+}
+
+#[tokio::test]
+async fn the_files_of_a_project_from_an_earlier_release_become_trees() {
+    let (core, text) =
+        (Core::new(), "services: {a: {image: i, volumes: ['./site:/s:ro', './data:/d']}}");
+    let mut earlier = core.propose(file(text, json!({}))).await;
+    let mut posted: Value = json(&earlier.request.unwrap().1);
+    let app = &mut posted["group"]["apps"][0];
+    app["configFiles"] = json!({"/s/index.html": "hello"});
+    app["container"]["volumes"] = json!([{"containerPath": "/d", "hostPath": "volume:folder.data", "mode": "RW", "persistent": {"size": 1_024}}]);
+    earlier.request = Some(("PUT".to_owned(), posted.to_string()));
+    core.send(&earlier);
+    let Proposal { uploads, unmounted, .. } = core.propose(file(text, json!({}))).await;
+    let all =
+        uploads.iter().map(|it| (&*it.name, Vec::from_iter(it.texts.values().map(String::as_str))));
+    assert_eq!(Vec::from_iter(all), [("site", vec!["hello"]), ("folder.data", vec![])]);
+    assert_eq!(unmounted, [""; 0]);
 }
 
 #[tokio::test]

@@ -10,6 +10,8 @@ use kit::say;
 use model::PathId;
 use serde_json::{Value, json};
 
+use crate::apps::UserFiles;
+
 /// Leaves room for `-root-password` in a label of DNS.
 const MAX_NAME: usize = 40;
 
@@ -152,9 +154,8 @@ impl Wish {
             .replace("db-data", &format!("{name}-data"))
             .replace("  db:", &format!("  '{name}':"));
         let text = text.replace("${DB_", &format!("${{{prefix}_"));
-        let no_files = BTreeMap::new();
+        let no_files = UserFiles::default();
         let input = Input {
-            knows_services: true,
             group: Some(self.group.clone()),
             answers: [
                 (format!("{prefix}_PASSWORD"), own),

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Difference, Problem, Result};
+use crate::{Problem, Result};
 
 /// What is reserved for a service that says nothing. It may use more.
 const CPUS: f64 = 0.1;
@@ -23,14 +23,9 @@ impl Reader<'_, '_> {
         task["cpus"] = cpus("deploy.resources.reservations.cpus")?
             .unwrap_or(most_cpus.map_or(CPUS, |it| it.min(CPUS)))
             .into();
-        // A limit is often far above what the service uses, or what any machine has. It used to be reserved as well.
-        let reserved =
-            least_memory.unwrap_or(most_memory.map_or(MEBIBYTES, |it| it.min(MEBIBYTES)));
-        let formerly = least_memory.or(most_memory).unwrap_or(MEBIBYTES);
-        task["mem"] = if self.cx.is_like_docker { reserved } else { formerly }.into();
-        if !self.cx.is_like_docker && reserved != formerly {
-            self.service.differences.insert(Difference::LimitOnly);
-        }
+        // A limit is often far above what the service uses, or what any machine has.
+        task["mem"] =
+            least_memory.unwrap_or(most_memory.map_or(MEBIBYTES, |it| it.min(MEBIBYTES))).into();
         for (name, limit) in [("cpus", most_cpus), ("mem", most_memory.map(f64::from))] {
             task["resourceLimits"][name] = limit.map_or("unlimited".into(), Into::into);
         }

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::{Reader, slug};
 use crate::node::Node;
-use crate::{Entry, Problem, Result, dotenv};
+use crate::{Problem, Result, dotenv};
 
 impl Reader<'_, '_> {
     pub(super) fn environment(&mut self) -> Result<()> {
@@ -17,7 +17,7 @@ impl Reader<'_, '_> {
                 .detail("format")?
                 .map_or(Ok(false), |it| it.parsed("raw", |it| (it == "raw").then_some(true)))?;
             if item.detail("required")?.map_or(Ok(true), Node::switch)?
-                || !matches!(self.cx.entry(path, &item.place)?, Entry::Missing)
+                || self.cx.file(path, &item.place)?.is_some()
             {
                 dotenv::read(path, is_raw, &item.place, &mut from_files, self.cx)?;
             }

@@ -8,7 +8,7 @@ use wire::marathon::additions::FILE_PERMISSIONS;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Difference, Problem, Result, Store};
+use crate::{Problem, Result};
 
 /// An item of a service's `configs` or `secrets`.
 #[derive(Clone, Copy)]
@@ -47,10 +47,7 @@ impl<'a> Reader<'a, '_> {
     ) -> Result<Option<String>> {
         let place = &grant.source.place;
         let text = self.cx.text(path, place);
-        let stays =
-            !self.cx.is_current && self.deployed_at(target).is_some_and(|it| it.tree.is_some());
-        let fits = text.as_ref().is_ok_and(|it| self.has_room(1, it.len()));
-        if self.cx.input.store == Store::Unused || (fits && !stays) {
+        if text.as_ref().is_ok_and(|it| self.has_room(1, it.len())) {
             return text.map(Some);
         }
         let own = self.cx.tree(path, None, place)?;
@@ -70,12 +67,6 @@ impl<'a> Reader<'a, '_> {
         file: Option<&str>,
         content: &[u8],
     ) -> Result<()> {
-        if !self.cx.is_current {
-            let differs =
-                file.is_some() || ["mode", "uid", "gid"].iter().any(|it| grant.item.has(it));
-            self.service.differences.extend(differs.then(|| Difference::AsItIs(target.to_owned())));
-            return Ok(());
-        }
         let own = file.map(|it| self.cx.tree(it, None, &grant.source.place)).transpose()?;
         let own = own.map_or(Permissions::default_for(content), |it| it.permissions);
         self.permit(target, overridden(own, grant.item)?, content);

@@ -10,18 +10,10 @@ use crate::node::Node;
 
 /// For so many seconds, a service that has been healthy may be unhealthy before it is replaced.
 const TOLERATED: u32 = 120;
-/// With the former behaviour, a service gets no traffic before it is healthy, so a rare check would keep it dark for long.
-const MAX_INTERVAL: u32 = 10;
-/// Docker lets a service become healthy however late, so few files give it enough time.
-const MIN_GRACE: u32 = 300;
 
 impl Reader<'_, '_> {
-    pub(super) fn health(&mut self) -> Result<()> {
-        if self.cx.is_like_docker { self.patient_check() } else { self.former_check() }
-    }
-
     /// As under Docker, each value that the file leaves open is the image's, or else the default.
-    fn patient_check(&mut self) -> Result<()> {
+    pub(super) fn health(&mut self) -> Result<()> {
         let (image, node) = (self.image_check(), self.node);
         let is_disabled = node.read("healthcheck.disable", Node::switch)? == Some(true);
         let test = node.at("healthcheck.test")?;
@@ -74,34 +66,6 @@ impl Reader<'_, '_> {
             self.service.own["labels"][CHECK_LABEL] = json!(check).to_string().into();
         }
         check
-    }
-
-    fn former_check(&mut self) -> Result<()> {
-        let Some(check) = self.node.at("healthcheck")? else { return Ok(()) };
-        let command = match (check.read("disable", Node::switch)?, check.read("test", command)?) {
-            (Some(true), _) | (_, Some(None)) => {
-                check.pass_over();
-                self.parameter("no-healthcheck", "true");
-                return Ok(());
-            }
-            (_, None) => return Ok(()),
-            (_, Some(Some(command))) => command,
-        };
-        let or = |key, read: fn(&Node) -> Result<u32>, default: u32| {
-            Ok(check.read(key, read)?.filter(|it| *it > 0).unwrap_or(default))
-        };
-        let interval = or("interval", Node::seconds, 30)?;
-        let patience = interval.saturating_mul(or("retries", Node::count, 3)?);
-        self.service.own["healthChecks"] = json!([{
-            "protocol": "COMMAND",
-            "command": {"value": command},
-            "delaySeconds": 1,
-            "gracePeriodSeconds": or("start_period", Node::seconds, 0)?.max(MIN_GRACE),
-            "intervalSeconds": interval.min(MAX_INTERVAL),
-            "timeoutSeconds": or("timeout", Node::seconds, 30)?,
-            "maxConsecutiveFailures": patience.div_ceil(interval.min(MAX_INTERVAL)),
-        }]);
-        Ok(())
     }
 }
 

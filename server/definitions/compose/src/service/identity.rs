@@ -11,9 +11,6 @@ use crate::{Problem, Result};
 
 impl Reader<'_, '_> {
     pub(super) fn identity(&mut self, name: &str) -> Result<()> {
-        if !self.cx.is_like_docker {
-            return Ok(());
-        }
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
         let plain = name.chars().map(|c| if is_plain(c) { c } else { '-' });
         let (project, service) = (self.project(), String::from_iter(plain.take(MAX_NAME)));

@@ -13,7 +13,7 @@ use crate::image::{NAME_LABEL, recorded_volumes};
 use crate::lending::ImageVolume;
 use crate::node::Node;
 use crate::units::fnv;
-use crate::{Difference, Form, Mount, Policy, Problem, Resolved, Result, Store, Wanted};
+use crate::{Form, Mount, Policy, Problem, Resolved, Result, Wanted};
 
 impl Reader<'_, '_> {
     /// The members of `container.docker` that concern the image.
@@ -22,22 +22,10 @@ impl Reader<'_, '_> {
         let name = node.read("image", Node::text)?.filter(|it| !it.is_empty());
         let resolved = input.images.get(&self.service.id);
         let seen = resolved.filter(|it| it.volumes.is_some());
-        let is_as_before = !self.cx.is_current && name.is_some() && seen.is_none();
-        let build = match (name, node.at("build")?) {
-            (None, None) => return Err(node.place.has(Problem::NoImage)),
-            (None, Some(build)) if input.store == Store::Unused => {
-                return Err(build.place.has(Problem::NeedsBuild));
-            }
-            (_, None) => None,
-            (_, Some(build)) if !is_as_before => Some(self.build(build)?),
-            (_, Some(build)) => {
-                self.cx.skip(build, Problem::NotBuilt);
-                self.service.differences.insert(Difference::Built);
-                // A flag may still ask for it, but a mistake in it must not stop a file that does not need it.
-                (input.store != Store::Unused).then(|| self.build(build).ok()).flatten()
-            }
-        };
-        self.service.differences.extend(is_as_before.then_some(Difference::Pinned));
+        let build = node.at("build")?.map(|it| self.build(it)).transpose()?;
+        if name.is_none() && build.is_none() {
+            return Err(node.place.has(Problem::NoImage));
+        }
         // Until it is built, the service's own name stands in for an image without one.
         let image = resolved.map(|it| &*it.name).or(name).unwrap_or(&self.service.id).to_owned();
         let is_pinned = seen.is_some() && Digest::split(&image).1.is_some();
@@ -49,7 +37,7 @@ impl Reader<'_, '_> {
                 "always" if !is_pinned => docker["forcePullImage"] = true.into(),
                 "never" if ImageName::of(&image).is_none() => self.parameter("pull", "never"),
                 "always" | "never" | "missing" | "if_not_present" => {}
-                _ if policy_of(text).is_some() && !is_as_before => {}
+                _ if policy_of(text).is_some() => {}
                 _ => self.cx.warn(given, Problem::NoEffect),
             }
         }
@@ -66,7 +54,7 @@ impl Reader<'_, '_> {
     /// those of its predecessor, so that the service stays with its data.
     pub(super) fn image_volumes(&mut self) -> Result<()> {
         let seen = self.cx.input.images.get(&self.service.id).and_then(|it| it.volumes.clone());
-        let before = self.deployed().filter(|_| self.cx.is_current).map(recorded_volumes);
+        let before = self.deployed().map(recorded_volumes);
         let is_seen = seen.is_some() || self.deployed().and_then(Resolved::recorded).is_some();
         let paths = seen.or(before).unwrap_or_default();
         if !paths.is_empty() {
@@ -74,7 +62,7 @@ impl Reader<'_, '_> {
         }
         let is_lender = self.cx.lending.lenders.contains(&self.service.id);
         let mut all = self.borrowed_volumes();
-        if self.cx.is_current && (is_lender || !self.service.kind.is_job()) {
+        if is_lender || !self.service.kind.is_job() {
             all.extend(self.own_volumes(&paths, is_lender)?);
         }
         if is_lender {
@@ -131,7 +119,6 @@ impl Reader<'_, '_> {
             let json = json!({"containerPath": path, "mode": "RW"});
             self.mount(json, Mount { form, name: &name, tree: None }, SIZE);
             self.cx.volumes.insert(name.clone(), path.clone());
-            self.service.image_volumes.push(path.clone());
             all.push((path, ImageVolume { name, is_writable: true }));
         }
         Ok(all)

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Difference, Problem, Result};
+use crate::{Problem, Result};
 
 /// The longest pause between two starts, as under Docker.
 const MAX_DELAY: u32 = 60;
@@ -50,31 +50,22 @@ impl Restart {
 
 impl Reader<'_, '_> {
     pub(super) fn lifetime(&mut self, is_awaited: bool) -> Result<()> {
-        let (node, service, is_like_docker) =
-            (self.node, &mut self.service, self.cx.is_like_docker);
-        if self.cx.input.knows_services && !is_like_docker {
-            service.differences.insert(Difference::Lifetime);
-        }
+        let (node, service) = (self.node, &mut self.service);
         let policy = node.at("deploy.restart_policy.condition")?.or(node.at("restart")?);
         // An empty one comes from a variable that is not set.
-        let policy = policy.filter(|it| !is_like_docker || it.text() != Ok(""));
+        let policy = policy.filter(|it| it.text() != Ok(""));
         let restart = policy.map(Restart::read).transpose()?;
         let mode = node.read("deploy.mode", |it| {
             it.parsed("replicated | global | replicated-job", |text| {
                 ["replicated", "global", "replicated-job"].into_iter().find(|it| *it == text)
             })
         })?;
-        let is_server =
-            || Ok(node.at("ports")?.or(node.at("expose")?).or(node.at("healthcheck")?).is_some());
         let replicas = node.at("deploy.replicas")?.or(node.at("scale")?);
         service.instances = replicas.map_or(Ok(1), Node::count)?;
         if let Some(cron) = node.read("x-ekiden.schedule", Node::text)? {
             service.kind = Kind::Scheduled;
             service.own["schedules"] = json!([{"cron": cron, "timezone": node.read("x-ekiden.timezone", Node::text)?, "overlap": node.read("x-ekiden.overlap", Node::text)?}]);
-        } else if is_awaited
-            || mode == Some("replicated-job")
-            || (!is_like_docker && restart == Some(Restart::Never) && !is_server()?)
-        {
+        } else if is_awaited || mode == Some("replicated-job") {
             service.kind = Kind::Once;
         }
         if let Some(delay) = node.read("deploy.restart_policy.delay", Node::seconds)? {
@@ -112,15 +103,10 @@ impl Reader<'_, '_> {
             self.service.task["service"]["database"] = json!(database);
         }
         match policy.filter(|_| restart != Some(Restart::Always)) {
-            Some(other) if !self.cx.is_like_docker => self.cx.warn(other, Problem::AlwaysRestarts),
             // An instance that has ended would count, but take no load.
-            Some(other) if scales => return Err(other.expected("always | unless-stopped")),
-            _ if self.cx.is_like_docker => {
-                self.restart(restart.or(scales.then_some(Restart::Always)))?
-            }
-            _ => {}
+            Some(other) if scales => Err(other.expected("always | unless-stopped")),
+            _ => self.restart(restart.or(scales.then_some(Restart::Always))),
         }
-        Ok(())
     }
 
     /// A failure is restarted even if the file says nothing, since nobody watches a cluster as one watches a laptop.

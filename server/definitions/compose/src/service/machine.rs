@@ -10,7 +10,7 @@ use super::{Reader, Service, id_of};
 use crate::context::Context;
 use crate::node::Node;
 use crate::order::Services;
-use crate::{Difference, Kind, Problem, Result};
+use crate::{Kind, Problem, Result};
 
 /// Docker refuses these keys in a container that has no network of its own.
 const OF_OWN_NETWORK: [&str; 8] =
@@ -94,14 +94,6 @@ impl Service {
 
 /// Runs when all services have been read, and before their order is.
 pub(crate) fn settle_machines(all: &mut Services, cx: &mut Context<'_>) -> Result<()> {
-    if !cx.is_like_docker {
-        for service in all.values_mut().filter(|_| cx.input.knows_services) {
-            let stays =
-                service.tying_paths().next().map(|it| Difference::Stays(it.display().to_string()));
-            service.differences.extend(stays.into_iter().chain([Difference::Numbered]));
-        }
-        return Ok(());
-    }
     let tied = Vec::from_iter(all.values().flat_map(Service::tying_paths));
     let keys = Vec::from_iter(
         all.values().filter(|it| it.can_stay()).map(|it| format!("{}.", it.place.key)),

@@ -122,13 +122,7 @@ impl Reader<'_, '_> {
     }
 
     /// Mounts the volume `name`, which the file calls `written`.
-    pub(super) fn persistent(
-        &mut self,
-        item: &Item<'_>,
-        written: &str,
-        name: &str,
-        size: u32,
-    ) -> Result<()> {
+    fn persistent(&mut self, item: &Item<'_>, written: &str, name: &str, size: u32) -> Result<()> {
         self.take_name(item, written, name)?;
         self.mount(item.json(), Mount { form: Form::Volume, name, tree: None }, size);
         Ok(())
@@ -199,10 +193,10 @@ impl Reader<'_, '_> {
         Ok(())
     }
 
-    /// With Docker's behaviour, the named volume that the deployed service has at the item's path.
+    /// The named volume that the deployed service has at the item's path.
     fn present_volume(&self, item: &Item<'_>) -> Option<String> {
         let mount = self.deployed_at(item.target).filter(|it| it.form == Form::Volume);
-        mount.filter(|_| self.cx.is_like_docker).map(|it| it.name.to_owned())
+        mount.map(|it| it.name.to_owned())
     }
 
     /// Mounts the project's volume `name`, which `volume` declares.

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::Reader;
 use crate::node::Node;
-use crate::{Difference, Form, Mount, Problem, Result, dotenv};
+use crate::{Form, Mount, Problem, Result, dotenv};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Shape {
@@ -75,26 +75,14 @@ pub(crate) const OPTIONS: [(&str, &str, Shape); 49] = [
 
 /// What a seccomp profile is called in the sandbox.
 const PROFILE: &str = "seccomp.json";
-/// A project with the former behaviour gets a warning for each of these.
-const SINCE_SERVICES: [&str; 6] =
-    ["cpu_rt_period", "cpu_rt_runtime", "label_file", "post_start", "pre_stop", "volumes_from"];
 
 impl Reader<'_, '_> {
     pub(super) fn options(&mut self) -> Result<()> {
-        if self.cx.is_like_docker {
-            self.newer_options()?;
-        } else {
-            let keys = SINCE_SERVICES.into_iter().filter(|it| self.node.has(it));
-            let keys = keys.chain(self.root.has("include").then_some("include"));
-            self.service.differences.extend(keys.map(Difference::Honoured));
-        }
+        self.rarer_options()?;
         for (key, option, shape) in OPTIONS {
             let Some(node) = self.node.at(key)? else { continue };
             let values = match shape {
                 Shape::One if matches!(key, "ipc" | "pid") && node.text()?.contains(':') => {
-                    if !self.cx.is_like_docker {
-                        return Err(node.place.has(Problem::Unsupported));
-                    }
                     self.share(key, node)?;
                     continue;
                 }
@@ -118,8 +106,6 @@ impl Reader<'_, '_> {
     /// Compose reads a seccomp profile from the user's disk, so the agent has to get it from the store.
     fn option(&mut self, option: &'static str, mut value: String, node: &Node) -> Result<()> {
         if option == "security-opt"
-            && self.cx.is_like_docker
-            && self.cx.is_current
             && let Some(path) = seccomp_file(&value)
         {
             let tree = self.cx.tree(path, None, &node.place)?;
@@ -134,7 +120,7 @@ impl Reader<'_, '_> {
         Ok(())
     }
 
-    fn newer_options(&mut self) -> Result<()> {
+    fn rarer_options(&mut self) -> Result<()> {
         let node = self.node;
         // `docker compose up --detach` has no use for these either.
         for key in ["attach", "develop"] {

@@ -1,24 +1,15 @@
-//! `ports`, and the virtual host. Domains are in `domains`.
-//!
-//! `claims` has the present behaviour. With the former one, a published port becomes a service port of the load
-//! balancers, and what they cannot serve is opened on the instance's own agent: UDP, ranges, and ports with an address.
+//! `ports`, and the virtual host. `claims` says where a port is published, and domains are in `domains`.
 
 mod claims;
 mod domains;
 
 use std::net::IpAddr;
 
-use indexmap::IndexSet;
-use serde_json::json;
-
 use super::Reader;
 use crate::node::Node;
-use crate::{Difference, Problem, Published, Result};
+use crate::{Published, Result};
 
 const EXAMPLE: &str = "\"8080:80\" | \"127.0.0.1:5353:53/udp\"";
-
-/// Unless their flags say otherwise.
-pub(crate) const OF_BALANCERS: [u16; 4] = [80, 443, 9090, 9091];
 
 /// The first port and the last.
 type Range = (u16, u16);
@@ -87,50 +78,12 @@ fn written((first, last): Range) -> String {
 }
 
 impl Reader<'_, '_> {
-    pub(super) fn ports(&mut self) -> Result<()> {
-        if self.service.aliases.is_none() {
-            return Ok(());
-        }
-        if self.cx.is_like_docker {
-            return self.claim_ports();
-        }
-        let all =
-            self.node.list("ports")?.iter().map(Port::read).collect::<Result<IndexSet<_>>>()?;
-        if self.cx.input.knows_services && all.iter().any(|it| it.outer.is_some()) {
-            self.service.differences.insert(Difference::Ports);
-        }
-        let (direct, mut mapped): (Vec<_>, Vec<_>) = all.into_iter().partition(Port::is_direct);
-        self.virtual_host(&mut mapped, |_| true)?;
-        self.domains(&mut mapped, |_| true)?;
-        let mut mappings = Vec::new();
-        for (index, Port { outer, inner: (inner, _), protocol, .. }) in
-            mapped.into_iter().enumerate()
-        {
-            let outer = outer.map(|it| it.0);
-            if let Some(port) = outer.filter(|it| OF_BALANCERS.contains(it))
-                && !self.has_host()?
-            {
-                self.cx.warn(
-                    self.node.at("ports")?.unwrap_or(self.node),
-                    Problem::BalancersPort(port),
-                );
-            }
-            mappings.push(json!({"containerPort": inner, "hostPort": 0, "servicePort": outer.unwrap_or(0), "protocol": protocol}));
-            self.service.published.push(Published::Balanced { index, inner, outer });
-            let group = &mut self.service.own["labels"]["HAPROXY_GROUP"];
-            *group = group.as_str().unwrap_or("external").into();
-        }
-        self.service.task["container"]["portMappings"] = mappings.into();
-        self.publish_directly(direct, "");
-        Ok(())
-    }
-
     /// Leaves these ports to the engine, without a claim.
-    fn publish_directly(&mut self, direct: Vec<Port>, default_prefix: &str) {
+    fn publish_directly(&mut self, direct: Vec<Port>) {
         for Port { address, outer, inner, protocol } in direct {
             let (outer, inner) =
                 (written(outer.unwrap_or(inner)), format!("{}/{protocol}", written(inner)));
-            let prefix = address.map_or_else(|| default_prefix.to_owned(), |it| format!("{it}:"));
+            let prefix = address.map_or_else(|| "*:".to_owned(), |it| format!("{it}:"));
             self.parameter("publish", format!("{prefix}{outer}:{inner}"));
             self.service.published.push(Published::Direct { address, inner, outer });
             self.service.stops_first = true;
@@ -144,9 +97,9 @@ impl Reader<'_, '_> {
         Ok(self.node.at("x-ekiden.vhost")?.or(self.node.at("x-ekiden.domains")?).is_some())
     }
 
-    fn virtual_host(&mut self, mapped: &mut Vec<Port>, is_usable: fn(&Port) -> bool) -> Result<()> {
+    fn virtual_host(&mut self, mapped: &mut Vec<Port>) -> Result<()> {
         let Some(hosts) = self.node.at("x-ekiden.vhost")? else { return Ok(()) };
-        let index = self.web_port(None, mapped, is_usable)?;
+        let index = self.web_port(None, mapped)?;
         let index = index
             .ok_or_else(|| hosts.expected("x-ekiden: {vhost: shop.example.com, port: 8080}"))?;
         self.service.own["labels"][format!("HAPROXY_{index}_VHOST")] =
@@ -154,14 +107,9 @@ impl Reader<'_, '_> {
         Ok(())
     }
 
-    /// The index of the port to which a host leads, which may name its `own`. A port that is meant but not `is_usable`
+    /// The index of the port to which a host leads, which may name its `own`. A port that is meant but cannot be HTTP
     /// gets a second mapping.
-    fn web_port(
-        &self,
-        own: Option<&Node>,
-        mapped: &mut Vec<Port>,
-        is_usable: fn(&Port) -> bool,
-    ) -> Result<Option<usize>> {
+    fn web_port(&self, own: Option<&Node>, mapped: &mut Vec<Port>) -> Result<Option<usize>> {
         let exposed = self.node.list("expose")?.first().filter(|_| mapped.is_empty());
         let chosen = own.or(self.node.at("x-ekiden.port")?).or(exposed);
         let chosen = chosen
@@ -170,7 +118,7 @@ impl Reader<'_, '_> {
         let is_meant = |it: &Port| {
             it.protocol == "tcp" && chosen.as_ref().is_none_or(|own| own.inner == it.inner)
         };
-        if let Some(index) = mapped.iter().position(|it| is_meant(it) && is_usable(it)) {
+        if let Some(index) = mapped.iter().position(|it| is_meant(it) && it.can_be_http()) {
             return Ok(Some(index));
         }
         let again = mapped.iter().find(|it| is_meant(it));

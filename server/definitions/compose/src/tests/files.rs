@@ -9,7 +9,7 @@ fn all_forms_of_interpolation_work() {
         ("${NO:-x} ${EMPTY:-x} ${EMPTY-x}.", "x x ."),
         ("${A:+x} ${EMPTY+x} ${EMPTY:+x}${NO+x}.", "x x ."),
         ("${A:?x}${EMPTY?x} ${NO:-${NO:-{$A}}} ${A:-${NO:?x}}", "a {a} a"),
-        ("$FILED $COMPOSE_PROJECT_NAME", "a$A Shop"),
+        ("$FILED $COMPOSE_PROJECT_NAME", "a$A shop"),
     ] {
         let all = with(
             &file(&format!("environment: {{V: '{written}'}}")),
@@ -80,7 +80,7 @@ services:
         ["cap-add", "cap-drop", "dns", "user"].map(|it| all.parameters("a", it).join(" ")),
         ["X Y", "Y", "10.0.0.1 10.0.0.2", ""]
     );
-    assert_eq!(all.problems(), [Problem::OtherProfile, Problem::OnAgent("/b".into())]);
+    assert_eq!(all.problems(), [Problem::OtherProfile]);
     assert_eq!(
         with(first, &disk, |it| it.profiles.push("debug".into())).member("c").kind,
         Kind::App

@@ -1,7 +1,5 @@
 //! Builds, pins and the `VOLUME`s of images.
 
-use model::content::Digest;
-
 use super::trees::after;
 use super::*;
 
@@ -49,15 +47,17 @@ fn each_volume_of_an_image_lasts_unless_something_is_mounted_there() {
     let paths = ["/a/b", "/a_b", "//a/b/", "/数据", "/日志", "/tmp", "/named/.", "/"];
     let text = file("tmpfs: ['/tmp:size=1m'], volumes: ['n:/named']");
     let all = after(None, &text, seen("i", &paths));
-    assert_eq!(all.member("a").image_volumes, ["/a/b", "/a_b", "/数据", "/日志"]);
-    assert_eq!(image_volumes(all.json("a")).len(), 4);
+    let lasting = Vec::from_iter(image_volumes(all.json("a")).into_iter().map(|it| it.0));
+    assert_eq!(lasting, ["/a/b", "/a_b", "/数据", "/日志"]);
     assert_eq!(all.mounts("a")[..2], ["volume:n", "volume:a.a-b"]);
     assert_eq!(std::collections::BTreeSet::from_iter(all.mounts("a")).len(), 5);
     assert_eq!(after(Some(&all), &text, seen("i", &paths)).json("a"), all.json("a"));
     assert_eq!(after(Some(&all), &text, |_| ()).mounts("a"), all.mounts("a"));
-    assert!(after(None, &file("restart: 'no'"), seen("i", &paths)).mounts("a").is_empty());
-    let former = after(Some(&of(&file(""))), &file(""), seen("i", &paths));
-    assert!(former.mounts("a").is_empty());
+    assert!(
+        after(None, &file("deploy: {mode: replicated-job}"), seen("i", &paths))
+            .mounts("a")
+            .is_empty()
+    );
 }
 
 #[test]
@@ -74,4 +74,14 @@ fn replicas_get_their_own_copies_of_a_volume_and_keep_them() {
         again.json("a")["upgradeStrategy"],
         json!({"minimumHealthCapacity": 0.0, "maximumOverCapacity": 0})
     );
+}
+
+#[test]
+fn an_image_that_is_not_found_replaces_only_one_that_was_not_found_either() {
+    let (pinned, unseen) = (after(None, &file(""), seen("i", &[])), of(&file("")));
+    let earlier = json!({"labels": {"EKIDEN_DOCKER_DEFAULTS": "true"}});
+    let deployed = [unseen.json("a"), pinned.json("a"), &earlier];
+    assert_eq!(deployed.map(|it| Resolved::unseen("j").may_replace(it)), [true, false, false]);
+    let found = Resolved { volumes: Some(Vec::new()), ..Resolved::unseen("j") };
+    assert_eq!(deployed.map(|it| found.may_replace(it)), [true; 3]);
 }

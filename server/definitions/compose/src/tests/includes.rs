@@ -3,7 +3,7 @@
 use super::*;
 
 pub(super) fn new(text: &str, disk: &[(&str, &str)]) -> Translation {
-    with(text, disk, |it| it.knows_services = true)
+    with(text, disk, |_| ())
 }
 
 #[test]
@@ -25,8 +25,7 @@ secrets: {file: {file: pg.conf}, key: {environment: KEY}}",
         ),
     ];
     let text = "include: [db/compose.yaml]\nservices: {a: {image: i, command: '${B:-none}', depends_on: [db]}}";
-    let all =
-        with(text, &disk, |it| (it.knows_services, it.env_files) = (true, vec![".env".into()]));
+    let all = with(text, &disk, |it| it.env_files = vec![".env".into()]);
     assert_eq!(all.problems(), []);
     let db = all.json("db");
     assert_eq!((&db["id"], &db["args"]), (&json!("/shop/db"), &json!(["top", "db"])));
@@ -56,7 +55,7 @@ fn the_long_form_has_overrides_a_folder_and_env_files_also_when_nested() {
         ("chosen.env", "IMAGE=chosen"),
     ];
     let text = "include: [{path: [a/one.yaml, a/two.yaml], project_directory: home, env_file: chosen.env, typo: 1}]";
-    let all = with(text, &disk, |it| it.knows_services = true);
+    let all = with(text, &disk, |_| ());
     assert_eq!(all.parameters("a", "user"), ["two"]);
     assert_eq!(all.json("c")["container"]["docker"]["image"], "chosen");
     assert_eq!(all.json("c")["configFiles"]["/f"], "f");
@@ -66,12 +65,12 @@ fn the_long_form_has_overrides_a_folder_and_env_files_also_when_nested() {
 
 #[test]
 fn a_build_of_another_folder_starts_there() {
-    let disk = pairs(&[(
+    let disk = [(
         "x/c.yaml",
         "services: {a: {build: {target: t}}, b: {build: ./web}, c: {build: 'https://example.com/c.git'}}",
-    )]);
+    )];
     let text = "include: [x/c.yaml]\nservices: {b: {build: {args: [A=1]}}}";
-    let all = on(text, &disk, |it| (it.knows_services, it.store) = (true, Store::Available));
+    let all = new(text, &disk);
     let builds = ["a", "b", "c"].map(|it| all.member(it).image.build.clone().unwrap());
     assert_eq!(builds[1].options, ["--build-arg=A=1"]);
     assert_eq!(builds.map(|it| it.context), ["./x", "./x/web", "https://example.com/c.git"]);
@@ -113,15 +112,6 @@ fn an_include_that_cannot_work_is_refused_where_it_is_written() {
     ] {
         assert!(new(text, &disk).error().contains(words), "{}", new(text, &disk).error());
     }
-}
-
-#[test]
-fn a_project_with_the_former_behaviour_includes_nothing() {
-    let all =
-        with(&(file("") + "include: [b.yaml]"), &[("b.yaml", "services: {b: {image: i}}")], |_| ());
-    assert_eq!(all.problems(), [Problem::NotIncluded]);
-    assert!(all.member("a").differences.contains(&Difference::Honoured("include")));
-    assert_eq!(all.project.unwrap().members.len(), 1);
 }
 
 #[test]

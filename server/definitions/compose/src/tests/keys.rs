@@ -35,7 +35,6 @@ fn a_mount_that_docker_refuses_is_refused() {
     for path in ["../w", "a/../..", "/etc"] {
         assert!(service(&part(path)).error().contains("within/the/volume"), "{path}");
     }
-    assert!(of(&file(&part("a"))).error().contains("--adopt"));
     let bind =
         "volumes: [{type: bind, source: ./gone, target: /v, bind: {create_host_path: false}}]";
     assert!(service(bind).error().contains("`./gone` is missing"));
@@ -43,15 +42,14 @@ fn a_mount_that_docker_refuses_is_refused() {
 
 #[test]
 fn a_limit_of_memory_is_no_reservation() {
-    for (members, now, formerly) in [
-        ("mem_limit: 900g", 128, 921_600),
-        ("mem_limit: 64m", 64, 64),
-        ("mem_limit: 2g, mem_reservation: 1g", 1_024, 1_024),
+    for (members, reserved, limit) in [
+        ("mem_limit: 900g", 128, 921_600.0),
+        ("mem_limit: 64m", 64, 64.0),
+        ("mem_limit: 2g, mem_reservation: 1g", 1_024, 2_048.0),
     ] {
-        let (new, old) = (service(members), of(&file(members)));
-        assert_eq!([&new.json("a")["mem"], &old.json("a")["mem"]], [now, formerly]);
-        assert_eq!(new.json("a")["resourceLimits"], old.json("a")["resourceLimits"]);
-        assert_eq!(old.member("a").differences.contains(&Difference::LimitOnly), now != formerly);
+        let all = service(members);
+        assert_eq!(all.json("a")["mem"], reserved);
+        assert_eq!(all.json("a")["resourceLimits"]["mem"], limit);
     }
 }
 
@@ -119,7 +117,7 @@ fn each_limit_says_what_it_allows_and_what_the_file_has() {
 fn two_projects_with_one_group_do_not_replace_each_other() {
     let deploy = |name: &str, before: Option<&Translation>, group: Option<&str>| {
         with(&file(""), &[], |input| {
-            (input.knows_services, input.name) = (true, Some(name.to_owned()));
+            input.name = Some(name.to_owned());
             input.group = group.map(|it| PathId::parse(it).unwrap());
             input.deployed.extend(before.map(|it| ("a".to_owned(), it.json("a").clone())));
         })
@@ -139,7 +137,7 @@ fn two_projects_with_one_group_do_not_replace_each_other() {
 fn a_seccomp_profile_of_the_user_goes_to_the_agent() {
     let with = |path| {
         let text = file(&format!("security_opt: ['seccomp:{path}']"));
-        after(None, &text, |it| it.knows_services = true)
+        after(None, &text, |_| ())
     };
     let all = with("./a.conf");
     assert_eq!(all.parameters("a", "security-opt"), ["seccomp=seccomp.json"]);
@@ -151,7 +149,7 @@ fn a_seccomp_profile_of_the_user_goes_to_the_agent() {
 #[test]
 fn the_variable_has_the_name_of_the_project_as_compose_spells_it() {
     let all = with(&file("user: $COMPOSE_PROJECT_NAME"), &[], |input| {
-        (input.knows_services, input.name) = (true, Some("My_Shop.2".to_owned()));
+        input.name = Some("My_Shop.2".to_owned());
     });
     assert_eq!(all.parameters("a", "user"), ["my_shop2"]);
     assert_eq!(all.json("a")["id"], "/my-shop-2/a");
@@ -160,7 +158,7 @@ fn the_variable_has_the_name_of_the_project_as_compose_spells_it() {
 #[test]
 fn an_empty_variable_leaves_the_project_its_usual_name() {
     let all = with(&file("user: $COMPOSE_PROJECT_NAME"), &[], |input| {
-        (input.knows_services, input.environment) = (true, pairs(&[("COMPOSE_PROJECT_NAME", "")]));
+        input.environment = pairs(&[("COMPOSE_PROJECT_NAME", "")]);
     });
     assert_eq!(all.json("a")["id"], "/shop/a");
     assert_eq!(all.parameters("a", "user"), ["shop"]);

@@ -6,7 +6,6 @@ use super::*;
 /// The image of the service `data` has the `VOLUME` `/image`.
 fn lent(text: &str) -> Translation {
     after(None, text, |input| {
-        input.knows_services = true;
         for (name, volumes) in [("data", vec!["/image".to_owned()]), ("b", Vec::new())] {
             let resolved = Resolved { volumes: Some(volumes), ..Resolved::unseen("i") };
             input.images.insert(name.to_owned(), resolved);
@@ -68,6 +67,4 @@ fn a_lender_has_to_be_another_service_whose_image_is_known() {
     }
     let text = "services: {a: {image: i, volumes: ['v:/v']}, b: {image: i, volumes_from: [a]}}";
     assert_eq!(lent(text).problems(), [Problem::UnseenVolumes("a".to_owned())]);
-    let former = of(text);
-    assert_eq!((former.problems(), volumes(&former, "b")), (vec![Problem::NoEffect], vec![]));
 }

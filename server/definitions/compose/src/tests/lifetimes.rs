@@ -1,12 +1,11 @@
-//! `restart`, `healthcheck` and `depends_on` with Docker's behaviour.
+//! `restart`, `healthcheck` and `depends_on`.
 
 use model::lifetime::ImageCheck;
 
 use super::*;
 
-fn like_docker(text: &str, check: Option<ImageCheck>) -> Translation {
+fn with_check(text: &str, check: Option<ImageCheck>) -> Translation {
     with(text, &[], |input| {
-        input.knows_services = true;
         let image = Resolved { volumes: Some(Vec::new()), check, ..Resolved::unseen("i") };
         input.images.insert("a".to_owned(), image);
     })
@@ -29,14 +28,13 @@ fn a_service_is_an_app_with_its_restart_unless_the_file_makes_it_a_job() {
         ("restart: always, deploy: {restart_policy: {condition: none}}", "no"),
         ("deploy: {restart_policy: {condition: on-failure, max_attempts: 4}}", "on-failure:4"),
     ] {
-        let all = like_docker(&file(members), None);
+        let all = with_check(&file(members), None);
         assert_eq!((all.member("a").kind, all.problems()), (Kind::App, vec![]), "{members}");
         assert_eq!(lifetime(&all, "a")["restart"], restart, "{members}");
         assert_eq!(all.json("a")["maxLaunchDelaySeconds"], 60);
     }
-    let job = like_docker(&file("deploy: {mode: replicated-job}"), None);
+    let job = with_check(&file("deploy: {mode: replicated-job}"), None);
     assert_eq!(job.member("a").kind, Kind::Once);
-    assert_eq!(of(&file("restart: 'no'")).member("a").kind, Kind::Once, "the former guess");
 }
 
 #[test]
@@ -52,7 +50,7 @@ fn a_healthcheck_is_merged_with_that_of_the_image() {
         ("healthcheck: {test: [NONE], retries: 1}", json!([null, null, null, null])),
         ("healthcheck: {disable: true}", json!([null, null, null, null])),
     ] {
-        let all = like_docker(&file(check), Some(image.clone()));
+        let all = with_check(&file(check), Some(image.clone()));
         let it = &all.json("a")["healthChecks"][0];
         let numbers = ["intervalSeconds", "gracePeriodSeconds", "maxConsecutiveFailures"];
         let found = Value::from_iter(
@@ -62,7 +60,7 @@ fn a_healthcheck_is_merged_with_that_of_the_image() {
         assert_eq!(lifetime(&all, "a")["patientCheck"].is_object(), it.is_object());
         assert_eq!(Resolved::recorded(all.json("a")).unwrap().check.as_ref(), Some(&image));
     }
-    let first = like_docker(&file(""), Some(image));
+    let first = with_check(&file(""), Some(image));
     assert_eq!(first.then(&file("")).json("a")["healthChecks"], first.json("a")["healthChecks"]);
 }
 
@@ -74,7 +72,7 @@ fn each_dependency_keeps_its_condition() {
   migrate: {image: i, depends_on: {a: {condition: service_healthy}}, links: [a]}
   web: {image: i, depends_on: {migrate: {condition: service_completed_successfully}, a: {condition: service_healthy, required: false}}}
   worker: {image: i, depends_on: [a, init, migrate]}";
-    let all = like_docker(text, None);
+    let all = with_check(text, None);
     assert_eq!(all.problems(), []);
     assert_eq!(*lifetime(&all, "migrate"), json!({"dependsOn": {"a": "healthy"}}));
     assert_eq!(lifetime(&all, "web")["dependsOn"], json!({"a": "checked"}));

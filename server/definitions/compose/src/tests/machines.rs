@@ -2,14 +2,10 @@
 
 use super::*;
 
-fn new(text: &str) -> Translation {
-    with(text, &[], |it| it.knows_services = true)
-}
-
 #[test]
 fn a_service_is_named_as_by_compose_and_keeps_the_spelling_of_its_first_deploy() {
     let text = "name: My_Shop\nservices: {web_1: {image: i}, mq: {image: i, hostname: rabbit}}";
-    let first = new(text);
+    let first = of(text);
     let web = json!({"name": "my_shop-web_1", "project": "my_shop", "service": "web_1"});
     assert_eq!(first.json("web-1")["service"]["identity"], web);
     assert_eq!(first.json("mq")["service"]["identity"]["hostname"], "rabbit");
@@ -19,7 +15,6 @@ fn a_service_is_named_as_by_compose_and_keeps_the_spelling_of_its_first_deploy()
         input.deployed.insert("mq".to_owned(), first.json("mq").clone());
     });
     assert_eq!(second.json("web-1")["service"]["identity"], web);
-    assert_eq!(of(text).parameters("mq", "hostname"), ["rabbit"]);
 }
 
 #[test]
@@ -28,17 +23,10 @@ fn only_a_path_that_keeps_nobody_on_a_machine_is_warned_of() {
   db: {image: i, volumes: ['/srv/db:/d']}
   backup: {image: i, volumes: ['/srv:/s:ro', '/opt/tools:/t:ro']}
   each: {image: i, volumes: ['/srv/db/logs:/l'], deploy: {mode: global}}";
-    let project = new(text);
+    let project = of(text);
     assert_eq!(project.json("backup")["service"]["machine"], json!({"stays": true}));
     let on_agent = |it: &str| Problem::OnAgent(it.to_owned());
     assert_eq!(project.problems(), ["/opt/tools", "/srv/db/logs"].map(on_agent));
-    let former = of(text);
-    assert!(former.json("db").get("service").is_none());
-    let kept = with(text, &[], |input| {
-        input.knows_services = true;
-        input.deployed.insert("db".to_owned(), former.json("db").clone());
-    });
-    assert!(kept.member("db").differences.contains(&Difference::Stays("/srv/db".to_owned())));
 }
 
 #[test]
@@ -49,7 +37,7 @@ fn a_service_can_use_the_network_of_another_but_then_has_none_of_its_own() {
         )
     };
     for mode in ["service:My_Vpn", "container:tunnel"] {
-        let project = new(&file(&format!("network_mode: '{mode}'")));
+        let project = of(&file(&format!("network_mode: '{mode}'")));
         let guest = project.json("a");
         assert_eq!(guest["service"]["machine"]["networkOf"], "my-vpn");
         assert_eq!(guest["dependencies"], json!(["/shop/my-vpn"]));
@@ -62,10 +50,9 @@ fn a_service_can_use_the_network_of_another_but_then_has_none_of_its_own() {
         ("network_mode: 'service:vpn'", "vpn"),
         ("network_mode: 'container:foreign'", "is not supported"),
     ] {
-        let error = new(&file(members)).error();
+        let error = of(&file(members)).error();
         assert!(error.contains(words), "{error}");
     }
-    assert!(of(&file("network_mode: 'service:My_Vpn'")).error().contains("is not supported"));
 }
 
 #[test]
@@ -76,6 +63,6 @@ fn pid_and_ipc_can_be_those_of_one_other_service() {
         )
     };
     let machine = json!({"stays": true, "pidOf": "a", "ipcOf": "a"});
-    assert_eq!(new(&file("a")).json("c")["service"]["machine"], machine);
-    assert!(new(&file("b")).error().contains("is not supported"));
+    assert_eq!(of(&file("a")).json("c")["service"]["machine"], machine);
+    assert!(of(&file("b")).error().contains("is not supported"));
 }

@@ -2,10 +2,6 @@
 
 use super::*;
 
-fn like_docker(text: &str) -> Translation {
-    with(text, &[], |input| input.knows_services = true)
-}
-
 impl Translation {
     fn network(&self, name: &str) -> &Value {
         &self.json(name)["service"]["network"]
@@ -14,8 +10,7 @@ impl Translation {
 
 #[test]
 fn networks_have_the_names_that_docker_gives_them() {
-    let all = like_docker(
-        "name: my_shop
+    let all = of("name: my_shop
 services:
   a: {image: i}
   b: {image: i, networks: {back: {aliases: [sql]}, named: , proxy: , old: }}
@@ -24,8 +19,7 @@ networks:
   back: {internal: true, driver: bridge}
   named: {name: ours}
   proxy: {external: true}
-  old: {external: {name: blog_default}}",
-    );
+  old: {external: {name: blog_default}}");
     let back = json!({"aliases": ["sql"], "internal": true});
     assert_eq!(all.network("a"), &json!({"zones": {"my_shop_default": {}}}));
     assert_eq!(
@@ -39,7 +33,7 @@ networks:
 #[test]
 fn projects_of_one_name_in_two_groups_share_no_network() {
     let all = with(&file("init: true"), &[], |input| {
-        (input.knows_services, input.group) = (true, PathId::parse("/team/shop").ok());
+        input.group = PathId::parse("/team/shop").ok();
     });
     assert_eq!(all.network("a")["zones"], json!({"team/shop_default": {}}));
 }
@@ -49,10 +43,8 @@ fn a_name_changes_only_the_service_that_has_it() {
     let text = "services:
   tasks: {image: i}
   web: {image: i, links: ['tasks:todo'], external_links: ['blog-db-1:sql']}";
-    let (before, after) = (
-        like_docker(text),
-        like_docker(&format!("{text}\n  db: {{image: i, container_name: pg}}")),
-    );
+    let (before, after) =
+        (of(text), of(&format!("{text}\n  db: {{image: i, container_name: pg}}")));
     assert_eq!(after.network("db")["names"], json!(["pg"]));
     assert_eq!(after.network("tasks-service")["names"], json!(["tasks"]));
     assert_eq!(after.network("web")["links"], json!({"todo": "tasks", "sql": "blog-db-1"}));
@@ -62,7 +54,7 @@ fn a_name_changes_only_the_service_that_has_it() {
 
 #[test]
 fn an_undeclared_network_is_refused_and_fixed_addresses_are_named() {
-    assert!(like_docker(&file("networks: [back]")).error().contains("back"));
+    assert!(of(&file("networks: [back]")).error().contains("back"));
     let text = file("networks: {n: {ipv4_address: 10.1.0.2}}") + "networks: {n: {driver: macvlan}}";
-    assert_eq!(like_docker(&text).problems(), [Problem::NoEffect, Problem::NoEffect]);
+    assert_eq!(of(&text).problems(), [Problem::NoEffect, Problem::NoEffect]);
 }

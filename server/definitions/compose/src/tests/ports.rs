@@ -2,8 +2,8 @@
 
 use super::*;
 
-fn like_docker(members: &str) -> Translation {
-    with(&file(members), &[], |input| input.knows_services = true)
+fn service(members: &str) -> Translation {
+    of(&file(members))
 }
 
 fn inner_ports(app: &Value) -> Vec<u64> {
@@ -13,7 +13,7 @@ fn inner_ports(app: &Value) -> Vec<u64> {
 
 #[test]
 fn every_published_port_becomes_a_claim_that_the_client_does_not_judge() {
-    let all = like_docker(
+    let all = service(
         "ports: ['80:81', '443:443/udp', '127.0.0.1:5432:5432', '82', '9090-9091:90-91', '[::]:80:81', '1-99:1-99']",
     );
     assert_eq!(inner_ports(all.json("a")), [81, 443, 5432, 82, 90, 91]);
@@ -28,13 +28,11 @@ fn every_published_port_becomes_a_claim_that_the_client_does_not_judge() {
         ])
     );
     assert_eq!((all.parameters("a", "publish"), all.problems()), (vec!["*:1-99:1-99/tcp"], vec![]));
-    let taken = [(80, "/b".to_owned()), (5432, "/b".to_owned())];
-    assert_eq!(all.project.unwrap().check_ports(taken.into()), Ok(()));
 }
 
 #[test]
 fn a_port_that_is_known_to_speak_http_is_balanced_as_such() {
-    let all = like_docker(
+    let all = service(
         "ports: ['81:80', '443:80', '82:82', {target: 83, app_protocol: http, mode: host, name: b}, {target: 80, app_protocol: grpc}]",
     );
     let is_http = |index| all.json("a")["labels"][format!("HAPROXY_{index}_MODE")] == "http";
@@ -51,7 +49,7 @@ fn a_virtual_host_gets_a_port_that_balancers_can_read() {
         ("['127.0.0.1:81:82']", 1, &[82, 82]),
         ("['8080:82']", 0, &[82]),
     ] {
-        let all = like_docker(&format!("ports: {ports}, x-ekiden: {{vhost: a.test}}"));
+        let all = service(&format!("ports: {ports}, x-ekiden: {{vhost: a.test}}"));
         assert_eq!(all.json("a")["labels"][format!("HAPROXY_{index}_VHOST")], "a.test", "{ports}");
         assert_eq!(inner_ports(all.json("a")), inner);
     }
@@ -62,7 +60,7 @@ fn a_service_with_only_internal_networks_publishes_nothing_but_its_virtual_host(
     let on = |members: &str| {
         let text = file(&format!("ports: ['8088:82', '83', '1-99:1-99'], {members}"))
             + "networks: {back: {internal: true}}";
-        with(&text, &[], |input| input.knows_services = true)
+        of(&text)
     };
     for (members, inner) in [
         ("networks: [back]", vec![]),
@@ -80,28 +78,14 @@ fn a_service_with_only_internal_networks_publishes_nothing_but_its_virtual_host(
 }
 
 #[test]
-fn a_former_project_keeps_its_ports_and_is_told_the_difference() {
-    let text = file("ports: ['8080:80']");
-    let before = of(&text);
-    let after = with(&text, &[], |input| {
-        input.knows_services = true;
-        input.deployed.insert("a".to_owned(), before.json("a").clone());
-    });
-    assert_eq!(after.json("a"), before.json("a"));
-    assert_eq!(after.json("a")["container"]["portMappings"][0]["servicePort"], 8080);
-    assert!(after.member("a").differences.contains(&Difference::Ports));
-}
-
-#[test]
 fn domains_find_their_ports_and_leave_the_rest_of_a_service_alone() {
-    let plain = like_docker("ports: ['8000:80']").json("a").clone();
-    let mut named =
-        like_docker("ports: ['8000:80'], x-ekiden: {domains: A.test}").json("a").clone();
+    let plain = service("ports: ['8000:80']").json("a").clone();
+    let mut named = service("ports: ['8000:80'], x-ekiden: {domains: A.test}").json("a").clone();
     let domains = named.as_object_mut().unwrap().remove("domains").unwrap();
     assert_eq!(domains, json!([{"name": "a.test", "port": 80, "https": "auto", "redirect": true}]));
     assert_eq!(named, plain);
 
-    let two = like_docker(
+    let two = service(
         "expose: [81], x-ekiden: {domains: [a.test, {name: a.test/api, port: 82, https: none}]}",
     );
     let app = two.json("a");
@@ -113,6 +97,6 @@ fn domains_find_their_ports_and_leave_the_rest_of_a_service_alone() {
         ("expose: [80], x-ekiden: {domains: 'a b'}", "shop.example.com"),
         ("expose: [80], x-ekiden: {domains: {name: a.test, https: yes}}", "own"),
     ] {
-        assert!(like_docker(flawed).error().contains(words), "{flawed}");
+        assert!(service(flawed).error().contains(words), "{flawed}");
     }
 }

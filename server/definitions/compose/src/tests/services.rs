@@ -6,7 +6,7 @@ use super::*;
 fn no_limit_is_invented() {
     for (members, expected) in [
         ("", json!([0.1, 128, {"cpus": "unlimited", "mem": "unlimited"}])),
-        ("cpus: 2, mem_limit: 1.5GB", json!([0.1, 1536, {"cpus": 2.0, "mem": 1536.0}])),
+        ("cpus: 2, mem_limit: 1.5GB", json!([0.1, 128, {"cpus": 2.0, "mem": 1536.0}])),
         (
             "deploy: {resources: {reservations: {cpus: '1', memory: 64M}}}",
             json!([1.0, 64, {"cpus": "unlimited", "mem": "unlimited"}]),
@@ -43,7 +43,7 @@ fn a_check_is_as_patient_as_under_docker() {
     assert_eq!(
         ["intervalSeconds", "maxConsecutiveFailures", "timeoutSeconds", "gracePeriodSeconds"]
             .map(|it| &check[it]),
-        [10, 18, 1, 600]
+        [90, 4, 1, 780]
     );
     assert_eq!(
         of(&file("healthcheck: {test: [NONE]}")).parameters("a", "no-healthcheck"),
@@ -52,11 +52,11 @@ fn a_check_is_as_patient_as_under_docker() {
 }
 
 #[test]
-fn conditions_restarts_and_schedules_decide_what_is_a_job() {
+fn conditions_modes_and_schedules_decide_what_is_a_job() {
     let all = of("services:
   web: {image: i, restart: 'no', ports: [80], depends_on: {migrate: {condition: service_completed_successfully}, gone: {required: false}}}
   migrate: {image: i, restart: 'on-failure:2', depends_on: {db: {condition: service_healthy}}}
-  seed: {image: i, restart: 'no', depends_on: [web]}
+  seed: {image: i, deploy: {mode: replicated-job}, depends_on: [web]}
   db: {image: i, restart: unless-stopped}
   report: {image: i, x-ekiden: {schedule: '@daily', timezone: Asia/Shanghai}}");
     let members = all.project.iter().flat_map(|it| &it.members);
@@ -74,22 +74,7 @@ fn conditions_restarts_and_schedules_decide_what_is_a_job() {
         (&all.json("web")["dependencies"], &all.json("migrate")["retries"]),
         (&json!(["/shop/migrate"]), &json!(2))
     );
-    assert_eq!(all.problems(), [Problem::AlwaysRestarts, Problem::NoHealthCheck("db".into())]);
-}
-
-#[test]
-fn ports_go_to_the_balancer_unless_they_are_meant_for_one_address() {
-    let all = of(&file(
-        "ports: [22:22, '8080:80', {target: 80, published: 8080}, '127.0.0.1:5432:5432', '53:53/udp', '1-2:3-4'], x-ekiden: {vhost: [a.test, b.test], port: 80}",
-    ));
-    let mappings = all.json("a")["container"]["portMappings"].as_array().unwrap();
-    assert_eq!(Vec::from_iter(mappings.iter().map(|it| &it["servicePort"])), [22, 8080]);
-    assert_eq!(
-        all.parameters("a", "publish"),
-        ["127.0.0.1:5432:5432/tcp", "53:53/udp", "1-2:3-4/tcp"]
-    );
-    assert_eq!(all.json("a")["labels"]["HAPROXY_1_VHOST"], "a.test,b.test");
-    assert_eq!(all.json("a")["upgradeStrategy"]["minimumHealthCapacity"], 0.0);
+    assert_eq!(all.problems(), [Problem::NoHealthCheck("db".into())]);
 }
 
 #[test]
@@ -109,10 +94,10 @@ fn deploy_says_how_many_run_and_where() {
 fn a_service_that_scales_itself_is_translated_for_its_most_instances() {
     let rule = "x-ekiden: {autoscale: {min: 2, max: 9, cpu_percent: 70, scale_down_after: 1m}}";
     let expected = json!({"min": 2, "max": 9, "cpuPercent": 70, "scaleDownAfterSeconds": 60});
-    let old = of(&file(&format!("ports: ['53:53/udp'], {rule}")));
-    assert_eq!((&old.json("a")["autoscale"], &old.json("a")["instances"]), (&expected, &json!(1)));
-    assert_eq!(old.json("a")["constraints"], json!([["hostname", "UNIQUE"]]));
-    let new = |members: &str| with(&file(members), &[], |it| it.knows_services = true);
+    let all = of(&file(&format!("ports: ['1-99:1-99'], {rule}")));
+    assert_eq!((&all.json("a")["autoscale"], &all.json("a")["instances"]), (&expected, &json!(1)));
+    assert_eq!(all.json("a")["constraints"], json!([["hostname", "UNIQUE"]]));
+    let new = |members: &str| of(&file(members));
     assert_eq!(new(rule).json("a")["service"]["lifetime"]["restart"], "always");
     assert_eq!(new(rule).problems(), []);
     assert!(new(&format!("restart: on-failure, {rule}")).error().contains("unless-stopped"));
@@ -124,18 +109,6 @@ fn a_service_that_scales_itself_is_translated_for_its_most_instances() {
 }
 
 #[test]
-fn every_name_of_a_service_leads_to_it() {
-    let all = of("services:
-  my_db: {image: i, container_name: pg, networks: {default: {aliases: [db.local]}}}
-  tasks: {image: i}
-  web: {image: i, links: ['my_db:sql']}");
-    assert_eq!(
-        all.parameters("web", "add-host"),
-        ["db.local:my-db", "pg:my-db", "sql:my-db", "tasks:tasks-service", "web:web"]
-    );
-}
-
-#[test]
 fn gpus_are_asked_of_the_engine() {
     let all = of(&file(
         "deploy: {resources: {reservations: {devices: [{capabilities: [gpu], count: 2}]}}}",
@@ -144,12 +117,4 @@ fn gpus_are_asked_of_the_engine() {
         (all.parameters("a", "gpus"), all.problems()),
         (vec!["2"], vec![Problem::NotReserved])
     );
-}
-
-#[test]
-fn no_service_takes_the_port_of_another() {
-    let all = of(&file("ports: ['80:80', '81:80']"));
-    let check = |port| all.project.as_ref().unwrap().check_ports([(port, "/b".to_owned())].into());
-    assert_eq!(check(81).unwrap_err().problem, Problem::PortTaken { port: 81, app: "/b".into() });
-    assert_eq!((check(80), all.problems()), (Ok(()), vec![Problem::BalancersPort(80)]));
 }

@@ -1,34 +1,6 @@
-//! The user's files with a store, in both generations.
-
-use model::content::Digest;
+//! The user's files as trees of the store.
 
 use super::*;
-
-/// Files of root with mode 644, but for those named `key`.
-#[derive(Debug)]
-struct Scanned(BTreeMap<String, String>);
-
-impl Disk for Scanned {
-    fn read(&self, path: &str) -> std::result::Result<Entry, String> {
-        self.0.read(path)
-    }
-
-    fn tree(&self, path: &str, top: Option<Permissions>) -> std::result::Result<Summary, String> {
-        let entry = self.read(path)?;
-        let own = match path {
-            "key" => Permissions { mode: 0o600, uid: 70, gid: 0 },
-            _ => Permissions::default_for(&[]),
-        };
-        let permissions = top.unwrap_or(own);
-        Ok(Summary {
-            digest: Digest([permissions.mode.to_le_bytes()[0]; 32]),
-            exists: !matches!(entry, Entry::Missing),
-            is_file: matches!(entry, Entry::File(_)),
-            bytes: self.0.get(path).map_or(0, |it| it.len() as u64),
-            permissions,
-        })
-    }
-}
 
 const DISK: [(&str, &str); 6] = [
     ("a.conf", "a"),
@@ -39,14 +11,13 @@ const DISK: [(&str, &str); 6] = [
     ("pictures/a.png", "\0"),
 ];
 
-/// Translates `text` with a store, for a cluster that runs `before`.
+/// Translates `text` for a cluster that runs `before`.
 pub(super) fn after(
     before: Option<&Translation>,
     text: &str,
     change: impl FnOnce(&mut Input<'_>),
 ) -> Translation {
-    on(text, &Scanned(pairs(&DISK)), |input| {
-        input.store = Store::Available;
+    with(text, &DISK, |input| {
         for it in before.iter().flat_map(|it| &it.project.as_ref().unwrap().members) {
             let all = if it.kind.is_job() { &mut input.deployed_jobs } else { &mut input.deployed };
             all.insert(it.id.name().unwrap().to_owned(), it.definition.clone());
@@ -77,21 +48,11 @@ fn only_small_plain_text_stays_a_config_file() {
     assert_eq!(all.json("a")["configFiles"], json!({"/1": "a"}));
     assert_eq!(all.mounts("a"), ["files:bom.txt@", "files:logo.png@", "files:site@"]);
     assert_eq!(all.problems(), [Problem::LeftOut("./x.conf".into())]);
-    assert_eq!(all.json("a")["labels"][GENERATION_LABEL], "2");
+    assert_eq!(all.json("a")["labels"]["EKIDEN_COMPOSE"], "2");
     let half = "x".repeat(run_spec::MAX_CONFIG_BYTES / 2 + 1);
-    let disk = Scanned(pairs(&[("b", &half), ("c", &half)]));
     let all =
-        on(&file("volumes: ['./b:/b:ro', './c:/c:ro']"), &disk, |it| it.store = Store::Available);
+        with(&file("volumes: ['./b:/b:ro', './c:/c:ro']"), &[("b", &half), ("c", &half)], |_| ());
     assert_eq!(all.mounts("a"), ["files:c@"]);
-}
-
-#[test]
-fn small_texts_deploy_while_no_agent_takes_an_upload() {
-    let before = fresh(&file("volumes: ['./site:/old:ro']"));
-    let text = file("volumes: ['./site:/old:ro', './site:/new:ro']");
-    let all = after(Some(&before), &text, |it| it.store = Store::Unavailable);
-    assert_eq!(all.mounts("a"), ["files:site@"]);
-    assert_eq!(all.json("a")["configFiles"], json!({"/new/index.html": "i"}));
 }
 
 #[test]
@@ -122,9 +83,6 @@ fn files_keep_their_permissions_unless_keys_override_them() {
             json!({"/k": {"mode": "600", "uid": 70}, "/c": {"mode": "440"}, "/run/secrets/s": {"mode": "600", "uid": 70, "gid": 5}})
         );
         assert_eq!(Mount::at(all.json("a"), "/b").unwrap().tree, Some(Digest([0o40; 32])));
-        let mut project = all.project.unwrap();
-        project.forgo_secret("/shop/s");
-        assert!(project.members[0].definition["filePermissions"].get("/run/secrets/s").is_none());
     }
     assert!(fresh(&text("600")).error().contains("like `0440`"));
 }
@@ -153,7 +111,7 @@ fn a_writable_path_is_a_volume_or_a_copy_for_each_instance() {
     assert_eq!(sizes, [16, 1_024]);
     assert_eq!(all.json("many")["upgradeStrategy"]["maximumOverCapacity"], 0);
     assert!(all.problems().contains(&Problem::Writable("./site".into())));
-    let large = Summary { bytes: 600 << 20, ..Scanned(pairs(&DISK)).tree("site", None).unwrap() };
+    let large = Summary { bytes: 600 << 20, ..Texts(pairs(&DISK)).tree("site", None).unwrap() };
     assert_eq!(large.volume_size(), 2_048);
 }
 
@@ -172,36 +130,20 @@ fn scaling_does_not_part_a_service_from_what_it_has_written() {
 }
 
 #[test]
-fn a_former_project_keeps_its_definitions_until_it_is_adopted() {
-    for restart in ["always", "'no'"] {
-        let text = file(&format!(
-            "restart: {restart}, build: ., pull_policy: always, volumes: ['./site:/s', './key:/k:ro', './data:/d']"
-        ));
-        let before = with(&text, &DISK, |_| ());
-        let same = after(Some(&before), &text, |_| ());
-        assert_eq!((same.json("a"), same.problems()), (before.json("a"), before.problems()));
-        assert!(same.member("a").differences.contains(&Difference::Writable("./site".into())));
-        assert_eq!(
-            after(None, &text, |it| it.store = Store::Unavailable).json("a"),
-            before.json("a")
-        );
-
-        let adopted = after(Some(&before), &text, |it| it.adopt = true);
-        assert_eq!(adopted.mounts("a"), ["volume:folder.data@", "volume:folder.site@"]);
-        assert!(adopted.member("a").differences.is_empty());
-        let later = after(Some(&adopted), &text, |it| it.store = Store::Unavailable);
-        assert_eq!(later.json("a"), adopted.json("a"));
-    }
+fn a_project_of_an_earlier_release_gets_the_same_definitions_and_keeps_its_volumes() {
+    let text = file("volumes: ['./site:/s', './key:/k:ro', './data:/d']");
+    let volume = json!({"containerPath": "/d", "hostPath": "volume:folder.data", "mode": "RW"});
+    let earlier = json!({"labels": {"EKIDEN_DOCKER_DEFAULTS": "true"}, "container": {"volumes": [volume]},
+        "configFiles": {"/s/index.html": "i", "/k": "k"}});
+    let next = after(None, &text, |it| _ = it.deployed.insert("a".to_owned(), earlier));
+    assert_eq!(next.mounts("a"), ["volume:folder.data@", "volume:folder.site@"]);
+    assert_eq!(next.json("a"), fresh(&text).json("a"));
 }
 
 #[test]
-fn a_former_project_uses_the_store_only_for_what_it_could_not_have() {
-    let before = of(&file("volumes: ['./site:/s']"));
-    let text = file("volumes: ['./site:/s', './pictures:/p:ro', './a.conf:/a']");
-    let mixed = after(Some(&before), &text, |_| ());
-    assert_eq!(mixed.mounts("a"), ["files:pictures@", "volume:folder.site@"]);
-    assert_eq!(mixed.json("a")["configFiles"], json!({"/a": "a"}));
-    assert!(mixed.json("a")["labels"].get(GENERATION_LABEL).is_none());
-    let later = after(Some(&mixed), &file("volumes: ['./site:/p:ro']"), |_| ());
-    assert_eq!(later.mounts("a"), ["files:site@"]);
+fn a_file_that_is_mounted_counts_as_needed_and_a_folder_does_not() {
+    let all = fresh(&file(
+        "volumes: ['./a.conf:/a', './logo.png:/l:ro', './site:/s', './x.conf:/x.conf']",
+    ));
+    assert_eq!(all.files, ["a.conf", "logo.png", "x.conf"]);
 }

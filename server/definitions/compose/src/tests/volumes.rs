@@ -23,31 +23,6 @@ fn every_service_mounts_its_volumes_by_name_whatever_is_deployed() {
 }
 
 #[test]
-fn relative_paths_become_config_files_or_volumes() {
-    let disk =
-        [("a.conf", "$a"), ("site/x/b.html", "b"), ("data/.gitkeep", ""), ("pictures/a.png", "\0")];
-    let text = file(
-        "volumes: ['./a.conf:/a.conf:ro', './site/:/www', './data:/data', './gone.conf:/gone.conf']",
-    );
-    let all = with(&text, &disk, |_| ());
-    assert_eq!(all.json("a")["configFiles"], json!({"/a.conf": "$a", "/www/x/b.html": "b"}));
-    assert_eq!(all.json("a")["container"]["volumes"][0]["hostPath"], "volume:folder.data");
-    assert_eq!(
-        all.problems(),
-        [
-            Problem::LeftOut("./gone.conf".into()),
-            Problem::BecomesVolume("./data".into()),
-            Problem::ReadOnly("./site/".into())
-        ]
-    );
-    assert!(
-        with(&file("volumes: ['./pictures:/p']"), &disk, |_| ())
-            .error()
-            .contains("`pictures/a.png` is not text")
-    );
-}
-
-#[test]
 fn two_paths_never_become_one_volume() {
     for (mounts, words) in [
         ("['/a/b', '/a_b']", "the volume `a.a-b` with `/a/b`"),
@@ -92,8 +67,7 @@ fn configs_are_part_of_the_definition_and_secrets_are_not() {
 fn among(known: &[&str], volume: &str, change: impl FnOnce(&mut Input<'_>)) -> Translation {
     let text = format!("{}volumes: {{v: {{{volume}}}}}", file("volumes: ['v:/v']"));
     with(&text, &[], |input| {
-        input.knows_services = true;
-        input.volumes = Some(known.iter().map(|it| VolumePath::parse(it).unwrap()).collect());
+        input.volumes = known.iter().map(|it| VolumePath::parse(it).unwrap()).collect();
         change(input);
     })
 }
@@ -133,15 +107,13 @@ fn a_project_keeps_its_data_whatever_another_calls_a_volume() {
     assert_eq!(after_down.problems(), [Problem::NotSharedByName("shop_v".to_owned())]);
     assert_eq!(source(&among(&[theirs, "/shop/name.n"], "name: n", |_| ())), "volume:name.n");
 
-    for (volume, wanted) in [("name: n", "volume:v"), (external, "n")] {
-        let former = among(&[], volume, |it| it.knows_services = false);
-        for adopt in [false, true] {
-            let next = among(&[theirs], volume, |it| {
-                it.deployed.insert("a".to_owned(), former.json("a").clone());
-                it.adopt = adopt;
-            });
-            assert_eq!(source(&next), wanted);
-        }
+    for (volume, item, wanted) in [
+        ("name: n", json!({"hostPath": "volume:v"}), "volume:v"),
+        (external, json!({"external": {"name": "n"}}), "n"),
+    ] {
+        let deployed = json!({"container": {"volumes": [item]}});
+        let next = among(&[theirs], volume, |it| _ = it.deployed.insert("a".to_owned(), deployed));
+        assert_eq!(source(&next), wanted);
     }
     let tie = Tie { volume: Some("/var/lib/docker/volumes/n".to_owned()), ..Tie::default() };
     assert_eq!(source(&among(&[theirs], external, |it| it.ties.push(tie))), "n");
@@ -153,7 +125,6 @@ fn a_slip_does_not_take_a_service_off_its_data() {
     let next = |members: &str, declared: &str| {
         let text = format!("{}volumes: {{{declared}}}", file(members));
         let all = with(&text, &[], |input| {
-            (input.knows_services, input.volumes) = (true, Some(Vec::new()));
             input.deployed.insert("a".to_owned(), first.json("a").clone());
         });
         all.project.err().map(|it| it.problem)

@@ -3,22 +3,29 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use jobs_core::JobId;
 use model::{PathId, VolumePath};
 
 use super::{Project, ProjectEdit, Record, place_of};
 use crate::document::{Collection, DocumentKey};
+use crate::run_spec::RunSpec;
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
 use crate::tree::within;
 
 impl ProjectEdit {
-    /// All of `project` but its group.
-    pub(crate) fn up(state: &Snapshot, group: &PathId, project: Project) -> Self {
-        let Project { group: _, jobs, former_jobs, run, secrets, source, now } = project;
+    /// All of `project` but its group. It has the `composed` jobs if it has no record yet.
+    pub(crate) fn up(
+        state: &Snapshot,
+        group: &PathId,
+        project: Project,
+        composed: BTreeSet<JobId>,
+    ) -> Self {
+        let Project { group: _, jobs, run, secrets, source, now } = project;
         let mut edit = Self { run, now, is_whole: true, ..Self::default() };
         let key = Record::key(group);
         let stored = state.documents.get(&key).and_then(|it| Record::read(&it.value));
-        let mut record = stored.unwrap_or(Record { jobs: former_jobs, ..Record::default() });
+        let mut record = stored.unwrap_or(Record { jobs: composed, ..Record::default() });
         if let Some(jobs) = jobs {
             let listed = BTreeSet::from_iter(jobs.iter().map(|it| it.id().clone()));
             let had = std::mem::replace(&mut record.jobs, listed);
@@ -67,6 +74,21 @@ impl ProjectEdit {
             }
         }
         edit
+    }
+}
+
+impl Project {
+    /// If this comes from a compose file, the jobs in its group that do too. The console adds those one by one to a group with
+    /// other apps, so no record may name them.
+    pub(crate) fn composed_jobs(&self, state: &Snapshot, group: &PathId) -> BTreeSet<JobId> {
+        let jobs = self.jobs.iter().flatten().map(|it| it.spec());
+        if !self.group.apps.iter().flatten().chain(jobs).any(RunSpec::has_docker_defaults) {
+            return BTreeSet::new();
+        }
+        let own = within(&state.jobs.jobs, group).filter(|(id, job)| {
+            id.parent().as_ref() == Some(group) && job.definition.spec().has_docker_defaults()
+        });
+        own.map(|(id, _)| id.clone()).collect()
     }
 }
 

@@ -61,7 +61,6 @@ const DEPLOYABLE: &[&str] = &[
     content::UPLOAD_ROUTE,
     content::BLOB_ROUTE,
     wire::content::LOOKUP_PATH,
-    wire::content::ADOPT_PATH,
     wire::content::COMPARE_PATH,
 ];
 

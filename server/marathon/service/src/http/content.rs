@@ -6,6 +6,7 @@
 mod agents;
 mod claims;
 mod folders;
+mod image_volumes;
 mod images;
 mod listing;
 mod pinning;
@@ -22,7 +23,7 @@ use marathon_core::effect::Refusal;
 use model::content::{Digest, ImageName, calls};
 use model::{AgentId, PathId};
 use web::query::Query;
-use wire::content::{ADOPT_PATH, COMPARE_PATH, LOOKUP_PATH, PATH};
+use wire::content::{COMPARE_PATH, LOOKUP_PATH, PATH};
 
 use super::Api;
 use super::description::require_read_method;
@@ -42,7 +43,6 @@ pub(super) fn routes() -> Router<Api> {
         .route(UPLOAD_ROUTE, any(upload))
         .route(BLOB_ROUTE, any(read))
         .route(LOOKUP_PATH, any(images::lookup))
-        .route(ADOPT_PATH, any(images::adopt))
         .route(COMPARE_PATH, any(folders::compare))
 }
 

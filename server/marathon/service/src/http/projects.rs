@@ -66,12 +66,19 @@ pub(super) async fn member(
         }
         _ => GroupChange::Down { with_volumes: query.bool("volumes", false)? },
     };
+    let transfers = api.transfers(&change).await?;
     if let Some(revision) = reviewed {
         change = GroupChange::IfAt(revision, Box::new(change));
     }
     if is_dry_run {
         let preview = api.preview(&id, change).await?;
         return Ok(Json(render::project_plan(&preview, present)).into_response());
+    }
+    // A change that is going to be refused prepares nothing.
+    if !transfers.is_empty()
+        && (api.preview(&id, change.clone()).await?.locked_by.is_empty() || force)
+    {
+        Box::pin(api.prepare(transfers)).await?;
     }
     Ok(deployment_result(&api.change_group(id, change, force, caller).await?))
 }
@@ -97,7 +104,7 @@ async fn show(api: &Api, id: &PathId, uri: &Uri) -> Result<Response, ApiError> {
 }
 
 async fn read(api: &Api, id: &PathId, posted: Posted) -> Result<Project, ApiError> {
-    let Posted { group, jobs, former_jobs, run, secrets, source } = posted;
+    let Posted { group, jobs, run, secrets, source, unused: _ } = posted;
     let state = api.snapshot().await?;
     let group = run_spec::read(group.to_string().as_bytes())?;
     let group = match parse_group(group, id, api.defaults(&state))? {
@@ -119,7 +126,6 @@ async fn read(api: &Api, id: &PathId, posted: Posted) -> Result<Project, ApiErro
     Ok(Project {
         group,
         jobs,
-        former_jobs: ids("/formerJobs", &former_jobs, id)?.into_iter().collect(),
         run,
         secrets: read_secrets(api, &state, id, &secrets)?,
         source,

@@ -8,7 +8,7 @@ use super::Item;
 use crate::node::Node;
 use crate::paths::joined;
 use crate::service::Reader;
-use crate::{Entry, Problem, Result, Store};
+use crate::{Problem, Result};
 
 /// Only Docker Desktop has ever looked at these.
 const OF_DESKTOPS: [&str; 3] = ["cached", "consistent", "delegated"];
@@ -19,11 +19,6 @@ impl Reader<'_, '_> {
         let (node, mut options) = (item.node, MountOptions::default());
         let mut words =
             Vec::from_iter(item.words.split(',').filter(|it| !matches!(*it, "ro" | "rw")));
-        if !self.cx.is_like_docker {
-            words.into_iter().for_each(|it| self.cx.warn(node, Problem::OptionIgnored(it.into())));
-            let subpath = node.detail("volume.subpath")?;
-            return subpath.map_or(Ok(options), |it| Err(it.place.has(Problem::NeedsAdoption)));
-        }
         let (is_volume, relative) = (item.kind == "volume", item.relative(self.cx));
         node.detail("consistency")?;
         if is_volume {
@@ -35,7 +30,10 @@ impl Reader<'_, '_> {
             }
             let creates = node.detail("bind.create_host_path")?.map_or(Ok(true), Node::switch)?;
             options.must_exist = !creates && relative.is_none();
-            if !creates && relative.is_some() && !self.exists(item)? {
+            if !creates
+                && relative.is_some()
+                && !self.cx.tree(item.source, None, &node.place)?.exists
+            {
                 return Err(node.place.has(Problem::MissingFile(item.source.to_owned())));
             }
         }
@@ -63,24 +61,16 @@ impl Reader<'_, '_> {
         }
     }
 
-    fn exists(&mut self, item: &Item<'_>) -> Result<bool> {
-        let (source, place) = (item.source, &item.node.place);
-        Ok(match self.cx.input.store {
-            Store::Unused => !matches!(self.cx.entry(source, place)?, Entry::Missing),
-            Store::Unavailable | Store::Available => self.cx.tree(source, None, place)?.exists,
-        })
-    }
-
     pub(super) fn tmpfs(&mut self, item: &Item<'_>) -> Result<()> {
-        let (node, is_like_docker) = (item.node, self.cx.is_like_docker);
+        let node = item.node;
         let mut text = format!("{}:{}", item.target, if item.is_writable { "rw" } else { "ro" });
         if let Some(size) = node.at("tmpfs.size")? {
             text += &match size.text()?.parse::<u64>() {
-                Ok(bytes) if is_like_docker => format!(",size={bytes}"),
-                _ => format!(",size={}m", size.mebibytes()?),
+                Ok(bytes) => format!(",size={bytes}"),
+                Err(_) => format!(",size={}m", size.mebibytes()?),
             };
         }
-        if is_like_docker && let Some(mode) = node.at("tmpfs.mode")? {
+        if let Some(mode) = node.at("tmpfs.mode")? {
             text += &format!(",mode={:o}", mode.mode_up_to(0o7777)?);
         }
         self.parameter("tmpfs", text);

@@ -30,14 +30,13 @@ impl Reader<'_, '_> {
         is_external: bool,
     ) -> Result<bool> {
         let (input, key) = (self.cx.input, item.source);
-        let known = input.volumes.as_deref().filter(|_| self.cx.is_like_docker);
-        let (Some(known), Some(group)) = (known, project::group(self.cx)) else { return Ok(false) };
+        let Some(group) = project::group(self.cx) else { return Ok(false) };
         let given = volume.read("name", Node::text)?.filter(|it| !it.is_empty());
         let Some(flat) = given.or(is_external.then_some(key)) else { return Ok(false) };
         let project = self.cx.project_name.clone().unwrap_or_default();
         let own_key = flat.strip_prefix(&format!("{project}_"));
         let mounted = mounted(self.cx, &group);
-        let all = || mounted.iter().chain(known);
+        let all = || mounted.iter().chain(&input.volumes);
         let has_key = || {
             all().any(|it| *it.group() == group && it.name() == key)
                 || items(self.cx).any(|it| it["containerPath"] == key)

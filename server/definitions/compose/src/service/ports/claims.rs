@@ -27,7 +27,7 @@ impl Port {
     }
 
     /// Whether balancers reach it, and may read what passes.
-    fn can_be_http(&self) -> bool {
+    pub(super) fn can_be_http(&self) -> bool {
         self.protocol == "tcp" && self.address.is_none() && self.number() != Some(443)
     }
 
@@ -41,7 +41,10 @@ impl Port {
 }
 
 impl Reader<'_, '_> {
-    pub(super) fn claim_ports(&mut self) -> Result<()> {
+    pub(in crate::service) fn ports(&mut self) -> Result<()> {
+        if !self.service.is_attached {
+            return Ok(());
+        }
         let (mut singles, mut long, mut web) = (IndexSet::new(), IndexSet::new(), IndexSet::new());
         for item in self.node.list("ports")? {
             let port = Port::read(item)?;
@@ -59,8 +62,8 @@ impl Reader<'_, '_> {
             long.clear();
             self.withhold(&mut mapped)?;
         }
-        self.virtual_host(&mut mapped, Port::can_be_http)?;
-        self.domains(&mut mapped, Port::can_be_http)?;
+        self.virtual_host(&mut mapped)?;
+        self.domains(&mut mapped)?;
         let claims = Vec::from_iter(mapped.iter().enumerate().filter_map(|(at, it)| it.claim(at)));
         if !claims.is_empty() {
             self.service.task["service"]["ports"]["published"] = claims.into();
@@ -68,7 +71,7 @@ impl Reader<'_, '_> {
         let mappings = mapped.iter().enumerate().map(|(at, it)| self.map(at, it, web.contains(it)));
         let mappings = Vec::from_iter(mappings);
         self.service.task["container"]["portMappings"] = mappings.into();
-        self.publish_directly(Vec::from_iter(long), "*:");
+        self.publish_directly(Vec::from_iter(long));
         Ok(())
     }
 

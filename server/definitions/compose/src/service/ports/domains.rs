@@ -11,17 +11,13 @@ use crate::node::Node;
 const EXAMPLE: &str = "shop.example.com | {name: shop.example.com, port: 8080}";
 
 impl Reader<'_, '_> {
-    pub(super) fn domains(
-        &mut self,
-        mapped: &mut Vec<Port>,
-        is_usable: fn(&Port) -> bool,
-    ) -> Result<()> {
+    pub(super) fn domains(&mut self, mapped: &mut Vec<Port>) -> Result<()> {
         let mut all = Vec::new();
         for item in self.node.list("x-ekiden.domains")? {
             let name = if item.is_map() { item.at("name")? } else { Some(item) };
             let name = name.ok_or_else(|| item.expected(EXAMPLE))?;
             let mut domain = Domain::named(name.parsed(EXAMPLE, |it| Name::parse(it).ok())?);
-            let index = self.web_port(item.detail("port")?, mapped, is_usable)?;
+            let index = self.web_port(item.detail("port")?, mapped)?;
             let index =
                 index.ok_or_else(|| item.expected("{name: shop.example.com, port: 8080}"))?;
             domain.port = Some(mapped[index].inner.0);

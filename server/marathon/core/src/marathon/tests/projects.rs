@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
 use model::content::Digest;
+use model::protocol::OwnLabel;
 use model::{Role, TaskState, Timestamp};
 use serde_json::{Value, json};
 use wire::projects::Source;
@@ -284,17 +285,21 @@ fn a_corrected_project_replaces_a_deployment_only_if_that_is_failing_and_keeps_i
 #[test]
 fn only_the_projects_own_jobs_leave_with_its_file_and_one_can_become_an_app() {
     let mut world = cluster();
-    for name in ["own", "gone", "web"] {
-        world.put_job(json!({"id": format!("/shop/{name}")})).unwrap();
+    let composed = json!({"labels": {OwnLabel::DockerDefaults.key(): "true"}});
+    world.put_job(json!({"id": "/shop/own"})).unwrap();
+    for name in ["gone", "web"] {
+        world
+            .put_job(json!({"id": format!("/shop/{name}"), "labels": composed["labels"]}))
+            .unwrap();
     }
-    let former_jobs = [id("/shop/gone"), id("/shop/web")].into();
-    let adoption = world.up(Project { former_jobs, ..shop('a') });
+    assert!(world.group("/shop", up(shop('a'))).is_err(), "this is no compose file");
+    let first = world.up(Project { group: apps([web('a', composed)]), ..shop('a') });
     assert_eq!(world.parts(), "web=a own=work report=a key=a file=a");
     assert_eq!(world.kinds(), [Kind::Update]);
-    world.up(Project { jobs: None, former_jobs: [id("/shop/own")].into(), ..shop('b') });
+    world.up(Project { jobs: None, ..shop('b') });
     assert_eq!(world.parts(), "web=b own=work report=a key=b file=b");
 
-    world.roll_back(&adoption);
+    world.roll_back(&first);
     assert!(world.parts().starts_with("web=- gone=work own=work web=work key=b"));
     assert!(world.live_tasks().is_empty());
     world.assert_stored();

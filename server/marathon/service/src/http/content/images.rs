@@ -1,4 +1,4 @@
-//! Asks the agents' engines what the name of an image means, and has them pass on the data in its `VOLUME`s.
+//! Asks the agents' engines what the name of an image means.
 
 use std::collections::BTreeSet;
 
@@ -8,13 +8,11 @@ use axum::http::{Method, StatusCode};
 use content_core::{Agent, Kind};
 use futures_util::future::join_all;
 use marathon_core::Snapshot;
-use marathon_core::effect::Refusal;
 use model::AppId;
-use model::content::calls::{self, BEQUEATH, Bequest, LOOKUP, Pull};
+use model::content::calls::{self, LOOKUP, Pull};
 use model::content::{Digest, ImageName};
 use model::lacks::Lack;
-use web::audit::{Note, note};
-use wire::content::{self as json, Adopted, Adoption, Found};
+use wire::content::{self as json, Found};
 
 use super::agents::{LONG_CALL, SHORT_CALL};
 use super::{id, image_name, listing};
@@ -123,32 +121,4 @@ fn engines_for<'a>(state: &'a Snapshot, app: &AppId) -> Vec<&'a Agent> {
         .flat_map(|it| it.into_iter().take(MAX_ASKED))
         .map(|(_, it)| it)
         .collect()
-}
-
-/// `POST /ekiden/v1/images/adopt`.
-pub(super) async fn adopt(api: Api, request: Request) -> Result<Json<Adopted>, ApiError> {
-    require(request.method(), &Method::POST)?;
-    let Adoption { app, paths } = body::object(request).await?;
-    let app = id("app", &app)?;
-    note(Note::new("ADOPT_IMAGE_VOLUMES").with_subject(&app));
-    api.check_id(&app)?;
-    if !api.snapshot().await?.apps.contains_key(&app) {
-        return Err(Refusal::AppUnknown(app).into());
-    }
-    let (state, mut hosts) = (api.awake().await?, Vec::new());
-    let live = state
-        .instances_of(&app)
-        .filter(|it| it.condition.is_active() || it.condition.is_unreachable());
-    for run in Vec::from_iter(live.filter_map(|it| it.run.as_ref())) {
-        let agent = state.content.agents.get(&run.agent).ok_or_else(|| {
-            ApiError::unprocessable(format!(
-                "'{app}' runs on {}, which is lost or too old, so its data there would stay behind; mend that first",
-                run.host
-            ))
-        })?;
-        let bequest = Bequest { task: run.lead().clone(), paths: paths.clone() };
-        let kept: Vec<String> = api.call(agent, (BEQUEATH, SHORT_CALL), &bequest).await?;
-        hosts.extend((!kept.is_empty()).then(|| run.host.to_string()));
-    }
-    Ok(Json(Adopted { hosts }))
 }

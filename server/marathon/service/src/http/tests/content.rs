@@ -72,6 +72,8 @@ struct Disk {
     is_full: bool,
     has_image: bool,
     pulls: usize,
+    /// The paths whose data it was asked to keep.
+    kept: Vec<String>,
 }
 
 type Shared = Arc<Mutex<Disk>>;
@@ -122,7 +124,11 @@ async fn answer(
             ..Default::default()
         })
         .into_response(),
-        calls::BEQUEATH => Json(["/data"]).into_response(),
+        calls::BEQUEATH => {
+            let calls::Bequest { paths, .. } = serde_json::from_slice(&body).unwrap();
+            disk.kept.extend(paths.clone());
+            Json(paths).into_response()
+        }
         other => {
             let stage = other.strip_prefix(calls::UPLOAD).unwrap().to_owned();
             disk.staged.insert((stage, str::from_utf8(&body).unwrap().parse().unwrap()));
@@ -369,14 +375,31 @@ async fn a_lookup_takes_what_the_apps_agent_has_and_else_pulls_on_one() {
         (look("always").await.json()["digest"].take(), pulls()),
         (json!(NEWER), vec![1, 0, 1])
     );
-    let adopted = expect(
-        &api,
-        "POST /ekiden/v1/images/adopt",
-        json!({"app": "/web", "paths": ["/data"]}),
-        200,
-    )
-    .await;
-    assert_eq!(adopted, r#"{"hosts":["host-S3"]}"#);
+}
+
+#[tokio::test]
+async fn a_deploy_that_gives_an_images_volume_a_place_first_has_its_data_kept() {
+    let Cluster { api, marathon, disks, _servers } = cluster().await;
+    expect(&api, "PUT /v2/apps/shop/db", running("postgres"), 201).await;
+    marathon.run_on("S3");
+    let mut db = running("postgres");
+    (db["id"], db["labels"]) = (json!("db"), json!({"EKIDEN_IMAGE_VOLUMES": r#"["/data"]"#}));
+    db["container"]["volumes"] = json!([{"containerPath": "/data", "hostPath": "volume:db.data", "mode": "RW", "persistent": {"size": 7}}]);
+    let project = json!({"group": {"apps": [db]}, "formerJobs": []});
+    let kept = || disks["S3"].lock().unwrap().kept.clone();
+
+    expect(&api, "PUT /ekiden/v1/projects/shop?dryRun=true", project.clone(), 200).await;
+    let outdated = "PUT /ekiden/v1/projects/shop?revision=0000000000000001";
+    expect(&api, outdated, project.clone(), 409).await;
+    assert!(kept().is_empty() && marathon.snapshot().unwrap().volumes.requested.is_empty());
+
+    expect(&api, "PUT /ekiden/v1/projects/shop", project.clone(), 200).await;
+    let state = marathon.snapshot().unwrap();
+    let wanted =
+        state.volumes.requested.iter().map(|(path, it)| (path.to_string(), it.host.clone()));
+    assert_eq!(Vec::from_iter(wanted), [("/shop/db.data".to_owned(), Some("host-S3".to_owned()))]);
+    expect(&api, "PUT /ekiden/v1/projects/shop?force=true", project, 200).await;
+    assert_eq!(kept(), ["/data"]);
 }
 
 #[tokio::test]

@@ -67,7 +67,6 @@ async fn a_refusal_names_what_is_wrong_and_changes_nothing() {
             "/jobs(0)/retries",
         ),
         (with("run", json!(["other"])), "some of `jobs`"),
-        (with("formerJobs", json!(["/blog/a"])), "must be in /shop"),
         (with("secrets", json!({"/key": "eA=="})), "must be in /shop"),
         (with("secrets", json!({"/shop/key": ""})), "Base64"),
         (with("secrets", json!({})), "ekiden secret set /shop/key"),

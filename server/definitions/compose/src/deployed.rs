@@ -1,0 +1,29 @@
+//! What the cluster runs of a project.
+
+use serde_json::Value;
+
+use crate::Input;
+
+/// Every member has this label and value. A definition with other labels restarts its service, so neither may change.
+pub(crate) const LABEL: (&str, &str) = ("EKIDEN_COMPOSE", "2");
+
+impl Input<'_> {
+    /// The definition that the cluster has of a service, by the last part of its id.
+    pub fn member(&self, name: &str) -> Option<&Value> {
+        self.deployed.get(name).or(self.deployed_jobs.get(name))
+    }
+
+    pub(crate) fn members(&self) -> impl Iterator<Item = &Value> {
+        self.deployed.values().chain(self.deployed_jobs.values())
+    }
+}
+
+/// The members that say what runs: those of an app, or of the task of a job.
+pub fn task_of(definition: &Value) -> &Value {
+    definition.get("task").unwrap_or(definition)
+}
+
+/// Whether an earlier release has deployed this service, and has left the data in its image's `VOLUME`s to its container.
+pub fn has_unkept_volumes(definition: &Value) -> bool {
+    definition["labels"][LABEL.0].is_null()
+}

@@ -1,0 +1,81 @@
+//! Has the data in the `VOLUME`s of running containers go into the volumes that a project's deploy gives their successors.
+//!
+//! Invariant: the agents keep the data, and each new volume has its machine, before the deployment begins.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use marathon_core::Snapshot;
+use marathon_core::command::{GroupChange, VolumeChange};
+use migrations::image_volumes::Transfer;
+use model::content::calls::{BEQUEATH, Bequest};
+use volumes_core::{NewVolume, role_within};
+
+use super::agents::SHORT_CALL;
+use crate::http::error::ApiError;
+use crate::http::{Api, volumes};
+
+impl Api {
+    /// The data that `change` would otherwise delete with the present containers.
+    pub(in crate::http) async fn transfers(
+        &self,
+        change: &GroupChange,
+    ) -> Result<Vec<Transfer>, ApiError> {
+        let GroupChange::Up(project) = change else { return Ok(Vec::new()) };
+        let state = self.unfiltered_snapshot().await?;
+        let apps = project.group.apps.iter().flatten();
+        Ok(apps
+            .filter_map(|new| Transfer::of(&state.apps.get(new.id())?.definition.spec, new))
+            .collect())
+    }
+
+    pub(in crate::http) async fn prepare(&self, transfers: Vec<Transfer>) -> Result<(), ApiError> {
+        let (state, mut wanted) = (self.awake().await?, BTreeMap::new());
+        for transfer in &transfers {
+            let failed =
+                |it: ApiError| it.context(&format!("cannot keep the data of '{}'", transfer.app));
+            let Some(host) = self.keep_data(&state, transfer).await.map_err(failed)? else {
+                continue;
+            };
+            for (path, size) in &transfer.volumes {
+                if let Some((_, other)) =
+                    wanted.insert(path, (*size, host.clone())).filter(|it| it.1 != host)
+                {
+                    return Err(ApiError::unprocessable(format!(
+                        "the new volume '{path}' would be shared by services that have data on {other} and on {host}; deploy once without sharing it"
+                    )));
+                }
+            }
+        }
+        for (path, (size, host)) in wanted {
+            let role = role_within(&state.tree.role_in(path.group()));
+            let volume = NewVolume { size, host: Some(host.to_string()), role };
+            volumes::perform(self, path.to_string(), VolumeChange::Create(volume)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the first machine on which an instance has such data.
+    async fn keep_data(
+        &self,
+        state: &Snapshot,
+        Transfer { app, paths, .. }: &Transfer,
+    ) -> Result<Option<Arc<str>>, ApiError> {
+        let live = state
+            .instances_of(app)
+            .filter(|it| it.condition.is_active() || it.condition.is_unreachable());
+        let mut first = None;
+        for run in Vec::from_iter(live.filter_map(|it| it.run.as_ref())) {
+            let agent = state.content.agents.get(&run.agent).ok_or_else(|| {
+                ApiError::unprocessable(format!(
+                    "it runs on {}, which does not answer; bring that back, or kill the instance to go on without its data",
+                    run.host
+                ))
+            })?;
+            let bequest = Bequest { task: run.lead().clone(), paths: paths.clone() };
+            let kept: Vec<String> = self.call(agent, (BEQUEATH, SHORT_CALL), &bequest).await?;
+            first = first.or_else(|| (!kept.is_empty()).then(|| Arc::clone(&run.host)));
+        }
+        Ok(first)
+    }
+}
