@@ -57,7 +57,8 @@ async fn a_project_of_0_22_runs_on_and_its_next_deploy_keeps_the_data_of_its_vol
     let file = fixture("data-folders/project/shop/compose.yaml");
     let deploy = format!("ekiden deploy {} --timeout 90s", file.display());
     let before = tasks(&cluster).await?;
-    succeeds(&shell, &deploy).await?;
+    let printed = succeeds(&shell, &deploy).await?;
+    ensure!(printed.contains("/data comes along") && !printed.contains("empty"), "{printed}");
     let after = tasks(&cluster).await?;
     ensure!(before[0] != after[0], "db was not replaced");
     has_all_data(&shell).await?;

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::absolute;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use compose::{Mount, has_unkept_volumes, image_volumes};
 use console_data::{AppRow, Fit, Review};
 use http::{Method, StatusCode};
 use marathon_core::difference::between;
-use model::PathId;
+use model::{PathId, VolumePath};
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
 use wire::content::Listing;
@@ -22,7 +23,7 @@ use super::wait::Wait;
 use super::{Api, Kind, diff};
 use crate::client::Failure;
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
-use crate::output::{note, print, warn};
+use crate::output::{inert_lines, note, print, warn};
 use crate::volumes::warnings::{before_deploy, has_data};
 
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
@@ -175,7 +176,7 @@ async fn deploy(
     } else if !flags.dry_run {
         note(&text);
     }
-    Box::pin(warn_of_data(api, definition, &|id| diffs.contains_key(id))).await;
+    Box::pin(warn_of_data(api, definition, release, &|id| diffs.contains_key(id))).await;
     if flags.dry_run {
         return print(&(text + &files));
     }
@@ -234,11 +235,25 @@ pub(super) async fn warn_of_definition(api: &Api, definition: &Definition) {
 pub(super) async fn warn_of_data(
     api: &Api,
     definition: &Definition,
+    release: &Release<'_>,
     changes: &dyn Fn(&str) -> bool,
 ) {
     let Part { id, kind, .. } = &definition.parts[0];
     let apps = Vec::from_iter(definition.apps().map(|it| (&it.id, definition.json_of(it))));
-    Box::pin(before_deploy(&api.client, (*kind == Kind::Group).then_some(id), &apps)).await;
+    let mut filled = Vec::new();
+    for (app, json) in &apps {
+        let Some(before) = release.deployed.get(app).filter(|it| has_unkept_volumes(it)) else {
+            continue;
+        };
+        for (path, mount) in
+            image_volumes(json).into_iter().filter(|it| Mount::at(before, it.0).is_none())
+        {
+            note(&inert_lines(&format!("The data of {app} in {path} comes along.")));
+            filled.extend(VolumePath::new(id.clone(), mount.name).ok());
+        }
+    }
+    Box::pin(before_deploy(&api.client, (*kind == Kind::Group).then_some(id), &apps, &filled))
+        .await;
     for (id, json) in apps.iter().filter(|(id, it)| changes(id.as_str()) && has_data(it)) {
         Box::pin(warn_of_no_room(api, id.as_str(), json)).await;
     }

@@ -91,7 +91,7 @@ pub(super) async fn deploy(
         note(&text);
     }
     let changes = |app: &str| plan.apps.iter().any(|it| it.id == app);
-    Box::pin(deploy::warn_of_data(api, definition, &changes)).await;
+    Box::pin(deploy::warn_of_data(api, definition, release, &changes)).await;
     if flags.dry_run {
         return print(&(text + &files));
     }

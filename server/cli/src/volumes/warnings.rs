@@ -12,11 +12,13 @@ use super::tables::{ID_CHARS, state};
 use crate::Client;
 use crate::output::warn;
 
-/// `definitions` has each app of the file, by its id. With `group`, the other apps of that group are destroyed.
+/// `definitions` has each app of the file, by its id. With `group`, the other apps of that group are destroyed. The volumes
+/// in `filled` get the data of running containers.
 pub(crate) async fn before_deploy(
     client: &Client,
     group: Option<&PathId>,
     definitions: &[(&PathId, &Value)],
+    filled: &[VolumePath],
 ) {
     if definitions.iter().any(|(_, it)| has_data(it)) {
         let Ok(all) = super::list(client, None).await else { return };
@@ -25,8 +27,12 @@ pub(crate) async fn before_deploy(
             .chain(&of_names(&all, group, definitions))
             .for_each(|it| warn(it));
         let empty = paths_of(definitions, |it| Digest::split(it).1.is_none());
-        let new =
-            Vec::from_iter(empty.iter().filter(|it| is_new(&all, it)).map(ToString::to_string));
+        let new = Vec::from_iter(
+            empty
+                .iter()
+                .filter(|it| is_new(&all, it) && !filled.contains(it))
+                .map(ToString::to_string),
+        );
         if !new.is_empty() {
             crate::output::note(&format!(
                 "New, empty volumes: {}",
