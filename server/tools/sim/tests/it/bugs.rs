@@ -19,6 +19,7 @@ fn assert_detected(bug: Bug, invariant: &str, likely: u64) {
     let seed = seeds.find(|seed| violates(*seed));
     let seed = seed
         .unwrap_or_else(|| panic!("{bug:?} does not violate `{invariant}` within {SEEDS} seeds"));
+    eprintln!("{bug:?} is found with seed {seed}");
     if let Err(failure) = run(seed, Options::default()) {
         panic!("{failure} (cargo xtask sim apps --seed {seed})");
     }
@@ -31,7 +32,7 @@ fn releasing_effects_before_their_write_is_durable_is_detected() {
 
 #[test]
 fn writing_the_journal_after_calling_the_engine_is_detected() {
-    assert_detected(Bug::JournalAfterEngine, "updates", 3);
+    assert_detected(Bug::JournalAfterEngine, "updates", 73);
 }
 
 #[test]
@@ -86,7 +87,7 @@ fn dropped_kills_are_detected() {
 
 #[test]
 fn skipped_lease_checks_are_detected() {
-    assert_detected(Bug::LeaseNotChecked, "definitions", 7);
+    assert_detected(Bug::LeaseNotChecked, "definitions", 34);
 }
 
 #[test]
