@@ -104,19 +104,25 @@ async fn sandbox_is_readable(cluster: &Cluster, recorded: &Value) -> Result<()> 
     Ok(())
 }
 
-async fn starts_and_keeps_working(name: &str) -> Result<()> {
+/// Starts a cluster, and checks that it has all that was recorded.
+async fn opens_whole(name: &str) -> Result<(Cluster, Value)> {
     let recorded = data_folders::recorded_state(name)?;
     let mut cluster = data_folders::unpack(name).await?;
     cluster.run().await?;
     data_folders::accounts::unlock(&cluster, &recorded).await?;
     is_unchanged(&cluster, &recorded).await?;
+    sandbox_is_readable(&cluster, &recorded).await?;
+    Ok((cluster, recorded))
+}
+
+async fn starts_and_keeps_working(name: &str) -> Result<()> {
+    let (mut cluster, recorded) = opens_whole(name).await?;
     for id in [DOCKER_APP, COMMAND_APP] {
         is_replaced(&cluster, &recorded, id).await?;
     }
     let containers = cluster.running("docker.io/busybox").await?;
     ensure!(containers.len() == 1, "{} containers are running", containers.len());
     ensure!(containers[0].environment().get("COLOUR") == Some(&"blue"), "{containers:?}");
-    sandbox_is_readable(&cluster, &recorded).await?;
 
     let url = cluster.marathon(&format!("/v2/apps/{DOCKER_APP}"));
     send("PUT", &url, &json!({"instances": 2})).await?.expect(200)?;
@@ -141,14 +147,34 @@ async fn starts_and_keeps_working(name: &str) -> Result<()> {
     Ok(())
 }
 
+/// The first format, the previous release, and this one.
+const WORKED_WITH: [&str; 3] = ["0.1.0", "0.32.0", model::formats::DATA_FOLDER];
+
 #[tokio::test]
 async fn clusters_start_from_the_data_folders_of_earlier_builds() -> Result<()> {
     for name in data_folders::names()? {
-        starts_and_keeps_working(&name)
-            .await
-            .with_context(|| format!("the data folder `{name}`"))?;
+        let outcome = if WORKED_WITH.contains(&&*name) {
+            starts_and_keeps_working(&name).await
+        } else {
+            opens_whole(&name).await.map(drop)
+        };
+        outcome.with_context(|| format!("the data folder `{name}`"))?;
     }
     Ok(())
+}
+
+mod heavy {
+    use super::*;
+
+    #[tokio::test]
+    async fn clusters_keep_working_with_every_other_data_folder() -> Result<()> {
+        for name in data_folders::names()?.iter().filter(|it| !WORKED_WITH.contains(&it.as_str())) {
+            starts_and_keeps_working(name)
+                .await
+                .with_context(|| format!("the data folder `{name}`"))?;
+        }
+        Ok(())
+    }
 }
 
 #[test]
