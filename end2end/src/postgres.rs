@@ -136,8 +136,17 @@ impl<'a> Database<'a> {
 
     /// Like [`Self::under_load`]. All that `pgbench` was told had committed must be there afterwards.
     pub async fn survives<T>(&self, fault: impl AsyncFnOnce() -> Result<T>) -> Result<T> {
-        let (committed, result) =
-            self.under_load(fault).await.with_context(|| self.cluster.logs())?;
+        let (committed, result) = match self.under_load(fault).await {
+            Ok(outcome) => outcome,
+            Err(error) => {
+                // Only the database itself says why it does not start.
+                let own =
+                    self.cluster.manage(&["logs", "db"]).await.unwrap_or_else(|it| it.to_string());
+                return Err(
+                    error.context(format!("{}\n--- the database\n{own}", self.cluster.logs()))
+                );
+            }
+        };
         let stored = self.stored().await?;
         ensure!(stored >= committed, "{stored} of {committed} transactions are left");
         Ok(result)
