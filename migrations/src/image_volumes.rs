@@ -3,7 +3,6 @@
 
 use model::{AppId, VolumePath};
 use run_spec::{RunSpec, Storage};
-use wire::projects::IMAGE_LABEL;
 
 /// The data that the containers of an app have to pass on to their successors.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -11,6 +10,8 @@ pub struct Transfer {
     pub app: AppId,
     /// In the containers.
     pub paths: Vec<String>,
+    /// Whether the data goes into a named volume, which can take that of only one container.
+    pub is_single: bool,
     /// The named volumes that have to be made on the machine of that data, with their sizes in MiB.
     pub volumes: Vec<(VolumePath, u32)>,
 }
@@ -18,31 +19,21 @@ pub struct Transfer {
 impl Transfer {
     /// `None` if `new` gives no `VOLUME` a place that `present` may have written to without one.
     pub fn of(present: &RunSpec, new: &RunSpec) -> Option<Self> {
-        let (app, declared) = (new.id().clone(), new.image_volumes());
-        let own = format!("{}.", app.name()?);
-        let recorded = present.labels().contains_key(IMAGE_LABEL).then(|| present.image_volumes());
-        let lasting = new.volumes().filter(|volume| match &volume.storage {
-            Storage::Named(it) => it.tree.is_none() && it.name.starts_with(&own),
-            Storage::Copy(it) => it.tree.is_none() && it.name.starts_with(&own),
-            _ => false,
-        });
-        let paths = Vec::from_iter(lasting.map(|it| it.container_path.clone()).filter(|path| {
-            declared.contains(path)
-                && recorded.as_ref().is_none_or(|it| it.contains(path))
-                && present.volumes().all(|it| it.container_path != *path)
-        }));
+        let (app, places) = (new.id().clone(), new.image_volumes_since(present));
+        let paths = Vec::from_iter(places.iter().map(|it| it.container_path.clone()));
+        let is_single = places.iter().any(|it| matches!(it.storage, Storage::Named(_)));
         // Volumes that it has already keep it on its machine, and its new ones follow them.
         let unplaced = new.mounts().filter(|_| !present.has_mounts());
         let volumes =
             unplaced.filter_map(|it| Some((it.path(&app)?, it.demand.as_ref()?.size))).collect();
-        (!paths.is_empty()).then_some(Self { app, paths, volumes })
+        (!paths.is_empty()).then_some(Self { app, paths, is_single, volumes })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use wire::projects::IMAGE_VOLUMES_LABEL;
+    use wire::projects::{IMAGE_LABEL, IMAGE_VOLUMES_LABEL};
 
     use super::*;
 

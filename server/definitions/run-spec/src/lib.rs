@@ -22,6 +22,7 @@ mod executor;
 mod fetch;
 mod file_permissions;
 mod health_check;
+mod image_volumes;
 mod invalid;
 mod limits;
 mod merge;

@@ -130,7 +130,7 @@ impl RunSpec {
         Some(self)
     }
 
-    fn volumes_of_app(&mut self) -> Option<&mut Vec<Volume>> {
+    pub(crate) fn volumes_of_app(&mut self) -> Option<&mut Vec<Volume>> {
         let Body::App { workload, .. } = &mut self.body else { return None };
         Some(&mut workload.container.as_mut()?.volumes)
     }

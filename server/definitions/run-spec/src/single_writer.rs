@@ -4,7 +4,6 @@ use std::fmt;
 
 use model::AppId;
 use serde::{Deserialize, Serialize};
-use wire::projects::IMAGE_VOLUMES_LABEL;
 
 use crate::{RunSpec, Storage};
 
@@ -53,14 +52,6 @@ impl RunSpec {
     /// What kind of database it is declared to be.
     pub fn database(&self) -> Option<Database> {
         self.service()?.database
-    }
-
-    /// The paths of its image's `VOLUME`s, as far as the deploy of a compose file has recorded them.
-    pub fn image_volumes(&self) -> Vec<String> {
-        let label = self.labels.get(IMAGE_VOLUMES_LABEL);
-        let paths: Vec<String> =
-            label.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
-        paths.iter().map(|it| cleaned_path(it)).collect()
     }
 
     /// The names of the named volumes that only one of its instances may have, each with the reason.

@@ -258,7 +258,9 @@ fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
 /// Restores an app's earlier definition, `spec`. If one of its service ports has since been taken by an app in
 /// `outside`, that port is dropped. `outside` holds the apps that are not being rolled back.
 fn restore_app(spec: RunSpec, tree: &Tree, outside: &Tree) -> AppChange {
-    let own = tree.get(spec.id()).map(|current| current.spec.service_ports()).unwrap_or_default();
+    let current = tree.get(spec.id()).map(|it| &it.spec);
+    let own = current.map(RunSpec::service_ports).unwrap_or_default();
+    let spec = current.into_iter().fold(spec, RunSpec::with_image_volumes_of);
     put(spec.without_service_ports(|port| {
         outside.port_range().contains(&port) && outside.users_of(port) > 0 && !own.contains(&port)
     }))

@@ -306,6 +306,25 @@ fn only_the_projects_own_jobs_leave_with_its_file_and_one_can_become_an_app() {
 }
 
 #[test]
+fn a_rollback_does_not_take_a_service_off_the_data_of_its_images_volume() {
+    let db = |image: &str, instances, volumes: Value, labels: Value| {
+        let container = json!({"docker": {"image": image}, "volumes": volumes});
+        let more = json!({"container": container, "labels": labels});
+        Project { group: apps([app("/shop/db", instances, more)]), ..Project::default() }
+    };
+    let place = json!([{"containerPath": "/data", "hostPath": "volume:db.data", "mode": "RW", "persistent": {"size": 100}}]);
+    let mut world = cluster();
+    world.up(db("old", 2, json!([]), json!({})));
+    let labels = json!({wire::projects::IMAGE_VOLUMES_LABEL: r#"["/data"]"#});
+    let first = world.up(db("new", 1, place, labels));
+    world.roll_back(&first);
+    let spec = &world.core.state.tree.get(&id("/shop/db")).unwrap().spec;
+    assert_eq!((&*spec.workload().image().unwrap().image, spec.instances()), ("old", 1));
+    assert_eq!(Vec::from_iter(spec.single_writer_volumes().iter().map(|it| it.0)), ["db.data"]);
+    world.assert_stored();
+}
+
+#[test]
 fn a_projects_files_outlast_its_changes_and_what_a_job_had_does_not() {
     let mut world = cluster();
     let root = Digest([1; 32]);

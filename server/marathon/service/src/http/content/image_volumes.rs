@@ -59,13 +59,21 @@ impl Api {
     async fn keep_data(
         &self,
         state: &Snapshot,
-        Transfer { app, paths, .. }: &Transfer,
+        Transfer { app, paths, is_single, .. }: &Transfer,
     ) -> Result<Option<Arc<str>>, ApiError> {
-        let live = state
-            .instances_of(app)
-            .filter(|it| it.condition.is_active() || it.condition.is_unreachable());
+        let live = state.instances_of(app).filter(|it| {
+            it.is_wanted() && (it.condition.is_active() || it.condition.is_unreachable())
+        });
+        let runs = Vec::from_iter(live.filter_map(|it| it.run.as_ref()));
+        if *is_single && runs.len() > 1 {
+            return Err(ApiError::unprocessable(format!(
+                "each of its {} instances has its own {}, and the file has room for one; scale it to 1 first, or give the service as many replicas",
+                runs.len(),
+                paths.join(", ")
+            )));
+        }
         let mut first = None;
-        for run in Vec::from_iter(live.filter_map(|it| it.run.as_ref())) {
+        for run in runs {
             let agent = state.content.agents.get(&run.agent).ok_or_else(|| {
                 ApiError::unprocessable(format!(
                     "it runs on {}, which does not answer; bring that back, or kill the instance to go on without its data",

@@ -391,9 +391,14 @@ async fn a_deploy_that_gives_an_images_volume_a_place_first_has_its_data_kept() 
     expect(&api, "PUT /ekiden/v1/projects/shop?dryRun=true", project.clone(), 200).await;
     let outdated = "PUT /ekiden/v1/projects/shop?revision=0000000000000001";
     expect(&api, outdated, project.clone(), 409).await;
+    expect(&api, "PUT /v2/apps/shop/db", json!({"instances": 2}), 200).await;
+    marathon.run_on("S2");
+    let refusal = expect(&api, "PUT /ekiden/v1/projects/shop", project.clone(), 422).await;
+    assert!(refusal.contains("scale it to 1"), "{refusal}");
+    expect(&api, "PUT /v2/apps/shop/db", json!({"instances": 1}), 200).await;
     assert!(kept().is_empty() && marathon.snapshot().unwrap().volumes.requested.is_empty());
 
-    expect(&api, "PUT /ekiden/v1/projects/shop", project.clone(), 200).await;
+    expect(&api, "PUT /ekiden/v1/projects/shop?force=true", project.clone(), 200).await;
     let state = marathon.snapshot().unwrap();
     let wanted =
         state.volumes.requested.iter().map(|(path, it)| (path.to_string(), it.host.clone()));
