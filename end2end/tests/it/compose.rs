@@ -7,6 +7,8 @@ use end2end::axe;
 use end2end::browser::{Browser, BrowserProfile, hook};
 use end2end::cluster::Cluster;
 use end2end::containers::make_image_with_volume;
+use end2end::curl::send;
+use serde_json::json;
 
 use crate::additions::succeeds;
 use crate::command_line::shell::Shell;
@@ -80,5 +82,16 @@ async fn a_pasted_file_is_completed_shown_and_created() -> Result<()> {
         ekiden app restart blog/api >/dev/null 2>&1; ekiden exec blog/api -- cat /data/a /cache/b";
     let printed = succeeds(&Shell::new(&cluster)?, line).await?;
     ensure!(printed == "one\ntwo\n", "the data has not lasted: {printed}");
+    replicas_stay_with_the_written_folder(&cluster).await
+}
+
+async fn replicas_stay_with_the_written_folder(cluster: &Cluster) -> Result<()> {
+    let files = json!({"compose.yaml": FILE.replace("cpu_percent: 5", "scale: 2")});
+    let file = json!({"source": {"files": files, "given": ["compose.yaml"]}, "variables": {}, "others": {}});
+    let draft = json!({"group": "/blog", "change": {"file": file}, "lang": "en"});
+    let proposal = send("POST", &cluster.marathon("/ui/api/v1/project/proposal"), &draft)
+        .await?
+        .expect(200)?;
+    ensure!(proposal["request"].to_string().contains("volume:folder.cache@"), "{proposal}");
     Ok(())
 }

@@ -20,7 +20,7 @@ use marathon_core::run_spec::{InvalidDefinition, RunSpec};
 use marathon_core::{Settings, Snapshot};
 use model::{PathId, Timestamp};
 use serde_json::{Value, json};
-use wire::content::Lookup;
+use wire::content::{Lookup, Tie};
 use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
 use wording::Lang;
 
@@ -137,7 +137,7 @@ impl Planner<'_> {
             let jobs = self.state.jobs.jobs.iter().map(|(id, it)| (id, it.definition.spec()));
             (input.deployed, input.deployed_jobs) = (members(group, apps), members(group, jobs));
             input.volumes = self.state.volumes.names_for(group);
-            input.ties = self.state.volumes.engine_ties(group);
+            input.ties = ties(self.state, group);
             Attempt { translation, open: self.open } = self.images.translate(&mut input);
         }
         self.plan.warnings =
@@ -278,6 +278,20 @@ impl Planner<'_> {
             if file.is_empty() { (*line, key.to_string()) } else { (0, format!("{file}:{line}")) };
         Remark { line, key, text: problem.text(self.lang) }
     }
+}
+
+/// Only an agent can tell that a folder is still unwritten, and none is asked here. So every deployed one counts as written.
+pub(super) fn ties(state: &Snapshot, group: &PathId) -> Vec<Tie> {
+    let specs = Vec::from_iter(state.present_specs().filter(|it| it.id().is_within(group)));
+    let tie = |app: &PathId, volume| Tie { app: app.to_string(), volume, ..Tie::default() };
+    let volumes = specs.iter().flat_map(|spec| {
+        let seeded = spec.mounts().filter(|it| it.tree.is_some());
+        seeded.filter_map(|it| Some(tie(spec.id(), Some(it.path(spec.id())?.to_string()))))
+    });
+    let deployed = specs.iter().filter(|it| it.has_own_copies()).map(|it| it.id());
+    let left = state.content.copies.keys().filter(|it| it.is_within(group));
+    let copies = deployed.chain(left).map(|it| tie(it, None));
+    state.volumes.engine_ties(group).into_iter().chain(volumes).chain(copies).collect()
 }
 
 /// The pasted text, with those of `files` that it includes or extends.

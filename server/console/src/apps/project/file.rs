@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use compose::{Disk, task_of};
+use compose::{Disk, Mount, has_unkept_volumes, task_of};
 use compose::{Input, Kind, Member, Place, Problem, Project, Resolved, Translation};
 use console_data::compose::{Folder, Remark, Upload};
 use console_data::project::Proposal;
@@ -26,7 +26,7 @@ use super::members::{Defined, Definitions};
 use super::proposal::{Ground, job_change};
 use super::recall::Marks;
 use crate::apps::images::{self, Attempt, Images};
-use crate::apps::{UserFiles, review};
+use crate::apps::{UserFiles, pasted, review};
 
 type Texts = BTreeMap<String, String>;
 
@@ -114,8 +114,22 @@ impl Redeploy<'_> {
             }
         }
         let formerly = former.iter().flat_map(|it| &it.members);
+        let is_gone = |it: &&Member| project.members.iter().all(|new| new.id != it.id);
+        let mounted = BTreeSet::from_iter(
+            project.members.iter().flat_map(|it| Mount::all(&it.definition)).map(|it| it.0.name),
+        );
+        for gone in
+            formerly.clone().filter(is_gone).filter_map(|it| self.ground.state.apps.get(&it.id))
+        {
+            let spec = &gone.definition.spec;
+            let left = spec.mounts().filter(|it| !mounted.contains(&*it.name));
+            proposal.unmounted.extend(left.filter_map(|it| Some(it.path(spec.id())?.to_string())));
+        }
+        // What an earlier release has made of the file differs from today's translation without any edit.
+        let comparable =
+            formerly.filter(|it| self.deployed(&it.id).is_some_and(|it| !has_unkept_volumes(&it)));
         proposal.drift =
-            formerly.filter_map(|it| Some((it.id.to_string(), self.drift(it)?))).collect();
+            comparable.filter_map(|it| Some((it.id.to_string(), self.drift(it)?))).collect();
         let posted = self.posted(&project, former.as_ref(), source, proposal);
         proposal.uploads = uploads;
         proposal.request = Some(("PUT".to_owned(), json!(posted).to_string()));
@@ -222,7 +236,7 @@ impl Redeploy<'_> {
             group: Some(group.clone()),
             name: group.name().map(str::to_owned),
             volumes: state.volumes.names_for(group),
-            ties: state.volumes.engine_ties(group),
+            ties: pasted::ties(state, group),
             ..Input::new(given.collect(), disk)
         };
         input.environment.insert("PWD".to_owned(), ".".to_owned());

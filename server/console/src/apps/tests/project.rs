@@ -245,6 +245,14 @@ async fn a_renamed_volume_is_named_as_left_behind() {
 }
 
 #[tokio::test]
+async fn a_renamed_service_names_the_volumes_that_only_it_had() {
+    let (core, text) = (Core::new(), "services: {one: {image: i, volumes: [/own, 'data:/data']}}");
+    core.deploy(file(text, json!({}))).await;
+    let renamed = core.propose(file(&text.replace("one", "uno"), json!({}))).await;
+    assert_eq!(renamed.unmounted, ["/shop/one.own"]);
+}
+
+#[tokio::test]
 async fn the_files_that_a_project_refers_to_stay_as_they_are_deployed() {
     let text = "
 services:
@@ -269,15 +277,16 @@ async fn the_files_of_a_project_from_an_earlier_release_become_trees() {
     let mut earlier = core.propose(file(text, json!({}))).await;
     let mut posted: Value = json(&earlier.request.unwrap().1);
     let app = &mut posted["group"]["apps"][0];
+    app["labels"] = json!({});
     app["configFiles"] = json!({"/s/index.html": "hello"});
     app["container"]["volumes"] = json!([{"containerPath": "/d", "hostPath": "volume:folder.data", "mode": "RW", "persistent": {"size": 1_024}}]);
     earlier.request = Some(("PUT".to_owned(), posted.to_string()));
     core.send(&earlier);
-    let Proposal { uploads, unmounted, .. } = core.propose(file(text, json!({}))).await;
+    let Proposal { uploads, unmounted, drift, .. } = core.propose(file(text, json!({}))).await;
     let all =
         uploads.iter().map(|it| (&*it.name, Vec::from_iter(it.texts.values().map(String::as_str))));
     assert_eq!(Vec::from_iter(all), [("site", vec!["hello"]), ("folder.data", vec![])]);
-    assert_eq!(unmounted, [""; 0]);
+    assert!(unmounted.is_empty() && drift.is_empty(), "{unmounted:?} {drift:?}");
 }
 
 #[tokio::test]

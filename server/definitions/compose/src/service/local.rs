@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Reader;
 use super::mounts::Item;
 use crate::context::tidied;
-use crate::{Form, Mount, Problem, Result, Summary, Writable, files_name, folder_name};
+use crate::{Form, Mount, Problem, Result, Summary, Writable, files_name, folder_name, project};
 
 /// How all services together mount one path.
 #[derive(Debug, Clone, Copy, Default)]
@@ -69,14 +69,25 @@ impl<'b> Reader<'_, 'b> {
         let (name, ties) = (folder_name(relative), &self.cx.input.ties);
         let is_last = |path: &str, name: &str| path.rsplit('/').next() == Some(name);
         let is_copy = |(it, _): (Mount<'_>, _)| it.form == Form::Copy && it.name == name;
+        let has_copies =
+            ties.iter().any(|it| it.volume.is_none() && is_last(&it.app, &self.service.id));
+        // Nobody keeps track of writes to a volume that has outlived its project.
+        let (input, group) = (self.cx.input, project::group(self.cx));
+        let is_left = !has_copies
+            && input.members().flat_map(Mount::all).all(|it| it.0.name != name)
+            && input
+                .volumes
+                .iter()
+                .any(|it| Some(it.group()) == group.as_ref() && it.name() == name);
         let writable = Writable {
             needs_name: is_shared || self.service.kind.is_job(),
             is_spread: self.is_spread(),
-            // Without a tree, nobody keeps track of writes.
-            has_written_volume: self.deployed_volumes(&name).iter().any(|it| it.0.tree.is_none())
+            // Nor to one without a tree.
+            has_written_volume: is_left
+                || self.deployed_volumes(&name).iter().any(|it| it.0.tree.is_none())
                 || ties.iter().flat_map(|it| &it.volume).any(|it| is_last(it, &name)),
             has_written_copies: self.deployed().is_some_and(|it| Mount::all(it).any(is_copy))
-                && ties.iter().any(|it| it.volume.is_none() && is_last(&it.app, &self.service.id)),
+                && has_copies,
         };
         // A checkout that lacks the folder, such as that of a colleague, says nothing about its files.
         let deployed = self.cx.input.members().flat_map(Mount::all);

@@ -130,6 +130,17 @@ fn scaling_does_not_part_a_service_from_what_it_has_written() {
 }
 
 #[test]
+fn replicas_find_the_volume_that_their_project_has_left() {
+    let text = file("scale: 2, volumes: ['./site:/s']");
+    let with_volume = |before, path| {
+        after(before, &text, |it| it.volumes.push(VolumePath::parse(path).unwrap())).mounts("a")
+    };
+    assert_eq!(with_volume(None, "/shop/folder.site"), ["volume:folder.site@"]);
+    assert_eq!(with_volume(None, "/blog/folder.site"), ["copy:folder.site@"]);
+    assert_eq!(with_volume(Some(&fresh(&text)), "/shop/folder.site"), ["copy:folder.site@"]);
+}
+
+#[test]
 fn a_project_of_an_earlier_release_gets_the_same_definitions_and_keeps_its_volumes() {
     let text = file("volumes: ['./site:/s', './key:/k:ro', './data:/d']");
     let volume = json!({"containerPath": "/d", "hostPath": "volume:folder.data", "mode": "RW"});
