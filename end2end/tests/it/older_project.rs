@@ -67,6 +67,7 @@ async fn a_project_of_0_22_runs_on_and_its_next_deploy_keeps_the_data_of_its_vol
 
     succeeds(&shell, &deploy).await?;
     ensure!(tasks(&cluster).await? == after, "an unchanged file has restarted a service");
-    succeeds(&shell, "ekiden app restart shop/db").await?;
+    succeeds(&shell, "ekiden app rollback /shop --timeout 90s").await?;
+    ensure!(tasks(&cluster).await?[0] != after[0], "db was not rolled back");
     has_all_data(&shell).await
 }

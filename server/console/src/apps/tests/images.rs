@@ -16,7 +16,7 @@ use super::{AppsConsole, Arc, ChangeFeed, Core, Mutex, Router, StatusCode, apps_
 
 const PIN: Digest = Digest([1; 32]);
 
-type Asked = Arc<Mutex<Vec<String>>>;
+pub(super) type Asked = Arc<Mutex<Vec<String>>>;
 
 fn answer(image: &str, has_store: bool) -> Response {
     let refusal = |status, message| (status, Json(json!({"message": message}))).into_response();
@@ -30,7 +30,7 @@ fn answer(image: &str, has_store: bool) -> Response {
         .into_response()
 }
 
-fn console(core: &Arc<Core>, has_store: bool) -> (AppsConsole, Asked) {
+pub(super) fn console(core: &Arc<Core>, has_store: bool) -> (AppsConsole, Asked) {
     let asked = Asked::default();
     let noted = Arc::clone(&asked);
     let look_up = move |Json(Lookup { image, .. })| {

@@ -273,7 +273,7 @@ secrets: {key: {file: key.txt}}";
 #[tokio::test]
 async fn the_files_of_a_project_from_an_earlier_release_become_trees() {
     let (core, text) =
-        (Core::new(), "services: {a: {image: i, volumes: ['./site:/s:ro', './data:/d']}}");
+        (Core::new(), "services: {a: {image: db, volumes: ['./site:/s:ro', './data:/d']}}");
     let mut earlier = core.propose(file(text, json!({}))).await;
     let mut posted: Value = json(&earlier.request.unwrap().1);
     let app = &mut posted["group"]["apps"][0];
@@ -282,7 +282,9 @@ async fn the_files_of_a_project_from_an_earlier_release_become_trees() {
     app["container"]["volumes"] = json!([{"containerPath": "/d", "hostPath": "volume:folder.data", "mode": "RW", "persistent": {"size": 1_024}}]);
     earlier.request = Some(("PUT".to_owned(), posted.to_string()));
     core.send(&earlier);
-    let Proposal { uploads, unmounted, drift, .. } = core.propose(file(text, json!({}))).await;
+    let (console, _) = images::console(&core, true);
+    let Proposal { uploads, unmounted, drift, .. } =
+        console.proposal(draft(file(text, json!({})))).await.unwrap();
     let all =
         uploads.iter().map(|it| (&*it.name, Vec::from_iter(it.texts.values().map(String::as_str))));
     assert_eq!(Vec::from_iter(all), [("site", vec!["hello"]), ("folder.data", vec![])]);

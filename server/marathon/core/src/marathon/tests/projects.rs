@@ -317,7 +317,8 @@ fn a_rollback_does_not_take_a_service_off_the_data_of_its_images_volume() {
     world.up(db("old", 2, json!([]), json!({})));
     let labels = json!({wire::projects::IMAGE_VOLUMES_LABEL: r#"["/data"]"#});
     let first = world.up(db("new", 1, place, labels));
-    world.roll_back(&first);
+    let rollback = GroupChange::Rollback(Moment::Before(first.version));
+    deploying(world.try_group("/shop", rollback, true).unwrap()).unwrap();
     let spec = &world.core.state.tree.get(&id("/shop/db")).unwrap().spec;
     assert_eq!((&*spec.workload().image().unwrap().image, spec.instances()), ("old", 1));
     assert_eq!(Vec::from_iter(spec.single_writer_volumes().iter().map(|it| it.0)), ["db.data"]);
