@@ -55,7 +55,7 @@ pub struct Report {
     pub jobs: Vec<(String, Status)>,
     /// The same for its volumes.
     pub leases: Vec<(VolumeId, LeaseStatus)>,
-    /// Compat: agents before 0.24.0 ignore inspections, and cannot read a request with [`Order::List`] or [`Order::Check`].
+    /// Always true. Masters of 0.32.0 do not wait for the findings of an agent that does not say so.
     #[serde(default)]
     pub inspects: bool,
     /// Those of an inspection that has just ended.
@@ -214,9 +214,11 @@ pub enum Order {
         /// The parts of those that go.
         #[serde(default)]
         forget: Vec<String>,
-        /// Compat: agents before 0.23.0 require this and `keep`, and delete all other snapshots up to this id. It is 0.
+        /// Always 0, and without effect. Agents of 0.32.0 cannot read an order that lacks this or `keep`.
+        #[serde(default)]
         up_to: i64,
-        /// Empty; see `up_to`.
+        /// Always empty.
+        #[serde(default)]
         keep: Vec<String>,
     },
     /// Copy the volumes as they are, for a move.

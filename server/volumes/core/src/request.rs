@@ -241,11 +241,8 @@ pub enum CopyRefusal {
         "this cluster has been restored, and only reads the off-site repository; if the old cluster is gone, run `ekiden offsite confirm`"
     )]
     Rehearsal,
-    #[error("the agent {0} cannot check repositories; start it with version 0.24.0 or later")]
-    OldAgent(String),
-    #[error(
-        "the agent {0} cannot import or export; it must be running, with version 0.25.0 or later"
-    )]
+
+    #[error("the agent {0} does not answer, so it cannot import or export; start it")]
     NoStreams(String),
     #[error(
         "this is one of several volumes of an instance, which are replaced or named only together; export it, and import it into a named volume"

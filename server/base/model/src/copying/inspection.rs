@@ -72,7 +72,7 @@ pub struct Findings {
     pub repositories: Vec<String>,
     /// Where it serves those.
     pub place: Place,
-    /// Compat: agents before 0.25.0 cannot read a request with an import or an export.
+    /// Always true. Masters of 0.32.0 refuse imports and exports on an agent that does not say so.
     #[serde(default)]
     pub has_streams: bool,
 }

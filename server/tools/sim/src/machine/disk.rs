@@ -90,7 +90,7 @@ impl World {
         let held = self.repositories.keys().filter(|(at, _)| *at == place);
         let repositories = held.map(|(_, name)| name.clone()).collect();
         let findings =
-            Findings { id: inspection.id, volumes, repositories, place, has_streams: false };
+            Findings { id: inspection.id, volumes, repositories, place, has_streams: true };
         self.enqueue_for_agent(machine, Command::Inspected(framework, findings));
     }
 }

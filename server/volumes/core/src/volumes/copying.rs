@@ -240,9 +240,9 @@ impl Volumes {
             Some(Status::Ended(result)) => {
                 Some(result.clone().map_err(|problem| format!("{host}: {problem}")))
             }
-            _ if self.silence_of(agent) >= JOB_PATIENCE => Some(Err(format!(
-                "the agent {host} does not answer; it is down, or its version is older than 0.15.0"
-            ))),
+            _ if self.silence_of(agent) >= JOB_PATIENCE => {
+                Some(Err(format!("the agent {host} does not answer; see whether it runs")))
+            }
             Some(Status::Running(_) | Status::Pausing) | None => None,
         };
         let case = self.copying.case(label);

@@ -40,13 +40,6 @@ impl Volumes {
         self.note_repositories(agent, findings);
     }
 
-    /// Goes by the record of a set whose agent is too old to say more.
-    pub(super) fn trust_record(&mut self, label: &InstanceId) {
-        let Some(mut set) = self.set(label).map(Arc::unwrap_or_clone) else { return };
-        (set.disk.is_unheard, set.disk.fault) = (false, None);
-        self.store(set);
-    }
-
     /// Makes a record for a set that has none. The next inspection fills it in.
     fn discover(&mut self, agent: &AgentId, description: Description, found: &Found<'_>) {
         let Description { label, owner, role, volumes, created_at, .. } = description;

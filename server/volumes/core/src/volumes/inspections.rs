@@ -23,7 +23,7 @@ const SHORT_INTERVAL: Duration = Duration::from_secs(2);
 const NEW_INTERVAL: Duration = Duration::from_millis(200);
 /// What each set adds to the time between two renewals of a description, so that the masters' writes stay few.
 const RENEWAL_PER_SET: Duration = Duration::from_millis(300);
-/// How long a launch waits for an agent that does not have the set, or that is too old to answer.
+/// How long a launch waits for an agent that does not have the set, or that never answers, as Apache's do.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
@@ -41,8 +41,7 @@ pub(super) struct Inspections {
 #[derive(Debug, Default)]
 pub(super) struct Inspected {
     pub(super) host: Arc<str>,
-    /// Whether its version knows inspections; `None` until it has answered one.
-    pub(super) is_able: Option<bool>,
+    pub(super) has_answered: bool,
     pub(super) open: Option<Open>,
     renewal_due: Instant,
 }
@@ -68,8 +67,8 @@ impl Inspections {
         }
     }
 
-    pub(super) fn is_able(&self, agent: &AgentId) -> Option<bool> {
-        self.agents.get(agent)?.is_able
+    pub(super) fn has_answered(&self, agent: &AgentId) -> bool {
+        self.agents.get(agent).is_some_and(|it| it.has_answered)
     }
 
     fn is_awaited_by(&self, set: &VolumeSet) -> bool {
@@ -124,8 +123,7 @@ impl Volumes {
     pub(super) fn inspect_again(&mut self, agent: &AgentId) {
         self.inspect(agent, None);
         let known = self.inspections.agents.get_mut(agent);
-        let Some(known) = known.filter(|it| it.is_able == Some(true) && it.renewal_due <= self.now)
-        else {
+        let Some(known) = known.filter(|it| it.has_answered && it.renewal_due <= self.now) else {
             return;
         };
         let sets = u32::try_from(self.by_label.len()).unwrap_or(u32::MAX);
@@ -214,36 +212,26 @@ impl Volumes {
     }
 
     /// Takes the part of a report that concerns inspections.
-    pub(super) fn inspected(&mut self, agent: &AgentId, is_able: bool, findings: Option<Findings>) {
+    pub(super) fn inspected(&mut self, agent: &AgentId, findings: &Findings) {
         let Some(known) = self.inspections.agents.get_mut(agent) else { return };
-        let id = findings.as_ref().map(|it| it.id);
+
         let is_answered =
-            |it: &mut Open| it.sent.as_ref().is_some_and(|(it, _)| !is_able || Some(it.id) == id);
+            |it: &mut Open| it.sent.as_ref().is_some_and(|(it, _)| it.id == findings.id);
         let Some(Open { sent: Some((_, asked)), .. }) = known.open.take_if(is_answered) else {
             return;
         };
-        known.is_able = Some(is_able);
-        match &findings {
-            Some(Findings { has_streams: true, place: Place::Agent(address), .. }) => {
-                self.inventory.addresses.insert(agent.clone(), address.clone())
-            }
-            Some(_) | None => self.inventory.addresses.remove(agent),
-        };
-        match findings {
-            Some(findings) => self.believe(agent, &asked, &findings),
-            None => asked.iter().for_each(|it| self.trust_record(it)),
+        known.has_answered = true;
+        if let Place::Agent(address) = &findings.place {
+            self.inventory.addresses.insert(agent.clone(), address.clone());
         }
+        self.believe(agent, &asked, findings);
         self.settle_successions();
         let sets = self.sets_on(agent);
         let is_troubled = sets
             .iter()
             .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
         if !sets.is_empty() {
-            let is_making = sets.iter().any(|it| is_new_name(it));
-            if is_making && !is_able {
-                self.survey();
-            }
-            let interval = if is_making && is_able {
+            let interval = if sets.iter().any(|it| is_new_name(it)) {
                 NEW_INTERVAL
             } else if is_troubled {
                 SHORT_INTERVAL

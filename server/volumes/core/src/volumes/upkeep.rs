@@ -186,8 +186,7 @@ impl Volumes {
             (set.agent, set.host) = (offer.agent.clone(), Arc::clone(&offer.host));
             set.attributes = Arc::clone(&offer.attributes);
             // The master offers new volumes before their agent has them, which it may never do.
-            let is_inspected =
-                is_name && set.is_held() && self.inspections.is_able(&set.agent) != Some(false);
+            let is_inspected = is_name && set.is_held();
             set.is_confirmed |= set.lifecycle != Lifecycle::Incoming && !is_inspected;
             if reserved.rest.is_empty() {
                 set.footprint = [Scalar::ZERO; 3];

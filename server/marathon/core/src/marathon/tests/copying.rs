@@ -164,8 +164,7 @@ impl World {
         for (_, job) in self.copy_jobs() {
             if let Order::Take { .. } = job.order {
                 taken.insert(job.id.clone());
-            } else if let Order::Thin { forget, up_to, .. } = &job.order {
-                assert_eq!(*up_to, 0, "an older agent would delete what it is not told to keep");
+            } else if let Order::Thin { forget, .. } = &job.order {
                 forgotten.extend(forget.iter().cloned());
             }
         }

@@ -17,7 +17,7 @@ impl Volumes {
     pub(super) fn begin_due_check(&mut self, set: &VolumeSet) -> bool {
         let is_possible = set.is_held()
             && !self.inventory.is_lost(set)
-            && self.inspections.is_able(&set.agent) == Some(true);
+            && self.inspections.has_answered(&set.agent);
         let series = set.copies.series.as_ref().filter(|it| is_possible && !it.taken.is_empty());
         let last = series.map(|it| it.checked_at.unwrap_or(it.since.as_millis()));
         let is_due = last.is_some_and(|it| self.has_waited(&set.label, it, INTERVAL));

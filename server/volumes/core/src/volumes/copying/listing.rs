@@ -107,20 +107,18 @@ impl Volumes {
         let (own, others) =
             (agents.get_key_value(&set.agent), agents.iter().filter(|it| *it.0 != set.agent));
         let all = own.filter(|_| !self.inventory.is_lost(set)).into_iter().chain(others).chain(own);
-        let mut answering = all.filter(|(id, it)| it.is_able != Some(false) && !self.is_fenced(id));
-        match answering.next().map(|(id, it)| (id.clone(), it.is_able)) {
-            Some((agent, Some(_))) => {
+        let mut answering = all.filter(|(id, _)| !self.is_fenced(id));
+        match answering.next().map(|(id, it)| (id.clone(), it.has_answered)) {
+            Some((agent, true)) => {
                 let order = Order::List { at: series.unlisted.clone(), parts: set.volumes.len() };
                 let id = format!("{}/list-{}-{}", series.id, series.listed_at, set.label);
                 let (host, job) = (self.host_of(&agent), super::job(id, &series.id, None, order));
                 return self.pursue(&set.label, (&agent, &host), job);
             }
-            Some((agent, None)) => self.inspect(&agent, None),
+            Some((agent, false)) => self.inspect(&agent, None),
             None if agents.is_empty() => {}
             None => {
-                return Some(
-                    Err("no agent of version 0.24.0 or later answers; add one".to_owned()),
-                );
+                return Some(Err("no agent answers; start one".to_owned()));
             }
         }
         self.timers.arm_by(self.now + POLL, Timer::Copies(set.label.clone()));

@@ -146,9 +146,6 @@ impl Volumes {
         self.inventory.check_usable(set)?;
         let series = set.copies.series.as_ref().filter(|it| !it.taken.is_empty());
         match series.ok_or(CopyRefusal::NoSnapshots)?.reading {
-            _ if self.inspections.is_able(&set.agent) == Some(false) => {
-                Err(CopyRefusal::OldAgent(set.host.to_string()))?
-            }
             Some(Reading::Verify) => {}
             Some(Reading::List | Reading::Check) | None => self.begin_check(set, Reading::Verify),
         }

@@ -135,7 +135,9 @@ impl Volumes {
         if (is_new || is_back) && !talk.sent.leased.is_empty() {
             self.copying.talks.hasten(agent);
         }
-        self.inspected(agent, report.inspects, report.findings);
+        if let Some(findings) = &report.findings {
+            self.inspected(agent, findings);
+        }
     }
 
     /// Has an agent delete a repository, whenever it can be reached.
