@@ -231,7 +231,10 @@ impl Content {
     fn sources_of(&self, asker: &AgentId, root: &Digest) -> Option<Result<Vec<String>, String>> {
         let others = self.state.sources(root).filter(|(id, _)| *id != asker);
         let addresses = Vec::from_iter(others.map(|(_, it)| it.address.to_string()));
-        if !addresses.is_empty() {
+        // A copy may have reached the asker while its launch has been waiting, and no other agent need ever get one.
+        let mut holders = self.state.live_holders(root).peekable();
+        let is_only_holder = holders.peek().is_some() && holders.all(|(id, _)| id == asker);
+        if !addresses.is_empty() || (is_only_holder && self.is_complete && !self.state.is_calling) {
             return Some(Ok(addresses));
         }
         let may_come = !self.is_complete

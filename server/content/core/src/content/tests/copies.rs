@@ -125,6 +125,16 @@ fn a_request_stays_short_however_much_has_to_be_copied() {
 }
 
 #[test]
+fn the_only_holder_gets_an_answer_to_its_own_want() {
+    let (mut world, only) = (World::of(&["a"]), agent("a"));
+    world.deploy(A);
+    world.machine(&only).wants = vec![A];
+    world.list(std::slice::from_ref(&only), true);
+    let (_, request) = world.requests.last().unwrap();
+    assert_eq!(request.sources, [(A, Ok(Vec::new()))]);
+}
+
+#[test]
 fn a_want_gets_the_holders_nothing_while_they_are_unheard_and_else_the_cure() {
     let mut world = World::of(&["a", "b"]);
     world.deploy(A);
