@@ -115,6 +115,14 @@ pub(crate) fn confirm(question: &str, otherwise: &str) -> Result<()> {
     Ok(())
 }
 
+/// Keeps the file that a command is about to replace, and says where.
+pub(crate) fn move_aside(path: &std::path::Path) -> io::Result<()> {
+    if let Some(kept) = host::durable::move_aside(path)? {
+        note(&format!("{} existed, and is {} now.", path.display(), kept.display()));
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -16,7 +16,7 @@ use model::PathId;
 use volumes_core::copies::check_protection;
 use wire::volumes::{
     DEFAULT_PROTECTION_PATH, Give, Key, List, Move, PATH, PROTECTION_PATH, Protection, Restore,
-    Snapshots, Volume,
+    Snapshots, State, Volume,
 };
 
 use self::work::{Work, begin};
@@ -87,7 +87,7 @@ pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<
         VolumeCommand::Cancel(it) => {
             call_each(client, &it.volume, "/cancel").await.map(|()| "Cancelled.\n".to_owned())
         }
-        VolumeCommand::Remove(it) => remove(client, &it.volume).await,
+        VolumeCommand::Remove { of, yes } => remove(client, &of.volume, yes).await,
         VolumeCommand::Protect(change) => protect(client, change).await,
         VolumeCommand::Key { of, format } => {
             let path = url(&find(client, &of.volume).await?, "/key");
@@ -163,8 +163,22 @@ async fn call_each(client: &Client, which: &str, action: &str) -> Result<()> {
     outcomes.into_iter().reduce(Result::or).unwrap_or(Ok(()))
 }
 
-async fn remove(client: &Client, which: &str) -> Result<String> {
+async fn remove(client: &Client, which: &str, is_confirmed: bool) -> Result<String> {
     let volume = find(client, which).await?;
+    if matches!(volume.state, State::Kept { .. }) && !is_confirmed {
+        let what = format!(
+            "the volume `{}` of {} on {}",
+            inert(&volume.name),
+            volume.app,
+            inert(&volume.host)
+        );
+        crate::output::confirm(
+            &format!("Delete {what} for good, with its snapshots on agents?"),
+            &format!(
+                "this deletes {what} for good, and there is no terminal to ask on; confirm with --yes"
+            ),
+        )?;
+    }
     client.call(Method::DELETE, &url(&volume, ""), Vec::new()).await?;
     let kept = list(client, None).await?.into_iter().find(|it| it.id == volume.id);
     Ok(match (volume.path.filter(|_| volume.state.is_held()), kept) {

@@ -153,11 +153,11 @@ async fn volumes_are_copied_moved_and_restored_although_agents_die_at_every_step
     ensure!(notes == ["before", "after"], "restored and replaced: {notes:?}");
 
     let kept = site.volumes("/db", "kept").await?.into_iter().find(|it| it["reason"] == "moved");
-    site.volume(&[
-        "remove",
-        &kept.context("nothing is kept")?["id"].as_str().unwrap_or_default()[..8],
-    ])
-    .await?;
+    let kept = kept.context("nothing is kept")?;
+    let id = &kept["id"].as_str().unwrap_or_default()[..8];
+    let unconfirmed = site.volume(&["remove", id]).await;
+    ensure!(unconfirmed.is_err_and(|error| error.to_string().contains("confirm with --yes")));
+    site.volume(&["remove", id, "--yes"]).await?;
     until("the old copy is deleted", TIMEOUT, async || {
         ensure!(!first.exists() && !site.volume(&["list"]).await?.contains("moved"));
         Ok(())

@@ -38,6 +38,18 @@ pub fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<File> {
     Ok(file)
 }
 
+/// Renames a file that is in the way to the first free one of `NAME.~1~`, `NAME.~2~` and so on, as `mv --backup=numbered` does.
+/// Returns that name, or `None` if there is no such file.
+///
+/// # Errors
+/// If the file cannot be renamed.
+pub fn move_aside(path: &Path) -> io::Result<Option<PathBuf>> {
+    let mut names = (1_u32..).map(|number| path.with_added_extension(format!("~{number}~")));
+    let free =
+        path.is_file().then(|| names.find(|name| name.symlink_metadata().is_err())).flatten();
+    free.map(|name| fs::rename(path, &name).map(|()| name)).transpose()
+}
+
 /// Syncs a folder, so that the creation, renaming and removal of its files are durable.
 pub fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
@@ -102,5 +114,21 @@ mod tests {
     fn a_bare_file_name_is_in_the_current_folder() {
         assert_eq!(folder_of(Path::new("secret")), Path::new("."));
         assert_eq!(folder_of(Path::new("/secret")), Path::new("/"));
+    }
+
+    #[test]
+    fn a_file_that_is_moved_aside_replaces_no_other() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.tar");
+        assert_eq!(move_aside(&path).unwrap(), None);
+        for content in ["first", "second"] {
+            fs::write(&path, content).unwrap();
+            move_aside(&path).unwrap();
+        }
+        let read = |name| fs::read_to_string(folder.path().join(name)).ok();
+        assert_eq!(
+            ["a.tar", "a.tar.~1~", "a.tar.~2~"].map(read),
+            [None, Some("first".into()), Some("second".into())]
+        );
     }
 }

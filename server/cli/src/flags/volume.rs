@@ -129,7 +129,13 @@ pub enum VolumeCommand {
     Cancel(Chosen),
     /// Ends a named volume, whose data is kept for a while. Deletes a kept volume for good, with its snapshots on agents.
     #[command(alias = "rm")]
-    Remove(Chosen),
+    Remove {
+        #[command(flatten)]
+        of: Chosen,
+        /// Deletes a kept volume without asking.
+        #[arg(long, short)]
+        yes: bool,
+    },
     /// Shows how a named volume or the data of an app is protected, and changes what the flags name.
     Protect(Protect),
     /// Prints the name and the password of the repository with a volume's snapshots, for use with restic.

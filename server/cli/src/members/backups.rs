@@ -16,7 +16,15 @@ use zookeeper_core::StateMachine;
 /// How long `recover` waits for a machine that is supposed to be gone.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Marathon's id in Mesos lasts as long as its cluster, also through a restore.
+const CLUSTER_RECORD: &str = "/marathon/framework";
+
+/// Only an earlier backup of the same cluster is replaced.
 pub(super) fn save(file: &Path, backup: &[u8]) -> Result<String> {
+    if !coordination::backups_agree(file, backup, CLUSTER_RECORD) {
+        crate::output::move_aside(file)
+            .with_context(|| format!("cannot rename {}", file.display()))?;
+    }
     durable::replace(file, backup, durable::PRIVATE)
         .with_context(|| format!("cannot write {}", file.display()))?;
     Ok(format!("wrote {} bytes to {}\n", backup.len(), file.display()))

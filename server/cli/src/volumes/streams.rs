@@ -23,7 +23,7 @@ use super::engine::EngineVolume;
 use super::{choose, choose_all, creation, list, tables, url};
 use crate::Client;
 use crate::flags::{Files, NewDisk};
-use crate::output::note;
+use crate::output::{move_aside, note};
 use crate::progress::Progress;
 
 /// The answer to an import begins only when all of it has arrived.
@@ -181,7 +181,7 @@ fn sink(Files { local, docker }: Files) -> Result<Sink> {
     }
 }
 
-/// The file appears only when it is whole, so a failure spares an earlier export.
+/// The file appears only when it is whole, so a failure leaves an earlier export where it is.
 fn save(from: &mut dyn Read, path: &Path) -> io::Result<()> {
     let part: PathBuf = path.with_extension("tar.part");
     durable::remove_if_exists(&part)?;
@@ -189,6 +189,7 @@ fn save(from: &mut dyn Read, path: &Path) -> io::Result<()> {
         File::options().write(true).create_new(true).mode(durable::PRIVATE).open(&part)?;
     let saved = io::copy(from, &mut file)
         .and_then(|_| file.sync_all())
+        .and_then(|()| move_aside(path))
         .and_then(|()| fs::rename(&part, path));
     saved.inspect_err(|_| drop(fs::remove_file(&part)))
 }

@@ -66,6 +66,13 @@ pub(crate) fn decode(backup: &Path) -> Result<Image, RestoreError> {
     Ok(image)
 }
 
+/// Whether `file` is a backup too, and agrees with `backup` in the record at `path`.
+pub fn backups_agree(file: &Path, backup: &[u8], path: &str) -> bool {
+    let record = |image: Image| image.state.platform().get(path).map(|record| record.value.clone());
+    let Ok(old) = decode(file) else { return false };
+    format::read(file, NO_CLUSTER, backup).is_ok_and(|new| record(new) == record(old))
+}
+
 /// Restores a backup into an empty data folder, and returns the restored state. A node that is started on that folder
 /// bootstraps a new cluster from it, with the records that `amend` returns. Blocks on disk I/O.
 ///

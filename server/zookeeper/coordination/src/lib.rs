@@ -43,7 +43,7 @@ mod submitter;
 mod subscription;
 mod ticks;
 
-pub use backup::{RestoreError, restore};
+pub use backup::{RestoreError, backups_agree, restore};
 pub use clients::Clients;
 pub use cluster::{Cluster, ClusterError, EntryId, FormerMember, Member, Progress, Role};
 pub use config::{Config, Masters, SEGMENT_BYTES, SNAPSHOT_LOG_BYTES};
