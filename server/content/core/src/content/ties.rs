@@ -34,14 +34,13 @@ impl Content {
         let unwritten = volumes.iter().filter(|it| it.state != Writes::Some);
         let unwritten = BTreeSet::from_iter(unwritten.map(|it| it.id.clone()));
         if unwritten.is_empty() {
-            return self.forget_unwritten(agent);
-        }
-        if self.state.unwritten.get(agent) != Some(&unwritten) {
+            self.forget_unwritten(agent);
+        } else if self.state.unwritten.get(agent) != Some(&unwritten) {
             let record = Unwritten { era: self.era, volumes: unwritten.clone() };
             self.persist(Path::Unwritten(agent.clone()).put(record));
             self.state.unwritten.insert(agent.clone(), unwritten);
         }
-        self.effects.push(Effect::Seeded(agent.clone(), volumes));
+        self.effects.extend((!volumes.is_empty()).then(|| Effect::Seeded(agent.clone(), volumes)));
     }
 
     pub(super) fn note_copies(&mut self, agent: &AgentId, copies: Vec<Copies>) {

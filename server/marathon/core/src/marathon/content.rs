@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use content_core::{Change, Content, Effect, Member, Needs};
 use model::content::Digest;
-use model::content::messages::Writes;
+
 use model::copying::ROLE;
 use model::lacks::Lack;
 use model::{AgentId, AppId, Role};
@@ -62,9 +62,7 @@ impl Marathon {
             Effect::Tell(agent, request) => self.call(Call::Content { agent, request }),
             Effect::WantOffers => self.revive_for_copies(),
             Effect::Seeded(agent, volumes) => {
-                let is_untouched =
-                    |id: &_| volumes.iter().any(|it| it.id == *id && it.state == Writes::None);
-                self.with_volumes(|it| it.delete_given_up(&agent, is_untouched));
+                self.with_volumes(|it| it.settle_given_up(&agent, &volumes))
             }
             Effect::ReviewTies(agent) => self.review_ties(&agent),
         }

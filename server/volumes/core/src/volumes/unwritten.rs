@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use model::content::messages::{Seeded, Writes};
 use model::{AgentId, AppId, VolumeId};
 use run_spec::RunSpec;
 use wire::volumes::Reason;
@@ -96,11 +97,27 @@ impl Volumes {
         !self.given_up_on(agent).is_empty()
     }
 
-    /// Deletes those of them whose volumes `is_untouched` accepts.
-    pub fn delete_given_up(&mut self, agent: &AgentId, is_untouched: impl Fn(&VolumeId) -> bool) {
+    /// Deletes those of them that have no writes. One with writes was given up too early, and is left to a person.
+    pub fn settle_given_up(&mut self, agent: &AgentId, reported: &[Seeded]) {
+        let has = |set: &VolumeSet, state| {
+            let mut own =
+                reported.iter().filter(|seen| set.volumes.iter().any(|it| it.id == seen.id));
+            own.any(|seen| seen.state == state)
+        };
         for set in self.given_up_on(agent) {
-            if set.volumes.iter().all(|it| is_untouched(&it.id)) {
+            if has(&set, Writes::None) {
                 self.delete(&set);
+            }
+        }
+        for set in self.sets_on(agent) {
+            if set.is_given_up && set.reason() == Some(Reason::Replaced) && has(&set, Writes::Some)
+            {
+                tracing::warn!(
+                    "{} on {} has writes that were not known when it was made anew",
+                    set.owner,
+                    set.host
+                );
+                self.keep(&set, Reason::Lost);
             }
         }
     }

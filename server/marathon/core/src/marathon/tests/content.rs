@@ -185,9 +185,23 @@ fn an_unwritten_folder_is_made_anew_when_its_machine_is_lost_and_deleted_when_th
     world.switch_on(&home);
     world.wait(15);
     assert_eq!(world.running_on(), [world.named("site").agent.as_str()]);
-    for (state, kept) in [(Writes::NoneSoFar, 1), (Writes::Some, 1), (Writes::None, 0)] {
+    for (state, kept) in [(Writes::NoneSoFar, 1), (Writes::None, 0)] {
         world.store_reports(&home, report(state));
         assert_eq!(world.given_up(), kept, "{state:?}");
+    }
+}
+
+#[test]
+fn a_write_that_was_not_known_when_a_folder_was_made_anew_is_kept_for_a_person() {
+    let (mut world, home, report) = World::with_folder(Writes::NoneSoFar);
+    let old = world.named("site").volumes[0].uuid().to_owned();
+    world.switch_off(&home);
+    world.wait(15);
+    world.switch_on(&home);
+    world.wait(15);
+    for state in [Writes::Some, Writes::None] {
+        world.store_reports(&home, report(state));
+        assert_eq!(world.why_kept(&old), Some(Reason::Lost), "{state:?}");
     }
 }
 
