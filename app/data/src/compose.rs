@@ -87,6 +87,12 @@ pub struct Plan {
     pub unread: Vec<String>,
     #[serde(default)]
     pub uploads: Vec<Upload>,
+    /// Whether the agents have looked for one of the images in vain.
+    #[serde(default)]
+    pub lacks_image: bool,
+    /// Where the project would start empty beside the data of one that has been taken down.
+    #[serde(default)]
+    pub left_behind: Vec<wire::volumes::LeftBehind>,
     /// The compose files of the folder, once they could be translated. A project that exists is given these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<wire::projects::Source>,

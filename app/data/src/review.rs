@@ -23,6 +23,9 @@ pub struct Review {
     /// The app's strategy, which says how instances are replaced.
     #[serde(default)]
     pub strategy: wire::strategy::Strategy,
+    /// Where the app would start empty beside its data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_behind: Vec<wire::volumes::LeftBehind>,
 }
 
 /// A running task that may be killed by the update.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::changes::{AppPreview, Kind};
+use crate::volumes::LeftBehind;
 
 /// The id of a group follows.
 pub const PATH: &str = "/ekiden/v1/projects";
@@ -126,6 +127,9 @@ pub struct Plan {
     pub volumes: Vec<String>,
     /// The running deployments that stand in the way, unless the request has `force=true`.
     pub locked_by: Vec<String>,
+    /// Where programs would start empty beside their data. The request needs a `data` that settles each.
+    #[serde(default)]
+    pub left_behind: Vec<LeftBehind>,
     /// That of the group. A request with `revision=` is refused if the group has another by then.
     #[serde(default)]
     pub revision: String,

@@ -3,10 +3,12 @@
 //! Times are in milliseconds since the Unix epoch; sizes are in MiB.
 
 mod copies;
+mod left_behind;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::copies::*;
+pub use self::left_behind::*;
 
 /// `GET` returns [`List`], on Marathon's port. `app=ID` narrows it to an app or a group.
 pub const PATH: &str = "/ekiden/v1/volumes";
@@ -120,6 +122,8 @@ impl State {
 pub enum Reason {
     /// The app was destroyed, or the named volume deleted.
     Destroyed,
+    /// A file has left the app out, a rollback has removed it, or its project was taken down without its volumes.
+    Omitted,
     /// The instance was wiped.
     Wiped,
     /// Another volume was given to the app in its place, or a snapshot was restored.
@@ -135,6 +139,11 @@ pub enum Reason {
 }
 
 impl Reason {
+    /// Whether its app has been removed, and gets the volume back if that is undone.
+    pub const fn is_removal(self) -> bool {
+        matches!(self, Self::Destroyed | Self::Omitted)
+    }
+
     /// Whether such a volume is deleted when its time is up: a person has given it up, or all of it is elsewhere too.
     pub const fn expires(self) -> bool {
         matches!(self, Self::Destroyed | Self::Wiped | Self::Moved | Self::Restored)

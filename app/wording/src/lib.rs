@@ -22,6 +22,7 @@ pub mod domains;
 pub mod format;
 pub mod jobs;
 mod lang;
+pub mod left_behind;
 pub mod phrases;
 pub mod scaling;
 pub mod schedules;

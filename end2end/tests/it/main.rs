@@ -43,6 +43,7 @@ mod log_viewer;
 mod logs;
 mod manual;
 mod master_killed;
+mod mounts;
 mod names;
 mod offsite;
 mod older_project;

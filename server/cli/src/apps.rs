@@ -9,6 +9,7 @@ pub(crate) mod completion;
 mod compose;
 pub(crate) mod content;
 pub(crate) mod cp;
+mod data;
 mod definition;
 pub(crate) mod deploy;
 mod diff;

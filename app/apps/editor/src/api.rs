@@ -3,6 +3,7 @@
 use console_data::compose::{PATH, Pasted, Plan};
 use kit::api::FailedChange;
 use serde_json::Value;
+use wire::volumes::{DATA_PARAMETER, DataChoice};
 
 /// Changes nothing.
 ///
@@ -16,10 +17,13 @@ pub(crate) async fn plan(pasted: &Pasted) -> Result<Plan, FailedChange> {
 ///
 /// # Errors
 /// Those of the first request that fails.
-pub(crate) async fn create(plan: &Plan) -> Result<Option<String>, FailedChange> {
+pub(crate) async fn create(plan: &Plan, data: DataChoice) -> Result<Option<String>, FailedChange> {
     let mut last = String::new();
     for (path, body) in &plan.requests {
-        last = apps_kit::api::exchange("PUT", path, body).await?;
+        let is_project = path.starts_with(wire::projects::PATH);
+        let query =
+            if is_project { format!("?{DATA_PARAMETER}={}", data.name()) } else { String::new() };
+        last = apps_kit::api::exchange("PUT", &format!("{path}{query}"), body).await?;
     }
     Ok(serde_json::from_str::<Value>(&last)
         .ok()
@@ -35,9 +39,19 @@ pub(crate) async fn project(pasted: &Pasted, plan: Option<&Plan>) -> Option<Stri
     let is_file = wire::compose::run_arguments(&pasted.text).is_none();
     for group in own.into_iter().chain(viewed).filter(|it| is_file && it.len() > 1) {
         let found = apps_kit::api::read(&format!("{}{group}", wire::projects::PATH)).await;
-        if found.is_ok_and(|it| it["source"].is_object()) {
+        let files = found.as_ref().ok().and_then(|project| project["source"]["files"].as_object());
+        let has_name = |text: &Value| text.as_str().and_then(name_in) == name_in(&pasted.text);
+        // A text with another name is another project, whichever is being viewed.
+        let is_meant = |files: &serde_json::Map<_, _>| {
+            own == Some(group) || name_in(&pasted.text).is_none() || files.values().any(has_name)
+        };
+        if files.is_some_and(is_meant) {
             return Some(group.to_owned());
         }
     }
     None
+}
+
+fn name_in(text: &str) -> Option<&str> {
+    text.lines().find_map(|line| line.strip_prefix("name:")).map(str::trim)
 }

@@ -17,6 +17,7 @@ pub mod history;
 pub mod i18n;
 pub mod images;
 pub mod json_editor;
+pub mod left_behind;
 pub mod pod;
 pub mod review;
 pub mod state;

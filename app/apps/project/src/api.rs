@@ -2,10 +2,14 @@
 
 use apps_kit::api::{dry_run, exchange};
 use console_data::escape;
-use console_data::project::{Draft, Fates, PROPOSAL_PATH, ProjectPage, ProjectQuery, Proposal};
+use console_data::project::{
+    Draft, Fates, FolderQuestion, PROPOSAL_PATH, ProjectPage, ProjectQuery, Proposal,
+};
 use kit::api::{FailedChange, Pending};
 use serde::de::DeserializeOwned;
+use wire::content::COMPARE_PATH;
 use wire::projects::{PATH, Plan};
+use wire::volumes::{DATA_PARAMETER, DataChoice};
 
 pub(crate) fn page(query: ProjectQuery) -> Pending<Option<ProjectPage>> {
     #[cfg(feature = "hydrate")]
@@ -40,8 +44,19 @@ pub(crate) async fn deploy(
     group: &str,
     proposal: &Proposal,
     is_forced: bool,
+    data: DataChoice,
 ) -> Result<Option<String>, FailedChange> {
-    let answer: serde_json::Value = send(group, proposal, &format!("force={is_forced}")).await?;
+    for FolderQuestion { request, .. } in &proposal.folders {
+        exchange("POST", COMPARE_PATH, &serde_json::to_string(request).unwrap_or_default()).await?;
+    }
+    // An edit of fields takes no choice, since it renames nothing.
+    let data = if data == DataChoice::Refuse {
+        String::new()
+    } else {
+        format!("&{DATA_PARAMETER}={}", data.name())
+    };
+    let answer: serde_json::Value =
+        send(group, proposal, &format!("force={is_forced}{data}")).await?;
     Ok(answer["deploymentId"].as_str().map(str::to_owned))
 }
 

@@ -3,6 +3,7 @@
 //! **Invariant:** the request that is sent is the one that is shown, with the revision from which it was made. The cluster
 //! refuses it if the group has changed since.
 
+mod choices;
 mod difference;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use leptos::prelude::*;
 use leptos::task::spawn_local;
 use wire::projects::Plan;
 
+use self::choices::Choices;
 use crate::i18n::{self as say, ProjectWords};
 use crate::{Project, api};
 use apps_kit::files::store;
@@ -46,6 +48,7 @@ struct Review {
     project: Project,
     is_file: bool,
     variables: RwSignal<BTreeMap<String, String>>,
+    choices: Choices,
     question: Memo<Option<Draft>>,
     /// The last one stays until the next.
     answer: RwSignal<Option<Answer>>,
@@ -85,9 +88,18 @@ impl Review {
             };
             Some(Draft { group: project.group.get_value(), change, lang: lang.tag().to_owned() })
         });
-        let (answer, failure, is_busy, progress) = Default::default();
-        let this =
-            Self { project, is_file, variables, question, answer, failure, is_busy, progress };
+        let (answer, choices, failure, is_busy, progress) = Default::default();
+        let this = Self {
+            project,
+            is_file,
+            variables,
+            choices,
+            question,
+            answer,
+            failure,
+            is_busy,
+            progress,
+        };
         Effect::new(move |last: Option<()>| {
             let Some(draft) = question.get() else { return };
             this.ask_later(draft, last.map(|()| PAUSE).unwrap_or_default());
@@ -120,13 +132,13 @@ impl Review {
         Some(())
     }
 
-    /// The plan that is shown, if it is that of the present draft and does anything.
+    /// The plan that is shown, if it is that of the present draft, does anything, and has no open question.
     fn ready(self) -> Option<(Proposal, Plan)> {
         let Answer { asked, proposal, plan } = self.answer.get()?;
         let plan = plan?
             .ok()
             .filter(|it| !it.is_empty && self.question.with(|it| it.as_ref() == Some(&asked)))?;
-        Some((proposal, plan))
+        Some((self.choices.answered(proposal, &plan)?, plan))
     }
 
     fn deploy(self, close: Callback<()>) {
@@ -137,6 +149,7 @@ impl Review {
         };
         let Some(asked) = self.question.get_untracked() else { return };
         let (lang, toasts, unsent) = (Boot::here().lang, Toasts::here(), self.project.unsent);
+        let data = self.choices.data.get_untracked();
         self.is_busy.set(true);
         spawn_local(async move {
             let deploying = async {
@@ -145,7 +158,7 @@ impl Review {
                 uploading
                     .await
                     .map_err(|message| FailedChange { message, ..FailedChange::default() })?;
-                api::deploy(&asked.group, &proposal, !plan.locked_by.is_empty()).await
+                api::deploy(&asked.group, &proposal, !plan.locked_by.is_empty(), data).await
             };
             match deploying.await {
                 Ok(deployment) => {
@@ -203,7 +216,9 @@ fn dialog(review: Review, close: Callback<()>) -> AnyView {
     let body = move || match (review.question.with(Option::is_some), review.answer.get()) {
         (false, _) => view! { <p class="muted">{words.nothing_edited}</p> }.into_any(),
         (true, None) => view! { <p class="muted" role="status">{words.comparing}</p> }.into_any(),
-        (true, Some(answer)) => untrack(|| difference::view(review.project, answer)),
+        (true, Some(answer)) => untrack(|| {
+            (review.choices.view(&answer), difference::view(review.project, answer)).into_any()
+        }),
     };
     view! {
         <Dialog title=title size="project-review" on_close=close>

@@ -96,6 +96,7 @@ pub fn outlook(lang: Lang, volume: &Volume, now_ms: u64) -> String {
             let reason = match reason {
                 Reason::Destroyed if is_named => say!(lang, "Deleted", "已删除"),
                 Reason::Destroyed => say!(lang, "Application destroyed", "应用已销毁"),
+                Reason::Omitted => say!(lang, "Application removed", "应用已移除"),
                 Reason::Wiped => say!(lang, "Wiped", "已弃用"),
                 Reason::Replaced => say!(lang, "Replaced", "已被替换"),
                 Reason::Found => say!(lang, "Found on its agent", "在节点上发现"),

@@ -118,7 +118,18 @@ pub struct Proposal {
     pub staying: Vec<String>,
     /// The volumes that a member of the file mounts now, and no longer would.
     pub unmounted: Vec<String>,
+    /// The writable folders whose policy has to be stored before the request is sent.
+    pub folders: Vec<FolderQuestion>,
     pub fit: Option<Fit>,
+}
+
+/// A folder that a program has written to and the deploy would change, or one for which the file has a new policy.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FolderQuestion {
+    /// In the container.
+    pub path: String,
+    /// Without a policy, the user has to choose one.
+    pub request: wire::content::Compare,
 }
 
 impl Proposal {

@@ -22,9 +22,12 @@ pub struct Mounting {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct MountOptions {
-    /// Only this part of the volume is mounted. It has to exist.
+    /// Only this part of the volume is mounted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subpath: Option<Subpath>,
+    /// Whether a missing subpath is made as a folder, like the source of a bind. Otherwise it fails the launch.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub create_subpath: bool,
     /// Whether an empty volume stays empty, although the image has files at its place.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub no_copy: bool,

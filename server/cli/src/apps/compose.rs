@@ -19,6 +19,7 @@ use super::project::{self, Extras};
 use super::{Api, finding};
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
 use crate::output::{inert_lines, warn};
+use crate::volumes::warnings::tell_new;
 
 pub(super) async fn run(
     target: MarathonTarget,
@@ -52,6 +53,7 @@ pub(super) async fn run(
     let definition = Definition::new(project.definition())?;
     release.check(&definition)?;
     release.check_policies(&definition, &flags.folders)?;
+    release.declared = project.policies.clone();
     let included = included.iter().map(|it| trees.locate(it));
     let source = project::source::of(sources, included.collect(), &input.profiles)?;
     let extras = Extras { source, ..extras(&project) };
@@ -59,6 +61,7 @@ pub(super) async fn run(
     if flags.dry_run || flags.waiting.detach {
         return Ok(());
     }
+    Box::pin(tell_new(&api.client, &group, &input.volumes)).await;
     Box::pin(release.tell_ties(&definition)).await;
     Box::pin(addresses::show(api, &project)).await
 }

@@ -22,7 +22,7 @@ use compose::{Form, Mount, task_of};
 use model::PathId;
 use model::content::{Digest, ImageName};
 use serde_json::Value;
-use wire::content::{Claim, Item, Listing, PATH};
+use wire::content::{Claim, FolderPolicy, Item, Listing, PATH};
 
 pub(super) use self::choice::Wish;
 pub(super) use self::names::{own_tag, pushed};
@@ -38,14 +38,16 @@ pub(super) struct Release<'a> {
     pub(super) listing: Listing,
     /// The present definitions of the apps and jobs that it may concern.
     pub(super) deployed: BTreeMap<PathId, Value>,
+    /// The policies that the file has, by the names of their folders. A flag goes before them.
+    pub(super) declared: BTreeMap<String, FolderPolicy>,
     /// The images from the user's engine, by their roots.
     images: BTreeMap<Digest, (docker::Image, Load)>,
 }
 
 impl<'a> Release<'a> {
     pub(super) fn new(api: &'a Api, trees: &'a Trees, listing: Listing) -> Self {
-        let (deployed, images) = Default::default();
-        Self { api, trees, listing, deployed, images }
+        let (deployed, declared, images) = Default::default();
+        Self { api, trees, listing, deployed, declared, images }
     }
 
     /// Whether the store lacks something that the definition brings along.

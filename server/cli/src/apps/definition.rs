@@ -1,6 +1,7 @@
 //! The definition of an app, a pod, a group or a job on its way to a cluster. It stays JSON: only the cluster validates it.
 
 mod file;
+mod folders;
 mod local;
 mod yaml;
 

@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::absolute;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use compose::{Mount, has_unkept_volumes, image_volumes};
+
 use console_data::{AppRow, Fit, Review};
 use http::{Method, StatusCode};
 use marathon_core::difference::between;
-use model::{PathId, VolumePath};
+use model::PathId;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
 use wire::content::Listing;
 use wire::marathon::additions::spell_out;
+use wire::volumes::{DataChoice, LeftBehind};
 
 use super::content::{self, Release, Trees};
 use super::definition::{Definition, Part, Source};
@@ -20,11 +21,11 @@ use super::jobs::deploy::{Plan, warn_of_others};
 use super::order::Order;
 use super::project::{self, Extras};
 use super::wait::Wait;
-use super::{Api, Kind, diff};
+use super::{Api, Kind, data, diff};
 use crate::client::Failure;
 use crate::flags::{ComposeFlags, DeployFlags, MarathonTarget};
-use crate::output::{inert_lines, note, print, warn};
-use crate::volumes::warnings::{before_deploy, has_data};
+use crate::output::{note, print, warn};
+use crate::volumes::warnings::has_data;
 
 pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
     let flags = super::finding::complete(flags)?;
@@ -60,7 +61,7 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
         release.deployed.extend(deployed(api, id, *kind).await?.map(|it| (id.clone(), it)));
     }
     Box::pin(release.refresh_ties()).await;
-    definition.settle(&local, |id| release.deployed.get(id), &release.listing.ties)?;
+    definition.settle(&local, &trees, |id| release.deployed.get(id), &release.listing.ties)?;
     release.check(&definition)?;
     let mut wishes = definition.wishes(&local, |id| release.deployed.get(id));
     if let Some(reason) = release.listing.unavailable.as_ref().filter(|_| !wishes.is_empty()) {
@@ -103,7 +104,7 @@ async fn carry_out(
     }
     if !flags.dry_run {
         if release.has_news(definition) {
-            check(api, definition).await?;
+            check(api, definition, flags.data.choice()).await?;
         }
         release.upload(definition).await?;
     }
@@ -122,11 +123,13 @@ pub(super) async fn deployed(api: &Api, id: &PathId, kind: Kind) -> Result<Optio
 }
 
 /// Has the cluster check a definition, and prints nothing.
-async fn check(api: &Api, definition: &Definition) -> Result<()> {
+async fn check(api: &Api, definition: &Definition, choice: DataChoice) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
     Box::pin(Plan::of(api, definition.jobs())).await?;
     if *kind != Kind::Job {
-        Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
+        Box::pin(plan(api, definition, choice))
+            .await
+            .with_context(|| format!("cannot deploy {id}"))?;
     }
     Ok(())
 }
@@ -141,10 +144,11 @@ async fn deploy(
     let Part { id, kind, .. } = &definition.parts[0];
     let jobs = Box::pin(Plan::of(api, definition.jobs())).await?;
     Box::pin(warn_of_definition(api, definition)).await;
-    let mut diffs = BTreeMap::new();
+    let (mut diffs, mut left_behind, choice) = (BTreeMap::new(), Vec::new(), flags.data.choice());
     if *kind != Kind::Job {
-        diffs =
-            Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
+        (diffs, left_behind) = Box::pin(plan(api, definition, choice))
+            .await
+            .with_context(|| format!("cannot deploy {id}"))?;
     }
     if flags.dry_run && matches!(kind, Kind::App | Kind::Pod) {
         check_in_group(api, definition).await.with_context(|| format!("cannot deploy {id}"))?;
@@ -176,7 +180,8 @@ async fn deploy(
     } else if !flags.dry_run {
         note(&text);
     }
-    Box::pin(warn_of_data(api, definition, release, &|id| diffs.contains_key(id))).await;
+    Box::pin(data::tell(api, definition, release, (&left_behind, choice))).await;
+    Box::pin(warn_of_room(api, definition, &|id| diffs.contains_key(id))).await;
     if flags.dry_run {
         return print(&(text + &files));
     }
@@ -192,8 +197,10 @@ async fn send(
 ) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
     let whole = if *kind == Kind::App { "&partialUpdate=false" } else { "" };
-    let order = Order::new(Method::PUT, format!("{}?force={}{whole}", kind.path(id), flags.force))
-        .with(&definition.body());
+    let data = data::parameter(api, flags.data.choice());
+    let order =
+        Order::new(Method::PUT, format!("{}?force={}{whole}{data}", kind.path(id), flags.force))
+            .with(&definition.body());
     let mut wait = Wait::new(api, id, flags.waiting);
     wait.apps = definition.apps().map(|it| it.id.to_string()).collect();
     if !changed.is_empty() {
@@ -231,31 +238,15 @@ pub(super) async fn warn_of_definition(api: &Api, definition: &Definition) {
     Box::pin(warn_of_missing(api, definition)).await;
 }
 
-/// Warns of what happens to volumes. `changes` tells whether an app does.
-pub(super) async fn warn_of_data(
+/// `changes` tells whether an app does.
+pub(super) async fn warn_of_room(
     api: &Api,
     definition: &Definition,
-    release: &Release<'_>,
     changes: &dyn Fn(&str) -> bool,
 ) {
-    let Part { id, kind, .. } = &definition.parts[0];
-    let apps = Vec::from_iter(definition.apps().map(|it| (&it.id, definition.json_of(it))));
-    let mut filled = Vec::new();
-    for (app, json) in &apps {
-        let Some(before) = release.deployed.get(app).filter(|it| has_unkept_volumes(it)) else {
-            continue;
-        };
-        for (path, mount) in
-            image_volumes(json).into_iter().filter(|it| Mount::at(before, it.0).is_none())
-        {
-            note(&inert_lines(&format!("The data of {app} in {path} comes along.")));
-            filled.extend(VolumePath::new(id.clone(), mount.name).ok());
-        }
-    }
-    Box::pin(before_deploy(&api.client, (*kind == Kind::Group).then_some(id), &apps, &filled))
-        .await;
-    for (id, json) in apps.iter().filter(|(id, it)| changes(id.as_str()) && has_data(it)) {
-        Box::pin(warn_of_no_room(api, id.as_str(), json)).await;
+    let apps = definition.apps().map(|part| (part.id.as_str(), definition.json_of(part)));
+    for (id, json) in Vec::from_iter(apps.filter(|(id, json)| changes(id) && has_data(json))) {
+        Box::pin(warn_of_no_room(api, id, json)).await;
     }
 }
 
@@ -290,16 +281,20 @@ async fn warn_of_missing(api: &Api, definition: &Definition) {
     }
 }
 
-/// The diff of each app that would change.
-async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, String>> {
+/// The diff of each app that would change, and the data that `choice` decides about.
+async fn plan(
+    api: &Api,
+    definition: &Definition,
+    choice: DataChoice,
+) -> Result<(BTreeMap<String, String>, Vec<LeftBehind>)> {
     let Part { id, kind, .. } = &definition.parts[0];
     let present: BTreeMap<_, _> =
         api.rows(id).await?.into_iter().map(|it| (it.id.clone(), it)).collect();
     let body = serde_json::to_vec(&definition.body())?;
-    let mut diffs = BTreeMap::new();
+    let (mut diffs, mut left_behind) = (BTreeMap::new(), Vec::new());
     if *kind == Kind::Group {
-        let plan: Value =
-            api.client.read(Method::PUT, &format!("{}?dryRun=true", kind.path(id)), body).await?;
+        let path = format!("{}?dryRun=true{}", kind.path(id), data::parameter(api, choice));
+        let plan: Value = api.client.read(Method::PUT, &path, body).await?;
         let steps = plan["steps"].as_array().into_iter().flatten();
         let actions = steps.filter_map(|it| it["actions"].as_array()).flatten();
         let touched = actions.filter_map(|it| it["app"].as_str().or(it["pod"].as_str()));
@@ -313,12 +308,19 @@ async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, Str
         let is_touched = diffs.remove(id).is_some() || *kind != Kind::Group;
         let diff = match present.get(id) {
             None => Some(diff::render(id, Create, &between(&json!({}), json))),
-            Some(row) if is_touched => update(api, row, part.kind, json).await?,
+            Some(row) if is_touched => {
+                let Review { before, after, left_behind: own, .. } =
+                    review(api, row, part.kind, json).await?;
+                // Alone, an app seems to leave a volume that the others of its group leave too.
+                left_behind.extend(own.into_iter().filter(|_| *kind != Kind::Group));
+                let differences = between(&json!(before), &after.json());
+                (!differences.is_empty()).then(|| diff::render(id, Update, &differences))
+            }
             Some(_) => None,
         };
         diffs.extend(diff.map(|it| (id.to_owned(), it)));
     }
-    Ok(diffs)
+    data::check(&left_behind, choice).map(|()| (diffs, left_behind))
 }
 
 /// A review looks at a definition alone. The dry run of its group also finds a taken id, a missing secret or a lack of rights.
@@ -330,20 +332,17 @@ async fn check_in_group(api: &Api, definition: &Definition) -> Result<()> {
     api.client.read::<Value>(Method::PUT, &path, serde_json::to_vec(&body)?).await.map(drop)
 }
 
-async fn update(
+async fn review(
     api: &Api,
     AppRow { id, is_pod, .. }: &AppRow,
     kind: Kind,
     json: &Value,
-) -> Result<Option<String>> {
+) -> Result<Review> {
     if *is_pod != (kind == Kind::Pod) {
         bail!("{id} exists, but is no {}; destroy it first, or choose another id", kind.name());
     }
     let path = format!("{}?id={id}&whole=true", wire::status::REVIEW_PATH);
     let mut json = json.clone();
     spell_out(&mut json);
-    let Review { before, after, .. } =
-        api.client.read(Method::POST, &path, serde_json::to_vec(&json)?).await?;
-    let differences = between(&json!(before), &after.json());
-    Ok((!differences.is_empty()).then(|| diff::render(id, Update, &differences)))
+    api.client.read(Method::POST, &path, serde_json::to_vec(&json)?).await
 }

@@ -20,7 +20,7 @@ use super::definition::Definition;
 use super::jobs::deploy::{self as jobs, warn_of_others};
 use super::order::Order;
 use super::wait::{Wait, summary};
-use super::{Api, Interrupted, deploy, diff};
+use super::{Api, Interrupted, data, deploy, diff};
 use crate::client::Failure;
 use crate::flags::DeployFlags;
 use crate::output::{GREEN, note, paint, print};
@@ -66,6 +66,8 @@ pub(super) async fn deploy(
     let dry_run = format!("{PATH}{id}?dryRun=true");
     let plan = api.client.read::<Plan>(Method::PUT, &dry_run, serde_json::to_vec(&body)?).await;
     let plan = plan.with_context(|| format!("cannot deploy {id}"))?;
+    let choice = flags.data.choice();
+    data::check(&plan.left_behind, choice)?;
     Box::pin(deploy::warn_of_definition(api, definition)).await;
     let (text, files) =
         (describe(definition, &plan), Box::pin(release.file_diffs(definition)).await);
@@ -91,14 +93,16 @@ pub(super) async fn deploy(
         note(&text);
     }
     let changes = |app: &str| plan.apps.iter().any(|it| it.id == app);
-    Box::pin(deploy::warn_of_data(api, definition, release, &changes)).await;
+    Box::pin(data::tell(api, definition, release, (&plan.left_behind, choice))).await;
+    Box::pin(deploy::warn_of_room(api, definition, &changes)).await;
     if flags.dry_run {
         return print(&(text + &files));
     }
     if plan.is_empty {
         return Box::pin(join(api, definition, flags, None)).await;
     }
-    let order = Order::new(Method::PUT, format!("{PATH}{id}?force={}", flags.force)).with(&body);
+    let path = format!("{PATH}{id}?force={}{}", flags.force, data::parameter(api, choice));
+    let order = Order::new(Method::PUT, path).with(&body);
     let deployment = order.send(api, id).await?;
     jobs.tell_outlooks(api).await;
     Box::pin(follow(api, definition, flags, (&plan, &migrations), &deployment)).await

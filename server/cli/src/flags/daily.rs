@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use host::duration::FlagDuration;
 use model::{PathId, Timestamp};
+use wire::volumes::DataChoice;
 
 use super::containers::{CpFlags, ExecFlags, RunFlags};
 use super::{
@@ -276,6 +277,8 @@ pub struct DeployFlags {
     pub images: ImageFlags,
     #[command(flatten)]
     pub folders: FolderFlags,
+    #[command(flatten)]
+    pub data: DataFlags,
     /// Takes the change back if it fails or times out.
     #[arg(long, conflicts_with = "detach")]
     pub rollback: bool,
@@ -286,6 +289,27 @@ pub struct DeployFlags {
     pub waiting: Waiting,
     #[command(flatten)]
     pub compose: ComposeFlags,
+}
+
+/// What a deploy does where a program would start empty beside its data.
+#[derive(Debug, Clone, Copy, Default, Args)]
+pub struct DataFlags {
+    /// Takes the data of a renamed app, project, volume or folder along to its new name.
+    #[arg(long, alias = "keep_data", conflicts_with = "start_empty")]
+    keep_data: bool,
+    /// Starts a renamed app, project, volume or folder empty. Its data stays under the old name.
+    #[arg(long, alias = "start_empty")]
+    start_empty: bool,
+}
+
+impl DataFlags {
+    pub fn choice(self) -> DataChoice {
+        match self {
+            Self { keep_data: true, .. } => DataChoice::Keep,
+            Self { start_empty: true, .. } => DataChoice::Empty,
+            Self { .. } => DataChoice::Refuse,
+        }
+    }
 }
 
 /// What a deploy does to folders that programs have written to.

@@ -2,43 +2,57 @@
 
 use std::collections::BTreeSet;
 
+use host::text::inert;
 use model::content::Digest;
 use model::docker::VOLUME_PREFIX;
 use model::{PathId, Timestamp, VolumePath};
 use serde_json::Value;
 use wire::volumes::{Reason, State, Volume};
+use wording::format::clipped;
 
 use super::tables::{ID_CHARS, state};
 use crate::Client;
-use crate::output::warn;
+use crate::output::{note, warn};
 
-/// `definitions` has each app of the file, by its id. With `group`, the other apps of that group are destroyed. The volumes
-/// in `filled` get the data of running containers.
+/// The most characters of a list of names.
+const MAX_LISTED: usize = 500;
+
+/// `definitions` has each app of the file, by its id, and `group` is that of a group's file. The user has been told already
+/// what the volumes in `explained` begin with.
 pub(crate) async fn before_deploy(
     client: &Client,
     group: Option<&PathId>,
     definitions: &[(&PathId, &Value)],
-    filled: &[VolumePath],
+    explained: &[VolumePath],
 ) {
     if definitions.iter().any(|(_, it)| has_data(it)) {
         let Ok(all) = super::list(client, None).await else { return };
-        of_deploy(&all, group, definitions)
-            .iter()
-            .chain(&of_names(&all, group, definitions))
-            .for_each(|it| warn(it));
-        let empty = paths_of(definitions, |it| Digest::split(it).1.is_none());
-        let new = Vec::from_iter(
-            empty
-                .iter()
-                .filter(|it| is_new(&all, it) && !filled.contains(it))
-                .map(ToString::to_string),
-        );
-        if !new.is_empty() {
-            crate::output::note(&format!(
-                "New, empty volumes: {}",
-                wording::format::clipped(&new.join(", "), 500)
-            ));
-        }
+        of_deploy(&all, group, definitions).iter().for_each(|it| warn(it));
+        of_names(&all, definitions, explained).iter().for_each(|it| warn(it));
+        let running =
+            Vec::from_iter(definitions.iter().copied().filter(|(_, it)| it["instances"] != 0));
+        let empty = paths_of(&running, |it| Digest::split(it).1.is_none());
+        let new = empty.iter().filter(|it| is_new(&all, it) && !explained.contains(it));
+        tell("New, empty volumes", new.map(ToString::to_string).collect());
+    }
+}
+
+/// Says where the services of `group` have gone whose volumes are not among the `earlier` ones.
+pub(crate) async fn tell_new(client: &Client, group: &PathId, earlier: &[VolumePath]) {
+    let all = super::list(client, Some(group.as_str())).await.unwrap_or_default();
+    let is_new = |volume: &&Volume| {
+        let path = volume.path.as_deref().and_then(|path| VolumePath::parse(path).ok());
+        volume.state == State::InUse && path.is_some_and(|path| !earlier.contains(&path))
+    };
+    let places = all.iter().filter(is_new).flat_map(|volume| {
+        volume.mounted_by.iter().map(|app| format!("{app} on {}", inert(&volume.host)))
+    });
+    tell("Placed with their volumes", places.collect());
+}
+
+fn tell(head: &str, items: BTreeSet<String>) {
+    if !items.is_empty() {
+        note(&format!("{head}: {}", clipped(&Vec::from_iter(items).join(", "), MAX_LISTED)));
     }
 }
 
@@ -108,12 +122,6 @@ fn of_deploy(
     definitions: &[(&PathId, &Value)],
 ) -> Vec<String> {
     let app_of = |it: &Volume| PathId::parse(&it.app).ok();
-    let is_defined = |it: &Volume| definitions.iter().any(|(id, _)| id.as_str() == it.app);
-    let is_dropped = |it: &Volume| {
-        let is_within =
-            |group: &PathId| group.is_root() || it.app.starts_with(&format!("{group}/"));
-        it.path.is_none() && it.state.is_held() && !is_defined(it) && group.is_some_and(is_within)
-    };
     let mut warnings = Vec::new();
     for (app, definition) in definitions {
         let instances =
@@ -124,12 +132,14 @@ fn of_deploy(
             continue;
         }
         let ended = all.iter().filter_map(|it| match it.state {
-            State::Kept { reason: Reason::Destroyed, since_ms, .. } => Some((since_ms, it)),
-            _ => is_dropped(it).then_some((i64::MAX, it)),
+            // A project gets these back by itself.
+            State::Kept { reason: Reason::Omitted, .. } if group.is_some() && is_own(it) => None,
+            State::Kept { reason, since_ms, .. } if reason.is_removal() => Some((since_ms, it)),
+            _ => None,
         });
         let is_renamed = |it: &Volume| {
             names.contains(&it.name.as_str())
-                && (is_dropped(it) || app_of(it).and_then(|it| it.parent()) == app.parent())
+                && app_of(it).and_then(|it| it.parent()) == app.parent()
         };
         let candidates = ended.filter(|(_, it)| is_own(it) || is_renamed(it));
         let rank = |(since, it): &(i64, &Volume)| (is_own(it), *since);
@@ -137,11 +147,7 @@ fn of_deploy(
         let equals = candidates.filter(|it| rank(it) == rank(&best) && it.1.name == best.1.name);
         let ids = Vec::from_iter(equals.map(|(_, it)| format!("{:.ID_CHARS$}", it.id)));
         let (data, (id, choice)) = (best.1, choice(&ids));
-        let fate = if data.state.is_held() {
-            "kept once this change has destroyed that app".to_owned()
-        } else {
-            state(data)
-        };
+        let fate = state(data);
         let replace =
             if instances == Some(0) { String::new() } else { format!(" --replace {app}") };
         warnings.push(format!(
@@ -152,11 +158,11 @@ fn of_deploy(
     warnings
 }
 
-/// A named volume that is new may be meant to have the data of one that was deleted, or that loses its last mount now.
+/// A named volume that is new may be meant to have the data of one that was deleted.
 fn of_names(
     all: &[Volume],
-    group: Option<&PathId>,
     definitions: &[(&PathId, &Value)],
+    explained: &[VolumePath],
 ) -> BTreeSet<String> {
     let paths = paths_in(definitions);
     let seeded = paths_of(definitions, |it| Digest::split(it).1.is_some());
@@ -164,37 +170,31 @@ fn of_names(
         Some(path) => Some(VolumePath::parse(path).ok()?.group().clone()),
         None => PathId::parse(&it.app).ok()?.parent(),
     };
-    let is_left = |it: &Volume| {
-        let is_changed = group.is_some() || definitions.iter().any(|(id, _)| id.as_str() == it.app);
-        is_changed
-            && !it.id.is_empty()
-            && it.mounted_by.contains(&it.app)
-            && paths.iter().all(|path| path.name() != it.name)
-    };
     let warning = |path: &VolumePath| {
-        let near = || all.iter().filter(|it| group_of(it).as_ref() == Some(path.group()));
-        let kept = near().filter(|it| it.name == path.name()).filter_map(|it| match it.state {
-            State::Kept { reason: Reason::Destroyed | Reason::Found, since_ms, .. } => {
-                Some((since_ms, it))
-            }
+        let near = all.iter().filter(|it| group_of(it).as_ref() == Some(path.group()));
+        let kept = near.filter(|it| it.name == path.name()).filter_map(|it| match it.state {
+            State::Kept {
+                reason: Reason::Destroyed | Reason::Omitted | Reason::Found,
+                since_ms,
+                ..
+            } => Some((since_ms, it)),
             _ => None,
         });
         let starts =
             if seeded.contains(path) { "starts with only your files" } else { "starts empty" };
-        Some(match kept.max_by_key(|it| it.0) {
-            Some((_, it)) => format!(
-                "{path} {starts}. An earlier volume `{}` is {}. To go on with that data, afterwards run `ekiden volume give {:.ID_CHARS$} {path} --replace {path}`",
-                it.name,
-                state(it),
-                it.id
-            ),
-            None => format!(
-                "{path} {starts}, and {} stays with its data, but is mounted no longer",
-                near().find(|it| is_left(it))?.path.as_ref()?
-            ),
-        })
+        let (_, earlier) = kept.max_by_key(|it| it.0)?;
+        Some(format!(
+            "{path} {starts}. An earlier volume `{}` is {}. To go on with that data, afterwards run `ekiden volume give {:.ID_CHARS$} {path} --replace {path}`",
+            earlier.name,
+            state(earlier),
+            earlier.id
+        ))
     };
-    paths.iter().filter(|it| is_new(all, it)).filter_map(warning).collect()
+    paths
+        .iter()
+        .filter(|it| is_new(all, it) && !explained.contains(it))
+        .filter_map(warning)
+        .collect()
 }
 
 /// Only a person knows which of several instances had the data that matters.
@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_named_volume_beside_a_deleted_or_abandoned_one_names_that() {
+    fn a_new_named_volume_beside_a_deleted_one_names_that() {
         let warnings = |state: &str, mount: &str| {
             let volume = json!({"id": "5d2a1787-0", "name": "data", "path": "/shop/data", "mounted_by": ["/shop/db"], "persistence_id": "", "app": "/shop/db",
                 "instance": "i", "agent": "S", "host": "h", "size": 1.0, "used": null, "state": state, "reason": "destroyed", "since_ms": 0, "until_ms": 1});
@@ -251,16 +251,12 @@ mod tests {
                 [serde_json::from_value(volume).unwrap()],
                 [(&PathId::parse("/shop/db").unwrap(), &definition)],
             );
-            String::from_iter(of_names(&all, None, &apps)) + &of_deploy(&all, None, &apps).concat()
+            String::from_iter(of_names(&all, &apps, &[])) + &of_deploy(&all, None, &apps).concat()
         };
         assert_eq!(warnings("in_use", "volume:data"), "");
         assert!(
             warnings("kept", "volume:data")
                 .ends_with("give 5d2a1787 /shop/data --replace /shop/data`")
-        );
-        assert!(
-            warnings("in_use", "volume:date")
-                .starts_with("/shop/date starts empty, and /shop/data stays")
         );
     }
 
@@ -318,9 +314,7 @@ mod tests {
             "{again}"
         );
         assert!(warnings("kept", None, "/shop/pg", 0).contains("give 5d2a1787 /shop/pg`"));
-        assert!(
-            warnings("in_use", Some("/shop"), "/shop/pg", 1).contains("this change has destroyed")
-        );
+
         assert!(warnings("in_use", None, "/shop/db", 2).contains("1 of 2 have some"));
         for (state, app) in [("in_use", "/shop/db"), ("in_use", "/shop/pg"), ("kept", "/blog/db")] {
             assert_eq!(warnings(state, None, app, 1), "");

@@ -123,7 +123,7 @@ impl AppsConsole {
         serde_json::from_str::<Listing>(&listing).is_ok_and(|it| it.unavailable.is_none())
     }
 
-    async fn call(
+    pub(super) async fn call(
         &self,
         method: &str,
         path: &str,

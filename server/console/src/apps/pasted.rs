@@ -15,6 +15,7 @@ use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
 use kit::backend::ConsoleError;
 use marathon_core::document::Collection;
+use marathon_core::left_behind::LeftBehind;
 use marathon_core::run_spec::render::whole_definition;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec};
 use marathon_core::{Settings, Snapshot};
@@ -56,6 +57,9 @@ impl AppsConsole {
             let specs = planner.translate(pasted).and_then(|(project, source)| {
                 let specs = planner.check(&project)?;
                 planner.send_as_one(&project, source);
+                let created = Vec::from_iter(specs.iter().map(|(_, spec)| (None, Some(spec))));
+                planner.plan.left_behind =
+                    state.left_behind(&created).iter().map(LeftBehind::json).collect();
                 Ok(specs)
             });
             (planner.plan, planner.open, specs)
@@ -140,6 +144,10 @@ impl Planner<'_> {
             input.ties = ties(self.state, group);
             Attempt { translation, open: self.open } = self.images.translate(&mut input);
         }
+        self.plan.lacks_image = translation
+            .warnings
+            .iter()
+            .any(|it| matches!(it.problem, Problem::ImageNotFound { .. }));
         self.plan.warnings =
             translation.warnings.iter().map(|it| self.remark(&it.place, &it.problem)).collect();
         (self.plan.variables, self.plan.files) = (translation.variables, translation.files);
@@ -179,7 +187,7 @@ impl Planner<'_> {
     /// A project that has its group to itself becomes one change, and the cluster keeps its files. That request would
     /// remove whatever else is in the group.
     fn send_as_one(&mut self, project: &Project, source: Option<Source>) {
-        let Project { group, members, secrets } = project;
+        let Project { group, members, secrets, .. } = project;
         let mut ids = self.state.apps.keys().chain(self.state.jobs.jobs.keys());
         let is_alone = !group.is_root() && !ids.any(|it| it.is_within(group));
         let Some(source) = source.filter(|_| is_alone) else { return };

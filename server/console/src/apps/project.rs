@@ -4,6 +4,7 @@ mod cards;
 mod disk;
 mod fates;
 mod file;
+mod folders;
 mod layout;
 mod lines;
 mod members;

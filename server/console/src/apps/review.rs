@@ -3,6 +3,7 @@
 use std::iter;
 
 use console_data::{Review, RunningTask, is_pod_text};
+use marathon_core::left_behind::LeftBehind;
 use marathon_core::roles::Defaults;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, name_networks, read};
 use marathon_core::{Settings, Snapshot};
@@ -48,6 +49,11 @@ pub(super) fn review(
         agents: agents(&after),
         running: tasks.collect(),
         strategy: snapshot.strategy_of(before.id()).json().clone(),
+        left_behind: snapshot
+            .left_behind(&[(Some(before), Some(&after))])
+            .iter()
+            .map(LeftBehind::json)
+            .collect(),
     })
 }
 

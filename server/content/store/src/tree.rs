@@ -74,6 +74,22 @@ impl Tree {
         self
     }
 
+    /// The same tree with these folders, and those that lead to them, wherever it has nothing else in their place.
+    #[must_use]
+    pub fn with_folders(mut self, paths: &[String], permissions: Permissions) -> Self {
+        for path in paths {
+            let mut at = PathBuf::new();
+            for name in Path::new(path) {
+                if self.0[&at].kind != Kind::Folder {
+                    break;
+                }
+                at.push(name);
+                self.0.entry(at.clone()).or_insert(Entry { kind: Kind::Folder, permissions });
+            }
+        }
+        self
+    }
+
     /// Reads a file or a folder. Only a link at `top` itself is followed. Devices, pipes, sockets and `.git` are left out.
     ///
     /// # Errors

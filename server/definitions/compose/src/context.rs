@@ -8,8 +8,8 @@ use model::content::Permissions;
 use crate::lending::Lending;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
-use crate::service::Usage;
-use crate::{Input, Place, Problem, Project, Remark, Result, Summary, Translation};
+
+use crate::{Input, Layout, Place, Problem, Project, Remark, Result, Summary, Translation};
 
 pub(crate) const MAX_SERVICES: usize = 500;
 /// Each service follows all of them once.
@@ -20,8 +20,7 @@ pub(crate) const MAX_MIB: usize = 32;
 
 pub(crate) struct Context<'a> {
     pub(crate) input: &'a Input<'a>,
-    /// How the user's paths are mounted, by the names that their volumes would have.
-    pub(crate) usage: BTreeMap<String, Usage>,
+    pub(crate) layout: Layout,
     /// Those of `.env`.
     pub(crate) variables: BTreeMap<String, String>,
     /// The value of `$COMPOSE_PROJECT_NAME`: the name as Compose spells it.
@@ -49,7 +48,7 @@ impl<'a> Context<'a> {
         let (variables, secrets, volumes, files, asked, warnings) = Default::default();
         Self {
             input,
-            usage: BTreeMap::new(),
+            layout: Layout::default(),
             variables,
             project_name: None,
             lack: None,
@@ -125,6 +124,11 @@ impl<'a> Context<'a> {
     pub(crate) fn tree(&self, path: &str, top: Option<Permissions>, at: &Place) -> Result<Summary> {
         let unreadable = |reason| at.has(Problem::Unreadable { path: path.to_owned(), reason });
         self.input.disk.tree(tidied(path), top).map_err(unreadable)
+    }
+
+    pub(crate) fn tree_around(&self, path: &str, inner: &[String], at: &Place) -> Result<Summary> {
+        let unreadable = |reason| at.has(Problem::Unreadable { path: path.to_owned(), reason });
+        self.input.disk.tree_around(tidied(path), inner).map_err(unreadable)
     }
 
     /// A file that has to exist.

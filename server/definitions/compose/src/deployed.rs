@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::Input;
+use crate::{Input, Mount, image_volumes};
 
 /// Every member has this label and value. A definition with other labels restarts its service, so neither may change.
 pub(crate) const LABEL: (&str, &str) = ("EKIDEN_COMPOSE", "2");
@@ -26,4 +26,10 @@ pub fn task_of(definition: &Value) -> &Value {
 /// Whether an earlier release has deployed this service, and has left the data in its image's `VOLUME`s to its container.
 pub fn has_unkept_volumes(definition: &Value) -> bool {
     definition["labels"][LABEL.0].is_null()
+}
+
+/// The `VOLUME`s whose data a deploy of `new` takes out of the containers of `old`.
+pub fn carried_volumes<'a>(old: &Value, new: &'a Value) -> Vec<(&'a str, Mount<'a>)> {
+    let all = image_volumes(new).into_iter().filter(|_| has_unkept_volumes(old));
+    all.filter(|(path, _)| Mount::at(old, path).is_none()).collect()
 }

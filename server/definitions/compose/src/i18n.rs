@@ -191,15 +191,20 @@ impl Problem {
                 "`{path}` becomes a volume, which ties the service to its machine once it is written to; `:ro` avoids that",
                 "`{path}` 将成为卷，一旦写入，服务就会固定在所在的机器上；加上 `:ro` 可以避免"
             ),
-            Self::CopiesKeepData(path) => say!(
+            Self::BecomesFolder(path) => say!(
                 lang,
-                "`{path}` becomes one shared volume; what the instances have written stays in their own copies, on their machines",
-                "`{path}` 将成为一个共用的卷；各实例已写入的内容仍留在各自机器上的副本中"
+                "`{path}` is missing, so it becomes a folder, as under Docker; if it is meant to be a file, add that",
+                "`{path}` 不存在，因此会像在 Docker 中一样成为文件夹；如果它应是文件，请先添加"
             ),
-            Self::VolumeKeepsData { path, name } => say!(
+            Self::NoWritableFolder(path) => say!(
                 lang,
-                "each instance now gets its own `{path}`, fresh from the image; the data so far stays in the volume `{name}`",
-                "每个实例将各有一份来自镜像的 `{path}`；此前的数据仍保留在卷 `{name}` 中"
+                "`{path}` has no effect, since no service mounts it as an outermost writable folder",
+                "`{path}` 不起作用，因为没有服务把它挂载为最外层的可写文件夹"
+            ),
+            Self::VolumeComesAlong(path) => say!(
+                lang,
+                "the data that its container has in `{path}` comes along into a volume",
+                "其容器在 `{path}` 中的数据会一并迁入卷中"
             ),
             Self::OnAgent(path) => say!(
                 lang,

@@ -18,6 +18,7 @@ mod i18n;
 mod image;
 mod include;
 mod interpolation;
+mod layout;
 mod lending;
 mod load;
 mod node;
@@ -41,9 +42,10 @@ use model::{PathId, VolumePath};
 use wire::content::Tie;
 
 use self::context::Context;
-pub use self::deployed::{has_unkept_volumes, task_of};
+pub use self::deployed::{carried_volumes, has_unkept_volumes, task_of};
 pub use self::folders::{CLUTTER, Form, Mount, Summary, Writable, files_name, folder_name};
 pub use self::image::{Build, BuildSecret, Policy, Resolved, Wanted, image_volumes};
+pub use self::layout::{Layout, Root, Stored, Use};
 pub use self::project::{Member, Project, Published};
 pub use self::remark::{Place, Problem, Remark};
 pub use self::service::Kind;
@@ -120,6 +122,13 @@ pub trait Disk: Debug + Sync {
     /// # Errors
     /// With the reason why it cannot be read.
     fn tree(&self, path: &str, top: Option<Permissions>) -> std::result::Result<Summary, String>;
+
+    /// The folder at `path` as a tree that has something at each of the paths `inner`, since the engine cannot make a mount
+    /// point in a folder that is read-only.
+    ///
+    /// # Errors
+    /// With the reason why it cannot be read.
+    fn tree_around(&self, path: &str, inner: &[String]) -> std::result::Result<Summary, String>;
 }
 
 /// The outcome, and what was noticed on the way to it.

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 
 use model::PathId;
 use serde_json::{Value, json};
+use wire::content::FolderPolicy;
 use wire::marathon::additions::SERVICE;
 
 use crate::context::{Context, MAX_SERVICES};
@@ -14,8 +15,8 @@ use crate::load::PROJECT_NAME;
 use crate::node::Node;
 use crate::order::{self, Services};
 use crate::restarts::Restarts;
-use crate::service::{Service, count_mounts, id_of, slug};
-use crate::{Kind, Place, Problem, Result, Wanted, project_name};
+use crate::service::{Service, id_of, lay_out, slug};
+use crate::{Kind, Place, Problem, Result, Wanted, folder_name, project_name};
 
 const PROFILES: &str = "COMPOSE_PROFILES";
 
@@ -27,6 +28,8 @@ pub struct Project {
     pub members: Vec<Member>,
     /// The values to store first, by their paths.
     pub secrets: BTreeMap<String, Vec<u8>>,
+    /// What `x-ekiden` says of writable folders, by the names that those have in the cluster.
+    pub policies: BTreeMap<String, FolderPolicy>,
 }
 
 /// An app or a job.
@@ -77,7 +80,8 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     read_head(root)?;
     let nodes = chosen(root, cx)?;
     let (awaited, mut all) = (order::awaited(&nodes)?, Services::new());
-    nodes.iter().try_for_each(|(_, node)| count_mounts(node, cx))?;
+    cx.layout = lay_out(&nodes, cx)?;
+    let policies = policies(root, cx)?;
     for &(name, node) in &nodes {
         let mut service = Service::read((name, node), awaited.contains(name), root, cx)?;
         service.task[SERVICE]["dockerDefaults"] = true.into();
@@ -108,7 +112,25 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
         .into_iter()
         .map(|(name, value)| (within(&group, &name), value))
         .collect();
-    Ok(Project { group, members, secrets })
+    Ok(Project { group, members, secrets, policies })
+}
+
+/// Reads `x-ekiden: {keep: [./data], sync: [./src]}`.
+fn policies(root: &Node, cx: &mut Context<'_>) -> Result<BTreeMap<String, FolderPolicy>> {
+    let mut all = BTreeMap::new();
+    for policy in FolderPolicy::ALL {
+        for item in root.list(&format!("x-ekiden.{}", policy.name()))? {
+            let path = item.text()?;
+            let Some(name) = cx.layout.at(path).map(|folder| folder_name(&folder.path)) else {
+                cx.warn(item, Problem::NoWritableFolder(path.to_owned()));
+                continue;
+            };
+            if all.insert(name, policy).is_some_and(|other| other != policy) {
+                return Err(item.place.has(Problem::Twice(path.to_owned())));
+            }
+        }
+    }
+    Ok(all)
 }
 
 fn read_head(root: &Node) -> Result<()> {

@@ -96,11 +96,9 @@ pub enum Problem {
     LeftOut(String),
     EmptyFolder(String),
     Writable(String),
-    CopiesKeepData(String),
-    VolumeKeepsData {
-        path: String,
-        name: String,
-    },
+    /// A writable path is missing, and has the name of a file.
+    BecomesFolder(String),
+    NoWritableFolder(String),
     OnAgent(String),
     Undeclared(String),
     NoNames,
@@ -113,6 +111,8 @@ pub enum Problem {
     Exists(String),
     Replaces(String),
     NoSecret(String),
+    /// The data in this `VOLUME` moves from the running container into a volume.
+    VolumeComesAlong(String),
     Refused(String),
     /// The agents have this image, but from no registry.
     NoDigest(String),

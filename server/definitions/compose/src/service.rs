@@ -22,9 +22,9 @@ use indexmap::IndexSet;
 use serde_json::{Value, json};
 
 pub use self::lifetime::Kind;
-pub(crate) use self::local::Usage;
+pub(crate) use self::local::lay_out;
 pub(crate) use self::machine::settle_machines;
-pub(crate) use self::mounts::count_mounts;
+
 use crate::context::Context;
 use crate::node::Node;
 use crate::{Place, Problem, Published, Result, Wanted};

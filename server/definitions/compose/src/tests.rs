@@ -45,6 +45,13 @@ impl Disk for Texts {
             permissions,
         })
     }
+
+    fn tree_around(&self, path: &str, inner: &[String]) -> std::result::Result<Summary, String> {
+        Ok(Summary {
+            digest: Digest([inner.concat().len().to_le_bytes()[0]; 32]),
+            ..self.tree(path, None)?
+        })
+    }
 }
 
 fn pairs(all: &[(&str, &str)]) -> BTreeMap<String, String> {

@@ -322,6 +322,11 @@ impl Scope {
             .jobs_before(planned.plan.intents.iter().filter(|_| planned.kind != Kind::Rollback));
         require(jobs.iter().all(|it| self.contains(it)), || Forbidden::ForeignJob(self.clone()))?;
         require(planned.project.places().all(|it| self.contains(&it)), too_wide)?;
+        planned
+            .project
+            .renames
+            .iter()
+            .try_for_each(|rename| self.check_data_of(state, &rename.from))?;
         for definition in planned.project.jobs.values().filter_map(|it| it.after.clone()) {
             self.check_job(state, &Request::Put { definition, expected: Expected::Absent })?;
         }

@@ -49,6 +49,8 @@ pub enum Command {
     /// A client lets go of the machine that the services within `id` are tied to, perhaps for `host`. Answered by `Reply::Done`
     /// or `Reply::Refused`.
     ReleaseMachine { request: RequestId, id: PathId, host: Option<String> },
+    /// The service `id`, which may be about to be created, has its data at `path` on this agent's machine.
+    BindToMachine { request: RequestId, id: PathId, agent: AgentId, path: std::path::PathBuf },
     /// Writes or deletes a document (an opaque value stored for another component). Answered by `Reply::Done` or
     /// `Reply::Refused`.
     PutDocument(PutDocument),
@@ -219,6 +221,8 @@ pub enum GroupChange {
     Amend(Box<Amendment>),
     /// The same change, unless the group has changed since it had this revision.
     IfAt(Revision, Box<Self>),
+    /// The same change, with which this data gets its new names, and no other.
+    Renaming(Vec<volumes_core::Rename>, Box<Self>),
 }
 
 /// The new contents of a group. A field that is `Some` replaces the old value. A field that is `None` leaves the old

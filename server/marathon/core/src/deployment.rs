@@ -155,6 +155,11 @@ pub struct Intent {
 }
 
 impl Intent {
+    /// Whether it removes an app whose instances have volumes of their own.
+    pub fn removes_resident(&self) -> bool {
+        self.target.is_none() && self.original.as_ref().is_some_and(|old| old.spec.is_resident())
+    }
+
     /// Whether it concerns a pod.
     pub fn is_pod(&self) -> bool {
         self.target.as_ref().or(self.original.as_ref()).is_some_and(|it| it.spec.is_pod())

@@ -38,6 +38,10 @@ pub(crate) struct Edit {
     pub(crate) groups: BTreeMap<PathId, Option<Group>>,
     pub(crate) project: ProjectEdit,
     pub(crate) is_rollback: bool,
+    /// Whether the user has named the apps that it removes. Only then does their data expire.
+    pub(crate) destroys: bool,
+    /// `None` unless the user has been asked about the data that would be left behind.
+    pub(crate) renames: Option<Vec<volumes_core::Rename>>,
     /// The earlier definitions that a rollback restores.
     pub(crate) restored: BTreeMap<AppId, Arc<VersionedRunSpec>>,
     /// The running deployment that this edit rolls back, and the outcome to record for it.
@@ -46,7 +50,7 @@ pub(crate) struct Edit {
 
 impl Edit {
     pub(crate) fn of_apps(apps: Vec<AppChange>) -> Self {
-        Self { apps, ..Self::default() }
+        Self { apps, destroys: true, ..Self::default() }
     }
 
     /// Builds the edit that applies `change` to the current state of the group or app `id`.
@@ -57,7 +61,9 @@ impl Edit {
     ) -> Result<Self, Refusal> {
         let tree = &state.tree;
         let exists = tree.group(id).is_some();
-        let mut edit = Self { group: Some(id.clone()), ..Self::default() };
+        let destroys =
+            matches!(change, GroupChange::Delete | GroupChange::Down { with_volumes: true });
+        let mut edit = Self { group: Some(id.clone()), destroys, ..Self::default() };
         match change {
             GroupChange::Create(_) if exists => return Err(Refusal::GroupCreated(id.clone())),
             GroupChange::Create(_) if tree.get(id).is_some() => {
@@ -95,6 +101,9 @@ impl Edit {
                 return Err(Refusal::ProjectChanged(id.clone()));
             }
             GroupChange::IfAt(_, change) => return Self::of_group(state, id, *change),
+            GroupChange::Renaming(renames, change) => {
+                return Ok(Self { renames: Some(renames), ..Self::of_group(state, id, *change)? });
+            }
             GroupChange::Down { .. } if tree.get(id).is_some() => {
                 return Err(Refusal::GroupIsApp(id.clone()));
             }
@@ -154,6 +163,8 @@ impl Edit {
             groups: groups.map(|(id, group)| (id.clone(), group.before.clone())).collect(),
             project: ProjectEdit::reverting(state, deployment),
             is_rollback: true,
+            destroys: false,
+            renames: None,
             restored: state
                 .reversal_of(deployment)
                 .filter_map(|(app, it)| Some((app.clone(), Arc::clone(it?))))

@@ -20,6 +20,7 @@ pub mod forecast;
 pub mod identity;
 pub mod instance;
 mod job_rules;
+pub mod left_behind;
 pub mod lifetime;
 mod marathon;
 mod network;

@@ -183,6 +183,9 @@ impl Marathon {
             }
             Command::Isolate { request, is_isolated } => self.isolate(request, is_isolated),
             Command::Encrypt { request, is_encrypted } => self.encrypt(request, is_encrypted),
+            Command::BindToMachine { request, id, agent, path } => {
+                self.confirm(request, |core| core.bind_to_machine(&id, &agent, path));
+            }
             Command::ReleaseMachine { request, id, host } => {
                 self.confirm(request, |core| core.release_machine(&id, host.as_deref()));
             }

@@ -19,6 +19,7 @@ use imbl::OrdMap;
 use jobs_core::{Batch, Definition, JobId};
 use model::{PathId, Timestamp, VolumePath};
 use serde::{Deserialize, Serialize};
+use volumes_core::Rename;
 use wire::projects::Source;
 
 pub use self::amending::Amendment;
@@ -95,8 +96,10 @@ pub struct ProjectChange {
     pub runs: Vec<JobId>,
     /// The volumes whose days of grace begin when its deployment succeeds.
     pub volumes: Vec<VolumePath>,
-    /// Whether the apps that it destroys get their volumes back when their project is deployed again.
+    /// Whether the volumes of the apps that it removes stay without a time limit, and return when their project has them again.
     pub keeps_data: bool,
+    /// The data that gets the names which its definitions use.
+    pub renames: Vec<Rename>,
 }
 
 /// The value of a document. `Debug` hides it.
@@ -111,7 +114,10 @@ impl std::fmt::Debug for Value {
 
 impl ProjectChange {
     pub fn is_empty(&self) -> bool {
-        self.jobs.is_empty() && self.documents.is_empty() && !self.has_last_step()
+        self.jobs.is_empty()
+            && self.documents.is_empty()
+            && self.renames.is_empty()
+            && !self.has_last_step()
     }
 
     /// Whether its deployment has a step after those of the apps.
@@ -123,7 +129,8 @@ impl ProjectChange {
     pub(crate) fn places(&self) -> impl Iterator<Item = PathId> {
         let jobs = self.jobs.keys().chain(&self.runs);
         let groups = self.volumes.iter().map(VolumePath::group);
-        jobs.chain(groups).cloned().chain(self.documents.keys().filter_map(place_of))
+        let renamed = self.renames.iter().flat_map(|it| [it.from.place(), it.to.place()]);
+        jobs.chain(groups).chain(renamed).cloned().chain(self.documents.keys().filter_map(place_of))
     }
 
     /// The paths of the secrets that it changes, each with whether it exists before and after.

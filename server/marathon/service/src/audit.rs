@@ -72,7 +72,7 @@ fn group_action(change: &GroupChange) -> &'static str {
         GroupChange::ScaleBy(_) => "SCALE_GROUP",
         GroupChange::Delete | GroupChange::Down { .. } => "DELETE_GROUP",
         GroupChange::Version(_) | GroupChange::Rollback(_) => "ROLL_BACK",
-        GroupChange::IfAt(_, change) => group_action(change),
+        GroupChange::IfAt(_, change) | GroupChange::Renaming(_, change) => group_action(change),
     }
 }
 
@@ -123,6 +123,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         Command::Encrypt { is_encrypted: false, .. } => Note::new("DECRYPT_NETWORK"),
         Command::Isolate { is_isolated: true, .. } => Note::new("ISOLATE_NETWORK"),
         Command::Isolate { is_isolated: false, .. } => Note::new("OPEN_NETWORK"),
+        Command::BindToMachine { id, .. } => Note::new("UPDATE_GROUP").with_subject(id),
         Command::ReleaseMachine { id, .. } => Note::new("RELEASE_MACHINE").with_subject(id),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
         Command::PutDocument(it) => {

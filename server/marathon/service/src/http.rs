@@ -29,6 +29,7 @@ pub(crate) mod history;
 mod info;
 mod jobs;
 mod label_selector;
+mod left_behind;
 mod logging;
 mod machines;
 mod member;

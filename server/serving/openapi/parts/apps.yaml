@@ -83,7 +83,10 @@ paths:
       x-role: deployer
       summary: Creates or changes an app, or restores a version.
       description: To scale an app, send only `instances`. To restore an earlier definition, send only `version`.
-      parameters: [{$ref: "#/components/parameters/force"}, {$ref: "#/components/parameters/partialUpdate"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/partialUpdate"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:
@@ -100,7 +103,10 @@ paths:
       x-role: deployer
       summary: Changes an existing app.
       description: The app keeps the members that the body does not name.
-      parameters: [{$ref: "#/components/parameters/force"}, {$ref: "#/components/parameters/partialUpdate"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/partialUpdate"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:

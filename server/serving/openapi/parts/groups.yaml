@@ -14,7 +14,10 @@ paths:
       operationId: createGroup
       x-role: deployer
       summary: Creates a group with its contents.
-      parameters: [{$ref: "#/components/parameters/force"}, {$ref: "#/components/parameters/onlySteps"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/onlySteps"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:
@@ -28,7 +31,10 @@ paths:
       operationId: putRootGroup
       x-role: deployer
       summary: Changes, scales or restores the root group.
-      parameters: [{$ref: "#/components/parameters/force"}, {$ref: "#/components/parameters/onlySteps"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/onlySteps"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:
@@ -103,7 +109,10 @@ paths:
       operationId: createSubgroup
       x-role: deployer
       summary: Creates a group with its contents, at or below the path.
-      parameters: [{$ref: "#/components/parameters/force"}, {$ref: "#/components/parameters/onlySteps"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/onlySteps"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:
@@ -117,7 +126,10 @@ paths:
       operationId: putGroup
       x-role: deployer
       summary: Creates, changes, scales or restores a group.
-      parameters: [{$ref: "#/components/parameters/force"}, {$ref: "#/components/parameters/onlySteps"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/onlySteps"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:

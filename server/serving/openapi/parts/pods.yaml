@@ -49,7 +49,9 @@ paths:
       operationId: putPod
       x-role: deployer
       summary: Creates a pod, or replaces its definition.
-      parameters: [{$ref: "#/components/parameters/force"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:

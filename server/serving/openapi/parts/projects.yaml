@@ -34,6 +34,7 @@ paths:
         - {$ref: "#/components/parameters/force"}
         - {$ref: "#/components/parameters/projectDryRun"}
         - {$ref: "#/components/parameters/revision"}
+        - {$ref: "#/components/parameters/data"}
       requestBody:
         required: true
         content:
@@ -75,6 +76,14 @@ paths:
         "200": {$ref: "#/components/responses/ProjectChange"}
 components:
   parameters:
+    data:
+      name: data
+      in: query
+      schema: {type: string, enum: [refuse, keep, empty]}
+      description: >-
+        What happens where a program would start empty beside its data, as after a rename. With `refuse`, the answer is 409,
+        with `keep` the data gets the new name, and with `empty` it stays behind. The default of a project is `refuse`. Without
+        the parameter, `/v2` starts the program empty.
     projectDryRun:
       name: dryRun
       in: query
@@ -160,9 +169,20 @@ components:
           description: Null removes a variable. Variables that are not named stay.
           type: object
           additionalProperties: {type: [string, "null"]}
+    LeftBehind:
+      type: object
+      required: [app, path, from, transfer]
+      properties:
+        app: {type: string, description: "The app or the job, under its new id."}
+        path: {type: string, description: The path in its container.}
+        from: {type: string, description: "The named volume with the data, or the app whose instances have it."}
+        transfer:
+          description: Whether the data comes along by itself, with `data=keep`, or not at all.
+          type: string
+          enum: [automatic, on_request, impossible]
     ProjectPlan:
       type: object
-      required: [isEmpty, apps, jobs, secrets, runs, volumes, lockedBy, revision]
+      required: [isEmpty, apps, jobs, secrets, runs, volumes, lockedBy, leftBehind, revision]
       properties:
         isEmpty: {type: boolean, description: Whether the request would do nothing at all.}
         apps: {type: array, items: {$ref: "#/components/schemas/AppPreview"}}
@@ -177,4 +197,8 @@ components:
           description: The running deployments that stand in the way, unless the request has `force=true`.
           type: array
           items: {type: string}
+        leftBehind:
+          description: Where programs would start empty beside their data. The parameter `data` has to settle each.
+          type: array
+          items: {$ref: "#/components/schemas/LeftBehind"}
         revision: {type: string, description: "The group's present revision, for the parameter `revision`."}

@@ -90,6 +90,7 @@ components:
       additionalProperties: false
       properties:
         subpath: {type: string, description: Only this part of the volume is mounted.}
+        createSubpath: {type: boolean, description: Whether a missing `subpath` is created as a folder.}
         noCopy: {type: boolean, description: "Whether an empty volume stays empty, although the image has files at its place."}
         mustExist: {type: boolean, description: "Whether a missing path of the machine fails the launch, and is not created."}
         propagation: {type: string, enum: [private, rprivate, shared, rshared, slave, rslave]}

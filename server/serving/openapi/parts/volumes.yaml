@@ -151,7 +151,7 @@ components:
           type: string
           enum: [in_use, waiting, suspended, kept, deleting]
         reason:
-          {type: string, enum: [destroyed, wiped, replaced, found, moved, lost, restored], description: Why the volume is kept.}
+          {type: string, enum: [destroyed, omitted, wiped, replaced, found, moved, lost, restored], description: Why the volume is kept.}
         since_ms: {type: integer, description: "Since when the volume is kept, in milliseconds since 1970."}
         until_ms:
           description: >-

@@ -18,6 +18,7 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod attachment;
+mod colocation;
 pub mod copies;
 mod disk;
 mod effect;
@@ -46,4 +47,4 @@ pub use reservation::{ROLE, is_role, role_within};
 pub use set::{Lifecycle, VolumeSet, has_disk_without};
 pub use ties::{Berth, Neighbour, Site, Tie};
 pub use users::User;
-pub use volumes::{Prepared, Seat, Settings, Volumes};
+pub use volumes::{Prepared, Rename, Seat, Settings, Volumes};

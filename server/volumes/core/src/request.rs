@@ -114,6 +114,11 @@ pub enum VolumeRefusal {
     /// HTTP 422.
     #[error("`replace` is '{1}', but must be the id of a volume that '{0}' has")]
     NotOwn(Owner, String),
+    /// HTTP 409.
+    #[error(
+        "the data of {0} cannot become that of {1} now, since it is mounted elsewhere too, or is being moved or restored; change all that mounts it together, or wait"
+    )]
+    NotRenamed(Owner, Owner),
     /// HTTP 422.
     #[error("app '{0}' must have persistent volumes that match the kept ones: {1}")]
     Unsuitable(AppId, String),

@@ -76,8 +76,11 @@ impl Inventory {
             .filter(|it| self.owner_of(spec.id(), it).is_some_and(|it| self.held_by(it).is_none()));
         let names = Vec::from_iter(own.chain(new.map(|it| &*it.name)));
         let rank = |set: &VolumeSet| {
-            let Lifecycle::Kept { reason: Reason::Destroyed | Reason::Found, since, .. } =
-                set.lifecycle
+            let Lifecycle::Kept {
+                reason: Reason::Destroyed | Reason::Omitted | Reason::Found,
+                since,
+                ..
+            } = set.lifecycle
             else {
                 return None;
             };

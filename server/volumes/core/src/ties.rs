@@ -92,32 +92,10 @@ impl Sharer {
     pub(crate) fn is_watched(&self) -> bool {
         self.spec().has_container_labels() && self.spec().stays()
     }
-
-    fn is_linked(&self, other: &Self) -> bool {
-        self.follows(other)
-            || other.follows(self)
-            || self.namespace == other.namespace
-            || self.spec().mounts().any(|it| other.spec().mounts().any(|own| own.name == it.name))
-    }
 }
 
 pub(crate) fn meet(some: &BTreeSet<PathBuf>, others: &BTreeSet<PathBuf>) -> bool {
     some.iter().any(|one| others.iter().any(|other| overlap(one, other)))
-}
-
-/// The parties of a group: those of its members that belong on one machine, directly or through others. Writers come first.
-pub(crate) fn parties(group: &[Sharer]) -> Vec<Vec<&Sharer>> {
-    let (mut rest, mut all) = (Vec::from_iter(group), Vec::new());
-    while let Some(first) = rest.pop() {
-        let (mut party, mut next) = (vec![first], 0);
-        while let Some(&member) = party.get(next) {
-            party.extend(rest.extract_if(.., |it| it.is_linked(member)));
-            next += 1;
-        }
-        party.sort_by_key(|it| (it.tying.is_empty(), it.spec().id().clone()));
-        all.push(party);
-    }
-    all
 }
 
 impl Inventory {
@@ -190,6 +168,14 @@ impl Inventory {
         })
     }
 
+    pub(crate) fn site_of_volumes(&self, spec: &RunSpec) -> Option<Site> {
+        let sets = self.sets_named_in(spec);
+        sets.first().map(|set| Site {
+            host: Arc::clone(&set.host),
+            attributes: Arc::clone(&set.attributes),
+        })
+    }
+
     pub(crate) fn sharers(&self, neighbours: Vec<Neighbour>) -> Vec<Sharer> {
         let specs = neighbours.iter().map(|it| &it.definition.spec);
         let uses =
@@ -199,10 +185,7 @@ impl Inventory {
             // The limit ends a cycle, whose members then wait for each other.
             let chain = std::iter::successors(Some(spec.id()), |it| uses.get(*it));
             let namespace = chain.take(uses.len() + 1).last().unwrap_or(spec.id()).clone();
-            let volume = self.sets_named_in(spec).first().map(|it| Site {
-                host: Arc::clone(&it.host),
-                attributes: Arc::clone(&it.attributes),
-            });
+            let volume = self.site_of_volumes(spec);
             let mounted = if spec.stays() { spec.machine_paths() } else { BTreeSet::new() };
             Sharer { tying: spec.tying_paths(), mounted, namespace, volume, known }
         };

@@ -9,8 +9,10 @@ mod inspections;
 mod launches;
 mod lifecycle;
 mod mounting;
+mod renaming;
 mod requests;
 mod room;
+mod spreading;
 mod succession;
 mod tying;
 mod unwritten;
@@ -30,6 +32,7 @@ use run_spec::VersionedRunSpec;
 use runtime::{Deadlines, Now};
 
 pub use self::launches::Prepared;
+pub use self::renaming::Rename;
 pub use self::room::Seat;
 use crate::{Attachment, Effect, Inventory, Owner, Records, VolumeSet, role_within};
 
@@ -93,6 +96,8 @@ pub struct Volumes {
     tying: tying::Tying,
     /// The tasks without an instance that are alive, with their agents.
     strays: BTreeMap<TaskId, AgentId>,
+    /// The users that have been destroyed, and whose tasks are still ending.
+    destroyed_users: BTreeSet<AppId>,
     /// The offer that has just come for each app that is cramped.
     fresh_offers: BTreeMap<AppId, Offer>,
     definitions: BTreeMap<AppId, Arc<VersionedRunSpec>>,
@@ -134,6 +139,7 @@ impl Volumes {
             creation: creation::Creation::default(),
             tying: tying::Tying::default(),
             strays: BTreeMap::new(),
+            destroyed_users: BTreeSet::new(),
             fresh_offers: BTreeMap::new(),
             definitions: BTreeMap::new(),
             vacated: BTreeSet::new(),

@@ -19,6 +19,7 @@ use apps_kit::fit::PAUSE;
 use apps_kit::handover::Handover;
 use apps_kit::i18n::phrases::Done;
 use apps_kit::urls;
+use wire::volumes::DataChoice;
 
 /// What the user has typed, by the names of variables or the paths of files.
 pub(super) type Answers = RwSignal<BTreeMap<String, String>>;
@@ -39,6 +40,7 @@ pub(super) struct Import {
     /// The group that the text is meant for, if that is a project already. Its own page then takes the text.
     pub(super) project: RwSignal<Option<String>>,
     pub(super) is_busy: RwSignal<bool>,
+    pub(super) data: RwSignal<DataChoice>,
     question: Memo<Option<Pasted>>,
     lang: Lang,
     toasts: Toasts,
@@ -84,6 +86,7 @@ impl Import {
             plan: RwSignal::new(None),
             project: RwSignal::new(None),
             is_busy: RwSignal::new(false),
+            data: RwSignal::default(),
             question,
             lang,
             toasts: Toasts::here(),
@@ -186,12 +189,16 @@ impl Import {
             }
             self.is_busy.try_set(false);
             self.progress.try_set(None);
-            focus_on("[data-testid=compose-refusal], [data-testid=compose-fit]");
+            focus_on(
+                "[data-testid=compose-refusal], [data-testid=left-behind], [data-lacks-image], [data-testid=compose-fit]",
+            );
         });
     }
 
     /// Returns the page that comes next; `None` if the plan says why there is none.
     async fn create(self) -> Result<Option<String>, String> {
+        let knows_of_image =
+            self.plan.with_untracked(|shown| shown.as_ref().is_some_and(|plan| plan.lacks_image));
         let (asked, plan) = loop {
             let Some(asked) = self.question.try_get_untracked().flatten() else { return Ok(None) };
             match self.ask(&asked, false).await {
@@ -205,7 +212,11 @@ impl Import {
             }
         };
         let project = self.project.get_untracked();
-        if project.is_none() && plan.requests.is_empty() {
+        // Images are looked up only now, so the user has yet to see that one is missing.
+        let data = self.data.get_untracked();
+        let needs_user = (plan.lacks_image && !knows_of_image)
+            || !plan.left_behind.iter().all(|it| data.settles(it));
+        if project.is_none() && (plan.requests.is_empty() || needs_user) {
             return Ok(None);
         }
         // The review of a project uploads what is text, but does not have the files of a folder.
@@ -220,7 +231,7 @@ impl Import {
             Handover { group, text: asked.text, others: asked.files, folder }.leave();
             return Ok(Some(page));
         }
-        let deployment = compose::create(&plan).await.map_err(|it| it.reason())?;
+        let deployment = compose::create(&plan, data).await.map_err(|it| it.reason())?;
         let (id, page) = match &plan.items[..] {
             [Item { id, role: Role::App, .. }] => (id, urls::app(id)),
             [Item { id, .. }] => (id, urls::job(id)),

@@ -39,6 +39,7 @@ pub(super) fn ImportPanel(import: Import) -> impl IntoView {
         };
         Vec::from_iter(plan.read().files.iter().filter(|it| *it != DOTENV && !has(it)).cloned())
     });
+    let left_behind = Memo::new(move |_| plan.read().left_behind.clone());
     let (dotenv, set_dotenv) = answer(import.files, DOTENV);
     let needs_dotenv = Memo::new(move |_| {
         let is_lacking =
@@ -74,6 +75,7 @@ pub(super) fn ImportPanel(import: Import) -> impl IntoView {
                 <summary data-testid="paste-env">{EditorWords::here().paste_env}</summary>
                 <textarea class="in code" rows="3" data-file=DOTENV aria-label=DOTENV placeholder="NAME=value" spellcheck="false" prop:value=dotenv on:input=set_dotenv></textarea>
             </details>
+            {move || is_new().then(|| apps_kit::left_behind::question(left_behind.get(), import.data))}
             {move || is_new().then(|| plan.with(outcome))}
         </div>
     }
@@ -125,7 +127,7 @@ fn outcome(plan: &Plan) -> AnyView {
     });
     let warnings = (!plan.warnings.is_empty()).then(|| {
         let all = plan.warnings.iter().map(|it| view! { <li>{remark(it)}</li> }).collect_view();
-        view! { <section tabindex="-1" data-testid="compose-warnings"><h3>{words.differs}</h3><ul class="left-out">{all}</ul></section> }
+        view! { <section tabindex="-1" data-testid="compose-warnings" data-lacks-image=plan.lacks_image><h3>{words.differs}</h3><ul class="left-out">{all}</ul></section> }
     });
     let fit = plan.fit.clone().map(|it| {
         view! { <section tabindex="-1" data-testid="compose-fit"><h3>{words.fits}</h3><div class="fit">{fit::line(lang, &Ok(it))}</div></section> }

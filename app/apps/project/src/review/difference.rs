@@ -74,7 +74,9 @@ fn of_plan(project: Project, proposal: &Proposal, plan: &Plan) -> Vec<AnyView> {
             .map(|it| format!("{}: {}", project.name_of(&line.id), it.0))
     });
     let mut all = Vec::from_iter(listed("warn", "undone", words.undoes, undone.collect()));
-    let unmounted = proposal.unmounted.iter().map(|it| project.name_of(it));
+    let is_explained = |volume: &&String| plan.left_behind.iter().any(|data| data.from == **volume);
+    let unmounted =
+        proposal.unmounted.iter().filter(|it| !is_explained(it)).map(|it| project.name_of(it));
     all.extend(listed("warn", "unmounted", words.no_longer_mounted, unmounted.collect()));
     all.extend(
         (!plan.locked_by.is_empty()).then(|| banner("warn", "locked", words.locked.into_any())),

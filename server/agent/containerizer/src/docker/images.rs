@@ -94,6 +94,20 @@ impl Docker {
         }
     }
 
+    /// Whether the engine has a volume with this name.
+    ///
+    /// # Errors
+    /// When the engine does not answer.
+    pub async fn has_volume(&self, name: &str) -> Result<bool, Error> {
+        let operation = format!("look up volume `{name}`");
+        let path = format!("/volumes/{}", encoded(name));
+        match self.send_versioned(&operation, Method::GET, &path, Bytes::new()).await? {
+            (StatusCode::NOT_FOUND, _) => Ok(false),
+            (StatusCode::OK, _) => Ok(true),
+            (status, body) => Err(self.refused(&operation, status, &body)),
+        }
+    }
+
     /// Removes an image unless it is in use. The engine checks for use at the moment of removal.
     ///
     /// # Errors

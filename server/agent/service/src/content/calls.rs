@@ -15,7 +15,7 @@ use host::bridge;
 use http::{Method, StatusCode};
 use model::content::calls::{
     BEQUEATH, COMMIT, COMPARE, Commit, DOWNLOAD, Found, Gap, LOOKUP, Lookup, Pull, READ, Read,
-    TOKEN, UPLOAD, VERIFY,
+    TOKEN, UPLOAD, VERIFY, VOLUMES,
 };
 use model::content::{Digest, ImageName};
 use serde::de::DeserializeOwned;
@@ -71,6 +71,7 @@ impl Content {
             COMPARE => Json(self.compare(json(body).await?).await?).into_response(),
             LOOKUP => Json(self.look_up(json(body).await?).await?).into_response(),
             BEQUEATH => Json(self.bequeath(json(body).await?).await?).into_response(),
+            VOLUMES => Json(self.engine_volumes(json(body).await?).await?).into_response(),
             _ => StatusCode::NOT_FOUND.into_response(),
         })
     }
@@ -86,6 +87,16 @@ impl Content {
             ))
         };
         self.blocking(open).await.map(Into::into)
+    }
+
+    async fn engine_volumes(&self, names: Vec<String>) -> Result<Vec<String>> {
+        let mut found = Vec::new();
+        for name in names {
+            if self.docker()?.has_volume(&name).await? {
+                found.push(name);
+            }
+        }
+        Ok(found)
     }
 
     async fn look_up(self: &Arc<Self>, Lookup { image, platform, pull }: Lookup) -> Result<Found> {

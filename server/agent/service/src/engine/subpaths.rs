@@ -16,7 +16,9 @@ use std::sync::Arc;
 use agent_core::Snapshot;
 use agent_core::container::ContainerSpec;
 use host::private::CLOSED;
-use rustix::fs::{FileType, Mode, OFlags, ResolveFlags, fstat, open, openat2};
+use rustix::fs::{
+    FileType, Mode, OFlags, ResolveFlags, fchmod, fstat, mkdirat, open, openat, openat2,
+};
 use rustix::io::Errno;
 use rustix::mount::{MountFlags, UnmountFlags, mount, mount_bind, unmount};
 use tracing::warn;
@@ -49,6 +51,9 @@ impl Subpaths {
             let failed = |why: String| {
                 format!("the subpath `{}` for `{}` {why}", subpath.as_str(), volume.target)
             };
+            if options.is_some_and(|it| it.create_subpath) {
+                create(&volume.source, subpath.as_str()).map_err(failed)?;
+            }
             let part = find(&volume.source, subpath.as_str()).map_err(failed)?;
             let place = hold(&part, &own, count).map_err(|error| {
                 failed(format!(
@@ -91,6 +96,23 @@ fn find(volume: &str, subpath: &str) -> Result<OwnedFd, String> {
         Errno::XDEV => "leads out of its volume through a link; replace the link".to_owned(),
         other => format!("cannot be opened: {other}"),
     })
+}
+
+/// Makes the folders on the way to `subpath` that are missing. Like a new volume, they are open to the user of any image.
+fn create(volume: &str, subpath: &str) -> Result<(), String> {
+    let (mut path, open_to_all) = (".".to_owned(), Mode::from_raw_mode(0o777));
+    for name in subpath.split('/') {
+        let parent = find(volume, &path)?;
+        let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        let made = mkdirat(&parent, name, open_to_all)
+            .and_then(|()| openat(&parent, name, flags, Mode::empty()))
+            .and_then(|folder| fchmod(folder, open_to_all));
+        match made {
+            Ok(()) | Err(Errno::EXIST) => path = format!("{path}/{name}"),
+            Err(error) => return Err(format!("cannot be created: {error}")),
+        }
+    }
+    Ok(())
 }
 
 /// The places are in a file system of their own. An engine that does not see the agent's mounts then finds no such
@@ -142,6 +164,11 @@ mod tests {
             assert!(find(path).unwrap_err().contains("leads out of its volume"), "{path}");
         }
         assert!(find("gone").unwrap_err().contains("create it first"));
+
+        let create = |path| create(volume.to_str().unwrap(), path);
+        assert_eq!((create("in/new/deep"), create("a/new")), (Ok(()), Ok(())));
+        assert!(volume.join("a/new/deep").is_dir());
+        assert!(create("up/new").unwrap_err().contains("leads out") && !other.join("new").exists());
     }
 
     #[test]

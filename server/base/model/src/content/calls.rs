@@ -30,6 +30,8 @@ pub const COMPARE: &str = "compare";
 pub const LOOKUP: &str = "lookup";
 /// Takes a [`Bequest`], and answers with those of its paths at which the container has a volume of its image.
 pub const BEQUEATH: &str = "bequeath";
+/// Takes a list of names, and answers with those that are volumes of the engine.
+pub const VOLUMES: &str = "volumes";
 
 /// Makes a root of what has been uploaded. It is only cached until an order says otherwise.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -19,6 +19,10 @@ impl Disk for Trees {
     fn tree(&self, path: &str, top: Option<Permissions>) -> Result<Summary, String> {
         self.scan(path, top).map_err(|it| it.to_string())
     }
+
+    fn tree_around(&self, path: &str, inner: &[String]) -> Result<Summary, String> {
+        self.scan_around(path, inner).map_err(|it| it.to_string())
+    }
 }
 
 fn file(path: &Path) -> Result<Option<Vec<u8>>> {

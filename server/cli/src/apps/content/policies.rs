@@ -72,7 +72,7 @@ impl Release<'_> {
         let (mut seen, mut decisions, mut open) = (BTreeSet::new(), Vec::new(), Vec::new());
         for (id, mount) in self.folders(definition) {
             let mut before = self.deployed.get(id).into_iter().flat_map(trees_in);
-            let is_asked_for = flags.overwrite || given(flags, id, &mount).is_some();
+            let is_asked_for = flags.overwrite || self.chosen(flags, id, &mount).is_some();
             let owner = if mount.form == Form::Volume { id.parent() } else { Some(id.clone()) };
             if (!is_asked_for && before.any(|it| it.0 == mount)) || !seen.insert((owner, mount)) {
                 continue;
@@ -97,6 +97,10 @@ impl Release<'_> {
         Ok(())
     }
 
+    fn chosen(&self, flags: &FolderFlags, id: &PathId, mount: &Mount<'_>) -> Option<FolderPolicy> {
+        given(flags, id, mount).or(self.declared.get(mount.name).copied())
+    }
+
     /// The inner error is the question that nobody has answered.
     async fn decide<'d>(
         &self,
@@ -109,7 +113,7 @@ impl Release<'_> {
             self.compare(id, mount).await.with_context(|| {
                 format!("cannot tell whether {id} has written to {path}, so nothing is deployed")
             })?;
-        let mut policy = given(flags, id, &mount).or(stored);
+        let mut policy = self.chosen(flags, id, &mount).or(stored);
         let mut replaced = None;
         if let Some(changes) = changes(&written) {
             let found = inert_lines(&format!(

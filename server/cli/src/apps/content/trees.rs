@@ -70,6 +70,14 @@ impl Trees {
         Ok(Summary { exists: own.exists, ..known.add(&path, tree) })
     }
 
+    /// Reads a folder, and adds the mount points at `inner` that it lacks.
+    pub(in crate::apps) fn scan_around(&self, path: &str, inner: &[String]) -> io::Result<Summary> {
+        let own = self.scan(path, None)?;
+        let mut known = self.known();
+        let tree = known.by_root[&own.digest].tree.clone().with_folders(inner, OPEN);
+        Ok(known.add(&self.locate(path), tree))
+    }
+
     /// What the user calls the writable folder that `id` mounts under this name.
     pub(super) fn path_of(&self, id: &PathId, name: &str) -> String {
         let known = self.known();
@@ -145,6 +153,12 @@ mod tests {
         let gone = trees.scan("gone", None).unwrap();
         assert_eq!((gone.exists, gone.permissions), (false, OPEN));
         assert_eq!(trees.scan("data", None).unwrap().bytes, 0);
+        let around = trees.scan_around(".", &["a".to_owned(), "x/y".to_owned()]).unwrap();
+        let around = trees.get(around.digest).unwrap();
+        assert!(
+            around.tree.entries().contains_key(Path::new("x/y"))
+                && around.tree.files().count() == 2
+        );
         let web = PathId::parse("/shop/web").unwrap();
         assert_eq!(
             ["folder.data", "web.folder.data"].map(|it| trees.path_of(&web, it)),

@@ -2,14 +2,13 @@
 
 use anyhow::{Context as _, Result, bail, ensure};
 use compose::{
-    Build, BuildSecret, Form, Mount, Resolved, Summary, Wanted, Writable, files_name, folder_name,
-    task_of,
+    Build, BuildSecret, Form, Mount, Resolved, Summary, Use, Wanted, files_name, task_of,
 };
 use console_data::escape;
+use model::PathId;
 use model::content::{Digest, FILES_PREFIX, ImageName};
-use model::{PathId, VolumePath};
 use serde_json::{Value, json};
-use wire::content::{Listing, Tie};
+use wire::content::Listing;
 
 use super::{Definition, Part, items};
 use crate::apps::Kind;
@@ -22,21 +21,18 @@ const IMAGE: &str = "/container/docker/image";
 pub(in crate::apps) struct Local {
     /// By the positions of their parts.
     builds: Vec<(usize, Wanted)>,
-    mounts: Vec<LocalMount>,
+    pub(super) mounts: Vec<LocalMount>,
     /// The apps, pods and jobs that have any of it.
     pub(in crate::apps) users: Vec<(PathId, Kind)>,
     pub(in crate::apps) warnings: Vec<String>,
 }
 
 #[derive(Debug)]
-struct LocalMount {
-    part: usize,
+pub(super) struct LocalMount {
+    pub(super) part: usize,
     /// Its place in the JSON.
-    pointer: String,
-    /// That of its volume, if it gets one.
-    name: String,
-    tree: Summary,
-    is_writable: bool,
+    pub(super) pointer: String,
+    pub(super) usage: Use,
 }
 
 impl Definition {
@@ -101,65 +97,6 @@ impl Definition {
         };
         local.builds.iter().filter_map(wish).collect()
     }
-
-    /// Makes a volume, or a copy for each instance, of each path that is written to.
-    pub(in crate::apps) fn settle<'a>(
-        &mut self,
-        local: &Local,
-        deployed: impl Fn(&PathId) -> Option<&'a Value>,
-        ties: &[Tie],
-    ) -> Result<()> {
-        let group_of =
-            |it: &LocalMount| self.parts[it.part].id.parent().unwrap_or_else(PathId::root);
-        for mount @ LocalMount { name, tree, .. } in &local.mounts {
-            let (Part { id, kind, pointer }, group) = (&self.parts[mount.part], group_of(mount));
-            let all = Vec::from_iter(
-                local.mounts.iter().filter(|it| it.name == *name && group_of(it) == group),
-            );
-            if !all.iter().any(|it| it.is_writable) {
-                continue;
-            }
-            ensure!(
-                all.iter().all(|it| it.tree == *tree),
-                "{id}: two paths would share the volume `{name}`; rename one of them"
-            );
-            // The files of two apps may lie in different folders, and use the same relative path.
-            let own = format!("{}.{name}", id.name().unwrap_or_default());
-            let before = deployed(id).into_iter().flat_map(Mount::all).map(|it| it.0);
-            let mut before = before.filter(|it| it.form != Form::Files);
-            let before = before.find(|it| it.name == name || (it.name == own && all.len() == 1));
-            let name =
-                before.map_or(if self.parts.len() == 1 { &*own } else { name }, |it| it.name);
-            let (path, app) =
-                (VolumePath::new(group, name)?.to_string(), self.json_of(&self.parts[mount.part]));
-            let (instances, is_global) =
-                (app["instances"].as_u64().unwrap_or(1), app["onEveryAgent"] == true);
-            let instances = app["autoscale"]["max"].as_u64().unwrap_or(instances);
-            let form = Writable {
-                needs_name: all.len() > 1 || *kind == Kind::Job,
-                is_spread: instances > 1 || is_global,
-                has_written_volume: ties.iter().any(|it| it.volume.as_ref() == Some(&path)),
-                has_written_copies: before.is_some_and(|it| it.form == Form::Copy)
-                    && ties.iter().any(|it| it.volume.is_none() && it.app == id.as_str()),
-            }
-            .form();
-            if let Some(json) = self.json.pointer_mut(&mount.pointer) {
-                write_mount(json, Mount { form, name, tree: Some(tree.digest) }, tree);
-            }
-            if let Some(app) =
-                self.json.pointer_mut(pointer).filter(|_| form == Form::Copy && !is_global)
-            {
-                // A successor takes over the copy of an instance that has ended.
-                fill(&mut app["upgradeStrategy"], "maximumOverCapacity", 0.into());
-                fill(
-                    &mut app["upgradeStrategy"],
-                    "minimumHealthCapacity",
-                    if instances > 1 { 0.5 } else { 0.0 }.into(),
-                );
-            }
-        }
-        Ok(())
-    }
 }
 
 impl Local {
@@ -186,12 +123,13 @@ impl Local {
             self.builds
                 .push((at, Wanted { name, build: Some(build_of(&build)?), ..Wanted::default() }));
         }
+        let is_global = task["onEveryAgent"] == true;
         let volumes = task.get_mut("container").into_iter().flat_map(|it| items(it, "volumes"));
         for (index, json) in volumes.enumerate() {
             let Some(path) = take_file(json, "hostPath")? else { continue };
             fill(json, "mode", "RO".into());
             let is_writable = json["mode"].as_str().is_some_and(|it| it.eq_ignore_ascii_case("RW"));
-            let tree = scan(trees, &path, !is_writable)?;
+            let tree = scan(trees, &path, false)?;
             json["hostPath"] =
                 Mount { form: Form::Files, name: &files_name(&path), tree: Some(tree.digest) }
                     .host_path()
@@ -200,9 +138,7 @@ impl Local {
             self.mounts.push(LocalMount {
                 part: at,
                 pointer,
-                name: folder_name(&path),
-                tree,
-                is_writable,
+                usage: Use { source: path.clone(), path, is_writable, is_global },
             });
         }
         let mut uris = Vec::from_iter(items(task, "uris").map(|it| it.clone()));
@@ -250,7 +186,7 @@ fn take_file(json: &mut Value, other: &str) -> Result<Option<String>> {
     }
 }
 
-fn scan(trees: &Trees, path: &str, must_exist: bool) -> Result<Summary> {
+pub(super) fn scan(trees: &Trees, path: &str, must_exist: bool) -> Result<Summary> {
     let tree = trees.scan(path, None).with_context(|| format!("cannot read {path}"))?;
     ensure!(
         tree.exists || !must_exist,
@@ -260,17 +196,8 @@ fn scan(trees: &Trees, path: &str, must_exist: bool) -> Result<Summary> {
     Ok(tree)
 }
 
-fn write_mount(json: &mut Value, mount: Mount<'_>, tree: &Summary) {
-    json["hostPath"] = mount.host_path().into();
-    if mount.form == Form::Volume {
-        fill(&mut json["persistent"], "size", tree.volume_size().into());
-    } else if let Some(members) = json.as_object_mut() {
-        members.remove("persistent");
-    }
-}
-
 /// Sets a member that is absent. What is no object is left for the cluster to refuse.
-fn fill(json: &mut Value, name: &str, value: Value) {
+pub(super) fn fill(json: &mut Value, name: &str, value: Value) {
     if (json.is_object() || json.is_null()) && json[name].is_null() {
         json[name] = value;
     }
@@ -351,8 +278,9 @@ mod tests {
         fs::write(top.path().join("my tool"), "x")?;
         fs::set_permissions(top.path().join("my tool"), fs::Permissions::from_mode(0o755))?;
         let mut definition = Definition::new(super::super::yaml::documents(text)?.remove(0))?;
-        let local = definition.take_local(&Trees::new(top.path().into()))?;
-        definition.settle(&local, |_| None, &[])?;
+        let trees = Trees::new(top.path().into());
+        let local = definition.take_local(&trees)?;
+        definition.settle(&local, &trees, |_| None, &[])?;
         Ok((definition, local))
     }
 
@@ -394,6 +322,26 @@ mod tests {
         for (_, json) in group.runnables() {
             assert_eq!(mounts(json), [(Form::Volume, "folder.site")]);
         }
+    }
+
+    #[test]
+    fn paths_within_or_around_a_writable_one_show_its_volume() {
+        let app = |id: &str, file: &str, mode: &str| {
+            format!(
+                "{{id: {id}, container: {{docker: {{image: i}}, volumes: [{{containerPath: /d, file: {file}, mode: {mode}}}]}}}}"
+            )
+        };
+        let apps =
+            [app("web", "site", "RW"), app("inner", "site/a", "RW"), app("outer", ".", "RO")];
+        let (group, _) = read(&format!("{{id: shop, apps: [{}]}}", apps.join(", "))).unwrap();
+        let [_, inner, outer] = [0, 1, 2].map(|at| &group.json["apps"][at]);
+        assert_eq!(mounts(inner), [(Form::Volume, "folder.site")]);
+        assert_eq!(
+            inner["service"]["mounts"]["/d"],
+            json!({"subpath": "a", "createSubpath": true})
+        );
+        assert_eq!(mounts(outer), [(Form::Files, "project"), (Form::Volume, "folder.site")]);
+        assert_eq!(outer["container"]["volumes"][1]["containerPath"], "/d/site");
     }
 
     #[test]

@@ -3,9 +3,11 @@
 use anyhow::{Context as _, Result};
 use http::Method;
 use model::PathId;
+use model::protocol::OwnLabel;
+use serde_json::Value;
 use wire::changes::Kind::Delete;
 use wire::projects::{PATH, Plan, Project};
-use wire::volumes::{self, Reason, State, Volume};
+use wire::volumes::{self, State, Volume};
 use wording::format::clipped;
 
 use super::{check_unlocked, find};
@@ -13,7 +15,7 @@ use crate::apps::order::Order;
 use crate::apps::wait::Wait;
 use crate::apps::{Api, diff};
 use crate::flags::DownFlags;
-use crate::output::{confirm, note, print};
+use crate::output::{confirm, note, print, warn};
 
 /// The most characters of a list of names.
 const MAX_LISTED: usize = 500;
@@ -41,6 +43,7 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
     } else {
         check_unlocked(id, &plan, *force)?;
         note(&describe(&plan));
+        warn_of_unkept_volumes(api, id).await;
         if !yes && !plan.volumes.is_empty() {
             confirm(
                 &format!("Take {id} down at {}, with these volumes?", api.cluster.place.url()),
@@ -68,11 +71,22 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
     Ok(())
 }
 
+/// Only a deploy finds the `VOLUME`s of the services that an earlier release has deployed.
+async fn warn_of_unkept_volumes(api: &Api, id: &PathId) {
+    let apps = api.get::<Vec<Value>>(&format!("/v2/groups{id}/apps")).await.unwrap_or_default();
+    let is_service = |app: &&Value| app["labels"][OwnLabel::DockerDefaults.key()] == "true";
+    if apps.iter().filter(is_service).any(compose::has_unkept_volumes) {
+        warn(&format!(
+            "an earlier release has deployed {id}, so what its images' VOLUMEs hold goes with the containers; a deploy before `down` would keep it"
+        ));
+    }
+}
+
 /// Names the data that a restore or a move has replaced. It is in no plan, because no app mounts it.
 fn earlier_data(id: &PathId, all: &[Volume]) -> Option<String> {
     let is_earlier = |it: &&Volume| {
         let is_within = it.path.as_ref().is_some_and(|path| path.starts_with(&format!("{id}/")));
-        is_within && matches!(it.state, State::Kept { reason, .. } if reason != Reason::Destroyed)
+        is_within && matches!(it.state, State::Kept { reason, .. } if !reason.is_removal())
     };
     let ids = Vec::from_iter(all.iter().filter(is_earlier).map(|it| format!("{:.8}", it.id)));
     (!ids.is_empty()).then(|| {

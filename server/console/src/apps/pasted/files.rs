@@ -178,11 +178,26 @@ impl Disk for UserFiles {
     }
 
     fn tree(&self, path: &str, top: Option<Permissions>) -> Result<Summary, String> {
+        self.summary(path, top, &[])
+    }
+
+    fn tree_around(&self, path: &str, inner: &[String]) -> Result<Summary, String> {
+        self.summary(path, None, inner)
+    }
+}
+
+impl UserFiles {
+    fn summary(
+        &self,
+        path: &str,
+        top: Option<Permissions>,
+        inner: &[String],
+    ) -> Result<Summary, String> {
         let found = self.list(path).map(|it| Tree::parse(it.as_bytes())).transpose();
         let tree = found.map_err(|it| it.to_string())?.unwrap_or_else(|| Tree::empty(OPEN));
         let own = tree.entries().values().next().map_or(READABLE, |it| it.permissions);
         let permissions = top.unwrap_or(own);
-        let tree = tree.with_top(permissions);
+        let tree = tree.with_top(permissions).with_folders(inner, OPEN);
         let (list, exists) = (tree.list(), self.has(path) || !self.below(path).is_empty());
         let digest = hash::of(&list);
         self.asked().lists.insert(digest, (path.to_owned(), String::from_utf8_lossy_owned(list)));

@@ -88,6 +88,15 @@ impl Disk for Files {
             Some(Kept::Texts(_)) | None => self.texts.tree(path, top),
         }
     }
+
+    fn tree_around(&self, path: &str, inner: &[String]) -> Result<Summary, String> {
+        match self.known.get(path) {
+            // What is deployed has its mount points already.
+            Some(Kept::Tree(summary)) => Ok(*summary),
+            None if self.has_marks => self.tree(path, None),
+            Some(Kept::Text(..) | Kept::Texts(_)) | None => self.texts.tree_around(path, inner),
+        }
+    }
 }
 
 /// It also passes for the line of an env file.

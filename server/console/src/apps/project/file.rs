@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use compose::{Disk, Mount, has_unkept_volumes, task_of};
+use compose::{Disk, Mount, carried_volumes, has_unkept_volumes, task_of};
 use compose::{Input, Kind, Member, Place, Problem, Project, Resolved, Translation};
 use console_data::compose::{Folder, Remark, Upload};
 use console_data::project::Proposal;
@@ -110,6 +110,13 @@ impl Redeploy<'_> {
             } else {
                 let spec = self.app(member).map_err(refused)?;
                 proposal.unmounted.extend(self.left_by(&spec));
+                let carried =
+                    self.deployed(&member.id).map(|old| carried_volumes(&old, &member.definition));
+                for (path, _) in carried.into_iter().flatten() {
+                    proposal.warnings.push(
+                        self.remark(&member.place, &Problem::VolumeComesAlong(path.to_owned())),
+                    );
+                }
                 apps.extend(self.drift(member).is_none_or(|it| !it.is_empty()).then_some(spec));
             }
         }
@@ -132,6 +139,7 @@ impl Redeploy<'_> {
             comparable.filter_map(|it| Some((it.id.to_string(), self.drift(it)?))).collect();
         let posted = self.posted(&project, former.as_ref(), source, proposal);
         proposal.uploads = uploads;
+        proposal.folders = super::folders::questions(self.ground.state, &project);
         proposal.request = Some(("PUT".to_owned(), json!(posted).to_string()));
         Ok((apps, open))
     }

@@ -34,17 +34,18 @@ pub(super) struct Ground<'a> {
 
 impl AppsConsole {
     pub(in crate::apps) async fn propose(&self, draft: Draft) -> Result<Proposal, ConsoleError> {
-        let (proposal, open) = self.propose_with(draft.clone(), Images::default()).await?;
-        if open.is_empty() {
-            return Ok(proposal);
+        let (mut proposal, open) = self.propose_with(draft.clone(), Images::default()).await?;
+        if !open.is_empty() {
+            proposal = match self.look_up(open).await {
+                Ok(images) => self.propose_with(draft, images).await?.0,
+                Err(text) => {
+                    let refusal = Some(Remark { text, ..Remark::default() });
+                    return Ok(Proposal { refusal, request: None, ..proposal });
+                }
+            };
         }
-        match self.look_up(open).await {
-            Ok(images) => Ok(self.propose_with(draft, images).await?.0),
-            Err(text) => {
-                let refusal = Some(Remark { text, ..Remark::default() });
-                Ok(Proposal { refusal, request: None, ..proposal })
-            }
-        }
+        proposal.folders = self.without_unwritten(proposal.folders).await;
+        Ok(proposal)
     }
 
     /// Also returns what is to be looked up, if the draft can be deployed.

@@ -13,7 +13,7 @@ use crate::image::{NAME_LABEL, recorded_volumes};
 use crate::lending::ImageVolume;
 use crate::node::Node;
 use crate::units::fnv;
-use crate::{Form, Mount, Policy, Problem, Resolved, Result, Wanted};
+use crate::{Form, Mount, Policy, Problem, Resolved, Result, Wanted, folder_name};
 
 impl Reader<'_, '_> {
     /// The members of `container.docker` that concern the image.
@@ -109,13 +109,6 @@ impl Reader<'_, '_> {
             let was = |form| before.is_some_and(|it| it.form == form);
             let spreads = !is_lender && (self.is_spread() || was(Form::Copy));
             let form = if spreads { Form::Copy } else { Form::Volume };
-            if form == Form::Volume && was(Form::Copy) {
-                self.cx.warn(self.node, Problem::CopiesKeepData(path.clone()));
-            }
-            if form == Form::Copy && was(Form::Volume) {
-                let problem = Problem::VolumeKeepsData { path: path.clone(), name: name.clone() };
-                self.cx.warn(self.node, problem);
-            }
             let json = json!({"containerPath": path, "mode": "RW"});
             self.mount(json, Mount { form, name: &name, tree: None }, SIZE);
             self.cx.volumes.insert(name.clone(), path.clone());
@@ -129,7 +122,11 @@ impl Reader<'_, '_> {
         let is_free = |name: &str| {
             let mut deployed = self.deployed().into_iter().flat_map(Mount::all);
             Ok(!self.cx.volumes.contains_key(name)
-                && !self.cx.usage.contains_key(name)
+                && !self
+                    .cx
+                    .layout
+                    .roots()
+                    .any(|root| name.starts_with("folder.") && folder_name(&root.path) == name)
                 && !deployed.any(|(it, json)| it.name == name && json["containerPath"] != path)
                 && self.root.at("volumes")?.is_none_or(|it| !it.has(name)))
         };

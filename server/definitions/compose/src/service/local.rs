@@ -1,25 +1,110 @@
 //! Mounts of the user's own files and folders.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use model::mounting::{MountOptions, Subpath};
 use run_spec::{MAX_CONFIG_BYTES, MAX_CONFIG_FILES};
 use serde_json::Value;
 
 use super::Reader;
 use super::mounts::Item;
-use crate::context::tidied;
-use crate::{Form, Mount, Problem, Result, Summary, Writable, files_name, folder_name, project};
+use crate::context::{Context, tidied};
+use crate::node::Node;
+use crate::{
+    Form, Layout, Mount, Problem, Result, Root, Stored, Summary, Use, Writable, files_name,
+    folder_name, project,
+};
 
-/// How all services together mount one path.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Usage {
-    pub(super) mounts: usize,
-    pub(super) has_writer: bool,
+/// Looks at all services first, since a path has one form for all that can see it.
+pub(crate) fn lay_out(services: &[(&str, &Node)], cx: &Context<'_>) -> Result<Layout> {
+    let mut uses = Vec::new();
+    for (_, service) in services {
+        let is_global = service.at("deploy.mode")?.is_some_and(|mode| mode.text() == Ok("global"));
+        uses.extend(Item::all(service)?.values().filter_map(|item| item.usage(is_global, cx)));
+    }
+    let stored = if uses.is_empty() { BTreeMap::new() } else { stored_folders(cx) };
+    Ok(Layout::new(&uses, |path| {
+        stored.get(&*folder_name(path)).copied().unwrap_or(Stored::Nothing)
+    }))
+}
+
+/// What the cluster has of the project's volumes and copies, by their names.
+fn stored_folders<'a>(cx: &Context<'a>) -> BTreeMap<&'a str, Stored> {
+    let (input, group) = (cx.input, project::group(cx));
+    // Nobody keeps track of writes to a volume that has outlived its project.
+    let left = if input.members().next().is_none() { Stored::Data } else { Stored::Dispensable };
+    let own = input.volumes.iter().filter(|volume| Some(volume.group()) == group.as_ref());
+    let mut all = BTreeMap::from_iter(own.map(|volume| (volume.name(), left)));
+    let written = BTreeSet::from_iter(
+        input.ties.iter().filter_map(|tie| tie.volume.as_deref()?.rsplit('/').next()),
+    );
+    let mut has_writer = BTreeMap::<_, bool>::new();
+    for (name, definition) in input.deployed.iter().chain(&input.deployed_jobs) {
+        let has_copies =
+            input.ties.iter().any(|tie| tie.volume.is_none() && is_last(&tie.app, name));
+        for (mount, json) in Mount::all(definition) {
+            match mount.form {
+                Form::Copy if has_copies => drop(all.insert(mount.name, Stored::Copies)),
+                Form::Volume => {
+                    let is_known = mount.tree.is_some() && !written.contains(mount.name);
+                    *has_writer.entry(mount.name).or_default() |= is_known && json["mode"] == "RW";
+                }
+                Form::Copy | Form::Files => {}
+            }
+        }
+    }
+    // A volume that no service writes to has got its data earlier, or through an import.
+    let stored = |is_unwritten| if is_unwritten { Stored::Dispensable } else { Stored::Data };
+    all.extend(has_writer.into_iter().map(|(name, is_unwritten)| (name, stored(is_unwritten))));
+    all
+}
+
+fn is_last(path: &str, name: &str) -> bool {
+    path.rsplit('/').next() == Some(name)
 }
 
 impl<'b> Reader<'_, 'b> {
-    /// `relative` is the same wherever the project is checked out.
-    pub(super) fn local(&mut self, item: &Item<'_>, relative: &str) -> Result<()> {
+    /// Mounts a path of the user, and the volumes inside it. `items` are all mounts of the service.
+    pub(super) fn local(
+        &mut self,
+        item: &Item<'_>,
+        usage: &Use,
+        items: &BTreeMap<&str, Item<'_>>,
+        options: &mut MountOptions,
+    ) -> Result<()> {
+        let mut inner = Vec::from_iter(
+            self.cx.layout.within(usage).into_iter().map(|(root, at)| (root.clone(), at)),
+        );
+        // Another mount of the service may cover that part.
+        inner.retain(|(_, at)| {
+            let target = Path::new(item.target).join(at);
+            let mut between =
+                target.ancestors().take_while(|folder| *folder != Path::new(item.target));
+            !between.any(|folder| items.contains_key(&*folder.to_string_lossy()))
+        });
+        match self.cx.layout.home(usage).map(|(root, subpath)| (root.clone(), subpath)) {
+            Some((root, subpath)) => {
+                self.writable(item, item.target, &root)?;
+                if !subpath.is_empty() {
+                    let too_long = |_| item.node.expected("./a/shorter/path:/data");
+                    options.subpath = Some(Subpath::try_from(subpath).map_err(too_long)?);
+                    options.create_subpath = true;
+                }
+            }
+            None if inner.is_empty() => self.read_only(item, &usage.path)?,
+            None => {
+                let points = Vec::from_iter(inner.iter().map(|(_, at)| at.clone()));
+                let tree = self.cx.tree_around(item.source, &points, &item.node.place)?;
+                self.files(item.target, &usage.path, &tree);
+            }
+        }
+        inner
+            .iter()
+            .try_for_each(|(root, at)| self.writable(item, &format!("{}/{at}", item.target), root))
+    }
+
+    fn read_only(&mut self, item: &Item<'_>, relative: &str) -> Result<()> {
         let Item { node, source, target, .. } = *item;
         let tree = self.cx.tree(source, None, &node.place)?;
         let is_left_out = !tree.exists && item.looks_like_file();
@@ -28,17 +113,7 @@ impl<'b> Reader<'_, 'b> {
         }
         if is_left_out {
             self.cx.warn(node, Problem::LeftOut(source.into()));
-            return Ok(());
-        }
-        let name = folder_name(relative);
-        let usage = self.cx.usage.get(&name).copied().unwrap_or_default();
-        // A volume that no service writes to has got its data through an import.
-        let volumes = self.deployed_volumes(&name);
-        let is_imported = !volumes.is_empty() && volumes.iter().all(|(_, it)| it["mode"] == "RO");
-        if item.is_writable || usage.has_writer || is_imported {
-            return self.writable(item, relative, &tree, usage.mounts > 1 || !item.is_writable);
-        }
-        if let Some(text) = self.small_text(item, &tree)? {
+        } else if let Some(text) = self.small_text(item, &tree)? {
             self.permit(target, tree.permissions, text.as_bytes());
             self.service.task["configFiles"][target] = text.into();
         } else {
@@ -59,15 +134,10 @@ impl<'b> Reader<'_, 'b> {
         Ok(text.filter(|it| !it.starts_with('\u{feff}') && !it.contains('\0')))
     }
 
-    fn writable(
-        &mut self,
-        item: &Item<'_>,
-        relative: &str,
-        tree: &Summary,
-        is_shared: bool,
-    ) -> Result<()> {
-        let (name, ties) = (folder_name(relative), &self.cx.input.ties);
-        let is_last = |path: &str, name: &str| path.rsplit('/').next() == Some(name);
+    /// Mounts all of `root` at `target`, with the mode of `item`.
+    fn writable(&mut self, item: &Item<'_>, target: &str, root: &Root) -> Result<()> {
+        let (name, ties) = (folder_name(&root.path), &self.cx.input.ties);
+        let tree = self.cx.tree(&root.source, None, &item.node.place)?;
         let is_copy = |(it, _): (Mount<'_>, _)| it.form == Form::Copy && it.name == name;
         let has_copies =
             ties.iter().any(|it| it.volume.is_none() && is_last(&it.app, &self.service.id));
@@ -80,7 +150,7 @@ impl<'b> Reader<'_, 'b> {
                 .iter()
                 .any(|it| Some(it.group()) == group.as_ref() && it.name() == name);
         let writable = Writable {
-            needs_name: is_shared || self.service.kind.is_job(),
+            needs_name: root.mounts > 1 || !item.is_writable || self.service.kind.is_job(),
             is_spread: self.is_spread(),
             // Nor to one without a tree.
             has_written_volume: is_left
@@ -96,14 +166,23 @@ impl<'b> Reader<'_, 'b> {
         let size = kept.and_then(|(_, it)| it["persistent"]["size"].as_u64()?.try_into().ok());
         let digest = kept.map_or(Some(tree.digest), |(it, _)| it.tree);
         let mount = Mount { form: writable.form(), name: &name, tree: digest };
-        if mount.form == Form::Volume && writable.has_written_copies {
-            self.cx.warn(item.node, Problem::CopiesKeepData(item.source.into()));
+        let is_whole = target == item.target && tidied(item.source) == tidied(&root.source);
+        let lacks_file = is_whole && !tree.exists && item.looks_like_file();
+        if tree.is_file || lacks_file {
+            self.cx.files.insert(tidied(&root.source).to_owned());
         }
-        if item.is_writable && self.deployed_at(item.target).is_none_or(|it| it.tree.is_none()) {
+        if lacks_file && kept.is_none() {
+            self.cx.warn(item.node, Problem::BecomesFolder(item.source.into()));
+        } else if is_whole
+            && item.is_writable
+            && self.deployed_at(target).is_none_or(|it| it.tree.is_none())
+        {
             self.cx.warn(item.node, Problem::Writable(item.source.into()));
         }
-        self.take_name(item, &format!("./{}", tidied(relative)), &name)?;
-        self.mount(item.json(), mount, size.unwrap_or_else(|| tree.volume_size()));
+        self.take_name(item, &format!("./{}", tidied(&root.path)), &name)?;
+        let mut json = item.json();
+        json["containerPath"] = target.into();
+        self.mount(json, mount, size.unwrap_or_else(|| tree.volume_size()));
         Ok(())
     }
 
@@ -121,7 +200,11 @@ impl<'b> Reader<'_, 'b> {
     }
 
     pub(super) fn is_spread(&self) -> bool {
-        self.service.instances > 1 || self.service.own.get("onEveryAgent").is_some()
+        self.service.instances > 1 || self.is_global()
+    }
+
+    pub(super) fn is_global(&self) -> bool {
+        self.service.own.get("onEveryAgent").is_some()
     }
 
     pub(super) fn deployed(&self) -> Option<&'b Value> {
@@ -140,7 +223,7 @@ impl<'b> Reader<'_, 'b> {
 }
 
 impl Item<'_> {
-    /// A guess for a path that is missing.
+    /// A guess for a path that is missing. It never decides whether writes last.
     fn looks_like_file(&self) -> bool {
         [self.source, self.target].into_iter().all(|path| {
             Path::new(path).extension().is_some_and(|it| it != "d")

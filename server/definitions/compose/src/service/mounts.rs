@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::folders::SIZE;
 use crate::load::PROJECT_NAME;
 use crate::node::Node;
-use crate::{Form, Mount, Problem, Result, folder_name};
+use crate::{Form, Mount, Problem, Result, Use};
 
 /// Whoever mounts these means the machine that the container is on.
 const OF_MACHINE: [&str; 7] =
@@ -32,7 +32,7 @@ pub(super) struct Item<'a> {
 
 impl<'a> Item<'a> {
     /// The last for each path in the container.
-    fn all(service: &'a Node) -> Result<BTreeMap<&'a str, Self>> {
+    pub(super) fn all(service: &'a Node) -> Result<BTreeMap<&'a str, Self>> {
         let all = service.list("volumes")?.iter();
         all.map(|it| Self::read(it).map(|it| (it.target, it))).collect()
     }
@@ -80,21 +80,15 @@ impl<'a> Item<'a> {
         within.or((self.node.was_relative || !source.starts_with('/')).then_some(source))
     }
 
+    /// `None` unless it mounts a path of the user.
+    pub(super) fn usage(&self, is_global: bool, cx: &Context<'_>) -> Option<Use> {
+        let path = self.relative(cx).filter(|_| self.kind == "bind")?.to_owned();
+        Some(Use { path, source: self.source.to_owned(), is_writable: self.is_writable, is_global })
+    }
+
     pub(super) fn json(&self) -> Value {
         json!({"containerPath": self.target, "mode": if self.is_writable { "RW" } else { "RO" }})
     }
-}
-
-/// Notes who mounts which of the user's paths, since a path that is shared has one form for all.
-pub(crate) fn count_mounts(service: &Node, cx: &mut Context<'_>) -> Result<()> {
-    for item in Item::all(service)?.values().filter(|it| it.kind == "bind") {
-        if let Some(relative) = item.relative(cx) {
-            let usage = cx.usage.entry(folder_name(relative)).or_default();
-            usage.mounts += 1;
-            usage.has_writer |= item.is_writable;
-        }
-    }
-    Ok(())
 }
 
 impl Reader<'_, '_> {
@@ -105,7 +99,7 @@ impl Reader<'_, '_> {
                 self.tmpfs(item)?;
                 continue;
             }
-            let options = self.mount_options(item)?;
+            let mut options = self.mount_options(item)?;
             match item.kind {
                 "volume" if source.is_empty() => {
                     let owner = node.loan.as_ref().map_or(&self.service.id, |it| &it.lender);
@@ -113,7 +107,10 @@ impl Reader<'_, '_> {
                     self.persistent(item, target, &name, SIZE)?;
                 }
                 "volume" => self.named(item)?,
-                "bind" if !source.is_empty() => self.bind(item)?,
+                "bind" if !source.is_empty() => match item.usage(self.is_global(), self.cx) {
+                    Some(usage) => self.local(item, &usage, &by_target, &mut options)?,
+                    None => self.bind(item),
+                },
                 _ => return Err(node.place.has(Problem::Unsupported)),
             }
             self.note_options(target, &options);
@@ -176,7 +173,9 @@ impl Reader<'_, '_> {
             let own = format!("{}_{name}", self.cx.project_name.as_deref().unwrap_or_default());
             return Err(volume.place.has(Problem::ExternalInPlaceOf { name, own }));
         }
+        // The cluster finds the engine that has a plain one.
         if driver == "local"
+            && !is_plain
             && options.iter().all(|(key, it)| *key != "type" || it.text() == Ok("none"))
         {
             self.cx.warn(volume, Problem::OnAgent(name.clone()));
@@ -212,15 +211,12 @@ impl Reader<'_, '_> {
         self.service.stops_first |= item.is_writable;
     }
 
-    fn bind(&mut self, item: &Item<'_>) -> Result<()> {
+    /// Mounts a path of the machine.
+    fn bind(&mut self, item: &Item<'_>) {
         let Item { node, source, .. } = *item;
-        if let Some(relative) = item.relative(self.cx) {
-            return self.local(item, relative);
-        }
         if !OF_MACHINE.iter().any(|it| Path::new(source).starts_with(it)) {
             self.cx.warn(node, Problem::OnAgent(source.to_owned()));
         }
         self.outside(item, "hostPath", source.into());
-        Ok(())
     }
 }

@@ -64,10 +64,7 @@ fn each_volume_of_an_image_lasts_unless_something_is_mounted_there() {
 fn replicas_get_their_own_copies_of_a_volume_and_keep_them() {
     let one = after(None, &file(""), seen("i", &["/v"]));
     let many = after(Some(&one), &file("scale: 2"), seen("i", &["/v"]));
-    assert_eq!(
-        many.problems(),
-        [Problem::VolumeKeepsData { path: "/v".into(), name: "a.v".into() }]
-    );
+
     let again = after(Some(&many), &file(""), seen("i", &["/v"]));
     assert_eq!([many.mounts("a"), again.mounts("a")], [["copy:a.v"], ["copy:a.v"]]);
     assert_eq!(

@@ -158,3 +158,62 @@ fn a_file_that_is_mounted_counts_as_needed_and_a_folder_does_not() {
     ));
     assert_eq!(all.files, ["a.conf", "logo.png", "x.conf"]);
 }
+
+#[test]
+fn paths_within_or_around_a_writable_one_mount_its_volume() {
+    let all = fresh(
+        "services:
+  app: {image: i, scale: 2, volumes: ['./site:/app']}
+  proxy: {image: i, volumes: ['./site/static:/srv:ro', './site/index.html:/index.html:ro']}
+  backup: {image: i, volumes: ['.:/all:ro']}
+  covered: {image: i, volumes: ['.:/all:ro', 'other:/all/site']}",
+    );
+    assert_eq!(all.mounts("app"), ["volume:folder.site@"]);
+    assert_eq!(all.mounts("proxy"), ["volume:folder.site@"; 2]);
+    assert_eq!(
+        all.json("proxy")["service"]["mounts"],
+        json!({"/srv": {"subpath": "static", "createSubpath": true}, "/index.html": {"subpath": "index.html", "createSubpath": true}})
+    );
+    assert_eq!(all.mounts("backup"), ["files:project@", "volume:folder.site@"]);
+    let inner = &all.json("backup")["container"]["volumes"][1];
+    assert_eq!([&inner["containerPath"], &inner["mode"]], ["/all/site", "RO"]);
+    assert_eq!(Mount::at(all.json("backup"), "/all").unwrap().tree, Some(Digest([4; 32])));
+    assert_eq!(all.mounts("covered"), ["files:project@", "volume:other"]);
+}
+
+#[test]
+fn a_written_folder_stays_mounted_when_it_becomes_read_only() {
+    let (writable, read_only) =
+        (fresh(&file("volumes: ['./site:/s']")), file("volumes: ['./site:/s:ro']"));
+    assert_eq!(after(Some(&writable), &read_only, |_| ()).mounts("a"), ["files:site@"]);
+    let tie =
+        Tie { app: "/shop/a".into(), volume: Some("/shop/folder.site".into()), ..Tie::default() };
+    let written = after(Some(&writable), &read_only, |it| it.ties.push(tie));
+    assert_eq!(written.mounts("a"), ["volume:folder.site@"]);
+    assert_eq!(after(Some(&written), &read_only, |_| ()).json("a"), written.json("a"));
+    let left =
+        |it: &mut Input<'_>| it.volumes.push(VolumePath::parse("/shop/folder.site").unwrap());
+    assert_eq!(after(None, &read_only, left).mounts("a"), ["volume:folder.site@"]);
+}
+
+#[test]
+fn a_missing_writable_path_lasts_whatever_its_name_is() {
+    let all =
+        fresh(&file("volumes: ['./profile:/config/profile', './example.com:/www/example.com']"));
+    assert_eq!(all.mounts("a"), ["volume:folder.profile@", "volume:folder.example.com@"]);
+    assert!(all.problems().contains(&Problem::BecomesFolder("./profile".into())));
+}
+
+#[test]
+fn the_file_says_which_folders_are_data_and_which_are_source() {
+    let text = |lists: &str| {
+        format!("{}x-ekiden: {{{lists}}}", file("volumes: ['./site:/s', './data/:/d']"))
+    };
+    let all = fresh(&text("keep: [data], sync: [./site, ./site/a]"));
+    assert!(all.problems().contains(&Problem::NoWritableFolder("./site/a".into())));
+    assert_eq!(
+        json!(all.project.unwrap().policies),
+        json!({"folder.data": "keep", "folder.site": "sync"})
+    );
+    assert!(fresh(&text("keep: [data], sync: [./data]")).error().contains("`./data` occurs twice"));
+}

@@ -33,11 +33,14 @@ pub(super) fn runs_in_engine(spec: &RunSpec) -> bool {
 
 /// Only operators may mount the machine's paths, so they alone get the options for those.
 fn misfit(options: &MountOptions, storage: &Storage) -> Option<&'static str> {
-    let MountOptions { subpath, no_copy, must_exist, propagation, relabel: _ } = options;
+    let MountOptions { subpath, create_subpath, no_copy, must_exist, propagation, relabel: _ } =
+        options;
     let is_volume = matches!(storage, Storage::Named(_) | Storage::External(_));
     let is_of_machine = matches!(storage, Storage::Host(path) if path.starts_with('/'));
     if (subpath.is_some() || *no_copy) && !is_volume {
         Some("is no named or external volume, which `subpath` and `noCopy` need")
+    } else if *create_subpath && subpath.is_none() {
+        Some("has no `subpath`, which `createSubpath` needs")
     } else if (propagation.is_some() || *must_exist) && !is_of_machine {
         Some("has no absolute `hostPath`, which `propagation` and `mustExist` need")
     } else {
@@ -69,6 +72,7 @@ mod tests {
             (json!({"/x": {"noCopy": true}}), "`/x` is no absolute `containerPath`"),
             (json!({"/h": {"subpath": "a"}}), "no named or external volume"),
             (json!({"/v": {"propagation": "rshared"}}), "no absolute `hostPath`"),
+            (json!({"/v": {"createSubpath": true}}), "has no `subpath`"),
             (json!({"/v": {"subpath": "../other"}}), "within the volume"),
         ] {
             let refusal = refusal(json!({"mounts": mounts})).unwrap();

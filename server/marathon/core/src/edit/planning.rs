@@ -93,6 +93,8 @@ impl Edit {
         });
         let mut intents: Vec<Intent> = intents.collect();
         let replaced = state.rivals_of(&intents, &project);
+        project.renames = self.renames(state, &intents, &project)?;
+        project.keeps_data |= !self.destroys && intents.iter().any(Intent::removes_resident);
         self.check(state, &intents, &project, (&draft.tree, &replaced))?;
         project.runs = self.project.runs(state, &project, (&draft.tree, &replaced));
         let inherited = self.unfinished_upgrades(state, &replaced, &draft);

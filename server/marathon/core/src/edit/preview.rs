@@ -8,6 +8,7 @@ use crate::command::GroupChange;
 use crate::deployment::{ActionKind, DeploymentPlan, Intent};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
+use crate::left_behind::{LeftBehind, pairs};
 use crate::project::ProjectChange;
 use crate::rollout::Mix;
 use crate::snapshot::Snapshot;
@@ -60,6 +61,11 @@ impl Snapshot {
     /// If the change itself would be refused. Lock conflicts are reported in the preview instead.
     pub fn preview(&self, id: &PathId, change: GroupChange) -> Result<Preview, Refusal> {
         self.preview_edit(&Edit::of_group(self, id, change)?)
+    }
+
+    /// The data that a previewed change would leave behind.
+    pub fn left_behind_by(&self, preview: &Preview) -> Vec<LeftBehind> {
+        self.left_behind(&pairs(&preview.plan.intents, &preview.project))
     }
 
     /// What rolling back a running deployment would do.

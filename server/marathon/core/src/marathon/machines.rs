@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use jobs_core::JobId;
@@ -33,14 +34,15 @@ impl Marathon {
         {
             return;
         }
-        let neighbours = self.note_group(&group);
-        let followers =
-            neighbours.iter().filter(|it| it.definition.spec.guest_of().as_ref() == Some(id));
-        for follower in followers {
-            if follower.is_job {
+        // A deployment has every member reviewed, and the first has all of them noted.
+        if !self.volumes.is_noted(id, self.neighbour(id).as_ref()) {
+            self.note_group(&group);
+        }
+        for guest in self.volumes.guests_of(id) {
+            if self.state.jobs.jobs.contains_key(&guest) {
                 self.jobs.revive();
             } else {
-                self.follow_network(follower.definition.spec.id());
+                self.follow_network(&guest);
             }
         }
         self.follow_network(id);
@@ -51,19 +53,24 @@ impl Marathon {
         }
     }
 
-    fn note_group(&mut self, group: &PathId) -> Vec<Neighbour> {
-        let apps = self.state.tree.apps_within(group).map(|(_, it)| (it, false));
-        let jobs = within(&self.state.jobs.jobs, group).map(|(_, it)| (&it.definition.task, true));
-        let all = apps.chain(jobs).filter(|(it, _)| {
-            it.spec.service().is_some() && it.spec.id().parent().as_ref() == Some(group)
-        });
-        let all = Vec::from_iter(all.map(|(it, is_job)| Neighbour {
-            definition: Arc::clone(it),
-            is_job,
-            seat: self.seat_of(it.spec.id()),
-        }));
-        self.with_volumes(|it| it.note_group(group, all.clone()));
-        all
+    fn note_group(&mut self, group: &PathId) {
+        let apps = self.state.tree.apps_within(group).map(|(id, _)| id);
+        let ids = apps.chain(within(&self.state.jobs.jobs, group).map(|(id, _)| id));
+        let members = ids.filter(|id| id.parent().as_ref() == Some(group));
+        let all = Vec::from_iter(members.filter_map(|id| self.neighbour(id)));
+        self.with_volumes(|it| it.note_group(group, all));
+    }
+
+    /// `None` unless `id` is a service.
+    fn neighbour(&self, id: &AppId) -> Option<Neighbour> {
+        let job = self.state.jobs.jobs.get(id).map(|job| &job.definition.task);
+        let definition =
+            self.state.tree.get(id).or(job).filter(|it| it.spec.service().is_some())?;
+        Some(Neighbour {
+            definition: Arc::clone(definition),
+            is_job: job.is_some(),
+            seat: self.seat_of(id),
+        })
     }
 
     fn seat_of(&self, app: &AppId) -> Option<(Site, Arc<VersionedRunSpec>)> {
@@ -198,6 +205,20 @@ impl Marathon {
                 .collect()
         };
         bound.map(|it| (it.id().clone(), standings(it.definition.spec()))).collect()
+    }
+
+    pub(super) fn bind_to_machine(
+        &mut self,
+        id: &PathId,
+        agent: &AgentId,
+        path: PathBuf,
+    ) -> Result<(), Refusal> {
+        let unknown = || volumes_core::VolumeRefusal::NoMachine(agent.to_string());
+        let Agent { host, attributes, .. } =
+            self.state.roster.agents.get(agent).ok_or_else(unknown)?;
+        let site = Site { host: Arc::clone(host), attributes: Arc::clone(attributes) };
+        self.with_volumes(|it| it.bind(id, site, path));
+        Ok(())
     }
 
     /// A person lets go of the machine of the services within `id`.

@@ -24,6 +24,9 @@ impl Marathon {
             return;
         }
         self.persist_ahead(Path::Unapplied(*version).put(&model::stored::Mark {}));
+        for rename in &project.renames {
+            self.with_volumes(|it| it.rename(rename));
+        }
         for (key, it) in &project.documents {
             match &it.after {
                 Some(value) => self.write_document(key.clone(), value.0.clone()),

@@ -42,6 +42,7 @@ mod publishing;
 mod rebalancing;
 mod recovering;
 mod rehearsing;
+mod renaming;
 mod repositories;
 mod residents;
 mod restarting;

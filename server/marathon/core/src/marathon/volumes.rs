@@ -6,8 +6,9 @@
 
 use std::sync::Arc;
 
-use model::{AppId, InstanceId, TaskId, Timestamp};
+use model::{AppId, InstanceId, TaskId};
 use volumes_core::{Effect, VolumeSet, Volumes};
+use wire::volumes::Reason;
 
 use super::Marathon;
 use super::instances::{Tally, Write};
@@ -91,13 +92,19 @@ impl Marathon {
     /// Runs before an app is reconciled.
     pub(super) fn review_volumes(&mut self, app: &AppId) {
         let changes = self.state.changes.clone();
-        self.with_volumes(|it| it.review(app, &|| destruction(changes.values().rev(), app)));
+        let removal = || {
+            let change = destruction(changes.values().rev(), app)?;
+            let reason =
+                if change.project.keeps_data { Reason::Omitted } else { Reason::Destroyed };
+            Some((change.version, reason))
+        };
+        self.with_volumes(|it| it.review(app, &removal));
     }
 
     /// Gives a destroyed app its volumes back when a rollback restores `definition`.
     pub(super) fn reclaim(&mut self, definition: &VersionedRunSpec) {
         let later = self.state.changes.range(definition.version..).map(|(_, it)| it);
-        if let Some(end) = destruction(later, definition.spec.id()) {
+        if let Some(end) = destruction(later, definition.spec.id()).map(|change| change.version) {
             self.with_volumes(|it| it.reclaim(&definition.spec, end));
         }
     }
@@ -151,10 +158,10 @@ impl Marathon {
     }
 }
 
-/// The version of the first of `changes` that has destroyed `app`.
+/// The first of `changes` that has destroyed `app`.
 fn destruction<'a>(
     mut changes: impl Iterator<Item = &'a Arc<Change>>,
     app: &AppId,
-) -> Option<Timestamp> {
-    changes.find(|it| it.apps.get(app).is_some_and(|it| it.after.is_none())).map(|it| it.version)
+) -> Option<&'a Arc<Change>> {
+    changes.find(|change| change.apps.get(app).is_some_and(|versions| versions.after.is_none()))
 }

@@ -46,6 +46,7 @@ impl ProjectEdit {
             runs: Vec::new(),
             volumes: self.volumes.clone(),
             keeps_data: self.keeps_data,
+            renames: Vec::new(),
         }
     }
 

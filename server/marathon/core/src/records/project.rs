@@ -26,6 +26,7 @@ enum Part {
     Run(JobId),
     Volume(String),
     KeepsData,
+    Rename(volumes_core::Rename),
 }
 
 fn parts(change: &ProjectChange) -> impl Iterator<Item = Part> {
@@ -37,6 +38,7 @@ fn parts(change: &ProjectChange) -> impl Iterator<Item = Part> {
         .chain(change.runs.iter().cloned().map(Part::Run))
         .chain(change.volumes.iter().map(|it| Part::Volume(it.to_string())))
         .chain(change.keeps_data.then_some(Part::KeepsData))
+        .chain(change.renames.iter().cloned().map(Part::Rename))
 }
 
 pub(crate) fn put(version: Timestamp, change: &ProjectChange) -> Vec<RecordWrite> {
@@ -45,8 +47,9 @@ pub(crate) fn put(version: Timestamp, change: &ProjectChange) -> Vec<RecordWrite
 }
 
 pub(crate) fn paths(version: Timestamp, change: &ProjectChange) -> impl Iterator<Item = Path> {
-    let ProjectChange { jobs: _, documents, runs, volumes, keeps_data } = change;
-    let lists = change.definitions().count() + documents.len() + runs.len() + volumes.len();
+    let ProjectChange { jobs: _, documents, runs, volumes, keeps_data, renames } = change;
+    let lists =
+        change.definitions().count() + documents.len() + runs.len() + volumes.len() + renames.len();
     (0..lists + usize::from(*keeps_data)).map(move |at| Path::ProjectPart(version, at))
 }
 
@@ -76,6 +79,7 @@ pub(crate) fn assemble(
                 .volumes
                 .push(VolumePath::parse(&text).map_err(|it| DamagedRecord::new(&path, it))?),
             Part::KeepsData => change.keeps_data = true,
+            Part::Rename(rename) => change.renames.push(rename),
         }
     }
     Ok(change)

@@ -33,9 +33,8 @@ pub fn project(snapshot: &Snapshot, id: &PathId) -> json::Project {
 /// The answer to a dry run.
 pub fn project_plan(preview: &Preview, revision: Revision) -> json::Plan {
     let Preview { apps, project, locked_by, is_empty, .. } = preview;
-    let destroyed = apps.iter().map(|it| &it.intent).filter(|it| {
-        it.target.is_none() && it.original.as_ref().is_some_and(|it| it.spec.is_resident())
-    });
+    let destroyed =
+        apps.iter().map(|it| &it.intent).filter(|it| !project.keeps_data && it.removes_resident());
     json::Plan {
         is_empty: *is_empty,
         apps: super::preview(preview).apps,
@@ -44,6 +43,7 @@ pub fn project_plan(preview: &Preview, revision: Revision) -> json::Plan {
         runs: texts(&project.runs),
         volumes: [texts(&project.volumes), texts(destroyed.map(|it| &it.app))].concat(),
         locked_by: texts(locked_by),
+        left_behind: Vec::new(),
         revision: revision.to_string(),
     }
 }

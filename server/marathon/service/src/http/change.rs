@@ -31,6 +31,16 @@ pub(super) enum Outcome {
     Outdated,
 }
 
+impl Outcome {
+    /// For a change of `app` that is not repeated.
+    pub(super) fn of(self, app: AppId) -> Result<Deploying, ApiError> {
+        match self {
+            Self::Deploying(deploying) => Ok(deploying),
+            Self::Outdated => Err(Refusal::Outdated(app).into()),
+        }
+    }
+}
+
 impl Api {
     /// Makes the changes in one deployment.
     pub(super) async fn change(
@@ -61,10 +71,7 @@ impl Api {
         caller: Caller,
     ) -> Result<Deploying, ApiError> {
         let id = change.app().clone();
-        match self.change(vec![change], force, caller).await? {
-            Outcome::Deploying(deploying) => Ok(deploying),
-            Outcome::Outdated => Err(Refusal::Outdated(id).into()),
-        }
+        self.change(vec![change], force, caller).await?.of(id)
     }
 
     /// Changes a group, or rolls something back, in one deployment.

@@ -5,6 +5,7 @@
 
 mod agents;
 mod claims;
+mod external_volumes;
 mod folders;
 mod image_volumes;
 mod images;

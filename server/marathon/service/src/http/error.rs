@@ -175,6 +175,7 @@ impl From<effect::Refusal> for ApiError {
                 | V::Exists(..)
                 | V::Unplaced(_)
                 | V::Named(_)
+                | V::NotRenamed(..)
                 | V::MachineInUse(..)
                 | V::MachinesUnknown
                 | V::Stopping

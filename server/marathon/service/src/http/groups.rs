@@ -77,7 +77,10 @@ async fn change(api: &Api, segments: &[&str], request: Request) -> Result<Respon
     let caller = caller(request.extensions(), request.uri());
     let base = base(request.headers(), api);
     let is_creation = request.method() == Method::POST;
-    let (id, change) = parse_change(api, segments, request).await?;
+    let (id, mut change) = parse_change(api, segments, request).await?;
+    if let Some(choice) = super::left_behind::choice(&query)? {
+        change = api.with_data(&id, change, choice).await?;
+    }
     // Honour `dryRun` for every method. Compat: the original Marathon honours it only for PUT, and applies the change
     // anyway for other methods.
     if is_dry_run {

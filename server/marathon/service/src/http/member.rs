@@ -238,6 +238,7 @@ async fn update(
 ) -> Result<Response, ApiError> {
     let query = Query::of(request.uri());
     let (force, partial) = (query.bool("force", false)?, query.bool("partialUpdate", true)?);
+    let data = super::left_behind::choice(&query)?;
     let caller = caller(request.extensions(), request.uri());
     let base = base(request.headers(), api);
     let mut update: PostedApp = body::json(request).await?;
@@ -248,7 +249,7 @@ async fn update(
         let snapshot = api.snapshot().await?;
         let is_new = !snapshot.apps.contains_key(&id);
         let change = desired.change(&snapshot, &id, partial, existing)?;
-        let outcome = api.change(vec![change], force, caller.clone()).await?;
+        let outcome = api.change_with_data(change, data, force, caller.clone()).await?;
         let Outcome::Deploying(deploying) = outcome else { continue };
         let mut response = deployment_result(&deploying);
         if is_new {

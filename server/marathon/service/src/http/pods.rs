@@ -106,8 +106,9 @@ fn parts_of(request: &Request) -> Parts {
 
 impl Parts {
     async fn deploy(&self, api: &Api, change: AppChange) -> Result<Deploying, ApiError> {
-        let force = Query::of(&self.uri).bool("force", false)?;
-        api.deploy(change, force, self.caller.clone()).await
+        let (query, id) = (Query::of(&self.uri), change.app().clone());
+        let (force, data) = (query.bool("force", false)?, super::left_behind::choice(&query)?);
+        api.change_with_data(change, data, force, self.caller.clone()).await?.of(id)
     }
 }
 

@@ -13,14 +13,16 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use jobs_core::{Defaults, Definition, JobId, dialect};
 use marathon_core::command::GroupChange;
+use marathon_core::left_behind::LeftBehind;
 use marathon_core::project::{Amendment, Project, Revision};
 use marathon_core::run_spec::{self, InvalidDefinition};
 use marathon_core::secret::SecretPath;
 use marathon_core::{Snapshot, parse_group, render};
 use model::PathId;
 use serde_json::Value;
-use wire::projects::{MAX_SOURCE_BYTES, Posted, Source};
+use wire::projects::{MAX_SOURCE_BYTES, Plan, Posted, Source};
 use wire::secrets::MAX_BYTES;
+use wire::volumes::DATA_PARAMETER;
 
 use super::change::{caller, deployment_result};
 use super::change_records::strict_query;
@@ -38,7 +40,8 @@ pub(super) async fn member(
 ) -> Result<Response, ApiError> {
     let known: &[&str] = match *request.method() {
         Method::GET | Method::HEAD => &["version"],
-        Method::PUT | Method::PATCH => &["force", "dryRun", "revision"],
+        Method::PUT => &["force", "dryRun", "revision", DATA_PARAMETER],
+        Method::PATCH => &["force", "dryRun", "revision"],
         Method::DELETE => &["force", "dryRun", "revision", "volumes"],
         _ => return Err(ApiError::method_not_allowed()),
     };
@@ -51,6 +54,7 @@ pub(super) async fn member(
     let caller = caller(request.extensions(), request.uri());
     let reviewed = query.get("revision").map(str::parse::<Revision>).transpose();
     let mut reviewed = reviewed.map_err(ApiError::unprocessable)?;
+    let data = super::left_behind::choice(&query)?.unwrap_or_default();
     let present = api.unfiltered_snapshot().await?.revision_of(&id);
     let mut change = match *request.method() {
         Method::PUT => {
@@ -66,19 +70,28 @@ pub(super) async fn member(
         }
         _ => GroupChange::Down { with_volumes: query.bool("volumes", false)? },
     };
-    let transfers = api.transfers(&change).await?;
+    let is_whole = matches!(change, GroupChange::Up(_));
+    let (transfers, bindings) =
+        (api.transfers(&change).await?, Box::pin(api.find_external_volumes(&change)).await?);
     if let Some(revision) = reviewed {
         change = GroupChange::IfAt(revision, Box::new(change));
     }
     if is_dry_run {
         let preview = api.preview(&id, change).await?;
-        return Ok(Json(render::project_plan(&preview, present)).into_response());
+        let left_behind = api.left_behind(&preview).await?.iter().map(LeftBehind::json).collect();
+        return Ok(
+            Json(Plan { left_behind, ..render::project_plan(&preview, present) }).into_response()
+        );
+    }
+    if is_whole {
+        change = api.with_data(&id, change, data).await?;
     }
     // A change that is going to be refused prepares nothing.
-    if !transfers.is_empty()
+    if !(transfers.is_empty() && bindings.is_empty())
         && (api.preview(&id, change.clone()).await?.locked_by.is_empty() || force)
     {
         Box::pin(api.prepare(transfers)).await?;
+        api.bind(bindings).await?;
     }
     Ok(deployment_result(&api.change_group(id, change, force, caller).await?))
 }

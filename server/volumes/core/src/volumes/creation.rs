@@ -16,6 +16,7 @@ use run_spec::Persistent;
 
 use super::Timer;
 use super::room::Need;
+use super::spreading::Siblings;
 use crate::records::{self, Path};
 use crate::reservation::Reserved;
 use crate::{
@@ -118,6 +119,7 @@ impl Volumes {
         offers: &mut [Offer],
         operations: &mut BTreeMap<OfferId, Vec<Operation>>,
     ) {
+        let mut siblings = Siblings::default();
         let searching = self.creation.searches.iter().filter(|(_, it)| it.role == *role);
         for path in Vec::from_iter(searching.map(|(it, _)| it.clone())) {
             let Some(demand) = self.inventory.demand(&path).filter(|_| !self.awaits_data(&path))
@@ -128,8 +130,13 @@ impl Volumes {
                 Some(set) => offers
                     .iter_mut()
                     .find_map(|it| Some((self.grow(&set, &demand, it)?, it.id.clone()))),
-                None => self.choose_agent(&path, offers).and_then(|at| {
-                    Some((self.create(&path, &demand, &mut offers[at])?, offers[at].id.clone()))
+                None => self.choose_agent(&path, offers, &mut siblings).and_then(|at| {
+                    let (offer, owner) = (&mut offers[at], Owner::from(&path));
+                    let operations = self.create(&path, &demand, offer)?;
+                    if self.inventory.linked_sets(&owner).is_empty() {
+                        siblings.add(&self.inventory, &owner, &offer.agent);
+                    }
+                    Some((operations, offer.id.clone()))
                 }),
             };
             if let Some((more, offer)) = placed {
@@ -140,7 +147,12 @@ impl Volumes {
     }
 
     /// The position of the offer on which a new volume is made.
-    fn choose_agent(&mut self, path: &VolumePath, offers: &[Offer]) -> Option<usize> {
+    fn choose_agent(
+        &mut self,
+        path: &VolumePath,
+        offers: &[Offer],
+        siblings: &mut Siblings,
+    ) -> Option<usize> {
         let (owner, host) = (
             Owner::from(path),
             self.inventory.requested.get(path).and_then(|it| it.host.as_deref()),
@@ -168,10 +180,15 @@ impl Volumes {
         let linked = self.inventory.linked(&owner);
         let demands =
             Vec::from_iter(linked.iter().filter_map(|it| self.inventory.demand(it.path()?)));
-        let nearby = self.agents_of_group(path);
+        let siblings = siblings.of(&self.inventory, &owner);
+        let nearby = self.preferred_agents(path, &siblings);
         let mut open = Vec::from_iter(offers.iter().enumerate().filter(|(_, it)| !self.avoids(it)));
         open.sort_by_cached_key(|(_, it)| {
-            (!nearby.contains(&it.agent), std::cmp::Reverse(it.resources.unreserved().disk()))
+            (
+                siblings.get(&it.agent).copied(),
+                !nearby.contains(&it.agent),
+                std::cmp::Reverse(it.resources.unreserved().disk()),
+            )
         });
         let waited = self.now.duration_since(self.creation.searches.get(path)?.since);
         for need in [Need::All].into_iter().chain((waited >= ROOMY).then_some(Need::Least)) {
@@ -190,6 +207,22 @@ impl Volumes {
             }
         }
         None
+    }
+
+    /// The agents for whose offers a new volume waits a moment: those with the fewest siblings of its users, or without any
+    /// such, those with the other volumes of its group.
+    fn preferred_agents(
+        &self,
+        path: &VolumePath,
+        siblings: &BTreeMap<AgentId, usize>,
+    ) -> BTreeSet<AgentId> {
+        if siblings.is_empty() {
+            return self.agents_of_group(path);
+        }
+        let agents =
+            || self.inspections.agents.keys().filter(|agent| !self.vacated.contains(*agent));
+        let fewest = agents().map(|agent| siblings.get(agent)).min();
+        agents().filter(|agent| Some(siblings.get(*agent)) == fewest).cloned().collect()
     }
 
     /// The root group is no project, so its volumes spread.

@@ -192,8 +192,8 @@ impl Volumes {
 
     /// Runs before an app is reconciled. It also completes a destruction or a wipe that a failover has interrupted.
     ///
-    /// A rollback tells destructions apart by the time from `destroyed_at`, so that must not depend on which leader gets here.
-    pub fn review(&mut self, app: &AppId, destroyed_at: &dyn Fn() -> Option<Timestamp>) {
+    /// A rollback tells destructions apart by the time from `removal`, so that must not depend on which leader gets here.
+    pub fn review(&mut self, app: &AppId, removal: &dyn Fn() -> Option<(Timestamp, Reason)>) {
         self.convert(app);
         let Some(all) = self.inventory.sets.get(&Owner::from(app)).cloned() else { return };
         let definition = self.definitions.get(app).cloned();
@@ -203,7 +203,8 @@ impl Volumes {
         }
         for set in all.values() {
             if set.is_held() && !definition.as_ref().is_some_and(|it| set.suits(&it.spec)) {
-                self.keep_since(set, Reason::Destroyed, destroyed_at().unwrap_or(self.wall));
+                let (since, reason) = removal().unwrap_or((self.wall, Reason::Omitted));
+                self.keep_since(set, reason, since);
             } else if !set.is_held() && definition.is_some() {
                 self.decommission(&set.instance);
             }

@@ -34,6 +34,9 @@ impl Volumes {
         let is_new_wait =
             user.waiting > old.waiting || (user.waiting > 0 && user.definition != old.definition);
         let has_lost_task = user.tasks.len() < old.tasks.len();
+        if has_lost_task && self.has_renamed_volume(id, &old) {
+            self.effects.push(Effect::WantOffers);
+        }
         // A new leader hears of every user for the first time, which adds no mount.
         let present = user
             .definition
@@ -75,6 +78,11 @@ impl Volumes {
         }
         for path in new.mounts().filter_map(|it| it.path(id)) {
             by_name.entry(path).or_default().insert(id.clone());
+        }
+        if new.definition.is_none() && !new.tasks.is_empty() {
+            self.destroyed_users.insert(id.clone());
+        } else {
+            self.destroyed_users.remove(id);
         }
         if new.mounts().next().is_some() {
             self.inventory.users.insert(id.clone(), Arc::new(new));
@@ -137,11 +145,24 @@ impl Volumes {
                 })
         };
         let group_of = |task| app_of_task(task)?.parent();
+        let had_old_name = |(id, user): (&AppId, &Arc<User>)| {
+            user.tasks_on(&set.agent).any(|task| task != Presence::Unreachable)
+                && self.has_renamed_volume(id, user)
+        };
+        let mut destroyed =
+            self.destroyed_users.iter().filter_map(|id| self.inventory.users.get_key_value(id));
         self.inventory.users_of(&set.owner).iter().any(is_in_the_way)
+            || destroyed.any(had_old_name)
             || self
                 .strays
                 .iter()
                 .any(|(task, agent)| *agent == set.agent && group_of(task) == spec.id().parent())
+    }
+
+    /// Whether a destroyed user has mounted a name that has no volume any more, since that goes by another name now.
+    fn has_renamed_volume(&self, id: &AppId, user: &User) -> bool {
+        let mut owners = user.mounts().filter_map(|mount| self.inventory.owner_of(id, mount));
+        user.definition.is_none() && owners.any(|owner| self.inventory.held_by(owner).is_none())
     }
 
     /// The users that wait to start on `agent`, and can start nowhere else.

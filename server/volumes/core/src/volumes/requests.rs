@@ -207,8 +207,8 @@ impl Volumes {
     /// before or since has left other ones.
     pub fn reclaim(&mut self, spec: &RunSpec, end: Timestamp) {
         let destroyed_at = |it: &VolumeSet| match it.lifecycle {
-            Lifecycle::Kept { reason: Reason::Destroyed, since, .. }
-                if since >= end && it.suits(spec) =>
+            Lifecycle::Kept { reason, since, .. }
+                if reason.is_removal() && since >= end && it.suits(spec) =>
             {
                 Some(since)
             }

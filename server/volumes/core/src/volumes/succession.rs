@@ -43,7 +43,7 @@ impl Volumes {
             if last.is_held() {
                 self.step_down(held, last);
             } else if self.can_serve(last)
-                && (is_claimed(last) || last.reason() == Some(Reason::Destroyed))
+                && (is_claimed(last) || last.reason().is_some_and(Reason::is_removal))
             {
                 self.instate(last, Some(held));
             } else if held.disk.dissent.is_none() {
@@ -67,7 +67,10 @@ impl Volumes {
             let line = all.iter().filter(|it| it.line() == held.line());
             let last = line.max_by_key(|it| it.descent.generation).and_then(|it| given_up(it));
             held.is_held()
-                && matches!(last, Some(Reason::Wiped | Reason::Destroyed | Reason::Found))
+                && matches!(
+                    last,
+                    Some(Reason::Wiped | Reason::Destroyed | Reason::Omitted | Reason::Found)
+                )
         };
         let has_vacancy = self.has_vacancy(owner);
         for claimed in all.iter().filter(|it| is_claimed(it)) {
@@ -90,8 +93,8 @@ impl Volumes {
 
     /// The restore has brought back an app that was destroyed since, and so it gets its data back as in a rollback.
     fn undo_destruction(&mut self, owner: &Owner) -> bool {
-        let destroyed = Some(Dissent::Superseded(Reason::Destroyed));
-        let found = self.inventory.of(owner).find(|it| it.disk.dissent == destroyed).cloned();
+        let was_removed = |set: &&Arc<VolumeSet>| matches!(set.disk.dissent, Some(Dissent::Superseded(reason)) if reason.is_removal());
+        let found = self.inventory.of(owner).find(was_removed).cloned();
         let Some(mut set) = found.map(Arc::unwrap_or_clone) else { return false };
         let is_last = self
             .inventory
@@ -138,7 +141,7 @@ impl Volumes {
         let set = if is_shared { without_snapshots(held) } else { held.clone() };
         let reason = match given_up(held) {
             // The masters may have been restored in order to undo just that.
-            Some(Reason::Destroyed) => Reason::Found,
+            Some(Reason::Destroyed | Reason::Omitted) => Reason::Found,
             reason => reason.unwrap_or(Reason::Lost),
         };
         self.keep(&set, reason);

@@ -4,6 +4,7 @@
 //! paths and named volumes never begin on different agents.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,8 +14,9 @@ use model::{AppId, Instant, PathId};
 
 use super::Timer;
 use super::creation::without_disks;
+use crate::colocation::colocated;
 use crate::records::{self, Path};
-use crate::ties::{Sharer, meet, parties};
+use crate::ties::{Sharer, meet};
 use crate::{Berth, Effect, Neighbour, Owner, Site, Tie, VolumeRefusal, Volumes};
 
 /// How long a party looks for a machine on which all of it fits.
@@ -25,7 +27,10 @@ const MAX_EARLIER_PATHS: usize = 100;
 #[derive(Debug, Default)]
 pub(super) struct Tying {
     /// The groups in which some service mounts a path or uses the network of another.
+    /// Their members are in the order of their ids.
     groups: BTreeMap<PathId, Arc<[Sharer]>>,
+    /// For each service, the members of its group that use its namespaces.
+    guests: BTreeMap<AppId, BTreeSet<AppId>>,
     /// Since when each undecided writer has been looking for a machine.
     searches: BTreeMap<AppId, Instant>,
 }
@@ -41,8 +46,28 @@ impl Volumes {
         !self.tying.groups.is_empty()
     }
 
+    /// Whether the last [`Self::note_group`] has had the service `id` as it is now, or has rightly lacked it.
+    pub fn is_noted(&self, id: &AppId, now: Option<&Neighbour>) -> bool {
+        let Some(members) = id.parent().and_then(|group| self.tying.groups.get(&group)) else {
+            return false;
+        };
+        let noted = members
+            .binary_search_by(|member| member.spec().id().cmp(id))
+            .ok()
+            .map(|at| &members[at]);
+        noted.map(|member| &member.known) == now
+            && noted
+                .is_none_or(|member| member.volume == self.inventory.site_of_volumes(member.spec()))
+    }
+
+    /// The services that use the namespaces of `id`.
+    pub fn guests_of(&self, id: &AppId) -> Vec<AppId> {
+        self.tying.guests.get(id).into_iter().flatten().cloned().collect()
+    }
+
     /// These are all services of `group` now.
-    pub fn note_group(&mut self, group: &PathId, neighbours: Vec<Neighbour>) {
+    pub fn note_group(&mut self, group: &PathId, mut neighbours: Vec<Neighbour>) {
+        neighbours.sort_by(|a, b| a.definition.spec.id().cmp(b.definition.spec.id()));
         let mut new = self.inventory.sharers(neighbours);
         if new.iter().all(|it| it.mounted.is_empty() && it.namespace == *it.spec().id()) {
             new.clear();
@@ -54,6 +79,14 @@ impl Volumes {
         let present = BTreeSet::from_iter(new.iter().map(|it| it.spec().id()));
         for gone in old.iter().map(|it| it.spec().id()).filter(|it| !present.contains(it)) {
             self.set_berth(gone, None, false);
+        }
+        for host in old.iter().filter_map(|member| member.spec().guest_of()) {
+            self.tying.guests.remove(&host);
+        }
+        for spec in new.iter().map(Sharer::spec) {
+            if let Some(host) = spec.guest_of() {
+                self.tying.guests.entry(host).or_default().insert(spec.id().clone());
+            }
         }
         let has_other_paths = !old.iter().map(|it| &it.tying).eq(new.iter().map(|it| &it.tying));
         if new.is_empty() {
@@ -78,25 +111,55 @@ impl Volumes {
             waiting
                 .extend(self.inventory.users_of(&path.into()).into_iter().map(|it| it.0.clone()));
         }
-        for id in waiting {
-            let is_open = self.inventory.berth_of(&id) == Some(&Berth::Undecided);
-            let Some(group) = id.parent().filter(|_| is_open) else { continue };
+        let mut by_group = BTreeMap::<_, BTreeSet<_>>::new();
+        for id in waiting.into_iter().filter(|id| self.is_undecided(id)) {
+            by_group.entry(id.parent().unwrap_or_else(PathId::root)).or_default().insert(id);
+        }
+        let usable = if by_group.is_empty() { Vec::new() } else { usable() };
+        for (group, waiting) in by_group {
             self.refresh_group(&group);
-            let members = self.tying.groups.get(&group).cloned().unwrap_or_default();
-            let has_it = |party: &Vec<&Sharer>| party.iter().any(|it| *it.spec().id() == id);
-            let party = parties(&members).into_iter().find(has_it).unwrap_or_default();
-            let writers = party.iter().filter(|it| {
-                !it.tying.is_empty()
-                    && self.inventory.berth_of(it.spec().id()) == Some(&Berth::Undecided)
-            });
-            if let Some(&writer) = writers.min_by_key(|it| *it.spec().id() != id)
-                && let Some(site) = self.choose_site(writer, &party, offers, &usable())
-            {
-                self.tie(writer, site);
+            while self.tie_next(&group, &waiting, offers, &usable) {
                 self.review_group(&group);
                 self.review_readers();
             }
         }
+    }
+
+    fn is_undecided(&self, id: &AppId) -> bool {
+        self.inventory.berth_of(id) == Some(&Berth::Undecided)
+    }
+
+    /// Finds a machine for one writer of each set of `group` in which a service waits. Returns whether it has found any.
+    fn tie_next(
+        &mut self,
+        group: &PathId,
+        waiting: &BTreeSet<AppId>,
+        offers: &[Offer],
+        usable: &[Site],
+    ) -> bool {
+        let (members, mut has_tied) =
+            (self.tying.groups.get(group).cloned().unwrap_or_default(), false);
+        for party in colocated(&members) {
+            let undecided = || party.iter().filter(|member| self.is_undecided(member.spec().id()));
+            let waits = |member: &Sharer| waiting.contains(member.spec().id());
+            let writer = undecided()
+                .filter(|member| !member.tying.is_empty())
+                .min_by_key(|member| !waits(member));
+            if let Some(&writer) = writer.filter(|_| undecided().any(|member| waits(member)))
+                && let Some(site) = self.choose_site(writer, &party, offers, usable)
+            {
+                has_tied |= self.tie(writer, site);
+            }
+        }
+        has_tied
+    }
+
+    /// Keeps `id` on the machine on which it has been found to have data at `path`, unless it has another already.
+    pub fn bind(&mut self, id: &AppId, site: Site, path: PathBuf) {
+        let known = id.parent().and_then(|group| self.inventory.ties.get(&group)?.get(id));
+        let mut tie = known.map_or(Tie { site, paths: BTreeSet::new() }, |tie| Tie::clone(tie));
+        tie.paths.insert(path);
+        self.store_tie(id, Some(tie));
     }
 
     /// Lets go of the machines of the services within `id`, and of those that share their paths. They go to `to`. Without
@@ -175,7 +238,7 @@ impl Volumes {
         let mut found = BTreeMap::new();
         for (group, ties) in &self.inventory.ties {
             let members = self.tying.groups.get(group).filter(|_| id.is_within(group));
-            let parties = members.map(|it| parties(it)).unwrap_or_default();
+            let parties = members.map(|it| colocated(it)).unwrap_or_default();
             let party = parties.iter().find(|party| party.iter().any(|it| it.spec().id() == id));
             let is_shared = |app: &AppId, tie: &Tie| {
                 let mut party = party.into_iter().flatten();
@@ -199,7 +262,7 @@ impl Volumes {
     fn review_group(&mut self, group: &PathId) -> bool {
         let members = self.tying.groups.get(group).cloned().unwrap_or_default();
         let mut has_stored = false;
-        for party in parties(&members) {
+        for party in colocated(&members) {
             let writers = || party.iter().filter(|it| !it.tying.is_empty());
             // What one writer gets can decide for an earlier one.
             for writer in writers().chain(writers()) {

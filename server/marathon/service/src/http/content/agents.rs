@@ -57,7 +57,10 @@ impl Api {
         Ok(if has_taker(&state) {
             None
         } else if state.roster.is_complete {
-            Some("no active agent has a store; start one, or upgrade it".to_owned())
+            Some(
+                "no active agent has a store; start one with `ekiden join`, or upgrade it"
+                    .to_owned(),
+            )
         } else {
             Some("the Mesos master has not listed its agents; the store needs a master of Ekiden that Marathon is subscribed to".to_owned())
         })

@@ -36,7 +36,9 @@ pub(super) async fn lookup(api: Api, request: Request) -> Result<Json<Found>, Ap
     let state = api.awake().await?;
     let engines = engines_for(&state, &app);
     let mut question = calls::Lookup { image, platform, pull: Pull::Never };
-    let mut failure = ApiError::unprocessable("no agent that can be reached has a Docker Engine");
+    let mut failure = ApiError::unprocessable(
+        "no agent that can be reached has a Docker Engine; start one with `ekiden join`, or install Docker on one",
+    );
     let mut reachable = engines.clone();
     if pull != json::Pull::Always {
         let asking = engines.iter().map(|it| api.call(it, (LOOKUP, SHORT_CALL), &question));

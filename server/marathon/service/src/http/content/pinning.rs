@@ -28,10 +28,10 @@ impl Api {
         &self,
         change: &mut GroupChange,
     ) -> Result<(), ApiError> {
-        let change = match change {
-            GroupChange::IfAt(_, inner) => &mut **inner,
-            other => other,
-        };
+        let mut change = change;
+        while let GroupChange::IfAt(_, inner) | GroupChange::Renaming(_, inner) = change {
+            change = inner;
+        }
         let update = match change {
             GroupChange::Amend(it) => return self.pin(it.apps.iter_mut().collect()).await,
             GroupChange::Create(update) | GroupChange::Update(update) => update,

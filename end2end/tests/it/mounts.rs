@@ -1,0 +1,76 @@
+//! What the mounts of a project show each other, and what becomes of their data when they get other names.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+use end2end::cluster::Cluster;
+use serde_json::{Value, json};
+
+fn service(volumes: &[&str]) -> Value {
+    json!({"image": "docker.io/busybox", "command": ["sh", "-c", "trap exit TERM; sleep 1000 & wait"], "volumes": volumes, "network_mode": "none"})
+}
+
+struct Desk<'a> {
+    cluster: &'a Cluster,
+    folder: &'a Path,
+}
+
+impl Desk<'_> {
+    async fn deploy(&self, project: &Value, flags: &[&str]) -> Result<String> {
+        let file = self.folder.join("compose.yaml");
+        fs::write(&file, project.to_string())?;
+        self.cluster.manage(&[&["deploy", &*file.to_string_lossy()], flags].concat()).await
+    }
+
+    async fn refusal(&self, project: &Value) -> Result<String> {
+        let outcome = self.deploy(project, &[]).await;
+        outcome
+            .err()
+            .map(|error| error.to_string())
+            .ok_or_else(|| anyhow::anyhow!("{project} is deployed"))
+    }
+
+    async fn run(&self, app: &str, line: &str) -> Result<String> {
+        Ok(self.cluster.manage(&["exec", app, "--", "sh", "-ec", line]).await?.trim().to_owned())
+    }
+}
+
+#[tokio::test]
+async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Result<()> {
+    let (mut cluster, folder) = (Cluster::start(1).await?, tempfile::tempdir()?);
+    let desk = Desk { cluster: &cluster, folder: folder.path() };
+    let shop = |name: &str, data: &str| {
+        let services = json!({
+            "web": service(&[&format!("./all/{data}:/data")]),
+            "inner": service(&[&format!("./all/{data}/uploads:/srv:ro")]),
+            "outer": service(&["./all:/all:ro"]),
+        });
+        json!({"name": name, "services": services, "x-ekiden": {"keep": [format!("./all/{data}")]}})
+    };
+    desk.deploy(&shop("shop", "data"), &[]).await?;
+    desk.run("shop/web", "echo order > /data/uploads/a").await?;
+    ensure!(desk.run("shop/inner", "cat /srv/a").await? == "order");
+    ensure!(desk.run("shop/outer", "cat /all/data/uploads/a").await? == "order");
+
+    cluster.manage(&["down", "shop"]).await?;
+    let refusal = desk.refusal(&shop("prod", "data")).await?;
+    ensure!(
+        refusal.contains("/shop/folder.all.data") && refusal.contains("--keep-data"),
+        "{refusal}"
+    );
+    desk.deploy(&shop("prod", "data"), &["--keep-data"]).await?;
+    ensure!(desk.run("prod/inner", "cat /srv/a").await? == "order");
+
+    let refusal = desk.refusal(&shop("prod", "files")).await?;
+    ensure!(refusal.contains("/prod/web would start empty at /data"), "{refusal}");
+    desk.deploy(&shop("prod", "files"), &["--keep-data"]).await?;
+    ensure!(desk.run("prod/outer", "cat /all/files/uploads/a").await? == "order");
+    cluster.manage(&["app", "rollback", "/prod"]).await?;
+    ensure!(desk.run("prod/outer", "cat /all/data/uploads/a").await? == "order");
+
+    let unknown = json!({"name": "db", "services": {"db": service(&["gone:/data"])}, "volumes": {"gone": {"external": true}}});
+    let refusal = desk.refusal(&unknown).await?;
+    ensure!(refusal.contains("ekiden volume import /db/name.gone --docker gone"), "{refusal}");
+    cluster.stop().await
+}
