@@ -155,8 +155,8 @@ async fn volumes_are_copied_moved_and_restored_although_agents_die_at_every_step
     let kept = site.volumes("/db", "kept").await?.into_iter().find(|it| it["reason"] == "moved");
     let kept = kept.context("nothing is kept")?;
     let id = &kept["id"].as_str().unwrap_or_default()[..8];
-    let unconfirmed = site.volume(&["remove", id]).await;
-    ensure!(unconfirmed.is_err_and(|error| error.to_string().contains("confirm with --yes")));
+    let unconfirmed = format!("{:?}", site.cluster.manage(&["volume", "remove", id]).await);
+    ensure!(unconfirmed.contains("confirm with --yes"), "{unconfirmed}");
     site.volume(&["remove", id, "--yes"]).await?;
     until("the old copy is deleted", TIMEOUT, async || {
         ensure!(!first.exists() && !site.volume(&["list"]).await?.contains("moved"));
@@ -182,6 +182,8 @@ async fn damage_is_found(site: &Site) -> Result<()> {
         said.contains("the off-site repository: restic") && !said.contains("the agent at"),
         "{said}"
     );
+    let snapshot = format!("{:?}", site.cluster.manage(&["volume", "snapshot", "/db"]).await);
+    ensure!(snapshot.starts_with("Err("), "a snapshot into a damaged repository: {snapshot}");
     Ok(())
 }
 

@@ -3,7 +3,7 @@
 use host::clock::Clock;
 use host::text::inert;
 use wire::attention::{Attention, Cause, Concern, Fix, Severity, Subject};
-use wire::volumes::Doubt;
+use wire::volumes::{Activity, Doubt};
 use wording::Lang::En;
 use wording::attention::{evidence, label, predicate, subject, unanswered};
 
@@ -55,6 +55,11 @@ fn decision(cause: &Cause, app: &str) -> Option<String> {
         Cause::VolumeDoubted { doubt: Doubt::Outdated | Doubt::Superseded, .. } => {
             format!(
                 "ekiden volume restore {app}, or ekiden volume accept {app}, if the newer data is gone"
+            )
+        }
+        Cause::CopyFailed { of: Activity::Check, .. } => {
+            format!(
+                "ekiden volume verify {app}, and if that fails too, ekiden volume snapshot {app} --new_repository"
             )
         }
         Cause::VolumeLeftOver { volume: Some(id), .. } => {

@@ -8,6 +8,8 @@ use model::copying::{Listed, Outcome, Place, Stamp, Tags};
 use super::Work;
 use super::restic::Part;
 
+/// So much is read in seconds, and most repositories are smaller.
+const LEAST_READ: u64 = 256 << 20;
 const MANUAL: &str = "manual";
 
 impl Work<'_> {
@@ -30,6 +32,16 @@ impl Work<'_> {
         ensure!(problems.is_empty(), problems.join("; "));
         Ok(())
     }
+}
+
+/// A slice of a repository of `bytes` that has at least [`LEAST_READ`] of them, or all.
+///
+/// The new number of slices divides the old one, so that a round of checks still reads everything.
+pub(super) fn widened((slice, slices): (u32, u32), bytes: u64) -> (u32, u32) {
+    let suits =
+        |count: &u32| slices.is_multiple_of(*count) && bytes / u64::from(*count) >= LEAST_READ;
+    let count = (1..=slices).rfind(suits).unwrap_or(1);
+    (slice.saturating_sub(1) % count + 1, count)
 }
 
 /// The options of `restic backup` for a part of a snapshot.
@@ -77,6 +89,15 @@ fn whole_snapshots(parts: Vec<Part>, count: usize) -> Vec<Listed> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_small_repository_is_read_whole_and_any_within_a_round() {
+        for (mebibytes, count) in [(0, 1), (511, 1), (1_024, 3), (5_000, 15), (1 << 20, 30)] {
+            let round = (1..=30).map(|slice| widened((slice, 30), mebibytes << 20));
+            let all = (1..=count).map(|slice| (slice, count));
+            assert_eq!(BTreeMap::from_iter(round), BTreeMap::from_iter(all), "{mebibytes} MiB");
+        }
+    }
 
     #[test]
     fn a_snapshot_is_listed_with_its_tags_and_only_from_one_whole_attempt() {

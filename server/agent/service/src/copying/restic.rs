@@ -302,14 +302,34 @@ impl<'a> Restic<'a> {
         listed.context("restic has not listed the snapshots")
     }
 
-    /// Checks the structure of the repository, and reads one of so many slices of its data.
-    pub(super) async fn check(&self, (slice, slices): (u32, u32)) -> Result<()> {
-        let subset = format!("--read-data-subset={slice}/{slices}");
-        self.quietly(&["check", "--no-lock", &subset]).await.map_err(|error| {
+    /// Checks the structure of the repository, and reads one of at most so many slices of its data.
+    pub(super) async fn check(&self, slice: (u32, u32)) -> Result<()> {
+        let checked = async {
+            let (slice, slices) = super::reading::widened(slice, self.size().await?);
+            let subset = format!("--read-data-subset={slice}/{slices}");
+            self.quietly(&["check", "--no-lock", &subset]).await
+        };
+        checked.await.map_err(|error| {
             anyhow!(
                 "{error:#}; if the repository is damaged, take a snapshot with --new_repository"
             )
         })
+    }
+
+    /// How many bytes the snapshots take in the repository.
+    async fn size(&self) -> Result<u64> {
+        #[derive(Deserialize)]
+        struct Stats {
+            total_size: u64,
+        }
+        let mut stats = None::<Stats>;
+        let mut read = |text: &str| {
+            stats = stats.take().or_else(|| serde_json::from_str(text).ok());
+            true
+        };
+        let arguments = ["stats", "--no-lock", "--mode=raw-data", "--json"].map(OsStr::new);
+        self.execute(&arguments, Path::new("/"), LONGEST, &mut read).await?;
+        Ok(stats.context("restic has not told the repository's size")?.total_size)
     }
 
     /// Major and minor. It is asked for each time, since restic may be upgraded under a running agent.

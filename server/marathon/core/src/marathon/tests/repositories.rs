@@ -137,6 +137,20 @@ fn a_daily_check_finds_damage_and_only_a_new_repository_that_works_replaces_the_
 }
 
 #[test]
+fn no_snapshot_succeeds_between_a_check_that_fails_and_one_that_passes() {
+    let mut world = World::described(Protection::default());
+    world.does(SNAPSHOT);
+    world.fail_at(|it| matches!(it, Order::Check { .. }));
+    world.does(CopyChange::Verify);
+    world.does(SNAPSHOT);
+    assert!(world.problem(Activity::Snapshot).contains("may not be restorable"));
+    world.errands.upset = None;
+    world.does(CopyChange::Verify);
+    world.does(SNAPSHOT);
+    assert_eq!(world.copies().problems, []);
+}
+
+#[test]
 fn a_resting_volume_goes_off_site_once_that_is_wanted_and_again_for_a_new_location() {
     let protection = Protection { every_seconds: Some(60), ..Protection::default() };
     let mut world = World::described(protection);

@@ -10,6 +10,8 @@ use crate::copies::{Duty, Reading, Series, Taken, Wish, thinning};
 use crate::volumes::Timer;
 use crate::{VolumeSet, Volumes};
 
+const SUSPECT: &str = "the last check of its repositories has failed, so this snapshot may not be restorable; run `ekiden volume \
+    verify`, and if that fails too, take a snapshot with --new_repository";
 /// The longest wait after a scheduled snapshot has failed.
 const RETRY: Duration = Duration::from_secs(300);
 /// A first snapshot of a volume that is younger than this shows it before its program has set it up.
@@ -235,7 +237,12 @@ impl Volumes {
             }
             other => other.err(),
         };
+        // A snapshot refers to the data of earlier ones, and so shares their damage.
+        let is_suspect =
+            set.copies.former.is_none() && set.copies.problems.contains_key(&Activity::Check);
+        let problem = problem.or_else(|| is_suspect.then(|| SUSPECT.to_owned()));
         self.dismiss_holders(&mut series);
+
         let is_renewed = set.copies.former.is_some() && problem.is_none();
         if let Some(former) = set.copies.former.clone() {
             let dropped = if is_renewed { former } else { std::mem::replace(&mut series, former) };
