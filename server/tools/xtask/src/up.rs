@@ -14,7 +14,7 @@ use std::{
 
 use crate::{
     Failure, Result, Workspace, artifacts,
-    command::{capture, run as execute},
+    command::{capture, run as execute, succeeds},
     libmesos, linker, machine, packages,
     side_by_side::side_by_side,
     web,
@@ -144,6 +144,12 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     check_ports(options)?;
     if options.lb && !Path::new("/usr/sbin/haproxy").exists() {
         packages::ensure(&["haproxy"], "the load balancer")?;
+    }
+    // Only snapshots need it, so the cluster starts without.
+    if !succeeds(Command::new("restic").arg("version"))
+        && let Err(missing) = packages::ensure(&["restic"], "copying volumes")
+    {
+        println!("{missing}");
     }
     preflight::run(workspace, options.profile)?;
     let program = links::publish(workspace, &build(workspace, options.profile)?)?;

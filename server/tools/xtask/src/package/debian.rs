@@ -41,8 +41,9 @@ Architecture: {architecture}
 Maintainer: Ekiden maintainers <maintainers@ekiden.invalid>
 Installed-Size: {installed_kibibytes}
 Depends: libc6 (>= {glibc}){gcc}
-Recommends: docker.io | docker-ce, ca-certificates, conntrack, nftables
-Suggests: haproxy (>= 2.6), restic (>= 0.14), wireguard-tools, keepalived
+Recommends: docker.io | docker-ce, ca-certificates, conntrack, nftables,
+ restic (>= 0.14)
+Suggests: haproxy (>= 2.6), wireguard-tools, keepalived
 Conflicts: mesos, marathon
 Replaces: mesos, marathon
 Section: admin
