@@ -2,9 +2,12 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use end2end::cluster::Cluster;
+use end2end::curl::get;
+use end2end::waiting::until;
 use serde_json::{Value, json};
 
 fn service(volumes: &[&str]) -> Value {
@@ -38,7 +41,7 @@ impl Desk<'_> {
 
 #[tokio::test]
 async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Result<()> {
-    let (mut cluster, folder) = (Cluster::start(1).await?, tempfile::tempdir()?);
+    let (mut cluster, folder) = (Cluster::start(2).await?, tempfile::tempdir()?);
     let desk = Desk { cluster: &cluster, folder: folder.path() };
     let shop = |name: &str, data: &str| {
         let services = json!({
@@ -72,5 +75,27 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     let unknown = json!({"name": "db", "services": {"db": service(&["gone:/data"])}, "volumes": {"gone": {"external": true}}});
     let refusal = desk.refusal(&unknown).await?;
     ensure!(refusal.contains("ekiden volume import /db/name.gone --docker gone"), "{refusal}");
+    a_drain_finds_a_write_that_was_not_reported(&desk).await?;
     cluster.stop().await
+}
+
+async fn a_drain_finds_a_write_that_was_not_reported(desk: &Desk<'_>) -> Result<()> {
+    let cluster = desk.cluster;
+    desk.deploy(&json!({"name": "blog", "services": {"web": service(&["./uploads:/up"])}}), &[])
+        .await?;
+    let host = cluster.app("blog/web").await?["tasks"][0]["host"].take();
+    let is_written = async |wanted: bool| {
+        let ties =
+            get(&cluster.marathon("/ekiden/v1/content?group=/blog")).await?.expect(200)?["ties"]
+                .take();
+        ensure!(ties[0].is_object() == wanted, "{ties}");
+        Ok(())
+    };
+    let timeout = Duration::from_secs(60);
+    until("the folder counts as unwritten", timeout, async || is_written(false).await).await?;
+    desk.run("blog/web", "echo post > /up/a").await?;
+    cluster.manage(&["agents", "drain", host.as_str().unwrap_or_default()]).await?;
+    until("the write is known", timeout, async || is_written(true).await).await?;
+    ensure!(desk.run("blog/web", "cat /up/a").await? == "post");
+    Ok(())
 }

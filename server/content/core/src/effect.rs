@@ -18,4 +18,6 @@ pub enum Effect {
     Seeded(AgentId, Vec<Seeded>),
     /// It is time to look again at the unwritten volumes of this agent.
     ReviewTies(AgentId),
+    /// An agent with unwritten volumes has looked at them again.
+    Surveyed(AgentId),
 }

@@ -115,6 +115,14 @@ impl Keeper {
         let work: futures_util::future::BoxFuture<'static, _> = match order {
             Order::Survey => {
                 self.needs_survey = false;
+                // A drain goes by this report, and the last look may be minutes old.
+                let written =
+                    content.blocking(|it| Ok(it.written_volumes())).await.unwrap_or_default();
+                for volume in self.findings.iter_mut().flat_map(|findings| &mut findings.volumes) {
+                    if written.contains(&volume.id) {
+                        volume.state = Writes::Some;
+                    }
+                }
                 return at_once(content.blocking(|it| it.store.survey().map(Status::Found)).await);
             }
             Order::Release(roots) => {

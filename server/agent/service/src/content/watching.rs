@@ -13,7 +13,7 @@ use host::clock::Clock;
 use host::trouble::Trouble;
 use model::content::Digest;
 use model::content::messages::{Copies, Seeded, Writes};
-use model::{AppId, Timestamp};
+use model::{AppId, Timestamp, VolumeId};
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
@@ -71,6 +71,17 @@ impl Content {
             }
             let _due = timeout(pause, self.stirred.notified()).await;
         }
+    }
+
+    /// The volumes that have writes at this moment.
+    pub(super) fn written_volumes(&self) -> BTreeSet<VolumeId> {
+        let written = self
+            .look(&Unwritten::new())
+            .0
+            .volumes
+            .into_iter()
+            .filter(|volume| volume.state == Writes::Some);
+        written.map(|volume| volume.id).collect()
     }
 
     fn look(&self, before: &Unwritten) -> (Findings, Unwritten) {

@@ -126,6 +126,11 @@ impl Content {
         self.timers.arm(self.now + SURVEY_INTERVAL, Timer::Survey(agent.clone()));
     }
 
+    /// Whether `agent` has yet to answer a survey.
+    pub fn is_surveying(&self, agent: &AgentId) -> bool {
+        self.peers.get(agent).is_some_and(|peer| peer.survey.is_some())
+    }
+
     pub(super) fn survey_holder(&mut self, agent: &AgentId) {
         if self.state.held_by(agent).next().is_some() || self.unheard.contains(agent) {
             self.survey(agent);
@@ -179,6 +184,9 @@ impl Content {
         match order {
             Order::Survey => {
                 self.peers.entry(agent.clone()).or_default().survey = None;
+                self.effects.extend(
+                    self.state.has_unwritten(agent).then(|| Effect::Surveyed(agent.clone())),
+                );
                 match outcome {
                     Ok(found) => self.surveyed(agent, found.into_iter().collect()),
                     Err(reason) => {

@@ -65,6 +65,7 @@ impl Marathon {
                 self.with_volumes(|it| it.settle_given_up(&agent, &volumes))
             }
             Effect::ReviewTies(agent) => self.review_ties(&agent),
+            Effect::Surveyed(agent) => self.loosen_ties_at(&agent),
         }
     }
 
@@ -105,8 +106,19 @@ impl Marathon {
         }
     }
 
-    fn review_ties(&mut self, agent: &AgentId) {
+    /// A program may have written to a folder of `agent` since its last report.
+    pub(super) fn ask_for_writes(&mut self, agent: &AgentId) {
+        if self.state.content.has_unwritten(agent) {
+            self.with_content(|content, _| content.survey(agent));
+        }
+    }
+
+    fn loosen_ties_at(&mut self, agent: &AgentId) {
         self.volumes.users_at(agent).iter().for_each(|it| self.loosen_tie(it));
+    }
+
+    fn review_ties(&mut self, agent: &AgentId) {
+        self.loosen_ties_at(agent);
         if self.volumes.has_given_up(agent) {
             // Only a report from after the end of the last task counts.
             self.with_content(|it, _| it.survey(agent));
@@ -133,6 +145,7 @@ impl Marathon {
         let sets = self.volumes.dispensable_sets(
             user,
             |agent, id| content.is_unwritten(agent, id),
+            |agent| !self.content.is_surveying(agent),
             has_room,
         );
         sets.iter().for_each(|set| self.with_volumes(|it| it.give_up(set)));

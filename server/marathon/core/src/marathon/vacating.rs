@@ -151,6 +151,7 @@ impl Marathon {
         }
         for agent in agents {
             self.launches.forget_offers_of(agent);
+            self.ask_for_writes(agent);
             self.volumes.set_vacated(agent, true);
         }
         let mut found: BTreeMap<AgentId, BTreeSet<AppId>> =

@@ -14,11 +14,13 @@ use crate::{NewVolume, Presence, VolumeSet, Volumes};
 
 impl Volumes {
     /// The volumes of `user` that may be given up now: all, if their agent is lost or being vacated and `is_unwritten` accepts all that
-    /// are linked with them. `has_room` says whether an agent other than the given one suits these definitions.
+    /// are linked with them. `has_room` says whether an agent other than the given one suits these definitions. An agent that still
+    /// answers has to have looked at its folders since it is being vacated, which `has_looked` says.
     pub fn dispensable_sets(
         &self,
         user: &AppId,
         is_unwritten: impl Fn(&AgentId, &VolumeId) -> bool,
+        has_looked: impl Fn(&AgentId) -> bool,
         has_room: impl Fn(&AgentId, &[&RunSpec]) -> bool,
     ) -> Vec<Arc<VolumeSet>> {
         let Some(first) = self
@@ -30,7 +32,8 @@ impl Volumes {
             return Vec::new();
         };
         let is_lost = self.is_out_of_reach(&first);
-        if !(is_lost || self.vacated.contains(&first.agent)) || self.is_hearing() {
+        let is_vacated = self.vacated.contains(&first.agent) && has_looked(&first.agent);
+        if !(is_lost || is_vacated) || self.is_hearing() {
             return Vec::new();
         }
         let mut sets = self.inventory.linked_sets(&first.owner);

@@ -207,14 +207,25 @@ fn a_write_that_was_not_known_when_a_folder_was_made_anew_is_kept_for_a_person()
 
 #[test]
 fn an_unwritten_folder_is_not_moved_but_left_behind_by_a_drain() {
-    let (mut world, home, _) = World::with_folder(Writes::NoneSoFar);
+    let (mut world, home, report) = World::with_folder(Writes::NoneSoFar);
     world.drain(&home);
+    world.store_reports(&home, report(Writes::NoneSoFar));
     world.wait(15);
     assert_eq!(
         (world.given_up(), world.running_on()),
         (1, vec![world.named("site").agent.as_str()])
     );
     assert!(world.has_accepted() && world.named("site").agent.as_str() != home);
+}
+
+#[test]
+fn a_drain_waits_for_the_agent_to_say_whether_a_folder_is_still_unwritten() {
+    let (mut world, home, report) = World::with_folder(Writes::NoneSoFar);
+    world.drain(&home);
+    world.wait(5);
+    world.store_reports(&home, report(Writes::Some));
+    world.wait(15);
+    assert_eq!((world.given_up(), world.named("site").agent.as_str()), (0, &*home));
 }
 
 #[test]
