@@ -1,6 +1,6 @@
 //! What a deploy does to data that its programs would no longer have.
 
-use wire::volumes::{DataChoice, DataTransfer, LeftBehind};
+use wire::volumes::{DataChoice, DataTransfer, LeftBehind, Obstacle};
 
 use crate::Lang;
 
@@ -15,20 +15,68 @@ pub fn fate(lang: Lang, data: &LeftBehind, choice: DataChoice) -> String {
                 "{app} 将在 {path} 继续使用 {from} 的数据。"
             )
         }
+        (DataChoice::Empty, DataTransfer::Impossible(Obstacle::Occupied)) => say!(
+            lang,
+            "{app} goes on at {path} with the data of the deploy that was rolled back, and the data of {from} stays where it is.",
+            "{app} 将在 {path} 使用已回滚的那次部署的数据，{from} 的数据仍保留在原处。"
+        ),
         (DataChoice::Empty, _) => say!(
             lang,
             "{app} starts empty at {path}, and the data of {from} stays where it is.",
             "{app} 的 {path} 将从空目录开始，{from} 的数据仍保留在原处。"
         ),
-        (_, DataTransfer::Impossible) => say!(
-            lang,
-            "{app} would start empty at {path}. The data of {from} cannot come along, since it has no single new place, is still mounted elsewhere, or is being moved or restored.",
-            "{app} 的 {path} 将从空目录开始。{from} 的数据无法随之迁移：它没有唯一对应的新位置、仍在别处挂载，或正在迁移或恢复。"
-        ),
+        (_, DataTransfer::Impossible(obstacle)) => {
+            let why = reason(lang, *obstacle);
+            say!(
+                lang,
+                "{app} would no longer have the data of {from} at {path}. {why}",
+                "{app} 的 {path} 将不再有 {from} 的数据。{why}"
+            )
+        }
         _ => say!(
             lang,
             "{app} would start empty at {path}, and leave the data of {from} behind.",
             "{app} 的 {path} 将从空目录开始，不再使用 {from} 的数据。"
+        ),
+    }
+}
+
+fn reason(lang: Lang, obstacle: Obstacle) -> String {
+    match obstacle {
+        Obstacle::OwnCopies => say!(
+            lang,
+            "Each replica has a copy of its own, which no other mount can take over; to share data, mount a volume by its name.",
+            "每个副本都有自己的一份数据，其他挂载无法接管；如需共享数据，请按名称挂载卷。"
+        ),
+        Obstacle::ReadOnly => say!(
+            lang,
+            "This read-only mount would show only the deployed files; leave it writable.",
+            "这个只读挂载只会显示部署的文件；请保持可写。"
+        ),
+        Obstacle::OtherPath => say!(
+            lang,
+            "That data was mounted within or around this path; keep its mount beside the new one.",
+            "这些数据原先挂载在此路径之内或之外；请在新挂载旁保留原来的挂载。"
+        ),
+        Obstacle::Ambiguous => say!(
+            lang,
+            "Several mounts match each other; rename one at a time.",
+            "有多个挂载相互匹配；请每次只重命名一个。"
+        ),
+        Obstacle::StillMounted => say!(
+            lang,
+            "Something else still mounts it; change all its mounts together, or take its other users down first.",
+            "它仍在别处挂载；请同时修改它的所有挂载，或先停掉其他使用者。"
+        ),
+        Obstacle::Occupied => say!(
+            lang,
+            "The new name has other data, from a deploy that was rolled back; delete that volume to take this data along.",
+            "新名称下已有其他数据，来自已回滚的部署；删除那个卷之后才能带上这些数据。"
+        ),
+        Obstacle::Busy => say!(
+            lang,
+            "It is being moved or restored, or may not be the newest; see its volume, and deploy again afterwards.",
+            "它正在迁移或恢复，或者可能不是最新的；请查看该卷，之后再部署。"
         ),
     }
 }
@@ -41,7 +89,7 @@ pub fn refusal(all: &[LeftBehind], choice: DataChoice, [keep, empty]: [&str; 2])
             "Deploy with {keep} to go on with that data, or with {empty} to leave it where it is."
         )
     } else {
-        format!("Keep the mount as it was, or deploy with {empty} to leave that data where it is.")
+        format!("Or deploy with {empty} to leave that data where it is.")
     };
     let lines = String::from_iter(open.iter().map(|data| fate(Lang::En, data, choice) + "\n"));
     (!open.is_empty()).then(|| lines + &cure)
@@ -59,11 +107,12 @@ mod tests {
         };
         assert_eq!(refusal(DataTransfer::Automatic, DataChoice::Refuse), None);
         assert_eq!(refusal(DataTransfer::OnRequest, DataChoice::Keep), None);
-        assert_eq!(refusal(DataTransfer::Impossible, DataChoice::Empty), None);
+        let busy = DataTransfer::Impossible(Obstacle::Busy);
+        assert_eq!(refusal(busy, DataChoice::Empty), None);
         assert!(
             refusal(DataTransfer::OnRequest, DataChoice::Refuse).unwrap().contains("with KEEP")
         );
-        let impossible = refusal(DataTransfer::Impossible, DataChoice::Keep).unwrap();
+        let impossible = refusal(busy, DataChoice::Keep).unwrap();
         assert!(impossible.contains("with EMPTY") && !impossible.contains("KEEP"), "{impossible}");
     }
 }

@@ -39,7 +39,7 @@ impl DataChoice {
         match transfer {
             DataTransfer::Automatic => self != Self::Empty,
             DataTransfer::OnRequest => self == Self::Keep,
-            DataTransfer::Impossible => false,
+            DataTransfer::Impossible(_) => false,
         }
     }
 }
@@ -63,5 +63,25 @@ pub enum DataTransfer {
     Automatic,
     /// With [`DataChoice::Keep`].
     OnRequest,
-    Impossible,
+    #[serde(untagged)]
+    Impossible(Obstacle),
+}
+
+/// Why data cannot come along.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Obstacle {
+    /// Before or after the change, each instance has a copy of its own.
+    OwnCopies,
+    /// The new mount shows only deployed files.
+    ReadOnly,
+    /// The data was mounted within or around the new place.
+    OtherPath,
+    /// It could go to several places, or other data could go to this one.
+    Ambiguous,
+    StillMounted,
+    /// The new name has data from a deploy that was rolled back.
+    Occupied,
+    /// It is being moved or restored, or may not be the newest.
+    Busy,
 }

@@ -198,8 +198,13 @@ impl Problem {
             ),
             Self::NoWritableFolder(path) => say!(
                 lang,
-                "`{path}` has no effect, since no service mounts it as an outermost writable folder",
-                "`{path}` 不起作用，因为没有服务把它挂载为最外层的可写文件夹"
+                "`{path}` has no effect, since no service mounts it as a writable folder",
+                "`{path}` 不起作用，因为没有服务把它挂载为可写文件夹"
+            ),
+            Self::PartOfFolder(path, outer) => say!(
+                lang,
+                "`{path}` is a part of the writable `{outer}`, which is kept or synced as a whole; mount the two side by side, or use a named volume for the data",
+                "`{path}` 属于可写的 `{outer}`，后者只能整体保留或同步；请把两者并列挂载，或为数据使用命名卷"
             ),
             Self::VolumeComesAlong(path) => say!(
                 lang,

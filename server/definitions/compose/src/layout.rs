@@ -117,6 +117,11 @@ impl Layout {
         self.0.get(&cleaned(path))
     }
 
+    /// The root of which this path is a part.
+    pub fn outer(&self, path: &str) -> Option<&Root> {
+        self.shared_around(&cleaned(path)).map(|(root, _)| root)
+    }
+
     pub fn roots(&self) -> impl Iterator<Item = &Root> {
         self.0.values()
     }

@@ -122,6 +122,11 @@ fn policies(root: &Node, cx: &mut Context<'_>) -> Result<BTreeMap<String, Folder
         for item in root.list(&format!("x-ekiden.{}", policy.name()))? {
             let path = item.text()?;
             let Some(name) = cx.layout.at(path).map(|folder| folder_name(&folder.path)) else {
+                if let Some(outer) = cx.layout.outer(path) {
+                    return Err(item
+                        .place
+                        .has(Problem::PartOfFolder(path.to_owned(), outer.source.clone())));
+                }
                 cx.warn(item, Problem::NoWritableFolder(path.to_owned()));
                 continue;
             };

@@ -99,6 +99,8 @@ pub enum Problem {
     /// A writable path is missing, and has the name of a file.
     BecomesFolder(String),
     NoWritableFolder(String),
+    /// A policy names the first path, which lies in the volume of the second.
+    PartOfFolder(String, String),
     OnAgent(String),
     Undeclared(String),
     NoNames,

@@ -3,14 +3,18 @@
 //! Data is found by its name, so this happens when a service, a project, a volume or a folder gets another. What stays the
 //! same in each of these cases is the path in the container.
 
+mod sources;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use model::content::Digest;
 use model::{AppId, PathId, VolumePath};
 use volumes_core::{Owner, Rename};
-use wire::volumes::{self as json, DataTransfer};
+use wire::volumes::{self as json, DataTransfer, Obstacle};
 
+use self::sources::Sources;
+use crate::change::Kind;
 use crate::deployment::Intent;
 use crate::project::ProjectChange;
 use crate::run_spec::{RunSpec, Storage};
@@ -48,6 +52,8 @@ enum Data {
     Copies(AppId, String),
     /// The persistent volumes of an app's instances.
     Persistent(AppId),
+    /// The deployed files that an app has at this path. They may replace data, but never are any.
+    Files(AppId, String),
 }
 
 /// Where a definition has some data.
@@ -64,7 +70,7 @@ impl Data {
     fn owner(&self) -> Owner {
         match self {
             Self::Volume(path) => path.into(),
-            Self::Copies(app, _) | Self::Persistent(app) => app.into(),
+            Self::Copies(app, _) | Self::Persistent(app) | Self::Files(app, _) => app.into(),
         }
     }
 }
@@ -95,33 +101,16 @@ pub(crate) fn pairs<'a>(intents: &'a [Intent], project: &'a ProjectChange) -> Ve
 
 impl Snapshot {
     /// What these changes would leave behind, if they were made together.
-    pub fn left_behind(&self, changes: &[Pair<'_>]) -> Vec<LeftBehind> {
-        let mut removed = BTreeMap::<_, Vec<_>>::new();
-        for old in changes.iter().filter_map(|(old, new)| old.filter(|_| new.is_none())) {
-            for place in self.places(old) {
-                removed.entry((old.id().parent(), place.path.clone())).or_default().push(place);
-            }
-        }
-        let (mut unused, mut found) = (None, Vec::new());
-        for &(old, new) in changes {
-            let before = old.map(|old| self.places(old)).unwrap_or_default();
-            let after = new.map(|new| self.places(new)).unwrap_or_default();
-            let has = |places: &[Place<'_>], data: &Data| places.iter().any(|it| it.data == *data);
-            for fresh in after.iter().filter(|it| !has(&before, &it.data) && self.is_new(&it.data))
-            {
-                let group = fresh.spec.id().parent();
-                let sources = if old.is_some() {
-                    let dropped = before.iter().filter(|it| !has(&after, &it.data));
-                    Vec::from_iter(dropped.filter(|it| it.overlaps(fresh)).cloned())
-                } else if let Some(places) = removed.get(&(group, fresh.path.clone())) {
-                    places.clone()
-                } else {
-                    self.in_removed_projects(
-                        fresh,
-                        unused.get_or_insert_with(|| self.unused_volumes()),
-                    )
-                };
-                found.extend(sources.into_iter().map(|source| (source, fresh.clone())));
+    pub fn left_behind<'a>(&'a self, changes: &[Pair<'a>]) -> Vec<LeftBehind> {
+        let (sources, mut found) = (Sources::new(self, changes), Vec::new());
+        for (old, new) in changes.iter().filter_map(|&(old, new)| Some((old, new?))) {
+            let (before, after) =
+                (old.map(|old| self.places(old)).unwrap_or_default(), self.places(new));
+            for fresh in after.iter().filter(|place| !has(&before, &place.data)) {
+                if self.is_new(&fresh.data) || self.was_rolled_back(fresh) {
+                    let all = sources.of(fresh, old, &after);
+                    found.extend(all.into_iter().map(|source| (source, fresh.clone())));
+                }
             }
         }
         found.retain(|(source, fresh)| self.has_data(&source.data) && self.matters(source, fresh));
@@ -147,23 +136,35 @@ impl Snapshot {
         }
         let judge = |(source, fresh): &(Place<'_>, Place<'_>)| {
             let rename = Rename { from: source.data.owner(), to: fresh.data.owner() };
-            let is_alike = matches!(
-                (&source.data, &fresh.data),
-                (Data::Volume(_), Data::Volume(_)) | (Data::Persistent(_), Data::Persistent(_))
-            );
-            let is_possible = is_alike
-                && source.path == fresh.path
-                && [source, fresh].iter().all(|it| partners[&it.data].len() == 1)
-                && !stays_in_use(&source.data)
-                && self.volumes.can_rename(&rename);
-            let transfer = match (is_possible, self.is_unwritten(&source.data)) {
-                (false, true) => return None,
-                (false, false) => DataTransfer::Impossible,
-                (true, true) => DataTransfer::Automatic,
-                _ if self.was_renamed(&rename.to) || is_renamed_service(source, fresh) => {
-                    DataTransfer::Automatic
+            let obstacle = match (&source.data, &fresh.data) {
+                (_, Data::Files(..)) => Some(Obstacle::ReadOnly),
+                (Data::Volume(_), Data::Volume(_)) | (Data::Persistent(_), Data::Persistent(_)) => {
+                    [
+                        (source.path != fresh.path, Obstacle::OtherPath),
+                        (
+                            [source, fresh].iter().any(|place| partners[&place.data].len() > 1),
+                            Obstacle::Ambiguous,
+                        ),
+                        (stays_in_use(&source.data), Obstacle::StillMounted),
+                        (!self.is_new(&fresh.data), Obstacle::Occupied),
+                        (!self.volumes.can_rename(&rename), Obstacle::Busy),
+                    ]
+                    .into_iter()
+                    .find_map(|(applies, obstacle)| applies.then_some(obstacle))
                 }
-                _ => DataTransfer::OnRequest,
+                _ => Some(Obstacle::OwnCopies),
+            };
+            // A service that has left its running project earlier may have nothing to do with a new one.
+            let has_just_left = changed.contains(source.spec.id())
+                || source.spec.id().parent().is_some_and(|group| self.is_vacant(&group));
+            let is_evident = is_within_one_group(&rename)
+                && (self.was_renamed(&rename.to)
+                    || (has_just_left && is_renamed_service(source, fresh)));
+            let transfer = match (obstacle, self.is_unwritten(&source.data)) {
+                (Some(_), true) => return None,
+                (Some(obstacle), false) => DataTransfer::Impossible(obstacle),
+                (None, is_unwritten) if is_unwritten || is_evident => DataTransfer::Automatic,
+                (None, _) => DataTransfer::OnRequest,
             };
             Some(LeftBehind {
                 app: fresh.spec.id().clone(),
@@ -189,10 +190,8 @@ impl Snapshot {
                     (Data::Volume(self.volumes.owner_of(id, mount)?.path()?.clone()), mount.tree)
                 }
                 Storage::Copy(copy) => (Data::Copies(id.clone(), copy.name.clone()), copy.tree),
-                Storage::Host(_)
-                | Storage::Persistent(_)
-                | Storage::External(_)
-                | Storage::Files(_) => return None,
+                Storage::Files(_) => (Data::Files(id.clone(), volume.container_path.clone()), None),
+                Storage::Host(_) | Storage::Persistent(_) | Storage::External(_) => return None,
             };
             Some(Place {
                 spec,
@@ -219,8 +218,24 @@ impl Snapshot {
                 self.volumes.held_by(path).is_none() && !self.volumes.requested.contains_key(path)
             }
             Data::Persistent(app) => self.volumes.held_by(app).is_none(),
-            Data::Copies(..) => true,
+            Data::Copies(..) | Data::Files(..) => true,
         }
+    }
+
+    /// Whether a rollback has last taken its app away from this data. That has taken back the choice of it too.
+    fn was_rolled_back(&self, place: &Place<'_>) -> bool {
+        let id = place.spec.id();
+        let last = self
+            .changes
+            .values()
+            .rev()
+            .find_map(|change| Some((change.kind, change.apps.get(id)?.before)));
+        let Some((Kind::Rollback, Some(version))) = last else { return false };
+        self.version_of(id, version).is_some_and(|old| has(&self.places(&old.spec), &place.data))
+    }
+
+    fn is_vacant(&self, group: &PathId) -> bool {
+        self.tree.apps_within(group).next().is_none()
     }
 
     fn has_data(&self, data: &Data) -> bool {
@@ -229,6 +244,7 @@ impl Snapshot {
                 self.volumes.of(data.owner()).any(|set| set.is_held() && set.incarnation > 0)
             }
             Data::Copies(app, _) => self.content.copies.contains_key(app),
+            Data::Files(..) => false,
         }
     }
 
@@ -236,7 +252,7 @@ impl Snapshot {
     /// folder of its project, where it follows the new files if it has none.
     fn matters(&self, source: &Place<'_>, fresh: &Place<'_>) -> bool {
         !self.is_unwritten(&source.data)
-            || (fresh.is_folder && source.spec.id().parent() == fresh.spec.id().parent())
+            || (fresh.is_folder && group_of(&source.data.owner()) == group_of(&fresh.data.owner()))
     }
 
     fn is_unwritten(&self, data: &Data) -> bool {
@@ -245,51 +261,23 @@ impl Snapshot {
             set.volumes.iter().all(|volume| self.content.is_unwritten(&set.agent, &volume.id))
         })
     }
+}
 
-    /// The groups of the named volumes that nothing mounts, by the volumes' names.
-    fn unused_volumes(&self) -> BTreeMap<&str, Vec<&PathId>> {
-        let mut all = BTreeMap::<_, Vec<_>>::new();
-        for owner in self.volumes.sets.keys() {
-            let is_unused =
-                || self.volumes.users_of(owner).iter().all(|(_, it)| it.definition.is_none());
-            if let Some(path) = owner.path().filter(|_| is_unused()) {
-                all.entry(path.name()).or_default().push(path.group());
-            }
-        }
-        all
-    }
+fn has(places: &[Place<'_>], data: &Data) -> bool {
+    places.iter().any(|place| place.data == *data)
+}
 
-    /// The same place of the same service in the projects that have been taken down beside this new one.
-    fn in_removed_projects<'a>(
-        &'a self,
-        fresh: &Place<'_>,
-        unused: &BTreeMap<&str, Vec<&PathId>>,
-    ) -> Vec<Place<'a>> {
-        let Data::Volume(path) = &fresh.data else { return Vec::new() };
-        let is_empty = |group: &PathId| self.tree.apps_within(group).next().is_none();
-        let groups = unused.get(path.name()).into_iter().flatten().filter(|group| {
-            group.parent() == path.group().parent() && is_empty(group) && is_empty(path.group())
-        });
-        let services = groups.filter_map(|group| {
-            let id = PathId::resolve(fresh.spec.id().name()?, group).ok()?;
-            let version = self.changes.values().rev().find_map(|it| it.apps.get(&id)?.before)?;
-            Some(&self.version_of(&id, version)?.spec)
-        });
-        let places =
-            services.filter(|old| runs_the_same(old, fresh.spec)).flat_map(|old| self.places(old));
-        places.filter(|place| place.path == fresh.path).collect()
-    }
+/// Data changes its group only on request, since another group may have other deployers.
+pub(crate) fn is_within_one_group(Rename { from, to }: &Rename) -> bool {
+    group_of(from) == group_of(to)
+}
+
+fn group_of(owner: &Owner) -> Option<PathId> {
+    owner.app().map_or_else(|| Some(owner.place().clone()), PathId::parent)
 }
 
 fn is_renamed_service(source: &Place<'_>, fresh: &Place<'_>) -> bool {
-    source.is_of_image()
-        && fresh.is_of_image()
-        && source.spec.id().parent() == fresh.spec.id().parent()
-        && image_of(source.spec) == image_of(fresh.spec)
-}
-
-fn runs_the_same(old: &RunSpec, new: &RunSpec) -> bool {
-    image_of(old) == image_of(new) && old.workload().command == new.workload().command
+    source.is_of_image() && fresh.is_of_image() && image_of(source.spec) == image_of(fresh.spec)
 }
 
 /// The last part of the image's name, with its tag. That of a built image begins with its group.

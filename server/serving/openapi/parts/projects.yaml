@@ -177,9 +177,9 @@ components:
         path: {type: string, description: The path in its container.}
         from: {type: string, description: "The named volume with the data, or the app whose instances have it."}
         transfer:
-          description: Whether the data comes along by itself, with `data=keep`, or not at all.
+          description: Whether the data comes along by itself or with `data=keep`. Any other value says why it cannot.
           type: string
-          enum: [automatic, on_request, impossible]
+          enum: [automatic, on_request, own_copies, read_only, other_path, ambiguous, still_mounted, occupied, busy]
     ProjectPlan:
       type: object
       required: [isEmpty, apps, jobs, secrets, runs, volumes, lockedBy, leftBehind, revision]

@@ -2,6 +2,7 @@
 //!
 //! All of this is stored as JSON, so the names of the fields are a format.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::copying::Stamp;
@@ -20,6 +21,16 @@ pub struct Descent {
     pub generation: Stamp,
     /// The label of the set whose place this one has taken.
     pub replaces: Option<InstanceId>,
+    /// The names that this set has had. Restored masters tell a rename from a gift by them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub former_owners: BTreeSet<Owner>,
+}
+
+impl Descent {
+    pub(crate) fn note_rename(&mut self, from: &Owner, to: &Owner) {
+        self.former_owners.remove(to);
+        self.former_owners.insert(from.clone());
+    }
 }
 
 /// How the record of a set compares with its disk.

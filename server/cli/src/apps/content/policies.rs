@@ -164,7 +164,9 @@ fn ask_for_policy(found: &str) -> Option<FolderPolicy> {
          Which is it, from now on? [keep/sync]"
     );
     let answer = ask(&question, "").ok()?.to_lowercase();
-    FolderPolicy::ALL.into_iter().find(|policy| policy.name() == answer)
+    FolderPolicy::ALL
+        .into_iter()
+        .find(|policy| !answer.is_empty() && policy.name().starts_with(&answer))
 }
 
 fn may_replace(id: &PathId, path: &str, conflicts: &str, flags: &FolderFlags) -> bool {

@@ -99,7 +99,7 @@ impl Reader<'_, '_> {
         is_lender: bool,
     ) -> Result<Vec<(String, ImageVolume)>> {
         let mut all = Vec::new();
-        let taken = self.targets();
+        let (taken, group) = (self.targets(), crate::project::group(self.cx));
         let paths = BTreeSet::from_iter(paths.iter().map(|it| cleaned_path(it)));
         for path in paths.into_iter().filter(|it| !it.is_empty() && !taken.contains(it)) {
             let own = format!("{}.", self.service.id);
@@ -107,7 +107,13 @@ impl Reader<'_, '_> {
                 self.deployed_at(&path).filter(|it| it.tree.is_none() && it.name.starts_with(&own));
             let name = self.volume_name(&path, before)?;
             let was = |form| before.is_some_and(|it| it.form == form);
-            let spreads = !is_lender && (self.is_spread() || was(Form::Copy));
+            let has_left_copies =
+                self.deployed().is_none()
+                    && self.has_written_copies()
+                    && !self.cx.input.volumes.iter().any(|volume| {
+                        Some(volume.group()) == group.as_ref() && volume.name() == name
+                    });
+            let spreads = !is_lender && (self.is_spread() || was(Form::Copy) || has_left_copies);
             let form = if spreads { Form::Copy } else { Form::Volume };
             let json = json!({"containerPath": path, "mode": "RW"});
             self.mount(json, Mount { form, name: &name, tree: None }, SIZE);

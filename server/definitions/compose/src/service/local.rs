@@ -139,8 +139,7 @@ impl<'b> Reader<'_, 'b> {
         let (name, ties) = (folder_name(&root.path), &self.cx.input.ties);
         let tree = self.cx.tree(&root.source, None, &item.node.place)?;
         let is_copy = |(it, _): (Mount<'_>, _)| it.form == Form::Copy && it.name == name;
-        let has_copies =
-            ties.iter().any(|it| it.volume.is_none() && is_last(&it.app, &self.service.id));
+        let has_copies = self.has_written_copies();
         // Nobody keeps track of writes to a volume that has outlived its project.
         let (input, group) = (self.cx.input, project::group(self.cx));
         let is_left = !has_copies
@@ -156,7 +155,7 @@ impl<'b> Reader<'_, 'b> {
             has_written_volume: is_left
                 || self.deployed_volumes(&name).iter().any(|it| it.0.tree.is_none())
                 || ties.iter().flat_map(|it| &it.volume).any(|it| is_last(it, &name)),
-            has_written_copies: self.deployed().is_some_and(|it| Mount::all(it).any(is_copy))
+            has_written_copies: self.deployed().is_none_or(|it| Mount::all(it).any(is_copy))
                 && has_copies,
         };
         // A checkout that lacks the folder, such as that of a colleague, says nothing about its files.
@@ -197,6 +196,12 @@ impl<'b> Reader<'_, 'b> {
         let all = || self.service.task["configFiles"].as_object().into_iter().flatten();
         let taken: usize = all().filter_map(|it| it.1.as_str()).map(str::len).sum();
         all().count() + count <= MAX_CONFIG_FILES && taken.saturating_add(bytes) <= MAX_CONFIG_BYTES
+    }
+
+    /// They outlast their project.
+    pub(super) fn has_written_copies(&self) -> bool {
+        let mut ties = self.cx.input.ties.iter();
+        ties.any(|tie| tie.volume.is_none() && is_last(&tie.app, &self.service.id))
     }
 
     pub(super) fn is_spread(&self) -> bool {

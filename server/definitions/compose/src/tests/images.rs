@@ -74,6 +74,15 @@ fn replicas_get_their_own_copies_of_a_volume_and_keep_them() {
 }
 
 #[test]
+fn one_instance_finds_the_written_copies_that_its_project_has_left() {
+    let again = after(None, &file("volumes: ['./site:/s']"), |input| {
+        seen("i", &["/v"])(input);
+        input.ties.push(Tie { app: "/shop/a".into(), ..Tie::default() });
+    });
+    assert_eq!(again.mounts("a"), ["copy:folder.site@", "copy:a.v"]);
+}
+
+#[test]
 fn an_image_that_is_not_found_replaces_only_one_that_was_not_found_either() {
     let (pinned, unseen) = (after(None, &file(""), seen("i", &[])), of(&file("")));
     let earlier = json!({"labels": {"EKIDEN_DOCKER_DEFAULTS": "true"}});

@@ -209,11 +209,16 @@ fn the_file_says_which_folders_are_data_and_which_are_source() {
     let text = |lists: &str| {
         format!("{}x-ekiden: {{{lists}}}", file("volumes: ['./site:/s', './data/:/d']"))
     };
-    let all = fresh(&text("keep: [data], sync: [./site, ./site/a]"));
-    assert!(all.problems().contains(&Problem::NoWritableFolder("./site/a".into())));
+    let all = fresh(&text("keep: [data], sync: [./site, ./other]"));
+    assert!(all.problems().contains(&Problem::NoWritableFolder("./other".into())));
     assert_eq!(
         json!(all.project.unwrap().policies),
         json!({"folder.data": "keep", "folder.site": "sync"})
+    );
+    assert!(
+        fresh(&text("keep: [./site/pg], sync: [./site]"))
+            .error()
+            .contains("is a part of the writable")
     );
     assert!(fresh(&text("keep: [data], sync: [./data]")).error().contains("`./data` occurs twice"));
 }

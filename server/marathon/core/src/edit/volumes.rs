@@ -9,7 +9,7 @@ use wire::volumes::DataTransfer;
 use super::Edit;
 use crate::deployment::Intent;
 use crate::effect::VolumeRefusal;
-use crate::left_behind::{LeftBehind, pairs};
+use crate::left_behind::{LeftBehind, is_within_one_group, pairs};
 use crate::project::ProjectChange;
 use crate::snapshot::Snapshot;
 use crate::tree::Tree;
@@ -37,15 +37,14 @@ impl Edit {
         let mut returns = BTreeSet::new();
         if has_volumes && state.changes.values().any(|change| !change.project.renames.is_empty()) {
             for LeftBehind { rename, transfer, .. } in state.left_behind(&changes) {
-                match transfer {
-                    _ if !state.was_renamed(&rename.to) => {}
-                    DataTransfer::Impossible if self.is_rollback => {
-                        return Err(impossible(&rename));
-                    }
-                    DataTransfer::Impossible => {}
-                    DataTransfer::Automatic | DataTransfer::OnRequest => {
+                let is_possible = !matches!(transfer, DataTransfer::Impossible(_))
+                    && is_within_one_group(&rename);
+                match (state.was_renamed(&rename.to), is_possible) {
+                    (true, true) => {
                         returns.insert(rename);
                     }
+                    (true, false) if self.is_rollback => return Err(impossible(&rename)),
+                    _ => {}
                 }
             }
         }

@@ -123,16 +123,21 @@ impl Volumes {
     fn learn(&mut self, mut set: VolumeSet, description: Description) {
         let Description {
             label,
-            owner,
+            mut owner,
             volumes,
             created_at,
             incarnation,
-            descent,
+            mut descent,
             given_up,
             repository,
             protection,
             ..
         } = description;
+        // The restored definitions use the earlier name, so the restore takes a rename back as a rollback does.
+        if set.is_held() && descent.former_owners.contains(&set.owner) {
+            descent.note_rename(&owner, &set.owner);
+            owner = set.owner.clone();
+        }
         // A set that an offer has shown first bears that time, and its age decides which instance goes on.
         set.created_at = created_at;
         set.incarnation = set.incarnation.max(incarnation);

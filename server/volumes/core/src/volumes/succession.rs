@@ -17,6 +17,7 @@ impl Volumes {
             line: Some(replaced.line().clone()),
             generation: self.next(highest),
             replaces: Some(replaced.label.clone()),
+            ..Descent::default()
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use model::TaskState;
 use serde_json::{Value, json};
-use wire::volumes::{DataTransfer, Protection, Reason};
+use wire::volumes::{DataChoice, Protection, Reason};
 
 use super::operator::apps;
 use super::residents::with_volume;
@@ -53,7 +53,7 @@ impl World {
         let preview = self.core.state.preview(&id(group), change.clone()).unwrap();
         let all = self.core.state.left_behind_by(&preview).into_iter();
         let renames =
-            all.filter(|data| data.transfer != DataTransfer::Impossible).map(|data| data.rename);
+            all.filter(|data| DataChoice::Keep.takes(data.transfer)).map(|data| data.rename);
         GroupChange::Renaming(Vec::from_iter(BTreeSet::from_iter(renames)), Box::new(change))
     }
 }
@@ -76,12 +76,12 @@ fn a_new_name_at_the_place_of_data_is_found_with_what_can_be_done_about_it() {
         (
             vec![db("volume:db.data")],
             vec![db("copy:db.data")],
-            json!([["/shop/db.data", "impossible"]]),
+            json!([["/shop/db.data", "own_copies"]]),
         ),
         (
             vec![db("volume:a"), backup("volume:a")],
             vec![db("volume:b"), backup("volume:a")],
-            json!([["/shop/a", "impossible"]]),
+            json!([["/shop/a", "still_mounted"]]),
         ),
         (
             vec![db("volume:a"), backup("volume:a")],
@@ -91,7 +91,7 @@ fn a_new_name_at_the_place_of_data_is_found_with_what_can_be_done_about_it() {
         (
             vec![db("volume:a"), backup("volume:a")],
             vec![db("volume:b"), backup("volume:c")],
-            json!([["/shop/a", "impossible"], ["/shop/a", "impossible"]]),
+            json!([["/shop/a", "ambiguous"], ["/shop/a", "ambiguous"]]),
         ),
         (
             vec![resident("/shop/db")],
@@ -102,8 +102,56 @@ fn a_new_name_at_the_place_of_data_is_found_with_what_can_be_done_about_it() {
         (vec![db("volume:a")], vec![db("volume:a"), backup("volume:b")], json!([])),
         (vec![db("volume:a")], vec![], json!([])),
     ] {
-        assert_eq!(World::with_project(before).left_by("/shop", &up(after)), wanted);
+        let (mut world, after) = (World::with_project(before), up(after));
+        assert_eq!(world.left_by("/shop", &after), wanted);
+        world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+        world.rest();
+        // The persistent volumes of a removed app are kept volumes, which `ekiden volume give` brings back.
+        if wanted[0][0] != "/shop/db" {
+            assert_eq!(world.left_by("/shop", &after), wanted, "after `down`");
+        }
     }
+}
+
+#[test]
+fn a_rollback_takes_back_the_choice_to_start_empty() {
+    let (mut world, other) = (
+        World::with_project([service("/shop/db", "volume:a")]),
+        up([service("/shop/db", "volume:b")]),
+    );
+    let emptied = world.group("/shop", other.clone()).unwrap();
+    world.rest();
+    world.group("/shop", GroupChange::Rollback(Moment::Before(emptied.version))).unwrap();
+    world.rest();
+    assert_eq!(world.left_by("/shop", &other), json!([["/shop/a", "occupied"]]));
+}
+
+#[test]
+fn a_service_that_left_a_running_project_earlier_gives_its_data_only_on_request() {
+    let web = || service("/shop/web", "volume:site");
+    let mut world = World::with_project([web(), service("/shop/db", "volume:db.data")]);
+    world.group("/shop", up([web()])).unwrap();
+    world.rest();
+    let later = up([web(), service("/shop/pg", "volume:pg.data")]);
+    assert_eq!(world.left_by("/shop", &later), json!([["/shop/db.data", "on_request"]]));
+}
+
+#[test]
+fn masters_from_before_a_rename_go_on_with_the_data_and_know_its_later_name() {
+    let mut world = World::with_project([service("/shop/db", "volume:a")]);
+    let (data, backup, renamed) =
+        (world.in_use(), world.records.clone(), up([service("/prod/db", "volume:a")]));
+    world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+    world.rest();
+    world.group("/prod", world.keeping("/prod", renamed.clone())).unwrap();
+    world.rest();
+    let under_the_old_name = up([service("/shop/db", "volume:a")]);
+    assert_eq!(world.left_by("/shop", &under_the_old_name), json!([["/prod/a", "still_mounted"]]));
+
+    world.restore_masters(&backup);
+    world.wait(120);
+    assert_eq!((world.named("a").doubt(), world.in_use()), (None, data));
+    assert_eq!(world.left_by("/prod", &renamed), json!([["/shop/a", "still_mounted"]]));
 }
 
 #[test]

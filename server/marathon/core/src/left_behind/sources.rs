@@ -1,0 +1,145 @@
+//! Finds the data that a program may be meant to have at a place for which its definition has a new name.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use model::{AppId, PathId};
+use volumes_core::Owner;
+
+use super::{Data, Pair, Place, group_of, has, image_of};
+use crate::run_spec::RunSpec;
+use crate::snapshot::Snapshot;
+
+/// Places by their group and their path in the container.
+type ByPath<'a> = BTreeMap<(Option<PathId>, String), Vec<Place<'a>>>;
+
+/// Where to look for one change.
+pub(super) struct Sources<'a> {
+    state: &'a Snapshot,
+    /// The places of what the change removes.
+    removed: ByPath<'a>,
+    /// The apps and jobs that the change makes or keeps.
+    targets: BTreeSet<&'a AppId>,
+    /// Most changes need no look at the past.
+    past: OnceCell<Past<'a>>,
+}
+
+struct Past<'a> {
+    /// The last definitions of the apps that are gone, as after `ekiden down`.
+    departed: BTreeMap<&'a AppId, &'a RunSpec>,
+    /// Their places whose data nothing mounts.
+    unused: ByPath<'a>,
+    /// The same for named volumes, by the names of the service and of the volume.
+    by_names: BTreeMap<(String, String), Vec<Place<'a>>>,
+    /// The present owner of the data that has had a name.
+    renamed: BTreeMap<&'a Owner, &'a Owner>,
+}
+
+impl<'a> Sources<'a> {
+    pub(super) fn new(state: &'a Snapshot, changes: &[Pair<'a>]) -> Self {
+        let removed = changes.iter().filter_map(|(old, new)| old.filter(|_| new.is_none()));
+        Self {
+            state,
+            removed: by_path(removed.flat_map(|old| state.places(old))),
+            targets: changes.iter().filter_map(|(_, new)| new.map(RunSpec::id)).collect(),
+            past: OnceCell::new(),
+        }
+    }
+
+    /// `old` is the present definition of the app of `fresh`, and `after` has all places of its new one.
+    pub(super) fn of(
+        &self,
+        fresh: &Place<'a>,
+        old: Option<&'a RunSpec>,
+        after: &[Place<'_>],
+    ) -> Vec<Place<'a>> {
+        let earlier = old.or_else(|| self.past().departed.get(fresh.spec.id()).copied());
+        let mut found = earlier.map(|spec| self.state.places(spec)).unwrap_or_default();
+        found.retain(|place| !has(after, &place.data) && place.overlaps(fresh));
+        if matches!(fresh.data, Data::Files(..)) {
+            return found;
+        }
+        let key = (fresh.spec.id().parent(), fresh.path.clone());
+        if let Some(removed) = self.removed.get(&key).filter(|_| old.is_none()) {
+            return removed.clone();
+        }
+        if found.is_empty() && earlier.is_none() {
+            let unused = self.past().unused.get(&key).into_iter().flatten();
+            found.extend(unused.filter(|place| runs_the_same(place.spec, fresh.spec)).cloned());
+        }
+        if found.is_empty() {
+            found.extend(self.in_another_group(fresh));
+        }
+        if found.is_empty() && earlier.is_none() { self.in_removed_projects(fresh) } else { found }
+    }
+
+    /// The volume that has had the name of `fresh`, as before a project was renamed.
+    fn in_another_group(&self, fresh: &Place<'a>) -> Option<Place<'a>> {
+        let former = fresh.data.owner();
+        let owner = self.past().renamed.get(&former)?;
+        let path = owner.path().filter(|_| group_of(owner) != group_of(&former))?;
+        Some(Place { data: Data::Volume(path.clone()), ..fresh.clone() })
+    }
+
+    /// The same place of the same service in the projects that have been taken down beside this new one.
+    fn in_removed_projects(&self, fresh: &Place<'_>) -> Vec<Place<'a>> {
+        let Some(group) = fresh.spec.id().parent().filter(|group| self.state.is_vacant(group))
+        else {
+            return Vec::new();
+        };
+        let is_beside =
+            |other: PathId| other.parent() == group.parent() && self.state.is_vacant(&other);
+        let is_same = |place: &&Place<'_>| {
+            place.path == fresh.path
+                && runs_the_same(place.spec, fresh.spec)
+                && place.spec.id().parent().is_some_and(is_beside)
+        };
+        let candidates = names(fresh).and_then(|names| self.past().by_names.get(&names));
+        candidates.into_iter().flatten().filter(is_same).cloned().collect()
+    }
+
+    fn past(&self) -> &Past<'a> {
+        self.past.get_or_init(|| {
+            let (state, mut departed) = (self.state, BTreeMap::new());
+            for (id, versions) in state.changes.values().flat_map(|change| &change.apps) {
+                if versions.after.is_none() && state.tree.get(id).is_none() {
+                    let last = versions.before.and_then(|version| state.version_of(id, version));
+                    departed.extend(last.map(|last| (id, &last.spec)));
+                }
+            }
+            let is_unused = |place: &Place<'_>| {
+                let users = state.volumes.users_of(&place.data.owner());
+                users.iter().all(|(_, user)| user.definition.is_none())
+            };
+            let staying_away = departed.values().filter(|spec| !self.targets.contains(spec.id()));
+            let unused =
+                Vec::from_iter(staying_away.flat_map(|spec| state.places(spec)).filter(is_unused));
+            let mut by_names = BTreeMap::<_, Vec<_>>::new();
+            for (names, place) in unused.iter().filter_map(|place| Some((names(place)?, place))) {
+                by_names.entry(names).or_default().push(place.clone());
+            }
+            let held = state.volumes.all().filter(|set| set.is_held());
+            let renamed = held.flat_map(|set| {
+                set.descent.former_owners.iter().map(|former| (former, &set.owner))
+            });
+            Past { departed, unused: by_path(unused), by_names, renamed: renamed.collect() }
+        })
+    }
+}
+
+fn by_path<'a>(places: impl IntoIterator<Item = Place<'a>>) -> ByPath<'a> {
+    let mut all = ByPath::new();
+    for place in places {
+        all.entry((place.spec.id().parent(), place.path.clone())).or_default().push(place);
+    }
+    all
+}
+
+fn names(place: &Place<'_>) -> Option<(String, String)> {
+    let Data::Volume(path) = &place.data else { return None };
+    Some((place.spec.id().name()?.to_owned(), path.name().to_owned()))
+}
+
+fn runs_the_same(old: &RunSpec, new: &RunSpec) -> bool {
+    image_of(old) == image_of(new) && old.workload().command == new.workload().command
+}
