@@ -58,8 +58,12 @@ impl AppsConsole {
                 let specs = planner.check(&project)?;
                 planner.send_as_one(&project, source);
                 let created = Vec::from_iter(specs.iter().map(|(_, spec)| (None, Some(spec))));
-                planner.plan.left_behind =
-                    state.left_behind(&created).iter().map(LeftBehind::json).collect();
+                planner.plan.left_behind = state
+                    .data_finder()
+                    .left_behind(&created)
+                    .iter()
+                    .map(LeftBehind::json)
+                    .collect();
                 Ok(specs)
             });
             (planner.plan, planner.open, specs)

@@ -50,6 +50,7 @@ pub(super) fn review(
         running: tasks.collect(),
         strategy: snapshot.strategy_of(before.id()).json().clone(),
         left_behind: snapshot
+            .data_finder()
             .left_behind(&[(Some(before), Some(&after))])
             .iter()
             .map(LeftBehind::json)

@@ -23,6 +23,7 @@ pub mod copies;
 mod disk;
 mod effect;
 mod inventory;
+pub mod left_behind;
 mod owner;
 mod records;
 mod request;

@@ -15,6 +15,7 @@ use crate::deployment::{DeploymentPlan, Intent};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
 use crate::instance::Goal;
+use crate::left_behind::pairs;
 use crate::plan::{self, CyclicDependencies};
 use crate::posted_group::MAX_DEPTH;
 use crate::project::ProjectChange;
@@ -93,7 +94,11 @@ impl Edit {
         });
         let mut intents: Vec<Intent> = intents.collect();
         let replaced = state.rivals_of(&intents, &project);
-        project.renames = self.renames(state, &intents, &project)?;
+        project.renames = state.data_finder().renames(
+            self.renames.as_deref(),
+            &pairs(&intents, &project),
+            self.is_rollback,
+        )?;
         project.keeps_data |= !self.destroys && intents.iter().any(Intent::removes_resident);
         self.check(state, &intents, &project, (&draft.tree, &replaced))?;
         project.runs = self.project.runs(state, &project, (&draft.tree, &replaced));

@@ -65,7 +65,7 @@ impl Snapshot {
 
     /// The data that a previewed change would leave behind.
     pub fn left_behind_by(&self, preview: &Preview) -> Vec<LeftBehind> {
-        self.left_behind(&pairs(&preview.plan.intents, &preview.project))
+        self.data_finder().left_behind(&pairs(&preview.plan.intents, &preview.project))
     }
 
     /// What rolling back a running deployment would do.

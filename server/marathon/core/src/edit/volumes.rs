@@ -1,56 +1,13 @@
 //! The rules for volumes that depend on an app's earlier definition, or on other apps.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use model::PathId;
-use volumes_core::Rename;
-use wire::volumes::DataTransfer;
 
-use super::Edit;
 use crate::deployment::Intent;
 use crate::effect::VolumeRefusal;
-use crate::left_behind::{LeftBehind, is_within_one_group, pairs};
-use crate::project::ProjectChange;
 use crate::snapshot::Snapshot;
 use crate::tree::Tree;
-
-impl Edit {
-    /// The renames that the user has chosen. Without a choice, data only returns to a name that it has had: a rollback, or an
-    /// earlier version through `/v2`, would otherwise start empty.
-    pub(super) fn renames(
-        &self,
-        state: &Snapshot,
-        intents: &[Intent],
-        project: &ProjectChange,
-    ) -> Result<Vec<Rename>, VolumeRefusal> {
-        let impossible =
-            |Rename { from, to }: &Rename| VolumeRefusal::NotRenamed(from.clone(), to.clone());
-        if let Some(chosen) = &self.renames {
-            let outdated = chosen.iter().find(|rename| !state.volumes.can_rename(rename));
-            return outdated.map_or_else(|| Ok(chosen.clone()), |rename| Err(impossible(rename)));
-        }
-        let changes = pairs(intents, project);
-        let has_volumes = changes
-            .iter()
-            .filter_map(|(_, new)| *new)
-            .any(|new| new.has_mounts() || new.is_resident());
-        let mut returns = BTreeSet::new();
-        if has_volumes && state.changes.values().any(|change| !change.project.renames.is_empty()) {
-            for LeftBehind { rename, transfer, .. } in state.left_behind(&changes) {
-                let is_possible = !matches!(transfer, DataTransfer::Impossible(_))
-                    && is_within_one_group(&rename);
-                match (state.was_renamed(&rename.to), is_possible) {
-                    (true, true) => {
-                        returns.insert(rename);
-                    }
-                    (true, false) if self.is_rollback => return Err(impossible(&rename)),
-                    _ => {}
-                }
-            }
-        }
-        Ok(Vec::from_iter(returns))
-    }
-}
 
 /// `tree` has the definitions after the change.
 pub(super) fn check(

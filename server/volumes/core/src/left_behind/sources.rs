@@ -4,18 +4,17 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::{AppId, PathId};
-use volumes_core::Owner;
+use run_spec::RunSpec;
 
-use super::{Data, Pair, Place, group_of, has, image_of};
-use crate::run_spec::RunSpec;
-use crate::snapshot::Snapshot;
+use super::{Data, Finder, Pair, Place, group_of, has, image_of};
+use crate::Owner;
 
 /// Places by their group and their path in the container.
 type ByPath<'a> = BTreeMap<(Option<PathId>, String), Vec<Place<'a>>>;
 
 /// Where to look for one change.
 pub(super) struct Sources<'a> {
-    state: &'a Snapshot,
+    finder: &'a Finder<'a>,
     /// The places of what the change removes.
     removed: ByPath<'a>,
     /// The apps and jobs that the change makes or keeps.
@@ -36,11 +35,11 @@ struct Past<'a> {
 }
 
 impl<'a> Sources<'a> {
-    pub(super) fn new(state: &'a Snapshot, changes: &[Pair<'a>]) -> Self {
+    pub(super) fn new(finder: &'a Finder<'a>, changes: &[Pair<'a>]) -> Self {
         let removed = changes.iter().filter_map(|(old, new)| old.filter(|_| new.is_none()));
         Self {
-            state,
-            removed: by_path(removed.flat_map(|old| state.places(old))),
+            finder,
+            removed: by_path(removed.flat_map(|old| finder.places(old))),
             targets: changes.iter().filter_map(|(_, new)| new.map(RunSpec::id)).collect(),
             past: OnceCell::new(),
         }
@@ -54,7 +53,7 @@ impl<'a> Sources<'a> {
         after: &[Place<'_>],
     ) -> Vec<Place<'a>> {
         let earlier = old.or_else(|| self.past().departed.get(fresh.spec.id()).copied());
-        let mut found = earlier.map(|spec| self.state.places(spec)).unwrap_or_default();
+        let mut found = earlier.map(|spec| self.finder.places(spec)).unwrap_or_default();
         found.retain(|place| !has(after, &place.data) && place.overlaps(fresh));
         if matches!(fresh.data, Data::Files(..)) {
             return found;
@@ -83,12 +82,13 @@ impl<'a> Sources<'a> {
 
     /// The same place of the same service in the projects that have been taken down beside this new one.
     fn in_removed_projects(&self, fresh: &Place<'_>) -> Vec<Place<'a>> {
-        let Some(group) = fresh.spec.id().parent().filter(|group| self.state.is_vacant(group))
+        let Some(group) =
+            fresh.spec.id().parent().filter(|group| self.finder.apps.is_vacant(group))
         else {
             return Vec::new();
         };
         let is_beside =
-            |other: PathId| other.parent() == group.parent() && self.state.is_vacant(&other);
+            |other: PathId| other.parent() == group.parent() && self.finder.apps.is_vacant(&other);
         let is_same = |place: &&Place<'_>| {
             place.path == fresh.path
                 && runs_the_same(place.spec, fresh.spec)
@@ -100,25 +100,19 @@ impl<'a> Sources<'a> {
 
     fn past(&self) -> &Past<'a> {
         self.past.get_or_init(|| {
-            let (state, mut departed) = (self.state, BTreeMap::new());
-            for (id, versions) in state.changes.values().flat_map(|change| &change.apps) {
-                if versions.after.is_none() && state.tree.get(id).is_none() {
-                    let last = versions.before.and_then(|version| state.version_of(id, version));
-                    departed.extend(last.map(|last| (id, &last.spec)));
-                }
-            }
+            let (finder, departed) = (self.finder, self.finder.apps.departed());
             let is_unused = |place: &Place<'_>| {
-                let users = state.volumes.users_of(&place.data.owner());
+                let users = finder.volumes.users_of(&place.data.owner());
                 users.iter().all(|(_, user)| user.definition.is_none())
             };
             let staying_away = departed.values().filter(|spec| !self.targets.contains(spec.id()));
             let unused =
-                Vec::from_iter(staying_away.flat_map(|spec| state.places(spec)).filter(is_unused));
+                Vec::from_iter(staying_away.flat_map(|spec| finder.places(spec)).filter(is_unused));
             let mut by_names = BTreeMap::<_, Vec<_>>::new();
             for (names, place) in unused.iter().filter_map(|place| Some((names(place)?, place))) {
                 by_names.entry(names).or_default().push(place.clone());
             }
-            let held = state.volumes.all().filter(|set| set.is_held());
+            let held = finder.volumes.all().filter(|set| set.is_held());
             let renamed = held.flat_map(|set| {
                 set.descent.former_owners.iter().map(|former| (former, &set.owner))
             });

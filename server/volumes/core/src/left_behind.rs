@@ -1,0 +1,327 @@
+//! Finds the places at which a change would start a program empty, although the data that it has had still exists.
+//!
+//! Data is found by its name, so this happens when a service, a project, a volume or a folder gets another. What stays the
+//! same in each of these cases is the path in the container.
+
+mod sources;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::Path;
+
+use model::content::Digest;
+use model::{AgentId, AppId, PathId, VolumeId, VolumePath};
+use run_spec::{RunSpec, Storage};
+use wire::volumes::{self as json, DataTransfer, Obstacle};
+
+use self::sources::Sources;
+use crate::{Inventory, Owner, Rename, VolumeRefusal};
+
+/// What the host knows of the apps, their past and their folders.
+pub trait Apps {
+    /// Whether `group` has no apps.
+    fn is_vacant(&self, group: &PathId) -> bool;
+    /// The last definitions of the apps that are gone.
+    fn departed(&self) -> BTreeMap<&AppId, &RunSpec>;
+    /// The definition that the last change of `app` has replaced, if that was a rollback.
+    fn rolled_back(&self, app: &AppId) -> Option<&RunSpec>;
+    /// Those of the changes that can still be rolled back.
+    fn renames(&self) -> Vec<&Rename>;
+    fn has_written_copies(&self, app: &AppId) -> bool;
+    fn is_unwritten(&self, agent: &AgentId, volume: &VolumeId) -> bool;
+}
+
+/// Compares changes with the data that exists.
+#[derive(Clone, Copy)]
+pub struct Finder<'a> {
+    pub volumes: &'a Inventory,
+    pub apps: &'a dyn Apps,
+}
+
+impl fmt::Debug for Finder<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Finder").finish_non_exhaustive()
+    }
+}
+
+/// An app or a job before and after a change.
+pub type Pair<'a> = (Option<&'a RunSpec>, Option<&'a RunSpec>);
+
+/// See [`json::LeftBehind`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeftBehind {
+    pub app: AppId,
+    pub path: String,
+    /// What would have to happen for the data to come along.
+    pub rename: Rename,
+    pub transfer: DataTransfer,
+}
+
+impl LeftBehind {
+    pub fn json(&self) -> json::LeftBehind {
+        json::LeftBehind {
+            app: self.app.to_string(),
+            path: self.path.clone(),
+            from: self.rename.from.to_string(),
+            transfer: self.transfer,
+        }
+    }
+}
+
+/// The name under which the cluster finds some data.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Data {
+    Volume(VolumePath),
+    /// The own copies with this name.
+    Copies(AppId, String),
+    /// The persistent volumes of an app's instances.
+    Persistent(AppId),
+    /// The deployed files that an app has at this path. They may replace data, but never are any.
+    Files(AppId, String),
+}
+
+/// Where a definition has some data.
+#[derive(Debug, Clone)]
+struct Place<'a> {
+    spec: &'a RunSpec,
+    path: String,
+    data: Data,
+    /// Whether a deploy fills it with the user's files.
+    is_folder: bool,
+}
+
+impl Data {
+    fn owner(&self) -> Owner {
+        match self {
+            Self::Volume(path) => path.into(),
+            Self::Copies(app, _) | Self::Persistent(app) | Self::Files(app, _) => app.into(),
+        }
+    }
+}
+
+impl Place<'_> {
+    /// Whether the name of its volume only follows from that of its service, so that nobody has chosen it.
+    fn is_of_image(&self) -> bool {
+        let own = format!("{}.", self.spec.id().name().unwrap_or_default());
+        matches!(&self.data, Data::Volume(path) if path.name().starts_with(&own))
+    }
+
+    fn overlaps(&self, other: &Self) -> bool {
+        let (own, other) = (Path::new(&self.path), Path::new(&other.path));
+        own.starts_with(other) || other.starts_with(own)
+    }
+}
+
+impl Finder<'_> {
+    /// The renames that go with `changes`. Without a choice, data only returns to a name that it has had: a rollback, or an
+    /// earlier version through `/v2`, would otherwise start empty.
+    ///
+    /// # Errors
+    /// If a `chosen` rename, or one that a rollback needs, cannot be made now.
+    pub fn renames(
+        &self,
+        chosen: Option<&[Rename]>,
+        changes: &[Pair<'_>],
+        is_rollback: bool,
+    ) -> Result<Vec<Rename>, VolumeRefusal> {
+        let refusal =
+            |Rename { from, to }: &Rename| VolumeRefusal::NotRenamed(from.clone(), to.clone());
+        if let Some(chosen) = chosen {
+            let outdated = chosen.iter().find(|rename| !self.volumes.can_rename(rename));
+            return outdated.map_or_else(|| Ok(chosen.to_vec()), |rename| Err(refusal(rename)));
+        }
+        let mut targets = changes.iter().filter_map(|(_, new)| *new);
+        if !targets.any(|new| new.has_mounts() || new.is_resident())
+            || self.apps.renames().is_empty()
+        {
+            return Ok(Vec::new());
+        }
+        let mut returns = BTreeSet::new();
+        for data in
+            self.left_behind(changes).into_iter().filter(|data| self.was_renamed(&data.rename.to))
+        {
+            if !matches!(data.transfer, DataTransfer::Impossible(_))
+                && is_within_one_group(&data.rename)
+            {
+                returns.insert(data.rename);
+            } else if is_rollback {
+                return Err(refusal(&data.rename));
+            }
+        }
+        Ok(Vec::from_iter(returns))
+    }
+
+    /// What these changes would leave behind, if they were made together.
+    pub fn left_behind(&self, changes: &[Pair<'_>]) -> Vec<LeftBehind> {
+        let (sources, mut found) = (Sources::new(self, changes), Vec::new());
+        for (old, new) in changes.iter().filter_map(|&(old, new)| Some((old, new?))) {
+            let (before, after) =
+                (old.map(|old| self.places(old)).unwrap_or_default(), self.places(new));
+            for fresh in after.iter().filter(|place| !has(&before, &place.data)) {
+                if self.is_new(&fresh.data) || self.was_rolled_back(fresh) {
+                    let all = sources.of(fresh, old, &after);
+                    found.extend(all.into_iter().map(|source| (source, fresh.clone())));
+                }
+            }
+        }
+        found.retain(|(source, fresh)| self.has_data(&source.data) && self.matters(source, fresh));
+        if found.is_empty() { Vec::new() } else { self.judge(&found, changes) }
+    }
+
+    /// Decides which of the data in `found` can go to its new place.
+    fn judge(&self, found: &[(Place<'_>, Place<'_>)], changes: &[Pair<'_>]) -> Vec<LeftBehind> {
+        let specs = changes.iter().flat_map(|(old, new)| old.iter().chain(new));
+        let changed = BTreeSet::from_iter(specs.map(|spec| spec.id()));
+        let targets = changes.iter().filter_map(|(_, new)| *new).flat_map(|new| self.places(new));
+        let mounted = BTreeSet::from_iter(targets.map(|place| place.data));
+        let stays_in_use = |data: &Data| {
+            let mut users = self.volumes.users_of(&data.owner()).into_iter();
+            mounted.contains(data)
+                || users.any(|(id, user)| user.definition.is_some() && !changed.contains(id))
+        };
+        // Several services may share the volume, and then all have to agree.
+        let mut partners = BTreeMap::<&Data, BTreeSet<&Data>>::new();
+        for (source, fresh) in found {
+            partners.entry(&source.data).or_default().insert(&fresh.data);
+            partners.entry(&fresh.data).or_default().insert(&source.data);
+        }
+        let judge = |(source, fresh): &(Place<'_>, Place<'_>)| {
+            let rename = Rename { from: source.data.owner(), to: fresh.data.owner() };
+            let obstacle = match (&source.data, &fresh.data) {
+                (_, Data::Files(..)) => Some(Obstacle::ReadOnly),
+                (Data::Volume(_), Data::Volume(_)) | (Data::Persistent(_), Data::Persistent(_)) => {
+                    [
+                        (source.path != fresh.path, Obstacle::OtherPath),
+                        (
+                            [source, fresh].iter().any(|place| partners[&place.data].len() > 1),
+                            Obstacle::Ambiguous,
+                        ),
+                        (stays_in_use(&source.data), Obstacle::StillMounted),
+                        (!self.is_new(&fresh.data), Obstacle::Occupied),
+                        (!self.volumes.can_rename(&rename), Obstacle::Busy),
+                    ]
+                    .into_iter()
+                    .find_map(|(applies, obstacle)| applies.then_some(obstacle))
+                }
+                _ => Some(Obstacle::OwnCopies),
+            };
+            // A service that has left its running project earlier may have nothing to do with a new one.
+            let has_just_left = changed.contains(source.spec.id())
+                || source.spec.id().parent().is_some_and(|group| self.apps.is_vacant(&group));
+            let is_evident = is_within_one_group(&rename)
+                && (self.was_renamed(&rename.to)
+                    || (has_just_left && is_renamed_service(source, fresh)));
+            let transfer = match (obstacle, self.is_unwritten(&source.data)) {
+                (Some(_), true) => return None,
+                (Some(obstacle), false) => DataTransfer::Impossible(obstacle),
+                (None, is_unwritten) if is_unwritten || is_evident => DataTransfer::Automatic,
+                (None, _) => DataTransfer::OnRequest,
+            };
+            Some(LeftBehind {
+                app: fresh.spec.id().clone(),
+                path: fresh.path.clone(),
+                rename,
+                transfer,
+            })
+        };
+        found.iter().filter_map(judge).collect()
+    }
+
+    /// Whether some change that can still be rolled back has given the data of `owner` another name.
+    fn was_renamed(&self, owner: &Owner) -> bool {
+        self.apps.renames().iter().any(|rename| rename.from == *owner)
+    }
+
+    fn places<'a>(&self, spec: &'a RunSpec) -> Vec<Place<'a>> {
+        let id = spec.id();
+        let mounted = spec.volumes().filter_map(|volume| {
+            let (data, tree) = match &volume.storage {
+                Storage::Named(mount) => {
+                    (Data::Volume(self.volumes.owner_of(id, mount)?.path()?.clone()), mount.tree)
+                }
+                Storage::Copy(copy) => (Data::Copies(id.clone(), copy.name.clone()), copy.tree),
+                Storage::Files(_) => (Data::Files(id.clone(), volume.container_path.clone()), None),
+                Storage::Host(_) | Storage::Persistent(_) | Storage::External(_) => return None,
+            };
+            Some(Place {
+                spec,
+                path: volume.container_path.clone(),
+                data,
+                is_folder: tree.is_some(),
+            })
+        });
+        // The persistent volumes of an instance go only together, and only to an app with the same names for them.
+        let names = BTreeSet::from_iter(spec.persistent_volumes().map(|(name, _)| name));
+        let persistent = (!names.is_empty()).then(|| Place {
+            spec,
+            path: Vec::from_iter(names).join(", "),
+            data: Data::Persistent(id.clone()),
+            is_folder: false,
+        });
+        mounted.chain(persistent).collect()
+    }
+
+    /// Whether a program would start empty on it. A volume that a person has created is meant to be as it is.
+    fn is_new(&self, data: &Data) -> bool {
+        match data {
+            Data::Volume(path) => {
+                self.volumes.held_by(path).is_none() && !self.volumes.requested.contains_key(path)
+            }
+            Data::Persistent(app) => self.volumes.held_by(app).is_none(),
+            Data::Copies(..) | Data::Files(..) => true,
+        }
+    }
+
+    /// Whether a rollback has last taken its app away from this data. That has taken back the choice of it too.
+    fn was_rolled_back(&self, place: &Place<'_>) -> bool {
+        self.apps
+            .rolled_back(place.spec.id())
+            .is_some_and(|old| has(&self.places(old), &place.data))
+    }
+
+    fn has_data(&self, data: &Data) -> bool {
+        match data {
+            Data::Volume(_) | Data::Persistent(_) => {
+                self.volumes.of(data.owner()).any(|set| set.is_held() && set.incarnation > 0)
+            }
+            Data::Copies(app, _) => self.apps.has_written_copies(app),
+            Data::Files(..) => false,
+        }
+    }
+
+    /// A folder without known writes may have got its first since its agent's last report. So it comes along to another
+    /// folder of its project, where it follows the new files if it has none.
+    fn matters(&self, source: &Place<'_>, fresh: &Place<'_>) -> bool {
+        !self.is_unwritten(&source.data)
+            || (fresh.is_folder && group_of(&source.data.owner()) == group_of(&fresh.data.owner()))
+    }
+
+    fn is_unwritten(&self, data: &Data) -> bool {
+        let Data::Volume(path) = data else { return false };
+        self.volumes.held_by(path).is_some_and(|set| {
+            set.volumes.iter().all(|volume| self.apps.is_unwritten(&set.agent, &volume.id))
+        })
+    }
+}
+
+fn has(places: &[Place<'_>], data: &Data) -> bool {
+    places.iter().any(|place| place.data == *data)
+}
+
+/// Data changes its group only on request, since another group may have other deployers.
+fn is_within_one_group(Rename { from, to }: &Rename) -> bool {
+    group_of(from) == group_of(to)
+}
+
+fn group_of(owner: &Owner) -> Option<PathId> {
+    owner.app().map_or_else(|| Some(owner.place().clone()), PathId::parent)
+}
+
+fn is_renamed_service(source: &Place<'_>, fresh: &Place<'_>) -> bool {
+    source.is_of_image() && fresh.is_of_image() && image_of(source.spec) == image_of(fresh.spec)
+}
+
+/// The last part of the image's name, with its tag. That of a built image begins with its group.
+fn image_of(spec: &RunSpec) -> Option<&str> {
+    Digest::split(&spec.workload().image()?.image).0.rsplit('/').next()
+}
