@@ -8,6 +8,12 @@ pub const PATH: &str = "/ekiden/v1/secrets";
 /// Maximum size of a value in bytes.
 pub const MAX_BYTES: usize = 64 * 1_024;
 
+/// For how many days a value that was replaced or removed can be brought back.
+pub const FORMER_DAYS: u32 = 7;
+
+/// How many such values a secret has at most.
+pub const MAX_FORMER: usize = 10;
+
 /// All secrets, ordered by path.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct List {

@@ -1,4 +1,4 @@
-//! `ekiden secret`: sets, lists and removes secrets through Marathon's API.
+//! `ekiden secret`: sets, lists, removes and rolls back secrets through Marathon's API.
 
 use std::fs::File;
 use std::io::{IsTerminal as _, Read, stdin};
@@ -18,24 +18,33 @@ pub(crate) async fn run(SecretFlags { command, target }: SecretFlags) -> Result<
         SecretCommand::Set { path, file, restart, force } => {
             let url = format!("{PATH}{path}?restart={restart}&force={force}");
             let value = value(file.as_deref())?;
-            let stored: Summary =
-                serde_json::from_slice(&client.call(Method::PUT, &url, value).await?)?;
-            Ok(match (stored.used_by.join(", ").as_str(), restart) {
-                ("", _) => format!("Stored {path}.\n"),
-                (apps, true) => format!("Stored {path}. Restarting {apps}.\n"),
-                (apps, false) => format!(
-                    "Stored {path}. Running instances of {apps} keep the old value until they are restarted.\n"
-                ),
-            })
+            stored(&client.call(Method::PUT, &url, value).await?, restart)
+        }
+        SecretCommand::Rollback { path, steps, restart } => {
+            let url = format!("{PATH}{path}?restart={restart}&steps={steps}");
+            stored(&client.call(Method::POST, &url, Vec::new()).await?, restart)
         }
         SecretCommand::List(format) => {
             format.show(client.get::<List>(PATH).await?.secrets.as_slice(), table)
         }
-        SecretCommand::Remove { path } => {
-            client.call(Method::DELETE, &format!("{PATH}{path}"), Vec::new()).await?;
+        SecretCommand::Remove { path, forever } => {
+            client
+                .call(Method::DELETE, &format!("{PATH}{path}?forever={forever}"), Vec::new())
+                .await?;
             Ok(format!("Removed {path}.\n"))
         }
     }
+}
+
+fn stored(answer: &[u8], restart: bool) -> Result<String> {
+    let Summary { path, used_by, .. } = serde_json::from_slice(answer)?;
+    Ok(match (used_by.join(", ").as_str(), restart) {
+        ("", _) => format!("Stored {path}.\n"),
+        (apps, true) => format!("Stored {path}. Restarting {apps}.\n"),
+        (apps, false) => format!(
+            "Stored {path}. Running instances of {apps} keep the old value until they are restarted.\n"
+        ),
+    })
 }
 
 fn value(file: Option<&Path>) -> Result<Vec<u8>> {

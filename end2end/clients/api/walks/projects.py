@@ -42,6 +42,8 @@ def walk(apps: Api, cluster: Api) -> None:
     apps("setSecret", secret=f"{GROUP}/unused")
     assert apps("listSecrets").json["secrets"]
     apps("deleteSecret", secret=f"{GROUP}/unused")
+    apps("rollBackSecret", secret=f"{GROUP}/unused")
+    apps("deleteSecret", secret=f"{GROUP}/unused", forever=True)
 
     apps("getAllDefinitions")
     for member in (GROUP, f"{GROUP}/web", f"{GROUP}/pod"):

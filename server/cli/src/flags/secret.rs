@@ -36,6 +36,18 @@ pub enum SecretCommand {
         #[arg(long, requires = "restart")]
         force: bool,
     },
+    /// Brings back a value that was replaced or removed in the last 7 days.
+    Rollback {
+        /// The secret's path.
+        #[arg(value_parser = SecretPath::parse)]
+        path: SecretPath,
+        /// How many changes to go back. A rollback counts as a change too.
+        #[arg(long, default_value_t = 1)]
+        steps: u32,
+        /// Restart the apps that use the secret. Otherwise only new instances get the value.
+        #[arg(long)]
+        restart: bool,
+    },
     /// Shows when each secret was changed and which apps use it.
     List(Format),
     /// Deletes a secret that no app uses.
@@ -43,5 +55,8 @@ pub enum SecretCommand {
         /// Its path.
         #[arg(value_parser = SecretPath::parse)]
         path: SecretPath,
+        /// Delete its earlier values too, so that no rollback brings any back.
+        #[arg(long)]
+        forever: bool,
     },
 }

@@ -413,5 +413,6 @@ fn app_of_task(task: &TaskId) -> Option<AppId> {
 }
 
 fn secret_of(key: &DocumentKey) -> Option<SecretPath> {
-    SecretPath::parse(&key.name).ok().filter(|_| key.collection == Collection::Secrets)
+    let is_secret = matches!(key.collection, Collection::Secrets | Collection::FormerSecrets);
+    SecretPath::parse(&key.name).ok().filter(|_| is_secret)
 }

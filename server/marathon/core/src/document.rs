@@ -32,6 +32,8 @@ pub enum Collection {
     DomainSettings,
     /// Whether deploys keep or sync each writable folder.
     Folders,
+    /// The encrypted values that each secret had before, by its path.
+    FormerSecrets,
 }
 
 /// Identifies a document.

@@ -142,6 +142,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
                 | Collection::Balancers
                 | Collection::Domains
                 | Collection::Folders
+                | Collection::FormerSecrets
                 | Collection::Projects => Note::default(),
             }
         }

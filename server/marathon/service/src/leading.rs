@@ -5,11 +5,14 @@
 //! none of its effects are carried out.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use coordination::{Election, Leadership, Session};
 use driver::{Fenced, leader};
 use host::clock::Clock;
+use marathon_core::command::PutDocument;
+use marathon_core::document::{Collection, Expected};
 use marathon_core::{Command, Framework, Marathon, Start, records};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -22,10 +25,12 @@ use super::handle::Replies;
 use super::metrics::Metrics;
 use super::scheduler::{self, Scheduler};
 use super::{prober, secrets, webhooks};
+use crate::secrets::former::Former;
 
 /// Capacity of the core's command queue. Senders wait while it is full.
 const INBOX: usize = 4_096;
-const POLL: std::time::Duration = std::time::Duration::from_secs(1);
+const POLL: Duration = Duration::from_secs(1);
+const SECRET_SWEEP: Duration = Duration::from_secs(600);
 
 /// What a candidate for leadership needs.
 #[derive(Clone)]
@@ -131,6 +136,30 @@ impl Candidate {
         }
     }
 
+    /// Deletes the earlier values of secrets once they have expired. Never returns.
+    async fn expire_secrets(&self, core: &driver::Handle<Marathon>) {
+        loop {
+            tokio::time::sleep(SECRET_SWEEP).await;
+            let (Some(seal), state) = (&self.config.seal, core.subscribe().borrow().clone()) else {
+                continue;
+            };
+            for (path, document) in state.documents_in(Collection::FormerSecrets) {
+                let mut former = Former::open(seal, &state, path);
+                if former.expire(self.clock.wall()) {
+                    let (key, value, expected) = (
+                        Former::key(path),
+                        former.close(seal, path),
+                        Expected::Revision(document.revision),
+                    );
+                    // Nobody waits for this id, so the reply is dropped.
+                    let put =
+                        PutDocument { request: model::RequestId(u64::MAX), key, value, expected };
+                    let _stopped = core.send(Command::PutDocument(put)).await;
+                }
+            }
+        }
+    }
+
     async fn run_core(&self, core: Marathon, leadership: &Leadership) {
         let (handle, inbox) = driver::channel(&core, INBOX, leadership.lease());
         let (calls, outgoing) = scheduler::calls();
@@ -195,6 +224,7 @@ impl Candidate {
             () = leadership.lost() => {}
             () = abdicated => {}
             () = Box::pin(self.follow_offsite(&handle)) => {}
+            () = Box::pin(self.expire_secrets(&handle)) => {}
             () = Box::pin(scheduler(Framework::Apps, outgoing).run()) => {}
             () = Box::pin(scheduler(Framework::Jobs, outgoing_of_jobs).run()) => {}
             () = confirmed => {}

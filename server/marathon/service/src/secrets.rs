@@ -1,6 +1,8 @@
 //! Encrypts secrets for storage, and inserts their values into tasks just before the tasks are sent to the Mesos
 //! master. Jobs on volumes get their keys at the same moment.
 
+pub(super) mod former;
+
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use marathon_core::Snapshot;
@@ -31,6 +33,10 @@ impl StoredSecret {
 
     pub(super) fn has(&self, value: &[u8]) -> bool {
         self.base64 == BASE64_STANDARD.encode(value)
+    }
+
+    pub(super) fn value(&self) -> Option<Vec<u8>> {
+        BASE64_STANDARD.decode(&self.base64).ok()
     }
 
     /// Decrypts the secret at `path`; `None` if it does not exist or cannot be decrypted.
@@ -96,7 +102,7 @@ pub(super) fn fill_in(call: &mut v1::scheduler::Call, seal: Option<&Seal>, state
         for secret in task.secrets_mut() {
             let stored =
                 secret.reference.as_ref().and_then(|it| StoredSecret::open(seal, state, &it.name));
-            if let Some(value) = stored.and_then(|it| BASE64_STANDARD.decode(it.base64).ok()) {
+            if let Some(value) = stored.and_then(|it| it.value()) {
                 *secret = v1::Secret::of_value(value.into());
             }
         }

@@ -48,10 +48,25 @@ paths:
           description: The value is stored.
           headers: {Marathon-Deployment-Id: {description: The deployment that restarts the apps., schema: {type: string}}}
           content: {application/json: {schema: {$ref: "#/components/schemas/SecretSummary"}}}
+    post:
+      operationId: rollBackSecret
+      x-role: deployer
+      summary: Brings back a value that was replaced or removed in the last 7 days.
+      parameters:
+        - {name: steps, in: query, schema: {type: integer, minimum: 1, maximum: 10, default: 1}, description: How many changes to go back.}
+        - {name: restart, in: query, schema: {type: boolean, default: false}, description: Restarts the apps that use the secret.}
+        - {$ref: "#/components/parameters/force"}
+      responses:
+        "200":
+          description: The value is stored, and the one that it replaces can be brought back in turn.
+          headers: {Marathon-Deployment-Id: {description: The deployment that restarts the apps., schema: {type: string}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/SecretSummary"}}}
     delete:
       operationId: deleteSecret
       x-role: deployer
       summary: Deletes a secret that no app uses.
+      parameters:
+        - {name: forever, in: query, schema: {type: boolean, default: false}, description: Deletes its earlier values too.}
       responses:
         "204": {description: The secret has been deleted.}
 components:

@@ -1,4 +1,4 @@
-//! Sets, lists and deletes secrets.
+//! Sets, lists and deletes secrets, and brings back their earlier values.
 //!
 //! Invariant: a secret's value is encrypted before it reaches the core, and no response contains the value.
 
@@ -16,13 +16,14 @@ use marathon_core::secret::SecretPath;
 use marathon_core::{Command, Snapshot};
 use model::{AppId, Timestamp};
 use percent_encoding::percent_decode_str;
-use wire::secrets::{List, MAX_BYTES, PATH, Summary};
+use wire::secrets::{FORMER_DAYS, List, MAX_BYTES, PATH, Summary};
 
 use super::Api;
 use super::change::{Outcome, add_deployment_id, caller};
 use super::error::ApiError;
 use super::query::Query;
 use crate::secrets::StoredSecret;
+use crate::secrets::former::Former;
 
 /// `/ekiden/v1/secrets`.
 pub(super) async fn collection(api: Api, method: Method) -> Result<Response, ApiError> {
@@ -47,10 +48,9 @@ pub(super) async fn member(api: Api, request: Request) -> Result<Response, ApiEr
     }
     match method {
         Method::GET | Method::HEAD => Ok(Json(describe(&api, &path).await?).into_response()),
-        Method::PUT => set(&api, &path, request).await,
+        Method::PUT | Method::POST => set(&api, &path, request).await,
         Method::DELETE => {
-            describe(&api, &path).await?;
-            write(&api, &path, None).await?;
+            remove(&api, &path, Query::of(request.uri()).bool("forever", false)?).await?;
             Ok(StatusCode::NO_CONTENT.into_response())
         }
         _ => Err(ApiError::method_not_allowed()),
@@ -58,12 +58,16 @@ pub(super) async fn member(api: Api, request: Request) -> Result<Response, ApiEr
 }
 
 /// Stores the request body as the secret's value. Any content type is accepted. This does not allow cross-site request
-/// forgery, because browsers always send a CORS preflight before a cross-origin PUT.
+/// forgery, because browsers always send a CORS preflight before a cross-origin PUT. A POST stores an earlier value.
 async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response, ApiError> {
     let query = Query::of(request.uri());
     let (restart, force) = (query.bool("restart", false)?, query.bool("force", false)?);
     let caller = caller(request.extensions(), request.uri());
-    let value = web::read(request.into_body(), MAX_BYTES).await?;
+    let value = if request.method() == Method::POST {
+        earlier_value(api, path, query.get("steps")).await?
+    } else {
+        web::read(request.into_body(), MAX_BYTES).await?.to_vec()
+    };
     if value.is_empty() {
         return Err(ApiError::unprocessable(format!(
             "the value of the secret '{path}' is empty; send it as the request body"
@@ -72,7 +76,8 @@ async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response,
     let state = api.snapshot().await?;
     let restarts = if restart { restarts(&state, path, force)? } else { Vec::new() };
     let sealed = StoredSecret::close(api.seal()?, path, &value, api.backend.wall());
-    write(api, path, Some(sealed)).await?;
+    keep_present(api, path, Some(&value)).await?;
+    write(api, path.into(), Some(sealed)).await?;
     let mut response = Json(describe(api, path).await?).into_response();
     if !restarts.is_empty() {
         let outcome = api.change(restarts, force, caller).await;
@@ -100,8 +105,58 @@ fn restarts(state: &Snapshot, path: &SecretPath, force: bool) -> Result<Vec<AppC
     Ok(users.into_iter().map(AppChange::Restart).collect())
 }
 
-async fn write(api: &Api, path: &SecretPath, value: Option<Bytes>) -> Result<(), ApiError> {
-    let (key, expected) = (DocumentKey::from(path), Expected::Any);
+async fn remove(api: &Api, path: &SecretPath, is_forever: bool) -> Result<(), ApiError> {
+    let (state, former) = (api.unfiltered_snapshot().await?, Former::key(&path.to_string()));
+    if !(is_forever && state.documents.contains_key(&former)) {
+        describe(api, path).await?;
+    }
+    // The removal of a secret that is in use is refused, and has to change nothing.
+    if !is_forever && !state.secret_users().contains_key(&former.name) {
+        keep_present(api, path, None).await?;
+    }
+    write(api, path.into(), None).await?;
+    if is_forever { write(api, former, None).await } else { Ok(()) }
+}
+
+/// Runs before the present value gives way to `new`.
+async fn keep_present(api: &Api, path: &SecretPath, new: Option<&[u8]>) -> Result<(), ApiError> {
+    let (state, name, now) =
+        (api.unfiltered_snapshot().await?, path.to_string(), api.backend.wall());
+    let Ok(seal) = api.seal() else { return Ok(()) };
+    let mut former = Former::open(seal, &state, &name);
+    former.expire(now);
+    let present = StoredSecret::open(Some(seal), &state, &name);
+    let Some(present) = present.filter(|it| new.is_none_or(|new| !it.has(new))) else {
+        return Ok(());
+    };
+    former.add(present, now);
+    write(api, Former::key(&name), former.close(seal, &name)).await
+}
+
+async fn earlier_value(
+    api: &Api,
+    path: &SecretPath,
+    steps: Option<&str>,
+) -> Result<Vec<u8>, ApiError> {
+    let (seal, state, name) = (api.seal()?, api.unfiltered_snapshot().await?, path.to_string());
+    let mut former = Former::open(seal, &state, &name);
+    former.expire(api.backend.wall());
+    // Going back to the present value would change nothing.
+    StoredSecret::open(Some(seal), &state, &name).iter().for_each(|it| former.forget(it));
+
+    let value = steps.map_or(Some(1), |it| it.parse().ok()).and_then(|it| former.value(it));
+    value.ok_or_else(|| match former.count() {
+        0 => ApiError::not_found(format!(
+            "the secret '{path}' has had no other value in the last {FORMER_DAYS} days"
+        )),
+        count => ApiError::unprocessable(format!(
+            "the secret '{path}' has {count} earlier values, so `steps` must be from 1 to {count}"
+        )),
+    })
+}
+
+async fn write(api: &Api, key: DocumentKey, value: Option<Bytes>) -> Result<(), ApiError> {
+    let expected = Expected::Any;
     let command =
         move |request| Command::PutDocument(PutDocument { request, key, value, expected });
     api.perform(Box::new(command)).await

@@ -52,6 +52,29 @@ async fn only_tasks_get_the_value_and_they_get_the_latest() {
 }
 
 #[tokio::test]
+async fn a_value_that_was_replaced_or_removed_comes_back_unless_it_was_removed_forever() {
+    let (cluster, router) = TestMarathon::leading();
+    let call = async |method, query| {
+        send(&router, method, &format!("{DB}{query}"), None).await.status.as_u16()
+    };
+    let has = |value: &'static str| sent(&cluster, 1) == Secret::of_value(value.into());
+    set(&router, DB, "first").await;
+    assert_eq!(call("POST", "").await, 404);
+    for value in ["second", "third", "third"] {
+        set(&router, DB, value).await;
+    }
+    assert_eq!([call("POST", "?steps=3").await, call("POST", "?steps=2").await], [422, 200]);
+    assert!(has("first"));
+    assert!(call("POST", "").await == 200 && has("third"));
+    assert_eq!(
+        [call("DELETE", "").await, call("GET", "").await, call("POST", "").await],
+        [204, 404, 200]
+    );
+    assert!(has("third") && call("POST", "").await == 200 && has("first"));
+    assert_eq!([call("DELETE", "?forever=true").await, call("POST", "").await], [204, 404]);
+}
+
+#[tokio::test]
 async fn a_secret_must_exist_before_use_and_cannot_be_deleted_while_in_use() {
     let (_, router) = TestMarathon::leading();
     let group = json!({"id": "/team", "apps": [app(0)]});
