@@ -32,7 +32,8 @@ pub(super) fn actions(Volume { state, copies, .. }: &Volume) -> Vec<Action> {
         Some(_) => vec![(CANCEL, words.cancel_move)],
         None => {
             let can_move = state.is_held() && !copies.is_lost && copies.doubt.is_none();
-            let is_behind = matches!(copies.doubt, Some(Doubt::Outdated | Doubt::Superseded));
+            let is_behind = matches!(copies.doubt, Some(Doubt::Outdated | Doubt::Superseded))
+                || (copies.doubt == Some(Doubt::Unheard) && !copies.is_lost);
             let can_restore = copies.latest.is_some() && *state != State::Deleting;
             let all = [
                 can_move.then_some((MOVE, words.move_)),

@@ -74,8 +74,8 @@ pub fn doubted(lang: Lang, doubt: Doubt) -> String {
     match doubt {
         Doubt::Unheard => say!(
             lang,
-            "The masters were restored, and wait to hear from that agent and the repositories.",
-            "主节点已从备份恢复，正在等待该节点和仓库的响应。"
+            "The masters were restored, and wait to hear from all agents and the repositories, since any may have newer data. Start the absent agents or mark them gone, or accept the volume as it is.",
+            "主节点已从备份恢复，正在等待所有节点和仓库的响应，因为其中任何一个都可能有更新的数据。请启动缺席的节点或将其标记为永久移除，也可以直接接受该卷。"
         ),
         Doubt::Missing => say!(
             lang,

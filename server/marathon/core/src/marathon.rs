@@ -210,7 +210,10 @@ impl Marathon {
             Command::AgentsListed { agents, is_complete } => {
                 self.agents_listed(agents, is_complete)
             }
-            Command::AgentsGone(agents) => self.with_network(|network, _| network.expel(&agents)),
+            Command::AgentsGone(agents) => {
+                self.with_volumes(|it| it.agents_gone(&agents));
+                self.with_network(|network, _| network.expel(&agents));
+            }
             Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
             Command::StatusUpdate(update) => self.status_update(&update),
             Command::Reported(agent, report) => self.with_volumes(|it| it.reported(&agent, report)),

@@ -43,6 +43,9 @@ pub struct Disk {
     pub written: Stamp,
     /// Whether the disk may know more than the record.
     pub is_unheard: bool,
+    /// Whether a newer set of its line may be on an agent that has not answered since the masters were restored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_agents: bool,
     pub fault: Option<Fault>,
     pub dissent: Option<Dissent>,
     /// Another agent that has these volumes too, with its host name.
@@ -114,7 +117,9 @@ impl VolumeSet {
             _ if self.disk.is_unheard || is_unlisted => Some(Doubt::Unheard),
             (Some(Dissent::Superseded(_)), _) => Some(Doubt::Superseded),
             (_, Some(Fault::Outdated)) => Some(Doubt::Outdated),
-            (Some(Dissent::Claimed) | None, None) => None,
+            (Some(Dissent::Claimed) | None, None) => {
+                (self.disk.awaits_agents && self.is_held()).then_some(Doubt::Unheard)
+            }
         }
     }
 

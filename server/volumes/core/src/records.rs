@@ -1,5 +1,6 @@
 //! What is stored: the sets, the protections of apps, and the repositories that agents have yet to delete.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -19,6 +20,8 @@ pub const PREFIX: &str = "/marathon/volumes";
 #[derive(Serialize, Deserialize)]
 struct Era {
     era: u64,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    awaited: BTreeMap<AgentId, Arc<str>>,
 }
 
 /// The path of a record.
@@ -118,8 +121,8 @@ pub(crate) fn put_default_protection(protection: &Protection) -> RecordWrite {
     Path::DefaultProtection.put(protection)
 }
 
-pub(crate) fn put_era(era: u64) -> RecordWrite {
-    Path::Era.put(&Era { era })
+pub(crate) fn put_era(era: u64, awaited: &BTreeMap<AgentId, Arc<str>>) -> RecordWrite {
+    Path::Era.put(&Era { era, awaited: awaited.clone() })
 }
 
 pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) -> RecordWrite {
@@ -136,6 +139,8 @@ pub struct Records {
     pub(crate) ties: Vec<(AppId, Tie)>,
     pub(crate) default_protection: Protection,
     pub(crate) era: u64,
+    /// The agents of a restored backup that have not answered, with their host names.
+    pub(crate) awaited: BTreeMap<AgentId, Arc<str>>,
     pub(crate) discards: Vec<(AgentId, String, Discard)>,
 }
 
@@ -174,7 +179,7 @@ impl Records {
                 self.discards.push((agent, name, from_record(value)?));
             }
             Some(Path::DefaultProtection) => self.default_protection = from_record(value)?,
-            Some(Path::Era) => self.era = from_record::<Era>(value)?.era,
+            Some(Path::Era) => Era { era: self.era, awaited: self.awaited } = from_record(value)?,
             None => {}
         }
         Ok(())

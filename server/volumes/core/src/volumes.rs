@@ -89,6 +89,8 @@ pub struct Volumes {
     era: u64,
     /// The era in which the agents have last been heard.
     heard_era: u64,
+    /// The agents of a restored backup that have neither answered nor been marked gone, with their host names.
+    awaited_agents: BTreeMap<AgentId, Arc<str>>,
     inspections: inspections::Inspections,
     /// The owners that may not hold the newest of their sets.
     unsettled: BTreeSet<Owner>,
@@ -134,6 +136,7 @@ impl Volumes {
             connected_at: Instant::ZERO,
             era,
             heard_era: 0,
+            awaited_agents: BTreeMap::new(),
             inspections: inspections::Inspections::default(),
             unsettled: BTreeSet::new(),
             creation: creation::Creation::default(),
@@ -175,7 +178,7 @@ impl Volumes {
         self.inventory.default_protection = records.default_protection;
         self.creation.due.extend(records.requested.keys().cloned());
         (self.inventory.requested, self.inventory.aliases) = (records.requested, records.aliases);
-        self.heard_era = records.era;
+        (self.heard_era, self.awaited_agents) = (records.era, records.awaited);
     }
 
     /// The master has accepted the subscription.

@@ -1,11 +1,14 @@
 //! What happens after a restore of the masters, whose records may be days behind the disks.
 //!
 //! **Invariant:** during the hearing no instance with volumes starts. A set stays unheard beyond that until its own agent
-//! has answered, and is neither used nor deleted meanwhile.
+//! has answered, and is neither used nor deleted meanwhile. Nothing starts on it until all agents of the backup have answered
+//! or are gone, since any of them may have its successor, unless a person accepts it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::AgentId;
 use wire::volumes::Reason;
 
 use super::Timer;
@@ -17,6 +20,8 @@ const SHORTEST: Duration = Duration::from_secs(5);
 /// By default, the master declares the agents lost that have not come back by then.
 const LONGEST: Duration = Duration::from_secs(65);
 const POLL: Duration = Duration::from_millis(500);
+/// Keeps the record small. With so many absent, an operator is at work anyway.
+const MAX_AWAITED: usize = 1_000;
 
 impl Volumes {
     /// Takes up the records that have been restored. They are doubted if they are from another era.
@@ -59,6 +64,50 @@ impl Volumes {
         }
     }
 
+    /// Goes on waiting for those of these agents whose machines have not answered during the hearing.
+    pub(super) fn await_agents(&mut self, agents: Vec<(AgentId, Arc<str>)>) {
+        let listed = self.inspections.agents.values();
+        let heard = BTreeSet::from_iter(listed.filter(|it| it.has_answered).map(|it| &it.host));
+        let room = MAX_AWAITED.saturating_sub(self.awaited_agents.len());
+        self.awaited_agents
+            .extend(agents.into_iter().filter(|(_, host)| !heard.contains(host)).take(room));
+        self.persist(records::put_era(self.heard_era, &self.awaited_agents));
+    }
+
+    /// An operator has removed these agents for good.
+    pub fn agents_gone(&mut self, gone: &[AgentId]) {
+        self.stop_awaiting(|agent, _| gone.contains(agent));
+    }
+
+    /// `agent` has answered, and speaks for earlier agents on its machine too.
+    pub(super) fn heard_from(&mut self, agent: &AgentId) {
+        let own = self.host_of(agent);
+        self.stop_awaiting(|_, host| *host == own);
+    }
+
+    fn stop_awaiting(&mut self, is_settled: impl Fn(&AgentId, &Arc<str>) -> bool) {
+        let before = self.awaited_agents.len();
+        self.awaited_agents.retain(|agent, host| !is_settled(agent, host));
+        if self.awaited_agents.len() < before {
+            // In this order, a failover in between leaves no set that waits for nobody.
+            if self.awaited_agents.is_empty() {
+                self.mark_sets(false);
+                self.effects.push(Effect::WantOffers);
+            }
+            self.persist(records::put_era(self.heard_era, &self.awaited_agents));
+        }
+    }
+
+    fn mark_sets(&mut self, awaits_agents: bool) {
+        let differs =
+            |it: &&Arc<VolumeSet>| it.disk.awaits_agents != (awaits_agents && it.is_held());
+        for set in Vec::from_iter(self.by_label.values().filter(differs).cloned()) {
+            let mut set = Arc::unwrap_or_clone(set);
+            set.disk.awaits_agents ^= true;
+            self.store(set);
+        }
+    }
+
     pub(super) fn review_hearing(&mut self) {
         if !self.is_hearing() || !self.is_connected() {
             return;
@@ -72,9 +121,11 @@ impl Volumes {
             "the agents have been asked for their volumes; going on with what they have"
         );
         self.heard_era = self.era;
-        self.persist(records::put_era(self.era));
+        let listed = self.inspections.agents.iter();
+        self.await_agents(listed.map(|(id, it)| (id.clone(), Arc::clone(&it.host))).collect());
         self.unsettled.extend(self.inventory.sets.keys().cloned());
         self.settle_successions();
+        self.mark_sets(!self.awaited_agents.is_empty());
         self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
         self.announce_convertible();
         self.effects.extend([Effect::Heard, Effect::WantOffers]);

@@ -80,6 +80,7 @@ impl Inspections {
 impl Volumes {
     /// The master has listed these agents with their host names, or without one as lost.
     pub fn agents_listed(&mut self, agents: Vec<(AgentId, Option<Arc<str>>)>, is_complete: bool) {
+        let mut unheard = Vec::new();
         for (agent, host) in agents {
             match host {
                 Some(host) => {
@@ -87,11 +88,17 @@ impl Volumes {
                     self.greet(&agent);
                 }
                 None => {
-                    self.inspections.agents.remove(&agent);
+                    let known =
+                        self.inspections.agents.remove(&agent).filter(|it| !it.has_answered);
+                    unheard.extend(known.map(|it| (agent.clone(), it.host)));
                     self.inventory.addresses.remove(&agent);
+                    self.inventory.obstacles.remove(&agent);
                     self.sets_on(&agent).iter().for_each(|it| self.copying.wake(it.label.clone()));
                 }
             }
+        }
+        if self.is_hearing() && !unheard.is_empty() {
+            self.await_agents(unheard);
         }
         if !std::mem::replace(&mut self.inspections.is_complete, is_complete) && is_complete {
             self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
@@ -226,6 +233,7 @@ impl Volumes {
         }
         self.believe(agent, &asked, findings);
         self.settle_successions();
+        self.heard_from(agent);
         let sets = self.sets_on(agent);
         let is_troubled = sets
             .iter()

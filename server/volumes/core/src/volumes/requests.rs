@@ -102,7 +102,8 @@ impl Volumes {
     fn accept(&mut self, set: &VolumeSet) -> Result<(), VolumeRefusal> {
         let has_only_twin = set.disk.twin.is_some()
             && (set.disk.fault.is_some() || !self.inspections.agents.contains_key(&set.agent));
-        let is_behind = matches!(set.doubt(), Some(Doubt::Outdated | Doubt::Superseded));
+        let is_behind = matches!(set.doubt(), Some(Doubt::Outdated | Doubt::Superseded))
+            || (set.disk.awaits_agents && !set.disk.is_unheard);
         if !(set.is_held() && (is_behind || has_only_twin)) {
             return Err(VolumeRefusal::NothingToAccept);
         }
@@ -110,7 +111,8 @@ impl Volumes {
             "{} goes on with data that may not be its newest, as it was told",
             set.instance
         );
-        let disk = Disk { written: Stamp::ZERO, dissent: None, ..set.disk.clone() };
+        let disk =
+            Disk { written: Stamp::ZERO, dissent: None, awaits_agents: false, ..set.disk.clone() };
         self.store(VolumeSet { descent: self.successor_of(set), disk, ..set.clone() });
         Ok(())
     }

@@ -136,6 +136,44 @@ fn masters_from_before_a_move_go_on_with_the_moved_data_despite_a_crash_after_an
 }
 
 #[test]
+fn masters_from_before_a_restore_start_on_the_old_disk_only_if_the_other_agents_are_given_up() {
+    for way_out in ["returns", "gone", "accept"] {
+        let mut world = World::described(Protection::default());
+        world.does(SNAPSHOT);
+        let (backup, old, roster) =
+            (world.records.clone(), world.held(), world.core.state.roster.agents.clone());
+        world.switch_off("S0");
+        world.does(CopyChange::Restore(Restore { machine_is_off: true, ..Restore::default() }));
+        let (new, agent) = (world.held(), world.running_on()[0].to_owned());
+        world.switch_off(&agent);
+        world.return_agent("S0");
+        world.records = backup;
+        world.errands.disks.generation = world.now.as_millis();
+        world.restart();
+        // The master expects every agent of the backup for a minute.
+        let agents = roster.into_iter().map(|(id, it)| (id, Some(it))).collect();
+        world.send(Command::AgentsListed { agents, is_complete: true });
+        world.wait(60);
+        world.list_agents();
+        world.wait(KEPT_SECONDS);
+        world.restart();
+        world.wait(KEPT_SECONDS);
+        assert_eq!((world.mounted().len(), world.copies().doubt), (0, Some(Doubt::Unheard)));
+        match way_out {
+            "returns" => world.switch_on(&agent),
+            "gone" => drop(world.send(Command::AgentsGone(vec![AgentId::named(&agent).unwrap()]))),
+            _ => assert_eq!(world.change_volume(&old, VolumeChange::Accept), Some(Reply::Done)),
+        }
+        world.wait(KEPT_SECONDS);
+        assert_eq!(
+            world.mounted(),
+            [if way_out == "returns" { new } else { old }].into(),
+            "{way_out}"
+        );
+    }
+}
+
+#[test]
 fn a_superseded_volume_waits_for_its_successor_or_for_a_person() {
     for is_accepted in [false, true] {
         let (mut world, backup, old) = World::moved();
