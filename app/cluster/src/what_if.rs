@@ -69,7 +69,7 @@ fn app(lang: Lang, fate: &Fate, is_drain: bool) -> AnyView {
     let subject = Subject::App { id: id.clone(), running: 0, wanted: 0 };
     let fix = match fate.home.clone() {
         Some(host) if is_drain => Fix::Move { host },
-        Some(host) => Fix::SeeVolumes { schedule: None, host },
+        Some(host) => Fix::SeeVolumes { host },
         None => Fix::Edit,
     };
     let button = fix_button(&subject, &fix, "btn sm").filter(|_| fate.course() == Course::Stranded);

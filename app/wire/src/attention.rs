@@ -328,11 +328,8 @@ pub enum Cause {
         /// When the snapshot was taken that has replaced it. The writes are from then until the concern began.
         snapshot_ms: Option<u64>,
     },
-    /// The schedule has been missed twice in a row, or a volume has neither a schedule nor a snapshot.
+    /// The schedule has been missed twice in a row.
     SnapshotOverdue {
-        /// Compat: the second case is common, and an older `ekiden status` would fail at a cause of its own.
-        #[serde(default)]
-        is_unscheduled: bool,
         /// When the latest snapshot was taken, if there is one.
         snapshot_ms: Option<u64>,
     },
@@ -350,7 +347,7 @@ pub enum Cause {
     },
     /// The cluster has been restored, and nobody has confirmed that the old one is gone.
     Rehearsal,
-    /// The masters' backup has not reached the off-site repository.
+    /// The masters' backup has not reached the off-site repository or the agents, or nobody has fetched its key.
     BackupFailed,
     /// A master does not answer.
     MasterDown {
@@ -523,9 +520,6 @@ pub enum Fix {
     },
     /// Look at the app's volumes on an agent.
     SeeVolumes {
-        /// The id of a volume for which to set a schedule there.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        schedule: Option<String>,
         /// Its host name.
         host: String,
     },

@@ -70,8 +70,20 @@ pub struct Posted {
     /// Values in Base64, by their paths.
     #[serde(default)]
     pub secrets: BTreeMap<String, String>,
+    /// By the names of the group's volumes. Those that are not named keep their protection.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub snapshots: BTreeMap<String, SnapshotChoice>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Source>,
+}
+
+/// Whether a volume gets snapshots without a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SnapshotChoice {
+    /// It does: by its schedule if it has one, or else whenever it has changed.
+    Auto,
+    Never,
 }
 
 impl fmt::Debug for Posted {

@@ -18,6 +18,20 @@ pub const PATH: &str = "/ekiden/v1/volumes";
 pub struct List {
     /// The volumes.
     pub volumes: Vec<Volume>,
+    /// The paths of machines to which services have written. No snapshot has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub machine_paths: Vec<MachinePath>,
+}
+
+/// A path of a machine that holds a service there.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MachinePath {
+    /// The service.
+    pub app: String,
+    /// The host name of the machine.
+    pub host: String,
+    /// The path on it.
+    pub path: String,
 }
 
 /// One volume.

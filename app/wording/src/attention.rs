@@ -141,7 +141,7 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::Rehearsal => {
             say!(lang, "has been restored, and only rehearses", "已从备份恢复，目前仅为演练")
         }
-        Cause::BackupFailed => say!(lang, "cannot back up off site", "无法完成异地备份"),
+        Cause::BackupFailed => say!(lang, "has a problem with its backups", "的备份有问题"),
         Cause::KeptFree { .. } => say!(lang, "has an unused guarantee", "有未使用的保障量"),
         Cause::DrainStuck { .. } => say!(lang, "cannot finish its drain", "无法完成排空"),
         Cause::RolledBack { .. } => {
@@ -185,9 +185,6 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         }
         Cause::VolumeLeftOver { host, .. } => {
             say!(lang, "has unused data on {host}", "在 {host} 上有未使用的数据")
-        }
-        Cause::SnapshotOverdue { is_unscheduled: true, .. } => {
-            say!(lang, "has its data on one machine only", "的数据只在一台机器上")
         }
         Cause::SnapshotOverdue { .. } => say!(lang, "is overdue for a snapshot", "的快照已逾期"),
         Cause::Moving { host, .. } => say!(lang, "is moving away from {host}", "正在迁出 {host}"),

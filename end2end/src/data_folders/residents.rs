@@ -69,7 +69,8 @@ pub(super) async fn describe_copies(cluster: &Cluster) -> Result<Value> {
     let stored = |volume: &Value| {
         let mut copies = volume["copies"].as_object().cloned().unwrap_or_default();
         copies.retain(|name, _| {
-            !["doubt", "is_checking", "is_listing", "checked_ms"].contains(&name.as_str())
+            !["doubt", "is_checking", "is_listing", "checked_ms", "goes_offsite", "obstacle"]
+                .contains(&name.as_str())
         });
         copies
             .get_mut("problems")

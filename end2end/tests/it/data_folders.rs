@@ -108,6 +108,8 @@ async fn sandbox_is_readable(cluster: &Cluster, recorded: &Value) -> Result<()> 
 async fn opens_whole(name: &str) -> Result<(Cluster, Value)> {
     let recorded = data_folders::recorded_state(name)?;
     let mut cluster = data_folders::unpack(name).await?;
+    // Otherwise automatic snapshots would be added to those that are compared.
+    cluster.set("MESOS_RESTIC", "/nonexistent");
     cluster.run().await?;
     data_folders::accounts::unlock(&cluster, &recorded).await?;
     is_unchanged(&cluster, &recorded).await?;

@@ -50,7 +50,7 @@ pub(crate) use self::switches::{
 };
 pub(crate) use self::user::UserCommand;
 pub(crate) use self::volume::{
-    Chosen, Files, Lasting, NewDisk, Protect, VolumeCommand, VolumeFlags,
+    Chosen, Files, Lasting, NewDisk, Protect, Schedule, VolumeCommand, VolumeFlags,
 };
 pub use self::zk::ZkFlags;
 pub(crate) use self::zk::{ZkCommand, ZkCreate, ZkEnsemble};

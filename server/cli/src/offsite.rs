@@ -34,7 +34,8 @@ pub(crate) async fn run(target: MarathonTarget, command: OffsiteCommand) -> Resu
                 );
             }
             if old.as_ref().and_then(place) != place(&status)
-                && let Err(error) = Box::pin(fill_new_location(&cluster.marathon())).await
+                && let Err(error) =
+                    Box::pin(fill_new_location(&cluster.marathon(), old.is_some())).await
             {
                 warn(&format!(
                     "take a snapshot of each volume, since the new location has none: {error:#}"

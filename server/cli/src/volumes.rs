@@ -22,6 +22,7 @@ use wire::volumes::{
 use self::work::{Work, begin};
 use crate::Client;
 use crate::cluster::Prefer;
+use crate::flags::Schedule;
 use crate::flags::{Chosen, Format, Lasting, Protect, VolumeCommand, VolumeFlags};
 
 /// Runs the command and returns what to print.
@@ -287,10 +288,18 @@ async fn protect(client: &Client, change: Protect) -> Result<String> {
         },
     };
     let old: Protection = client.get(&path).await?;
+    let (every_seconds, manual_only) = match change.every {
+        Some(Schedule::Automatic) => (None, false),
+        Some(Schedule::Every(seconds)) => (Some(seconds), false),
+        Some(Schedule::Never) => (None, true),
+        None => old.schedule(),
+    };
     let new = Protection {
-        every_seconds: change.every.map_or(old.every_seconds, |it| it.0),
+        every_seconds,
+        manual_only,
         copies: change.copies.unwrap_or(old.copies),
         offsite: change.offsite.unwrap_or(old.offsite),
+        onsite_only: change.offsite.map_or(old.onsite_only, |it| !it),
         max_pause_seconds: change.max_pause.unwrap_or(old.max_pause_seconds),
         move_on_drain: change.move_on_drain.unwrap_or(old.move_on_drain),
         restore_on_loss: change.restore_on_loss.unwrap_or(old.restore_on_loss),
@@ -299,9 +308,10 @@ async fn protect(client: &Client, change: Protect) -> Result<String> {
     };
     // The volumes of one app may differ, so what the first has says nothing of the others.
     let switches = [change.offsite, change.move_on_drain, change.restore_on_loss];
-    let times = [change.every, change.restore_after, change.max_loss];
+    let times = [change.restore_after, change.max_loss];
     if switches.iter().any(Option::is_some)
         || times.iter().any(Option::is_some)
+        || change.every.is_some()
         || change.copies.or(change.max_pause).is_some()
     {
         check_protection(&new)?;

@@ -45,12 +45,17 @@ pub(super) fn machine(machine: &Machine, plan: &Plan, is_resumed: bool) -> Resul
     Ok(())
 }
 
-/// Without an engine, keeps containers away from a new agent, where they would only fail.
+/// Without an engine, keeps containers away from a new agent, where they would only fail. Warns if restic is missing.
 pub(super) async fn engine(machine: &Machine, plan: &mut Plan) -> Result<()> {
     if !plan.services.contains_key(&Service::Agent) {
         return Ok(());
     }
     let flags = machine.agent()?.flags;
+    if !host::restic::is_installed(&flags.restic) {
+        tell(
+            "warning: this machine has no restic, so its volumes get no snapshots; install the package `restic`",
+        );
+    }
     if flags.containerizers.value.engine != Engine::Docker {
         return Ok(());
     }

@@ -61,7 +61,7 @@ words! {
         not_in_file: "This group has a compose file. Deploying that again takes the variable away, and ekiden deploy also removes the database, though not its data. Copy both into the file to keep them.", "此应用组有 Compose 文件。再次部署该文件会移除这个环境变量，ekiden deploy 还会移除数据库（数据保留）。如需保留，请把两者写入文件。";
         how: "How?", "操作方法";
         gets: "It gets a volume, a health check, and a generated password that is kept as a secret.", "它将获得一个卷、一项健康检查，以及一个自动生成并保存为密钥的密码。";
-        snapshots: "A snapshot goes to another agent every day. While there is none, Needs attention says so.", "每天会把快照保存到另一个节点。没有其他节点时，“需要关注”会给出提示。";
+        snapshots: "A snapshot goes to another agent within a minute, and then every 15 minutes.", "一分钟内会把快照保存到另一个节点，之后每 15 分钟一次。";
     }
 }
 

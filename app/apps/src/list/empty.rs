@@ -19,7 +19,7 @@ words! {
         compose: "Compose file", "Compose 文件";
         compose_help: "Drop a project's folder, or paste its file or a docker run line", "拖入项目文件夹，或粘贴其文件或 docker run 命令";
         database: "Database", "数据库";
-        database_help: "PostgreSQL, MySQL or Redis, with a volume and daily snapshots", "PostgreSQL、MySQL 或 Redis，带有卷和每日快照";
+        database_help: "PostgreSQL, MySQL or Redis, with a volume and its snapshots", "PostgreSQL、MySQL 或 Redis，带有卷及其快照";
         json: "JSON", "JSON";
         json_help: "Paste the definition of a Marathon application or pod", "粘贴 Marathon 应用或 Pod 的定义";
     }

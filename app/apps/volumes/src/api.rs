@@ -140,13 +140,18 @@ fn restore(words: &CopyWords, field: Field<'_>) -> Result<Restore, &'static str>
     Ok(Restore { snapshot, app, to, together: false, host: host(field), machine_is_off })
 }
 
+/// The value of the field `every` for snapshots by hand only.
+pub(crate) const MANUAL: &str = "never";
+
 fn protection(words: &CopyWords, field: Field<'_>) -> Result<Protection, &'static str> {
     let (number, is_on) = (|name| field(name).trim().parse().ok(), |name| field(name) == "true");
     let pause = number("pause").filter(|it| Protection::PAUSE_SECONDS.contains(it));
     let protection = Protection {
         every_seconds: number("every"),
+        manual_only: field("every") == MANUAL,
         copies: number("copies").unwrap_or(0),
         offsite: is_on("offsite"),
+        onsite_only: field("offsite") == "false",
         max_pause_seconds: pause.ok_or(words.bad_pause)?,
         move_on_drain: is_on("move_on_drain"),
         restore_on_loss: is_on("restore_on_loss"),
@@ -223,5 +228,12 @@ mod tests {
         let expected =
             Protection { every_seconds: Some(60), move_on_drain: true, ..Protection::default() };
         assert_eq!(serde_json::from_str::<Protection>(body).unwrap(), expected);
+        let chosen = |form| {
+            let sent = protect(form).unwrap();
+            let it: Protection = serde_json::from_str(&sent[sent.find('{').unwrap()..]).unwrap();
+            (it.is_automatic(), it.offsite, it.onsite_only)
+        };
+        assert_eq!(chosen("every=&offsite="), (true, false, false));
+        assert_eq!(chosen("every=never&offsite=false"), (false, false, true));
     }
 }

@@ -107,12 +107,12 @@ fn age(copies: &Copies) -> AnyView {
 }
 
 /// The age of the latest snapshot, and the schedule.
-pub(super) fn last_snapshot(Volume { id, app, state, copies, .. }: &Volume) -> AnyView {
+pub(super) fn last_snapshot(Volume { state, copies, .. }: &Volume) -> AnyView {
     let (lang, words) = (Boot::here().lang, CopyWords::here());
     let schedule = state.is_held().then(|| match copies.protection.every_seconds {
         _ if copies.is_taking => words.taking.into_any(),
         Some(seconds) => say::every(lang, seconds).into_any(),
-        None if viewer::may_deploy(app) => opener((PROTECT, words.set_schedule), "", id.clone()),
+        None if copies.protection.is_automatic() => words.automatic.into_any(),
         None => words.by_hand_only.into_any(),
     });
     view! { <div>{age(copies)}<span class="sub">{schedule}</span></div> }.into_any()
@@ -127,7 +127,9 @@ pub(super) fn trouble(copies: &Copies) -> AnyView {
         .map(|it| say::doubt(lang, it))
         .or_else(|| latest.map(|it| say::failed(lang, it.of)));
     let text = text.or_else(|| copies.is_overdue.then(|| CopyWords::here().overdue.to_owned()));
-    let title = latest.map(|it| it.message.clone());
+    let text =
+        text.or_else(|| copies.obstacle.as_ref().map(|_| CopyWords::here().not_copied.to_owned()));
+    let title = latest.map(|it| it.message.clone()).or_else(|| copies.obstacle.clone());
     text.map(|text| view! { <span class="sub is-danger" title=title data-testid="trouble"><Icon name="warn"/>" "{text}</span> }).into_any()
 }
 
@@ -136,7 +138,8 @@ pub(super) fn places(snapshot: Option<&Snapshot>) -> AnyView {
     let words = CopyWords::here();
     let Some(snapshot) = snapshot.filter(|it| it.is_offsite || !it.hosts.is_empty()) else {
         let tone = Tone { icon: "warn", ..Tone::WARN };
-        return view! { <Status tone=tone word=words.no_copy.to_owned()/> }.into_any();
+        let word = if snapshot.is_some() { words.own_agent } else { words.no_copy };
+        return view! { <Status tone=tone word=word.to_owned()/> }.into_any();
     };
     let hosts = snapshot.hosts.iter().map(|host| ("agent", host.clone()));
     let all = hosts.chain(snapshot.is_offsite.then(|| ("globe", words.offsite.to_owned())));
@@ -148,13 +151,8 @@ pub(super) fn places(snapshot: Option<&Snapshot>) -> AnyView {
 /// An entry of an app's overview: the latest snapshot, and links to the dialogs.
 pub(super) fn summary(volume: &Volume) -> AnyView {
     let (lang, words, copies) = (Boot::here().lang, CopyWords::here(), &volume.copies);
-    let schedule = if copies.protection.every_seconds.is_some() {
-        words.edit_schedule
-    } else {
-        words.set_schedule
-    };
     let all = upload::action(volume).into_iter().chain(actions(volume));
-    let all = all.chain(volume.state.is_held().then_some((PROTECT, schedule)));
+    let all = all.chain(volume.state.is_held().then_some((PROTECT, words.edit_schedule)));
     let links =
         all.filter(|it| it.0 != CANCEL && viewer::may_deploy(&volume.app)).map(|(kind, text)| {
             let href = format!("{}&modal={kind}&subject={}", address(volume), volume.id);

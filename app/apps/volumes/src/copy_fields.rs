@@ -8,6 +8,7 @@ use kit::i18n::phrases::duration;
 use leptos::prelude::*;
 use wire::volumes::{Protection, Snapshot, Volume};
 
+use crate::api::MANUAL;
 use crate::i18n::VolumeWords;
 use crate::i18n::copies::{self as say, CopyWords};
 use apps_kit::i18n::AppWords;
@@ -83,20 +84,30 @@ pub(super) fn move_(choice: &VolumeChoice) -> AnyView {
 
 pub(super) fn protection(volume: &Volume) -> AnyView {
     let (lang, words, now) = (Boot::here().lang, CopyWords::here(), volume.copies.protection);
-    // Whoever opens this without a schedule has come to set one.
-    let every = now.every_seconds.or(Some(DAILY));
-    let every = times("every", every, words.by_hand_only, &|it| say::every(lang, it));
+    let manual =
+        view! { <option value=MANUAL selected=now.manual_only>{words.by_hand_only}</option> };
+    let every = times("every", now.every_seconds, (words.automatic, manual.into_any()), &|it| {
+        say::every(lang, it)
+    });
     let length = |it| duration(lang, u64::from(it) * 1_000);
-    let after = times("restore_after", now.restore_after_seconds, words.at_once, &length);
-    let loss = times("max_loss", now.max_loss_seconds, words.no_limit, &length);
+    let after =
+        times("restore_after", now.restore_after_seconds, (words.at_once, ().into_any()), &length);
+    let loss = times("max_loss", now.max_loss_seconds, (words.no_limit, ().into_any()), &length);
     let counts = (0..=Protection::MAX_COPIES).map(|it| view! { <option value=it.to_string() selected=now.copies == it>{it.to_string()}</option> });
     let copies = view! { <select class="in" id="field-copies" name="copies">{counts.collect_view()}</select> };
     let pause = view! { <input class="in" id="field-pause" name="pause" inputmode="numeric" aria-describedby="help-pause" value=now.max_pause_seconds.to_string()/> };
+    let offsite = view! {
+        <select class="in" id="field-offsite" name="offsite" aria-describedby="help-offsite">
+            <option value="">{words.if_possible}</option>
+            <option value="true" selected=now.offsite>{words.always}</option>
+            <option value="false" selected=now.onsite_only>{words.never}</option>
+        </select>
+    };
     let check = |name, is_on, text, help: &str| tick("checkbox", (name, "true"), is_on, text, help);
     view! {
-        {field("every", words.snapshots, every, "")}
+        {field("every", words.snapshots, every, words.automatic_help)}
         {field("copies", words.copies, copies.into_any(), "")}
-        {check("offsite", now.offsite, words.keep_offsite, words.offsite_help)}
+        {field("offsite", words.keep_offsite, offsite.into_any(), words.offsite_help)}
         {field("pause", words.pause, pause.into_any(), words.pause_help)}
         {check("move_on_drain", now.move_on_drain, words.move_on_drain, words.move_on_drain_help)}
         {check("restore_on_loss", now.restore_on_loss, words.restore_on_loss, &say::lease_warning(lang))}
@@ -106,11 +117,11 @@ pub(super) fn protection(volume: &Volume) -> AnyView {
     .into_any()
 }
 
-/// A choice among the usual times, the present one, and none.
+/// A choice among the usual times, the present one, none, and what comes `last`.
 fn times(
     name: &'static str,
     present: Option<u32>,
-    none: &'static str,
+    (none, last): (&'static str, AnyView),
     text: &dyn Fn(u32) -> String,
 ) -> AnyView {
     let mut all: Vec<_> = SCHEDULES.into_iter().chain(present).collect();
@@ -121,6 +132,7 @@ fn times(
         <select class="in" id=format!("field-{name}") name=name autofocus=name == "every">
             <option value="">{none}</option>
             {options.collect_view()}
+            {last}
         </select>
     }
     .into_any()

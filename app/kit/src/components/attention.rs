@@ -248,12 +248,7 @@ fn mute(boot: &Boot, subject: &Subject) -> Option<AnyView> {
 pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<AnyView> {
     let boot = Boot::here();
     let is_allowed = match (fix, subject) {
-        (
-            Fix::SeeChange { .. }
-            | Fix::SeeVolumes { schedule: None, .. }
-            | Fix::SeeKeptVolumes { .. },
-            _,
-        ) => true,
+        (Fix::SeeChange { .. } | Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. }, _) => true,
         (Fix::AddAgent | Fix::SeeQuota { .. }, _) => viewer::may_operate(),
         (_, Subject::App { id, .. } | Subject::Job { id }) => viewer::may_deploy(id),
         (Fix::Move { .. }, _) => viewer::may_deploy_any(),

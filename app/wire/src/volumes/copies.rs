@@ -12,13 +12,19 @@ pub const DEFAULT_PROTECTION_PATH: &str = "/ekiden/v1/default-protection";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Protection {
-    /// The time between two snapshots; `None` for snapshots by hand only.
+    /// The time between two snapshots. Without it, snapshots are automatic.
     pub every_seconds: Option<u32>,
+    /// The choice to go without automatic snapshots.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub manual_only: bool,
     /// How many other agents get each snapshot.
     pub copies: u32,
-    /// Whether each snapshot also goes to the agent's `--snapshot_repository`.
+    /// Whether each snapshot has to go off site, even if only its agent has a `--snapshot_repository`.
     pub offsite: bool,
-    /// A snapshot fails if the instance would have to be paused for longer.
+    /// The choice to keep snapshots out of the cluster's off-site repository, which otherwise gets all.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub onsite_only: bool,
+    /// A snapshot fails if the instance would have to be paused for longer. An automatic one has a second.
     pub max_pause_seconds: u32,
     /// Whether an instance moves with its data when its agent is drained.
     pub move_on_drain: bool,
@@ -40,8 +46,10 @@ impl Default for Protection {
     fn default() -> Self {
         Self {
             every_seconds: None,
+            manual_only: false,
             copies: 1,
             offsite: false,
+            onsite_only: false,
             max_pause_seconds: 10,
             move_on_drain: false,
             restore_on_loss: false,
@@ -58,6 +66,16 @@ impl Protection {
     pub const MAX_COPIES: u32 = 3;
     /// The range of `max_pause_seconds`.
     pub const PAUSE_SECONDS: std::ops::RangeInclusive<u32> = 1..=600;
+
+    /// Whether snapshots are taken without a schedule, when the volume has changed.
+    pub const fn is_automatic(&self) -> bool {
+        self.every_seconds.is_none() && !self.manual_only
+    }
+
+    /// Volumes that are mounted together get their snapshots together if this is the same.
+    pub const fn schedule(&self) -> (Option<u32>, bool) {
+        (self.every_seconds, self.manual_only)
+    }
 }
 
 /// What exists of a volume on other machines, and what is under way.
@@ -66,6 +84,11 @@ impl Protection {
 pub struct Copies {
     /// That of its app.
     pub protection: Protection,
+    /// Whether its snapshots go off site, by that protection or because the cluster has an off-site repository.
+    pub goes_offsite: bool,
+    /// Why its agent takes no automatic snapshots, in English.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
     /// How many snapshots there are.
     pub snapshots: usize,
     /// The snapshot that a restore takes by default: the newest, or the one that has been restored since.
@@ -129,7 +152,7 @@ pub struct Snapshot {
     pub added_bytes: u64,
     /// How long the instance was paused.
     pub pause_ms: u64,
-    /// The agents that have it.
+    /// The other agents that have it. There is none while the volume's own agent is the only one.
     pub hosts: Vec<String>,
     /// Whether the `--snapshot_repository` has it.
     pub is_offsite: bool,

@@ -22,7 +22,6 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
             say!(lang, "Grow to {to}…", "扩大到 {to}…")
         }
         Fix::Pin { host } => say!(lang, "Pin to {host}…", "固定到 {host}…"),
-        Fix::SeeVolumes { schedule: Some(_), .. } => say!(lang, "Set a schedule…", "设置计划…"),
         Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } => say!(lang, "See volumes", "查看卷"),
         Fix::SeeQuota { .. } => say!(lang, "See the quota", "查看配额"),
         Fix::Restore { .. } => say!(lang, "Restore…", "恢复…"),

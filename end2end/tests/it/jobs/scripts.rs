@@ -42,9 +42,9 @@ const CASES: &[(&str, u8)] = &[
         "closed ekiden volume create /v --size 1M && mkdir in && cp data in && closed ekiden volume import /v in && ekiden volume export /v out && cmp data out/data",
         0,
     ),
-    // There is no other agent.
+    // There is no snapshot yet, and no other agent.
     (
-        "ekiden volume create /w --size 1M && ! closed ekiden volume snapshot /w && ! closed ekiden volume move /w && ! closed ekiden volume restore /w --yes",
+        "ekiden volume create /w --size 1M && ! closed ekiden volume move /w && ! closed ekiden volume restore /w --yes && closed ekiden volume snapshot /w",
         0,
     ),
     ("echo '{id: big, cpus: 9999, cmd: date}' | closed ekiden deploy --timeout 1s -", 1),

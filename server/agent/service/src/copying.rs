@@ -3,6 +3,7 @@
 //! Each volume has a workshop, `volumes/workshops/NAME` on its own disk, with what these need on the way.
 
 mod filling;
+mod fingerprint;
 mod gateway;
 mod guarding;
 mod mirror;
@@ -17,6 +18,7 @@ mod workshop;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use agent_core::errand::{Errand, ErrandId, Inspect, News};
@@ -24,11 +26,11 @@ use agent_core::holdings::Folder;
 use agent_core::{Agent, Command, Snapshot};
 use anyhow::Context as _;
 use containerizer::Warden;
-use model::copying::{Findings, Order, Outcome, Place};
+use model::copying::{Findings, Fitness, Order, Outcome, Place};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use tracing::{info, warn};
+use tracing::{debug, info, warn};
 
 pub(crate) use self::guarding::Guards;
 pub(crate) use self::repositories::Repositories;
@@ -36,6 +38,7 @@ pub use self::restic::{Offsite, SnapshotConfig};
 use self::restic::{Restic, Run};
 use self::workshop::Workshop;
 pub(crate) use self::workshop::Workshops;
+use crate::room::{Disks, check_room};
 use crate::{AgentConfig, until_stopped};
 
 /// How many snapshots are taken, thinned, listed or checked at a time. Moves and restores do not wait, since somebody waits for them.
@@ -45,6 +48,9 @@ const MAX_BACKGROUND: usize = 2;
 pub(crate) struct Copier {
     config: SnapshotConfig,
     warden: Arc<Warden>,
+    disks: Disks,
+    /// Whether the log has said that volumes cannot be copied.
+    has_warned: AtomicBool,
     pub(crate) guards: Guards,
     pub(crate) repositories: Arc<Repositories>,
     pub(crate) workshops: Arc<Workshops>,
@@ -72,7 +78,7 @@ impl Copier {
     pub(crate) fn start(
         config: &AgentConfig,
         core: &Agent,
-        snapshots: watch::Receiver<Arc<Snapshot>>,
+        (snapshots, disks): (watch::Receiver<Arc<Snapshot>>, Disks),
         inbox: mpsc::Sender<Command>,
         (tracker, stop): (TaskTracker, CancellationToken),
     ) -> Arc<Self> {
@@ -81,13 +87,18 @@ impl Copier {
         let warden = Arc::new(Warden::open(Path::new(&work_dir).join("meta/warden"), &leased));
         let (guards, guarding) = Guards::new(Arc::clone(&warden), inbox.clone());
         let (repositories, workshops) =
-            (Arc::new(Repositories::open(Path::new(&work_dir))), Workshops::new(work_dir));
+            (Arc::new(Repositories::open(disks.clone())), Workshops::new(work_dir));
         tracker.spawn(until_stopped(guarding, stop.clone()));
-        tracker.spawn(until_stopped(Arc::clone(&workshops).keep_tidy(snapshots), stop.clone()));
+        tracker.spawn(until_stopped(
+            Arc::clone(&workshops).keep_tidy(snapshots, disks.clone()),
+            stop.clone(),
+        ));
         Arc::new(Self {
             config: config.snapshots.clone(),
             address: host::address::authority(&config.advertised_ip.to_string(), config.port),
             warden,
+            disks,
+            has_warned: AtomicBool::new(false),
             guards,
             repositories,
             workshops,
@@ -111,6 +122,7 @@ impl Copier {
             match &outcome {
                 Err(_) if work.cancel.is_cancelled() => info!("job {} is cancelled", errand.job.id),
                 Err(problem) => warn!("job {} has failed: {problem}", errand.job.id),
+                Ok(Outcome::Fingerprints(_)) => debug!("job {} is done", errand.job.id),
                 Ok(_) => info!("job {} is done", errand.job.id),
             }
             copier.running().remove(&errand.id);
@@ -129,12 +141,31 @@ impl Copier {
                 id: order.inspection.id,
                 volumes: crate::volumes::descriptions::inspect(&order, &copier.workshops.work_dir),
                 has_streams: true,
+                fitness: Some(copier.fitness(!order.volumes.is_empty())),
                 repositories: copier.repositories.names(),
                 place: Place::Agent(copier.address.clone()),
             };
             let _stopping =
                 copier.inbox.blocking_send(Command::Inspected(order.framework, findings));
         });
+    }
+
+    fn fitness(&self, has_volumes: bool) -> Fitness {
+        let obstacle = if rustix::process::geteuid().is_root() {
+            self.config.check().err().map(|it| it.to_string())
+        } else {
+            Some(
+                "the agent may not pause its tasks and read all their files; run it as root"
+                    .to_owned(),
+            )
+        };
+        if let Some(obstacle) = obstacle.as_ref().filter(|_| has_volumes)
+            && !self.has_warned.swap(true, Ordering::Relaxed)
+        {
+            warn!("the volumes of this agent get no automatic snapshots: {obstacle}");
+        }
+        let room = self.disks.of(&self.disks.work_dir).map(|it| it.room()).unwrap_or_default();
+        Fitness { obstacle, room }
     }
 
     pub(crate) fn cancel(&self, id: ErrandId) {
@@ -160,12 +191,17 @@ impl<'a> Work<'a> {
             }
             _ => None,
         };
+        if matches!(job.order, Order::Take { .. } | Order::Fingerprint) {
+            // The masters pace automatic snapshots by the time from here on.
+            self.tell(News::Progress(0)).await;
+        }
         let repositories = Arc::clone(&copier.repositories);
         let (name, token) = (job.repository.clone(), job.keys.token.clone());
         match &job.order {
             Order::Hold => {
                 let at = self.workshops.first().map(Workshop::repository);
-                blocking(move || repositories.hold(&name, &token, at.as_deref())).await?;
+                let bytes = job.automatic_bytes;
+                blocking(move || repositories.hold(&name, &token, at.as_deref(), bytes)).await?;
                 return Ok(Outcome::Held(Place::Agent(copier.address.clone())));
             }
             Order::Discard => {
@@ -176,6 +212,7 @@ impl<'a> Work<'a> {
                 let tags = reading::options(*snapshot, tags);
                 return self.take(to, &tags, *max_pause_seconds, *next_in_seconds).await;
             }
+            Order::Fingerprint => return self.fingerprints().await,
             Order::Thin { at, forget, .. } => self.thin(at, forget).await?,
             Order::List { at, parts } => return Ok(self.list(at, *parts).await),
             Order::Check { at, slice } => self.check(at, *slice).await?,
@@ -222,24 +259,6 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> anyhow::Result<T> + Send + 'static,
 ) -> anyhow::Result<T> {
     tokio::task::spawn_blocking(work).await?
-}
-
-/// Copies may not take the last of a disk, which the tasks and the journal need: 5 %, or 1 GiB if that is less.
-fn check_room(folder: &Path) -> anyhow::Result<()> {
-    let space = rustix::fs::statvfs(folder)?;
-    let least = (space.f_blocks / 20).min((1 << 30) / space.f_frsize.max(1));
-    anyhow::ensure!(
-        space.f_bavail > least,
-        "the disk of `{}` is nearly full; free some space",
-        mount_point(folder).display()
-    );
-    Ok(())
-}
-
-/// The highest folder above `path` that is on the same file system.
-fn mount_point(path: &Path) -> &Path {
-    let device = |it: &Path| rustix::fs::stat(it).ok().map(|it| it.st_dev);
-    path.ancestors().take_while(|it| device(it) == device(path)).last().unwrap_or(path)
 }
 
 fn remove_all(folder: PathBuf) -> anyhow::Result<()> {

@@ -29,6 +29,7 @@ mod network;
 mod output_bounds;
 mod prober;
 mod reconfiguration;
+mod room;
 mod sampling;
 mod sandbox_access;
 mod sandboxes;
@@ -204,6 +205,8 @@ async fn recover_and_start(
     let disk = full_disk::report_use(work_dir.path().to_owned(), inbox.clone());
     tracker.spawn(until_stopped(disk, stop.clone()));
     let pressure = watch::Sender::default();
+    let disks =
+        room::Disks { work_dir: work_dir.path().to_owned(), pressure: pressure.subscribe() };
     let bounds =
         output_bounds::run(config.output_bounds, talkers, snapshot.clone(), pressure.clone());
     tracker.spawn(until_stopped(bounds, stop.clone()));
@@ -237,7 +240,7 @@ async fn recover_and_start(
     let copier = Copier::start(
         &config,
         &core,
-        snapshot.clone(),
+        (snapshot.clone(), disks),
         inbox.clone(),
         (tracker.clone(), stop.clone()),
     );

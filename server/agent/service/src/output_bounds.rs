@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::logs::Stream;
 
-use self::plan::Disk;
+use crate::room::Disk;
 
 /// How often the files are looked at although the disk does not get fuller.
 const REVIEW: Duration = Duration::from_secs(15);

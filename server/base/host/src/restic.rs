@@ -114,6 +114,11 @@ pub fn redact(location: &str, text: &str) -> String {
     text.chars().take(MAX_COMPLAINT_CHARS).collect()
 }
 
+/// Whether `program` is a file, or the name of one on the [`search_path`].
+pub fn is_installed(program: &Path) -> bool {
+    program.is_file() || search_path().split(':').any(|it| Path::new(it).join(program).is_file())
+}
+
 /// The process's own folders come first. A relative one is left out, since restic starts among the files of a volume.
 pub fn search_path() -> String {
     let own = std::env::var("PATH").unwrap_or_default();

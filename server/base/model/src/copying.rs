@@ -10,7 +10,7 @@ use std::fmt;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-pub use self::inspection::{Findings, Inspection, Note, NoteWrite, OnDisk, Stamp};
+pub use self::inspection::{Findings, Fitness, Inspection, Note, NoteWrite, OnDisk, Room, Stamp};
 use crate::VolumeId;
 
 /// The role whose frameworks may do that, about the volumes of the roles that [`is_role`] accepts.
@@ -18,6 +18,8 @@ pub const ROLE: &str = "marathon";
 
 /// The HTTP header with [`Keys::token`].
 pub const TOKEN: &str = "ekiden-repository-token";
+/// The HTTP header of the requests of an automatic snapshot, for which a holder has less room than for others.
+pub const AUTOMATIC: &str = "ekiden-automatic-snapshot";
 /// At an agent, the tar stream of an import or an export is the file with this name in the job's repository.
 pub const STREAM: &str = "stream";
 
@@ -99,6 +101,9 @@ pub struct Job {
     /// Makes an [`Order::Discard`] leave the repository alone if it has any snapshot but these parts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known_parts: Option<Vec<String>>,
+    /// Marks a job of an automatic snapshot, with the size of its volumes. Such a job leaves a fifth of each disk free.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub automatic_bytes: Option<u64>,
     /// Added on the way out, so that no core has them.
     pub keys: Keys,
 }
@@ -150,6 +155,7 @@ impl Order {
             | Self::Discard
             | Self::Export { .. }
             | Self::Import
+            | Self::Fingerprint
             | Self::Send { .. }
             | Self::AwaitIdle => false,
         }
@@ -169,6 +175,8 @@ pub enum Order {
     Hold,
     /// Delete the repository.
     Discard,
+    /// Sum up the entries of each volume, without a pause.
+    Fingerprint,
     /// Take a snapshot.
     Take {
         /// Where it goes.
@@ -284,6 +292,31 @@ pub enum Outcome {
     },
     /// What each place has.
     Listed(Vec<(Place, Result<Vec<Listed>, String>)>),
+    /// What each volume has.
+    Fingerprints(Vec<(VolumeId, Fingerprint)>),
+}
+
+/// A summary of the entries of a volume, or of several.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fingerprint {
+    /// Changes with every write, and with every entry that comes or goes.
+    pub hash: u64,
+    /// How many files, folders and links there are.
+    pub entries: u64,
+    /// What they take on the disk.
+    pub bytes: u64,
+}
+
+impl std::ops::Add for Fingerprint {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self {
+            hash: self.hash.wrapping_add(other.hash),
+            entries: self.entries.saturating_add(other.entries),
+            bytes: self.bytes.saturating_add(other.bytes),
+        }
+    }
 }
 
 /// What a snapshot says of itself.

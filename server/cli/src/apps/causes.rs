@@ -94,12 +94,6 @@ pub(super) fn cure(concern: &Concern) -> String {
             Fix::Allow { to } => format!("ekiden app scale {id} --max {to}"),
             Fix::RollBack { .. } => format!("ekiden app rollback {id}"),
             Fix::SeeChange { .. } => format!("ekiden app history {id}"),
-            Fix::SeeVolumes { schedule: Some(_), .. } => {
-                format!(
-                    "ekiden volume protect {} --every 1hrs",
-                    concern.raw.as_deref().unwrap_or(id)
-                )
-            }
             Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } | Fix::Move { .. } => {
                 "ekiden volume list".to_owned()
             }

@@ -72,6 +72,7 @@ fn extras(project: &Project) -> Extras {
         migrations: once.clone().filter(|it| it.is_awaited).map(|it| it.id.to_string()).collect(),
         run: once.map(|it| it.id.to_string()).collect(),
         secrets: project.secrets.clone(),
+        snapshots: project.snapshots.clone(),
         source: None,
     }
 }

@@ -33,6 +33,7 @@ pub(super) struct Extras {
     /// Those of them that apps wait for.
     pub(super) migrations: Vec<String>,
     pub(super) secrets: BTreeMap<String, Vec<u8>>,
+    pub(super) snapshots: BTreeMap<String, wire::projects::SnapshotChoice>,
     pub(super) source: Option<Source>,
 }
 
@@ -109,7 +110,7 @@ pub(super) async fn deploy(
 }
 
 fn posted(definition: &Definition, extras: Extras) -> Posted {
-    let Extras { run, secrets, source, .. } = extras;
+    let Extras { run, secrets, snapshots, source, .. } = extras;
     // As with `apps`, a file without the list leaves what there is.
     let has_jobs = definition.parts.iter().any(|it| definition.json_of(it)["jobs"].is_array());
     Posted {
@@ -117,6 +118,7 @@ fn posted(definition: &Definition, extras: Extras) -> Posted {
         jobs: has_jobs.then(|| definition.jobs().into_iter().map(|it| it.1.clone()).collect()),
         run,
         secrets: secrets.into_iter().map(|(path, it)| (path, BASE64_STANDARD.encode(it))).collect(),
+        snapshots,
         source,
         ..Posted::default()
     }

@@ -208,13 +208,14 @@ pub struct Protect {
     /// Instead, the protection that new volumes get from now on.
     #[arg(long, conflicts_with = "app")]
     pub default: bool,
-    /// The time between two snapshots, such as `15mins`, or `never`.
-    #[arg(long, value_name = "DURATION", value_parser = interval)]
-    pub every: Option<Interval>,
+    /// The time between two snapshots, such as `15mins`. With `auto`, a volume gets one whenever it has changed; with
+    /// `never`, only on request.
+    #[arg(long, value_name = "DURATION", value_parser = schedule)]
+    pub every: Option<Schedule>,
     /// How many other agents get each snapshot.
     #[arg(long, value_parser = |text: &str| whole_number(text, 0..=Protection::MAX_COPIES))]
     pub copies: Option<u32>,
-    /// Whether each snapshot also goes to the off-site repository.
+    /// Whether each snapshot also goes to the off-site repository. By default it does, if the cluster has one.
     #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub offsite: Option<bool>,
     /// How long an instance may be paused for a snapshot.
@@ -237,12 +238,25 @@ pub struct Protect {
     pub format: Format,
 }
 
-/// Seconds; `None` for never.
+/// When snapshots are taken.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Schedule {
+    Automatic,
+    /// In seconds.
+    Every(u32),
+    Never,
+}
+
+/// Seconds; `None` for no limit.
 #[derive(Debug, Clone, Copy)]
 pub struct Interval(pub Option<u32>);
 
-fn interval(text: &str) -> Result<Interval, String> {
-    (text != "never").then(|| seconds(text, Protection::EVERY_SECONDS)).transpose().map(Interval)
+fn schedule(text: &str) -> Result<Schedule, String> {
+    match text {
+        "auto" => Ok(Schedule::Automatic),
+        "never" => Ok(Schedule::Never),
+        _ => seconds(text, Protection::EVERY_SECONDS).map(Schedule::Every),
+    }
 }
 
 fn limit(text: &str) -> Result<Interval, String> {

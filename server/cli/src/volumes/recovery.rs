@@ -8,7 +8,8 @@ use host::text::inert;
 use http::Method;
 use model::Timestamp;
 use tokio::time::Instant;
-use wire::volumes::{Activity, Restore, Volume};
+use wire::content::{Listing, Tie};
+use wire::volumes::{Activity, List, PATH, Restore, Volume};
 
 use super::{list, tables, url, work};
 use crate::output::{confirm, note, warn};
@@ -25,28 +26,56 @@ fn name(volume: &Volume) -> String {
     inert(volume.path.as_ref().unwrap_or(&volume.app)).to_string()
 }
 
+/// Names the data that does not go off site.
 pub(crate) async fn warn_of_local_volumes(client: &Client) {
-    let all = list(client, None).await.unwrap_or_default();
-    let is_safe =
-        |it: &Volume| it.copies.protection.offsite && it.copies.protection.every_seconds.is_some();
-    let names =
-        BTreeSet::from_iter(all.iter().filter(|it| it.state.is_held() && !is_safe(it)).map(name));
-    for name in names.iter().take(MAX_NAMED) {
+    let volumes: List = client.get(PATH).await.unwrap_or_default();
+    let ties =
+        client.get::<Listing>(wire::content::PATH).await.map(|it| it.ties).unwrap_or_default();
+    let left_out = left_out(&volumes, &ties);
+    let is_pending = |it: &&Volume| {
+        it.state.is_held()
+            && !has_declined(it)
+            && it.copies.latest.as_ref().is_some_and(|it| !it.is_offsite)
+    };
+    let pending = Vec::from_iter(volumes.volumes.iter().filter(is_pending));
+    if let Some(first) = pending.first() {
         warn(&format!(
-            "{name} would be lost with the cluster; run `ekiden volume protect {name} --every 1hrs --offsite`"
+            "the latest snapshot is not off site yet for {} of the volumes, such as {}; `ekiden offsite show` says when all have arrived",
+            pending.len(),
+            name(first)
         ));
     }
-    if names.len() > MAX_NAMED {
-        warn(&format!("so would {} more", names.len() - MAX_NAMED));
+    left_out.iter().take(MAX_NAMED).for_each(|it| warn(it));
+    if left_out.len() > MAX_NAMED {
+        warn(&format!("so would {} more", left_out.len() - MAX_NAMED));
     }
 }
 
+const fn has_declined(Volume { copies, .. }: &Volume) -> bool {
+    copies.protection.onsite_only || copies.protection.manual_only
+}
+
+fn left_out(List { volumes, machine_paths }: &List, ties: &[Tie]) -> BTreeSet<String> {
+    let declined = volumes.iter().filter(|it| it.state.is_held() && has_declined(it));
+    let declined = declined.map(name).map(|name| {
+        format!("{name} would be lost with the cluster; run `ekiden volume protect {name} --every auto --offsite`")
+    });
+    let copies = ties.iter().filter_map(|it| Some((&it.app, &it.host, it.folder.as_ref()?)));
+    let paths = machine_paths.iter().map(|it| (&it.app, &it.host, &it.path)).chain(copies).map(|(app, host, path)| {
+        let what = format!("{path} on {host}, which {app} has written to,");
+        format!("{} would be lost with that machine; back it up yourself, or keep the data in a named volume", inert(&what))
+    });
+    declined.chain(paths).collect()
+}
+
 /// Takes a snapshot of each volume that goes off site, since a new location has none. Marathon does so too, but the
-/// operator has to know the outcome before giving up the old location.
-pub(crate) async fn fill_new_location(client: &Client) -> Result<()> {
+/// operator has to know the outcome before giving up the old location. Without one, only the volumes count that must go off site.
+pub(crate) async fn fill_new_location(client: &Client, has_old: bool) -> Result<()> {
     let (all, mut instances) = (list(client, None).await?, BTreeSet::new());
-    let is_concerned =
-        |it: &&Volume| it.state.is_held() && it.copies.protection.offsite && !it.id.is_empty();
+    let is_concerned = |it: &&Volume| {
+        let is_there = has_old && it.copies.goes_offsite && it.copies.latest.is_some();
+        it.state.is_held() && (is_there || it.copies.protection.offsite) && !it.id.is_empty()
+    };
     for volume in all.iter().filter(is_concerned).filter(|it| instances.insert(&it.instance)) {
         note(&format!("Taking a snapshot of {} for the new location.", name(volume)));
         if let Err(error) = work::carry_out(
@@ -173,5 +202,29 @@ async fn listed(client: &Client) -> Result<Vec<Volume>> {
         }
         progress
             .show_live(format!("repositories left to read: {least}"), began.elapsed().as_secs());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_paths_of_machines_and_volumes_that_have_declined_are_left_out() {
+        let volume = |app: &str, protection| {
+            json!({"id": app, "name": "data", "persistence_id": app, "app": app, "instance": app, "agent": "S", "host": "h",
+                "size": 1.0, "used": null, "state": "in_use", "copies": {"protection": protection}})
+        };
+        let list = json!({
+            "volumes": [volume("/db", json!({})), volume("/cache", json!({"manual_only": true}))],
+            "machine_paths": [{"app": "/shop/web", "host": "node-2", "path": "/srv/shop"}],
+        });
+        let lines = Vec::from_iter(left_out(&serde_json::from_value(list).unwrap(), &[]));
+        assert!(
+            matches!(&lines[..], [cache, path] if cache.starts_with("/cache would be lost") && path.starts_with("/srv/shop on node-2")),
+            "{lines:?}"
+        );
     }
 }

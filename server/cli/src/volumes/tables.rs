@@ -51,6 +51,13 @@ pub(super) fn problems(volume: &Volume) -> String {
                 .map(|it| doubted(wording::Lang::En, it)),
         )
         .chain(failures)
+        .chain(
+            volume
+                .copies
+                .obstacle
+                .iter()
+                .map(|it| format!("it gets no automatic snapshots: {}", inert(it))),
+        )
         .map(|it| format!("! {:.ID_CHARS$}: {it}\n", volume.id))
         .collect()
 }
@@ -66,10 +73,11 @@ pub(super) fn snapshots(all: &[Snapshot]) -> String {
 
 pub(super) fn protection(it: &Protection) -> String {
     let duration = |seconds: u32| FlagDuration(Duration::from_secs(seconds.into())).to_string();
+    let unscheduled = if it.manual_only { "never" } else { "auto" };
     let row = [
-        it.every_seconds.map_or_else(|| "never".to_owned(), duration),
+        it.every_seconds.map_or_else(|| unscheduled.to_owned(), duration),
         it.copies.to_string(),
-        it.offsite.to_string(),
+        if it.offsite || it.onsite_only { it.offsite.to_string() } else { "auto".to_owned() },
         duration(it.max_pause_seconds),
         it.move_on_drain.to_string(),
         it.restore_on_loss.to_string(),
@@ -125,7 +133,8 @@ pub(super) fn state(volume: &Volume) -> String {
 
 fn places(snapshot: &Snapshot) -> String {
     let hosts = snapshot.hosts.iter().map(String::as_str);
-    hosts.chain(snapshot.is_offsite.then_some("off-site")).collect::<Vec<_>>().join(",")
+    let all = Vec::from_iter(hosts.chain(snapshot.is_offsite.then_some("off-site")));
+    if all.is_empty() { "own-agent".to_owned() } else { all.join(",") }
 }
 
 fn time(millis: i64) -> String {

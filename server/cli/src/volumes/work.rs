@@ -50,8 +50,8 @@ pub(super) async fn begin(client: &Client, of: &Lasting, mut work: Work) -> Resu
     match &mut work {
         Work::Verify | Work::Snapshot { new_repository: true } => {}
         Work::Snapshot { .. } => {
-            chosen.sort_by_key(|it| it.copies.protection.every_seconds);
-            chosen.dedup_by_key(|it| it.copies.protection.every_seconds);
+            chosen.sort_by_key(|it| it.copies.protection.schedule());
+            chosen.dedup_by_key(|it| it.copies.protection.schedule());
         }
         Work::Move(_) => chosen.truncate(1),
         Work::Restore(restore) => {

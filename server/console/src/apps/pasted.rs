@@ -209,6 +209,7 @@ impl Planner<'_> {
                 .iter()
                 .map(|(path, it)| (path.clone(), BASE64_STANDARD.encode(it)))
                 .collect(),
+            snapshots: project.snapshots.clone(),
             source: Some(source).filter(can_be_kept),
             ..Posted::default()
         };

@@ -58,7 +58,9 @@ impl AppsConsole {
             });
         }
         let (snapshot, _) = self.state()?;
-        Ok(List { volumes: self.listing(&snapshot, Reader::Script).await.within(&within)? })
+        let volumes = self.listing(&snapshot, Reader::Script).await.within(&within)?;
+        let groups = Vec::from_iter(within.iter().filter_map(|it| PathId::parse(it).ok()));
+        Ok(List { volumes, machine_paths: snapshot.volumes.machine_paths(&groups) })
     }
 
     pub(super) async fn volume_page(

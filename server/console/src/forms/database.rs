@@ -15,12 +15,10 @@ use kit::boot::{Boot, Lang};
 use kit::say;
 use serde_json::{Value, json};
 use wire::marathon::additions::DEFINITIONS_PATH;
-use wire::volumes::{self, DEFAULT_PROTECTION_PATH, Protection};
+use wire::volumes;
 
 use self::plan::{Plan, Wish, mistake};
 use super::{Fields, Site, exchange, is_scripted, reject};
-
-const DAY_SECONDS: u32 = 86_400;
 
 pub(super) async fn post(
     marathon: Router,
@@ -85,20 +83,11 @@ impl Api<'_> {
             return Err(failure);
         }
         let address = wish.address();
-        Ok(match self.protect(wish).await {
-            Ok(()) => say!(
-                lang,
-                "Created {id}. Its address is in the secret {address}.",
-                "已创建 {id}，其地址保存在密钥 {address} 中。"
-            ),
-            Err(Failure(_, Rejected { message, .. })) => {
-                say!(
-                    lang,
-                    "Created {id}, but without daily snapshots: {message}",
-                    "已创建 {id}，但未能设置每日快照：{message}"
-                )
-            }
-        })
+        Ok(say!(
+            lang,
+            "Created {id}. Its address is in the secret {address}.",
+            "已创建 {id}，其地址保存在密钥 {address} 中。"
+        ))
     }
 
     /// Data that has outlived an earlier database would not open with a new password.
@@ -136,18 +125,6 @@ impl Api<'_> {
             stored.push(path);
         }
         self.send("PUT", "/v2/apps".to_owned(), Some(json!(plan.apps).to_string())).await.map(drop)
-    }
-
-    /// What the cluster gives to new volumes, with a snapshot at least once a day.
-    async fn protect(&self, wish: &Wish) -> Result<(), Failure> {
-        let default = self.read(DEFAULT_PROTECTION_PATH.to_owned()).await.unwrap_or_default();
-        let default: Protection = serde_json::from_value(default).unwrap_or_default();
-        let every_seconds =
-            Some(default.every_seconds.map_or(DAY_SECONDS, |it| it.min(DAY_SECONDS)));
-        let path = protection_of(wish);
-        self.send("PUT", path, Some(json!(Protection { every_seconds, ..default }).to_string()))
-            .await
-            .map(drop)
     }
 
     async fn exists(&self, path: String) -> Result<bool, Failure> {

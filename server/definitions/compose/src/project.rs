@@ -8,6 +8,7 @@ use model::PathId;
 use serde_json::{Value, json};
 use wire::content::FolderPolicy;
 use wire::marathon::additions::SERVICE;
+use wire::projects::SnapshotChoice;
 
 use crate::context::{Context, MAX_SERVICES};
 use crate::deployed::LABEL;
@@ -30,6 +31,8 @@ pub struct Project {
     pub secrets: BTreeMap<String, Vec<u8>>,
     /// What `x-ekiden` says of writable folders, by the names that those have in the cluster.
     pub policies: BTreeMap<String, FolderPolicy>,
+    /// What it says of the snapshots of volumes, by their names.
+    pub snapshots: BTreeMap<String, SnapshotChoice>,
 }
 
 /// An app or a job.
@@ -95,6 +98,7 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
     let restarts = Restarts::read(&nodes)?;
     nodes.iter().try_for_each(|(_, node)| crate::spelling::check(node))?;
+    let snapshots = snapshots(root, cx)?;
     root.unread().into_iter().for_each(|it| cx.warn(it, Problem::NoEffect));
 
     let group = group(cx).ok_or_else(|| root.place.has(Problem::NoName))?;
@@ -112,7 +116,7 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
         .into_iter()
         .map(|(name, value)| (within(&group, &name), value))
         .collect();
-    Ok(Project { group, members, secrets, policies })
+    Ok(Project { group, members, secrets, policies, snapshots })
 }
 
 /// Reads `x-ekiden: {keep: [./data], sync: [./src]}`.
@@ -133,6 +137,27 @@ fn policies(root: &Node, cx: &mut Context<'_>) -> Result<BTreeMap<String, Folder
             if all.insert(name, policy).is_some_and(|other| other != policy) {
                 return Err(item.place.has(Problem::Twice(path.to_owned())));
             }
+        }
+    }
+    Ok(all)
+}
+
+/// Reads `x-ekiden: {snapshots: {cache: never, ./tmp: never}}`, once the services have named their volumes.
+fn snapshots(root: &Node, cx: &mut Context<'_>) -> Result<BTreeMap<String, SnapshotChoice>> {
+    let mut all = BTreeMap::new();
+    for (written, item) in root.members_at("x-ekiden.snapshots")? {
+        let choice = match item.text()? {
+            "auto" => SnapshotChoice::Auto,
+            "never" => SnapshotChoice::Never,
+            _ => {
+                return Err(item.expected("x-ekiden: {snapshots: {cache: never, ./uploads: auto}}"));
+            }
+        };
+        let folder = || cx.layout.at(written).map(|it| folder_name(&it.path));
+        let name = cx.volumes.contains_key(written).then(|| written.to_owned()).or_else(folder);
+        match name {
+            Some(name) => drop(all.insert(name, choice)),
+            None => cx.warn(item, Problem::NoEffect),
         }
     }
     Ok(all)

@@ -229,7 +229,10 @@ impl Marathon {
                 }
             }
             Command::OffsiteMoved => self.with_volumes(Volumes::offsite_moved),
-            Command::OffsiteIs(location) => self.with_content(|it, _| it.offsite_is(location)),
+            Command::OffsiteIs(location) => {
+                self.with_volumes(|it| it.set_offsite(location.is_some()));
+                self.with_content(|it, _| it.offsite_is(location));
+            }
             Command::RehearsalEnded => self.rehearse(false),
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
         }

@@ -138,7 +138,6 @@ components:
           description: "`volume_doubted`: why no instance may start on the volume."
           type: string
           enum: [unheard, missing, outdated, superseded]
-        is_unscheduled: {type: boolean, description: "`snapshot_overdue`: whether the volume has no schedule at all."}
         to: {type: [string, "null"], description: "`moving`: the host name of the new agent, once one has been found."}
         path: {type: string, description: "`may_leave_data`: the folder of the agent to which the app writes."}
         in_service: {type: integer, description: "`master_down`: how many masters are in service."}
@@ -194,7 +193,6 @@ components:
           type: number
         volume: {type: string, description: "`grow`: the volume's name. `restore`: its id."}
         host: {type: string, description: "`pin`, `see_kept_volumes`, `see_volumes`, `move`: the host name of the agent."}
-        schedule: {type: string, description: "`see_volumes`: the id of a volume that needs a schedule for snapshots."}
         role: {type: string, description: "`see_quota`: the role."}
         deployment: {type: string, description: "`roll_back`: the id of the deployment."}
         version: {type: string, description: "`see_change`: the version of the change that failed."}

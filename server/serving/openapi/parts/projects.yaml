@@ -146,6 +146,10 @@ components:
           description: The values in Base64, by the paths of their secrets. The paths must lie within the group.
           type: object
           additionalProperties: {type: string}
+        snapshots:
+          description: Whether these volumes of the group get snapshots without a request. The others keep their protection.
+          type: object
+          additionalProperties: {type: string, enum: [auto, never]}
         source: {$ref: "#/components/schemas/ProjectSource"}
     ProjectEdits:
       type: object

@@ -169,7 +169,7 @@ components:
       additionalProperties: false
       properties:
         every_seconds:
-          description: The time between two snapshots, or null for snapshots by hand only.
+          description: The time between two snapshots, or null for automatic ones whenever the volume has changed.
           type: [integer, "null"]
           minimum: 10
           maximum: 2678400
@@ -179,7 +179,16 @@ components:
           minimum: 0
           maximum: 3
           default: 1
-        offsite: {type: boolean, default: false, description: Whether each snapshot also goes to the off-site repository.}
+        manual_only:
+          {type: boolean, default: false, description: The choice to go without automatic snapshots. It excludes `every_seconds`.}
+        offsite:
+          description: Whether each snapshot has to go off site, even if only its agent has a `--snapshot_repository`.
+          type: boolean
+          default: false
+        onsite_only:
+          description: The choice to keep snapshots out of the cluster's off-site repository. It excludes `offsite`.
+          type: boolean
+          default: false
         max_pause_seconds:
           description: A snapshot fails if the instance would have to be paused for longer.
           type: integer
@@ -212,6 +221,9 @@ components:
          is_checking, checked_ms]
       properties:
         protection: {$ref: "#/components/schemas/Protection"}
+        goes_offsite:
+          {type: boolean, description: "Whether its snapshots go off site, by its protection or because the cluster has a repository."}
+        obstacle: {type: string, description: Why its agent takes no automatic snapshots.}
         snapshots: {type: integer, description: How many snapshots there are.}
         latest:
           description: The snapshot that a restore takes by default.
@@ -257,7 +269,7 @@ components:
         user: {type: [string, "null"], description: "Who asked for it, if the cluster has accounts."}
         added_bytes: {type: integer, description: The bytes that the repository did not have yet.}
         pause_ms: {type: integer, description: How long the instance was paused.}
-        hosts: {type: array, items: {type: string}, description: The agents that have the snapshot.}
+        hosts: {type: array, items: {type: string}, description: The other agents that have the snapshot.}
         is_offsite: {type: boolean, description: Whether the off-site repository has the snapshot.}
     VolumeTransfer:
       type: object

@@ -117,6 +117,16 @@ components:
       required: [volumes]
       properties:
         volumes: {type: array, items: {$ref: "#/components/schemas/Volume"}}
+        machine_paths:
+          description: The paths of machines to which services have written. No snapshot has them.
+          type: array
+          items:
+            type: object
+            required: [app, host, path]
+            properties:
+              app: {type: string, description: The service.}
+              host: {type: string, description: The host name of the machine.}
+              path: {type: string, description: The path on that machine.}
     Volume:
       type: object
       required: [id, name, persistence_id, app, instance, agent, host, size, used, state, copies]

@@ -10,6 +10,7 @@ use agent_core::container::VolumeMount;
 use coordination::Election;
 use marathon_core::command::{CopyChange, Restore, VolumeChange};
 use marathon_core::{Command, Snapshot};
+use model::copying::Fingerprint;
 use model::{AppId, RequestId};
 use wire::volumes::{Protection, Reason, State};
 
@@ -66,6 +67,16 @@ impl Copies {
         let runs = self.runs.get(folder).copied().unwrap_or(0);
         self.parts.push(Part { folder: folder.to_owned(), runs, is_final });
         (self.parts.len() - 1).to_string()
+    }
+
+    /// Each run counts as one write.
+    pub(crate) fn fingerprint(&self, folder: &str) -> Fingerprint {
+        let runs = self.runs.get(folder).copied().unwrap_or(0) as u64;
+        Fingerprint {
+            hash: runs,
+            entries: runs + u64::from(self.origins.contains_key(folder)),
+            bytes: 0,
+        }
     }
 
     pub(crate) fn filled(&mut self, folder: String, part: &str) {

@@ -5,6 +5,8 @@
 //!
 //! All of this is part of the set's record, so the names of the fields are a format.
 
+pub(crate) mod eviction;
+pub(crate) mod pacing;
 mod protection;
 pub(crate) mod thinning;
 mod view;
@@ -12,7 +14,7 @@ mod view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::copying::{Place, Stamp};
+use model::copying::{Fingerprint, Place, Stamp};
 use model::{AgentId, InstanceId, Timestamp};
 use serde::{Deserialize, Serialize};
 use wire::volumes::Activity;
@@ -83,6 +85,8 @@ pub struct Series {
     pub checked_at: Option<i64>,
     /// How many checks have passed, which decides the slice that the next one reads.
     pub checks: u32,
+    /// For how many milliseconds its agent has worked on the last snapshot, whether that has succeeded or not.
+    pub work_ms: u64,
 }
 
 /// Work that only reads the repositories.
@@ -100,6 +104,21 @@ impl Series {
     pub(crate) fn places(&self) -> Vec<Place> {
         let all = self.taken.iter().flat_map(|it| &it.copies).map(|(at, _)| at.clone());
         Vec::from_iter(BTreeSet::from_iter(all))
+    }
+
+    /// Whether the last snapshot that was wanted has arrived nowhere.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.taken.last().is_none_or(|it| it.wish.id != self.last_id)
+    }
+
+    /// The holders that have a copy of `taken`.
+    pub(crate) fn holders_of<'a>(&'a self, taken: &'a Taken) -> impl Iterator<Item = &'a Holder> {
+        self.holders.iter().filter(|it| it.place.as_ref().is_some_and(|at| taken.is_at(at)))
+    }
+
+    /// Whether `taken` would outlast the machine `host`.
+    pub(crate) fn outlasts(&self, taken: &Taken, host: &str) -> bool {
+        taken.is_offsite() || self.holders_of(taken).any(|it| *it.host != *host)
     }
 
     /// Whether the off-site repository has snapshots, or may have.
@@ -144,7 +163,7 @@ pub(crate) struct Discard {
 }
 
 /// A snapshot that has been asked for.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wish {
     /// The time of that, in milliseconds.
     pub id: i64,
@@ -152,6 +171,9 @@ pub struct Wish {
     pub user: Option<String>,
     /// The instance's last run, if it was suspended.
     pub after_run: Option<u64>,
+    /// What the volumes had just before, if that has led to the snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<Fingerprint>,
 }
 
 /// A snapshot that exists.
@@ -166,7 +188,11 @@ pub struct Taken {
 
 impl Taken {
     pub(crate) fn is_offsite(&self) -> bool {
-        self.copies.iter().any(|(at, _)| *at == Place::Offsite)
+        self.is_at(&Place::Offsite)
+    }
+
+    pub(crate) fn is_at(&self, place: &Place) -> bool {
+        self.copies.iter().any(|(at, _)| at == place)
     }
 }
 

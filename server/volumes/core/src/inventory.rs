@@ -44,7 +44,11 @@ pub struct Inventory {
     pub exports: OrdMap<InstanceId, Export>,
     /// `host:port` of the agents that can import and export.
     pub addresses: OrdMap<AgentId, String>,
-    /// Whether the off-site repository may only be read.
+    /// Why each of these agents cannot copy its volumes.
+    pub obstacles: OrdMap<AgentId, String>,
+    /// Whether the cluster has an off-site repository.
+    pub(crate) has_offsite: bool,
+    /// Whether that may only be read.
     pub(crate) is_rehearsal: bool,
 }
 

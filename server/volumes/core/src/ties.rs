@@ -12,6 +12,7 @@ use model::{AppId, Attributes, PathId};
 use run_spec::service::{ENGINE_VOLUMES, SOCKET, overlap};
 use run_spec::{RunSpec, VersionedRunSpec};
 use serde::{Deserialize, Serialize};
+use wire::volumes::MachinePath;
 
 use crate::{Inventory, VolumeRefusal};
 
@@ -129,6 +130,21 @@ impl Inventory {
             }));
         }
         all
+    }
+
+    /// The paths with data to which services have written: those within `groups`, or without any, all.
+    pub fn machine_paths(&self, groups: &[PathId]) -> Vec<MachinePath> {
+        let is_meant = |app: &AppId| groups.is_empty() || groups.iter().any(|it| app.is_within(it));
+        let ties = self.ties.values().flat_map(OrdMap::iter).filter(|(it, _)| is_meant(it));
+        let paths = ties.flat_map(|(app, tie)| {
+            let data = tie.paths.iter().filter(|it| !Path::new(SOCKET).starts_with(it));
+            data.map(move |it| MachinePath {
+                app: app.to_string(),
+                host: tie.site.host.to_string(),
+                path: it.display().to_string(),
+            })
+        });
+        paths.collect()
     }
 
     /// The tie of its group that `spec` goes by: its own, or else another on one of its paths. Constraints outrank a tie.

@@ -59,9 +59,9 @@ impl Link {
                     &format!("/changes/{version}?scope={}", escape(id)),
                 ))
             }
-            Fix::Restore { volume } | Fix::SeeVolumes { schedule: Some(volume), .. } => {
-                let verb = if matches!(fix, Fix::Restore { .. }) { "restore" } else { "protect" };
-                let path = format!("/volumes?volume={volume}&modal={verb}-volume&subject={volume}");
+            Fix::Restore { volume } => {
+                let path =
+                    format!("/volumes?volume={volume}&modal=restore-volume&subject={volume}");
                 Some(Self::to(boot, ConsoleKind::Apps, &path))
             }
             Fix::SeeVolumes { host, .. } | Fix::Move { host } => {

@@ -210,6 +210,7 @@ impl Agent {
                 Order::Take { .. } | Order::Export { .. } => self.are_all_running(&errand.folders),
                 Order::Hold
                 | Order::Discard
+                | Order::Fingerprint
                 | Order::Thin { .. }
                 | Order::Send { .. }
                 | Order::List { .. }

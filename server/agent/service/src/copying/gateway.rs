@@ -13,12 +13,12 @@ use futures_util::stream::unfold;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use host::tasks::{self, Tasks};
 use http::header::{CONNECTION, HOST};
-use http::{Request, Response, StatusCode};
+use http::{HeaderValue, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use model::copying::{Job, TOKEN};
+use model::copying::{AUTOMATIC, Job, TOKEN};
 use net::client;
 use net::tls::{self, Role};
 use subtle::ConstantTimeEq as _;
@@ -94,6 +94,9 @@ impl Route {
         *request.uri_mut() = uri.parse()?;
         request.headers_mut().remove(HOST);
         request.headers_mut().insert(TOKEN, self.job.keys.token.parse()?);
+        if self.job.automatic_bytes.is_some() {
+            request.headers_mut().insert(AUTOMATIC, HeaderValue::from_static("true"));
+        }
         let connected =
             timeout(CONNECT_TIMEOUT, tls::connect_with(tls::cluster(), &self.address, Role::Agent));
         let sent = async {

@@ -19,6 +19,8 @@ use rustix::buffer::spare_capacity;
 use rustix::fs::{self as sys, CWD, FileType, Mode, OFlags, SeekFrom, XattrFlags};
 use rustix::io::Errno;
 
+use crate::room::{Disks, check_room};
+
 /// Each level takes an open file.
 const MAX_DEPTH: usize = 200;
 /// After so many bytes, a copy looks at the time and at the free space.
@@ -32,6 +34,8 @@ pub(super) type GoOn<'a> = &'a dyn Fn() -> Result<()>;
 /// What is known of one clone.
 #[derive(Debug, Default)]
 pub(super) struct Mirror {
+    /// Set while it is kept for automatic snapshots, which may use less of the disk.
+    pub(super) sparing: Option<Disks>,
     /// When the last live pass began. A file that has not been touched since is in the clone.
     flushed_at: Option<FileTime>,
     /// Whether the last pass was a live one, and has succeeded.
@@ -215,7 +219,10 @@ impl Pass<'_> {
         let mut at = find(SeekFrom::Data(0))?;
         while at < size {
             (self.go_on)()?;
-            super::check_room(clone)?;
+            match &self.mirror.sparing {
+                Some(disks) => disks.check_spare(clone, 0)?,
+                None => check_room(clone)?,
+            }
             let end = find(SeekFrom::Hole(at))?.min(size).min(at + CHUNK);
             sys::seek(from, SeekFrom::Start(at))?;
             to.seek(io::SeekFrom::Start(at))?;
@@ -245,6 +252,14 @@ pub(super) fn each_file(
         }
     }
     Ok(())
+}
+
+/// Whether the file system of `folder` can clone a file without copying it. Creates the folder.
+pub(super) fn shares_blocks(folder: &Path) -> Result<bool> {
+    time_in(folder)?;
+    let unnamed =
+        || sys::open(folder, OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, Mode::RUSR);
+    Ok(unnamed().and_then(|from| sys::ioctl_ficlone(unnamed()?, from)).is_ok())
 }
 
 /// The present time as the file system of `folder` would note it. Creates the folder.

@@ -65,6 +65,7 @@ impl Copier {
             volumes: Vec::new(),
             order: Order::Hold,
             known_parts: None,
+            automatic_bytes: None,
             keys,
         };
         (SnapshotConfig { offsite: None, ..self.config.clone() }, job)

@@ -18,7 +18,7 @@ use host::durable;
 use host::private::CLOSED;
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, RANGE};
 use http::{Method, StatusCode};
-use model::copying::{STREAM, TOKEN, is_among};
+use model::copying::{AUTOMATIC, STREAM, TOKEN, is_among};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
@@ -27,7 +27,8 @@ use tokio_util::io::ReaderStream;
 use walkdir::WalkDir;
 
 use super::streams::Streams;
-use super::{blocking, check_room, remove_all};
+use super::{blocking, remove_all};
+use crate::room::{Disks, check_room};
 
 pub(super) const UNKNOWN: &str =
     "it does not hold this repository, or the cluster secret has changed";
@@ -41,22 +42,31 @@ const MAX_FILE: usize = 256 << 20;
 #[derive(Debug)]
 pub(crate) struct Repositories {
     root: PathBuf,
+    disks: Disks,
     pub(super) streams: Streams,
 }
 
 impl Repositories {
     /// Clears away what an earlier process has left unfinished.
-    pub(crate) fn open(work_dir: &Path) -> Self {
+    pub(crate) fn open(disks: Disks) -> Self {
         let this = Self {
-            root: work_dir.join(agent_core::holdings::VOLUMES).join("repositories"),
+            root: disks.work_dir.join(agent_core::holdings::VOLUMES).join("repositories"),
+            disks,
             streams: Streams::default(),
         };
         this.entries().for_each(|it| drop(fs::remove_dir_all(it.join(UPLOADS))));
         this
     }
 
-    /// Starts to serve a repository, which lies at `elsewhere` if that is given.
-    pub(super) fn hold(&self, name: &str, token: &str, elsewhere: Option<&Path>) -> Result<()> {
+    /// Starts to serve a repository, which lies at `elsewhere` if that is given. A new one for an automatic snapshot
+    /// needs room for all of its `automatic_bytes`.
+    pub(super) fn hold(
+        &self,
+        name: &str,
+        token: &str,
+        elsewhere: Option<&Path>,
+        automatic_bytes: Option<u64>,
+    ) -> Result<()> {
         ensure!(
             !token.is_empty(),
             "Marathon has no cluster secret; give all masters the same --cluster_secret_file"
@@ -67,6 +77,7 @@ impl Repositories {
         if folder.join(TOKEN_FILE).exists() {
             return self.admits(name, token.as_bytes()).then_some(()).context(UNKNOWN);
         }
+        automatic_bytes.map(|it| self.disks.check_spare(&self.disks.work_dir, it)).transpose()?;
         for it in [&self.root, elsewhere.unwrap_or(&folder)] {
             DirBuilder::new().recursive(true).mode(CLOSED).create(it)?;
         }
@@ -113,7 +124,12 @@ impl Repositories {
                 list(folder.join(rest)).await
             }
             (Method::GET | Method::HEAD, Some(file)) => read(&folder.join(file), request).await,
-            (Method::POST, Some(file)) => write(&folder, &file, request.into_body()).await,
+            (Method::POST, Some(file)) => match self.check_room(&folder, &file, &request) {
+                Ok(()) => write(&folder, &file, request.into_body()).await,
+                Err(full) => {
+                    Ok((StatusCode::INSUFFICIENT_STORAGE, full.to_string()).into_response())
+                }
+            },
             (Method::DELETE, Some(file)) => delete(folder.join(file)).await,
             _ => Ok(StatusCode::BAD_REQUEST.into_response()),
         };
@@ -121,6 +137,17 @@ impl Repositories {
             Some(it) if it.kind() == ErrorKind::NotFound => StatusCode::NOT_FOUND.into_response(),
             _ => (StatusCode::INTERNAL_SERVER_ERROR, format!("{error:#}")).into_response(),
         })
+    }
+
+    fn check_room(&self, folder: &Path, file: &str, request: &Request) -> Result<()> {
+        // Without a lock and an index, nothing could be thinned to make room.
+        if !file.starts_with("data/") {
+            Ok(())
+        } else if request.headers().contains_key(AUTOMATIC) {
+            self.disks.check_spare(folder, 0)
+        } else {
+            check_room(folder)
+        }
     }
 
     /// The names of those that are served.
@@ -200,10 +227,6 @@ async fn read(path: &Path, request: Request) -> Result<Response> {
 
 /// A file appears whole and synced, or not at all.
 async fn write(folder: &Path, name: &str, body: Body) -> Result<Response> {
-    // Without a lock and an index, nothing could be thinned to make room.
-    if let Some(full) = check_room(folder).err().filter(|_| name.starts_with("data/")) {
-        return Ok((StatusCode::INSUFFICIENT_STORAGE, full.to_string()).into_response());
-    }
     let upload = Upload(folder.join(UPLOADS).join(format!("{:032x}", rand::random::<u128>())));
     tokio::fs::create_dir_all(folder.join(UPLOADS)).await?;
     let (mut file, mut size) = (tokio::fs::File::create_new(&upload.0).await?, 0);
@@ -256,12 +279,35 @@ impl Drop for Upload {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::output_bounds::Pressure;
+
+    /// On a disk on which volumes may still grow by `reserved` bytes.
+    fn open(work_dir: &Path, reserved: u64) -> Repositories {
+        let (sender, pressure) = tokio::sync::watch::channel(Pressure::default());
+        sender.send_modify(|it| it.reserved = Some(reserved));
+        Repositories::open(Disks { work_dir: work_dir.to_owned(), pressure })
+    }
+
+    #[tokio::test]
+    async fn only_a_snapshot_that_somebody_has_asked_for_may_use_the_room_of_volumes() {
+        let work_dir = tempfile::tempdir().unwrap();
+        let all = open(work_dir.path(), 1 << 60);
+        let refusal = all.hold("a", "of-a", None, Some(1)).unwrap_err().to_string();
+        assert!(refusal.contains("a fifth") && all.names().is_empty(), "{refusal}");
+        all.hold("a", "of-a", None, None).unwrap();
+        let file = "a/data/2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881";
+        for (header, status) in [(AUTOMATIC, 507), ("other", 200)] {
+            let request = Request::post("/").header(TOKEN, "of-a").header(header, "true");
+            let answer = all.answer(file, request.body(Body::from("x")).unwrap()).await;
+            assert_eq!(answer.status(), status);
+        }
+    }
 
     #[tokio::test]
     async fn a_repository_takes_only_whole_files_from_those_who_have_its_token() {
         let work_dir = tempfile::tempdir().unwrap();
-        let all = Repositories::open(work_dir.path());
-        all.hold("a", "of-a", None).and_then(|()| all.hold("b", "of-b", None)).unwrap();
+        let all = open(work_dir.path(), 0);
+        all.hold("a", "of-a", None, None).and_then(|()| all.hold("b", "of-b", None, None)).unwrap();
         let ask = async |method: &str, path: &str, token: &str, body: &'static str| {
             let request =
                 Request::builder().method(method).header(TOKEN, token).body(Body::from(body));
@@ -283,7 +329,9 @@ mod tests {
         for path in ["a/token", "a/../b/config", "a/data/../token"] {
             assert_eq!(ask("GET", path, "of-a", "").await, 400, "{path}");
         }
-        assert!(all.hold("a", "of-b", None).is_err() && all.discard("a", "of-b", None).is_err());
+        assert!(
+            all.hold("a", "of-b", None, None).is_err() && all.discard("a", "of-b", None).is_err()
+        );
         all.discard("a", "of-a", None).unwrap();
         assert_eq!(ask("GET", file, "of-a", "").await, 403);
     }
@@ -291,8 +339,8 @@ mod tests {
     #[test]
     fn a_repository_with_a_snapshot_that_the_masters_do_not_know_is_not_given_up() {
         let work_dir = tempfile::tempdir().unwrap();
-        let all = Repositories::open(work_dir.path());
-        all.hold("a", "token", None).unwrap();
+        let all = open(work_dir.path(), 0);
+        all.hold("a", "token", None, None).unwrap();
         let (snapshots, parts) = (all.root.join("a/snapshots"), ["1a", "2b"].map(str::to_owned));
         fs::create_dir(&snapshots).unwrap();
         parts.iter().for_each(|it| fs::write(snapshots.join(it.repeat(32)), "").unwrap());

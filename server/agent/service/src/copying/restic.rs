@@ -54,10 +54,8 @@ impl std::fmt::Debug for Offsite {
 
 impl SnapshotConfig {
     pub(super) fn check(&self) -> Result<()> {
-        let is_there = self.restic.is_file()
-            || search_path().split(':').any(|it| Path::new(it).join(&self.restic).is_file());
         ensure!(
-            is_there,
+            host::restic::is_installed(&self.restic),
             "the agent has no program `{}`; install the package `restic` there, or set --restic",
             self.restic.display()
         );
@@ -286,7 +284,9 @@ impl<'a> Restic<'a> {
         if ids.is_empty() {
             Ok(())
         } else {
-            self.quietly(&[&["forget", "--prune"], &ids[..]].concat()).await
+            // A holder that is short of room would refuse the packs that are written anew.
+            let sparing = self.run.job.automatic_bytes.map(|_| "--max-repack-size=0");
+            self.quietly(&[&["forget", "--prune"], sparing.as_slice(), &ids[..]].concat()).await
         }
     }
 
@@ -463,6 +463,7 @@ mod tests {
             volumes: Vec::new(),
             order: Order::Hold,
             known_parts: None,
+            automatic_bytes: None,
             keys: Keys { password: "sesame".to_owned(), ..Keys::default() },
         };
         let (warden, cancel) =

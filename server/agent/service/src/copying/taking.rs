@@ -49,7 +49,20 @@ impl Work<'_> {
 
     /// Brings the clones of all volumes up to date, and returns how long their users were paused for that.
     pub(super) async fn clone_at_one_moment(&mut self, max_pause: u32) -> Result<Duration> {
-        self.workshops.iter_mut().for_each(|it| it.memory.pause = None);
+        let automatic_bytes = self.errand.job.automatic_bytes;
+        for workshop in &mut self.workshops {
+            workshop.memory.pause = None;
+            workshop.memory.mirror.sparing = automatic_bytes.map(|_| self.copier.disks.clone());
+        }
+        if let Some((bytes, first)) = automatic_bytes.zip(self.workshops.first()) {
+            let (disks, clones) = (self.copier.disks.clone(), first.clones());
+            let is_cloned = self.workshops.iter().all(|it| it.clones().join(&it.name).exists());
+            let check = move || {
+                let is_cheap = mirror::shares_blocks(&clones)? || is_cloned;
+                disks.check_spare(&clones, if is_cheap { 0 } else { bytes })
+            };
+            blocking(check).await?;
+        }
         for _ in 0..MAX_LIVE_PASSES {
             let began = Instant::now();
             if let Err(error) = self.clone_all(None).await {
@@ -70,23 +83,25 @@ impl Work<'_> {
 
     /// Makes the final pass over all volumes in one pause, and returns how long that was.
     async fn clone_paused(&mut self, limit: Duration) -> Result<Duration> {
+        let is_automatic = self.errand.job.automatic_bytes.is_some();
         self.tell(News::Pausing).await;
         let began = Instant::now();
         let names = self.workshops.iter().map(|it| it.name.clone()).collect();
         let pause =
             self.copier.warden.pause(names, limit).await.context("could not pause the instance")?;
-        let pause = pause.ok_or_else(|| too_long(limit))?;
+        let pause = pause.ok_or_else(|| too_long(limit, is_automatic))?;
         let had_users = pause.has_users;
         let cloned = self.clone_all(Some((began, limit))).await;
         let has_lasted = pause.end().await?;
         let length = began.elapsed();
         self.tell(News::Resumed { had_users }).await;
         cloned?;
-        ensure!(has_lasted, too_long(limit));
+        ensure!(has_lasted, too_long(limit, is_automatic));
         Ok(if had_users { length } else { Duration::ZERO })
     }
 
     async fn clone_all(&mut self, pause: Option<(Instant, Duration)>) -> Result<()> {
+        let is_automatic = self.errand.job.automatic_bytes.is_some();
         for workshop in &mut self.workshops {
             let (volume, clone) = (workshop.volume.clone(), workshop.clones().join(&workshop.name));
             let (mut mirror, cancel) =
@@ -94,7 +109,9 @@ impl Work<'_> {
             let pass = move || {
                 let go_on = || match pause {
                     _ if cancel.is_cancelled() => Err(anyhow!("cancelled")),
-                    Some((began, limit)) if began.elapsed() > limit => Err(too_long(limit)),
+                    Some((began, limit)) if began.elapsed() > limit => {
+                        Err(too_long(limit, is_automatic))
+                    }
                     _ => Ok(()),
                 };
                 crate::volumes::require(&volume)?;
@@ -187,10 +204,15 @@ fn prepare(
     Ok(began)
 }
 
-fn too_long(limit: Duration) -> anyhow::Error {
+fn too_long(limit: Duration, is_automatic: bool) -> anyhow::Error {
+    let cure = if is_automatic {
+        "allow a longer pause with a schedule, such as `ekiden volume protect --every 1hrs`"
+    } else {
+        "raise `max_pause_seconds`"
+    };
     anyhow!(
-        "the instance would have to be paused for more than {} s; raise `max_pause_seconds`, or put the volume on XFS \
-         or Btrfs, which clone a file without copying it",
+        "the instance would have to be paused for more than {} s; {cure}, or put the volume on XFS or Btrfs, which \
+         clone a file without copying it",
         limit.as_secs()
     )
 }

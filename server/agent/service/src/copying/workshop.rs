@@ -9,14 +9,16 @@ use std::time::Duration;
 
 use agent_core::Snapshot;
 use agent_core::holdings::Folder;
+use model::copying::Room;
 use tokio::sync::{OwnedMutexGuard, watch};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::mirror::{FileTime, Mirror};
 use super::{blocking, remove_all};
+use crate::room::Disks;
 
-const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The workshops of all volumes.
 #[derive(Debug)]
@@ -110,8 +112,13 @@ impl Workshops {
         blocking(|| folders.into_iter().try_for_each(remove_all)).await.map(|()| workshop.volume)
     }
 
-    /// Removes the clones that no schedule needs any more. Never returns.
-    pub(crate) async fn keep_tidy(self: Arc<Self>, snapshots: watch::Receiver<Arc<Snapshot>>) {
+    /// Removes the clones that no schedule needs any more, and those of automatic snapshots on a disk that is filling up.
+    /// Never returns.
+    pub(crate) async fn keep_tidy(
+        self: Arc<Self>,
+        snapshots: watch::Receiver<Arc<Snapshot>>,
+        disks: Disks,
+    ) {
         loop {
             sleep(SWEEP_INTERVAL).await;
             let holdings = snapshots.borrow().holdings.clone();
@@ -123,8 +130,13 @@ impl Workshops {
             self.memories.lock().unwrap_or_else(PoisonError::into_inner).retain(is_wanted);
             for folder in folders {
                 let Ok(memory) = self.memory_of(folder).try_lock_owned() else { continue };
-                if !memory.is_swept && memory.needed_until.is_none_or(|it| it < Instant::now()) {
-                    self.workshop(folder, memory).sweep().await;
+                let mut workshop = self.workshop(folder, memory);
+                let Memory { is_swept, needed_until, mirror, .. } = &*workshop.memory;
+                let is_in_the_way = mirror.sparing.is_some()
+                    && disks.of(&workshop.path).is_ok_and(|it| it.room() != Room::Ample);
+                if !is_swept && (is_in_the_way || needed_until.is_none_or(|it| it < Instant::now()))
+                {
+                    workshop.sweep().await;
                 }
             }
         }

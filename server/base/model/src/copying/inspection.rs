@@ -75,6 +75,30 @@ pub struct Findings {
     /// Always true. Masters of 0.32.0 refuse imports and exports on an agent that does not say so.
     #[serde(default)]
     pub has_streams: bool,
+    /// `None` from an agent of 0.32.0, whose volumes get automatic snapshots once it is upgraded.
+    #[serde(default)]
+    pub fitness: Option<Fitness>,
+}
+
+/// Whether an agent can take and hold automatic snapshots.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fitness {
+    /// Why it cannot copy its own volumes, with the cure. It can still hold the snapshots of others.
+    pub obstacle: Option<String>,
+    /// How full the disk is on which it holds repositories.
+    pub room: Room,
+}
+
+/// How much of a disk is left for automatic snapshots.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Room {
+    /// They can stay.
+    #[default]
+    Ample,
+    /// All have to go but the last of each volume.
+    Short,
+    /// Tasks are about to run out of room, so those have to go too.
+    Exhausted,
 }
 
 /// One volume as its agent finds it.

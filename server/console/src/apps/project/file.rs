@@ -173,6 +173,7 @@ impl Redeploy<'_> {
             jobs: Some(listed(true).collect()),
             run: once.map(|it| it.id.to_string()).collect(),
             secrets: secrets.map(|(path, it)| (path.clone(), BASE64_STANDARD.encode(it))).collect(),
+            snapshots: project.snapshots.clone(),
             source: Some(source.clone()),
             ..Posted::default()
         }

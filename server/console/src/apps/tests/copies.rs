@@ -40,6 +40,10 @@ fn console_with_set(core: &Core, change: impl FnOnce(&mut VolumeSet, Timestamp))
     let instance = homes.keys().next().unwrap().clone();
     let home = Arc::make_mut(homes.get_mut(&instance).unwrap());
     change(home, wall);
+    console_of(core, state)
+}
+
+fn console_of(core: &Core, state: Snapshot) -> Router {
     let frozen = Arc::new(Frozen(Arc::new(state), core.now()));
     let console = AppsConsole::new(Observer::new(frozen, MasterFiles::new(Arc::new(|| None))));
     apps_router(Arc::new(console), ChangeFeed::new().1, config())
@@ -48,7 +52,7 @@ fn console_with_set(core: &Core, change: impl FnOnce(&mut VolumeSet, Timestamp))
 /// Ann took a snapshot ten minutes ago.
 fn add_snapshot(copies: &mut Copies, wall: Timestamp) {
     let (id, user) = (wall.as_millis() - 600_000, Some("ann".to_owned()));
-    let wish = Wish { id, is_manual: true, user, after_run: None };
+    let wish = Wish { id, is_manual: true, user, ..Wish::default() };
     let places = vec![(Place::Offsite, Vec::new())];
     let taken = vec![Taken { wish, added_bytes: 3 << 20, pause_ms: 5, copies: places }];
     copies.series = Some(Series { taken, ..Series::default() });
@@ -61,16 +65,14 @@ async fn only_concern(console: Router) -> Value {
 }
 
 #[tokio::test]
-async fn a_volume_without_a_snapshot_warns_and_offers_a_schedule() {
+async fn a_volume_without_a_snapshot_says_so_and_offers_a_schedule() {
     let core = Core::new();
     let id = start(&core, "/db").1.uuid().to_owned();
     let page = get(core.router(), "/ui/volumes", &[]).await;
-    assert_has(&page, &["No copy", "Set a schedule…", "Move…", "/ui/do/snapshot-volume"]);
+    assert_has(&page, &["No copy", "When it has changed", "Move…", "/ui/do/snapshot-volume"]);
     assert!(!page.body.contains("Restore…"));
     let address = format!("modal=protect-volume&amp;subject={id}");
     assert_has(&get(core.router(), "/ui/apps/db", &[]).await, &[&address]);
-    assert_has(&get(core.router(), "/ui/apps", &[]).await, &["on one machine only", &address]);
-    assert_eq!(only_concern(core.router()).await["severity"], "notice");
     let address = format!("/ui/volumes?{}", address.replace("&amp;", "&"));
     assert_has(
         &get(core.router(), &address, &[]).await,
@@ -167,4 +169,22 @@ async fn the_writes_that_a_rescue_has_left_behind_need_attention() {
     let sentence =
         ["Writes from 1970-01-01", "00:01:00", "00:02:00", &format!("only on the volume {id}")];
     assert_has(&get(console, "/ui/apps", &[]).await, &sentence);
+}
+
+#[tokio::test]
+async fn an_agent_that_cannot_copy_is_one_concern_that_names_its_volumes() {
+    let core = Core::new();
+    for app in ["/db", "/queue"] {
+        start(&core, app);
+    }
+    let mut state = (*core.snapshot().unwrap()).clone();
+    let agents = Vec::from_iter(
+        state.volumes.all().map(|it| (it.agent.clone(), "install restic".to_owned())),
+    );
+    state.volumes.obstacles.extend(agents);
+    let console = console_of(&core, state);
+    assert_has(&get(console.clone(), "/ui/volumes", &[]).await, &["No automatic snapshots"]);
+    let concern = only_concern(console).await;
+    assert_eq!([&concern["severity"], &concern["subject"]["type"]], ["warning", "agent"]);
+    assert_eq!(concern["raw"], "no automatic snapshot is taken of /db, /queue: install restic");
 }

@@ -31,6 +31,7 @@ impl Content {
     }
 
     pub(super) fn note_volumes(&mut self, agent: &AgentId, volumes: Vec<Seeded>) {
+        let is_news = !volumes.is_empty() || self.state.unwritten.contains_key(agent);
         let unwritten = volumes.iter().filter(|it| it.state != Writes::Some);
         let unwritten = BTreeSet::from_iter(unwritten.map(|it| it.id.clone()));
         if unwritten.is_empty() {
@@ -40,7 +41,7 @@ impl Content {
             self.persist(Path::Unwritten(agent.clone()).put(record));
             self.state.unwritten.insert(agent.clone(), unwritten);
         }
-        self.effects.extend((!volumes.is_empty()).then(|| Effect::Seeded(agent.clone(), volumes)));
+        self.effects.extend(is_news.then(|| Effect::Seeded(agent.clone(), volumes)));
     }
 
     pub(super) fn note_copies(&mut self, agent: &AgentId, copies: Vec<Copies>) {

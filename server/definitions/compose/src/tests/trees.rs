@@ -222,3 +222,16 @@ fn the_file_says_which_folders_are_data_and_which_are_source() {
     );
     assert!(fresh(&text("keep: [data], sync: [./data]")).error().contains("`./data` occurs twice"));
 }
+
+#[test]
+fn the_file_says_which_volumes_go_without_snapshots() {
+    let mounts = file("volumes: ['cache:/c', './tmp:/t', 'data:/d']");
+    let text = |choices: &str| format!("{mounts}x-ekiden: {{snapshots: {{{choices}}}}}");
+    let all = fresh(&text("cache: never, ./tmp: never, data: auto, other: never"));
+    assert!(all.problems().contains(&Problem::NoEffect));
+    assert_eq!(
+        json!(all.project.unwrap().snapshots),
+        json!({"cache": "never", "folder.tmp": "never", "data": "auto"})
+    );
+    assert!(fresh(&text("cache: no")).error().contains("cache: never"));
+}

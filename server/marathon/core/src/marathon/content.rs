@@ -61,9 +61,7 @@ impl Marathon {
             Effect::JoinRole => self.join(&Role::from(ROLE)),
             Effect::Tell(agent, request) => self.call(Call::Content { agent, request }),
             Effect::WantOffers => self.revive_for_copies(),
-            Effect::Seeded(agent, volumes) => {
-                self.with_volumes(|it| it.settle_given_up(&agent, &volumes))
-            }
+            Effect::Seeded(agent, all) => self.with_volumes(|it| it.note_writes(&agent, &all)),
             Effect::ReviewTies(agent) => self.review_ties(&agent),
             Effect::Surveyed(agent) => self.loosen_ties_at(&agent),
         }

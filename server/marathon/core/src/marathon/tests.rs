@@ -1,6 +1,7 @@
 //! Scenario tests that run the whole Marathon core against a simulated Mesos master.
 
 mod absences;
+mod automatic;
 mod autoscaling;
 mod backing_off;
 mod blaming;

@@ -18,6 +18,7 @@ use volumes_core::copies::check_protection;
 use volumes_core::{Owner, VolumeSet};
 use web::audit::{Note, note};
 use web::query::Query;
+use wire::projects::SnapshotChoice;
 use wire::volumes::{self, Key, Move, Protection, Snapshots};
 
 use super::change::caller;
@@ -243,6 +244,41 @@ pub(super) async fn volume_protection(
     let protection = wanted_protection(&api, request).await?;
     perform(&api, id, VolumeChange::Protect(protection)).await?;
     Ok(Json(protection).into_response())
+}
+
+impl Api {
+    /// Stores what a project's file says of its volumes. A folder of which each replica has a copy is no volume.
+    pub(super) async fn choose_snapshots(
+        &self,
+        choices: Vec<(VolumePath, SnapshotChoice)>,
+    ) -> Result<(), ApiError> {
+        for (path, choice) in choices {
+            let volumes = &self.snapshot().await?.volumes;
+            let is_new = volumes.held_by(&path).is_none()
+                && !volumes.protections.contains_key(&Owner::from(&path));
+            let old =
+                if is_new { volumes.default_protection } else { volumes.protection_of(&path) };
+            let new = match choice {
+                SnapshotChoice::Auto => Protection { manual_only: false, ..old },
+                // A person has set this schedule, and no deploy takes it away.
+                SnapshotChoice::Never
+                    if old.every_seconds.is_some() && old != volumes.default_protection =>
+                {
+                    old
+                }
+                SnapshotChoice::Never => Protection {
+                    manual_only: true,
+                    every_seconds: None,
+                    restore_on_loss: false,
+                    ..old
+                },
+            };
+            if new != old && volumes.has_name(&path) {
+                perform(self, path.to_string(), VolumeChange::Protect(new)).await?;
+            }
+        }
+        Ok(())
+    }
 }
 
 async fn wanted_protection(api: &Api, request: Request) -> Result<Protection, ApiError> {

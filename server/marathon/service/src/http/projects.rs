@@ -18,9 +18,9 @@ use marathon_core::project::{Amendment, Project, Revision};
 use marathon_core::run_spec::{self, InvalidDefinition};
 use marathon_core::secret::SecretPath;
 use marathon_core::{Snapshot, parse_group, render};
-use model::PathId;
+use model::{PathId, VolumePath};
 use serde_json::Value;
-use wire::projects::{MAX_SOURCE_BYTES, Plan, Posted, Source};
+use wire::projects::{MAX_SOURCE_BYTES, Plan, Posted, SnapshotChoice, Source};
 use wire::secrets::MAX_BYTES;
 use wire::volumes::DATA_PARAMETER;
 
@@ -56,9 +56,12 @@ pub(super) async fn member(
     let mut reviewed = reviewed.map_err(ApiError::unprocessable)?;
     let data = super::left_behind::choice(&query)?.unwrap_or_default();
     let present = api.unfiltered_snapshot().await?.revision_of(&id);
+    let mut choices = Vec::new();
     let mut change = match *request.method() {
         Method::PUT => {
-            GroupChange::Up(Box::new(read(&api, &id, body::json(request).await?).await?))
+            let posted: Posted = body::json(request).await?;
+            choices = snapshot_choices(&id, &posted)?;
+            GroupChange::Up(Box::new(read(&api, &id, posted).await?))
         }
         Method::PATCH => {
             // The edits are applied to definitions that are read here, and must not bring older ones back.
@@ -93,7 +96,28 @@ pub(super) async fn member(
         Box::pin(api.prepare(transfers)).await?;
         api.bind(bindings).await?;
     }
-    Ok(deployment_result(&api.change_group(id, change, force, caller).await?))
+    let outcome = api.change_group(id, change, force, caller).await?;
+    let stored = api.choose_snapshots(choices).await;
+    stored.map_err(|it| {
+        it.context("the project is being deployed, but its `snapshots` are not stored")
+    })?;
+    Ok(deployment_result(&outcome))
+}
+
+fn snapshot_choices(
+    group: &PathId,
+    posted: &Posted,
+) -> Result<Vec<(VolumePath, SnapshotChoice)>, InvalidDefinition> {
+    let read = |(name, choice): (&String, &SnapshotChoice)| {
+        let error = || {
+            InvalidDefinition::rule(
+                "/snapshots",
+                format!("must have names of volumes, got '{name}'"),
+            )
+        };
+        Ok((VolumePath::new(group.clone(), name).ok().ok_or_else(error)?, *choice))
+    };
+    posted.snapshots.iter().map(read).collect()
 }
 
 impl Api {
@@ -117,7 +141,7 @@ async fn show(api: &Api, id: &PathId, uri: &Uri) -> Result<Response, ApiError> {
 }
 
 async fn read(api: &Api, id: &PathId, posted: Posted) -> Result<Project, ApiError> {
-    let Posted { group, jobs, run, secrets, source, unused: _ } = posted;
+    let Posted { group, jobs, run, secrets, source, snapshots: _, unused: _ } = posted;
     let state = api.snapshot().await?;
     let group = run_spec::read(group.to_string().as_bytes())?;
     let group = match parse_group(group, id, api.defaults(&state))? {

@@ -348,12 +348,7 @@ fn unreachable<'a>(app: &App, instances: impl Iterator<Item = &'a Instance>) -> 
     let home = first.host().filter(|_| first.is_resident());
     Some(Concern {
         since_ms: Some(millis(first.since)),
-        fixes: vec![
-            home.map_or(Fix::Edit, |host| Fix::SeeVolumes {
-                schedule: None,
-                host: host.to_owned(),
-            }),
-        ],
+        fixes: vec![home.map_or(Fix::Edit, |host| Fix::SeeVolumes { host: host.to_owned() })],
         task: first.run.as_ref().and_then(|run| witness(first, run.lead())),
         ..Concern::new(Severity::Critical, subject(app), cause)
     })

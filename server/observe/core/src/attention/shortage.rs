@@ -127,10 +127,9 @@ pub fn at_home(
 ) -> (Shortage, Vec<Fix>) {
     let host = home.host.to_string();
     match among(spec, unused.into_iter()) {
-        (Shortage::NoOffer, _) => (
-            Shortage::WithData { host: host.clone(), why: None },
-            vec![Fix::SeeVolumes { schedule: None, host }],
-        ),
+        (Shortage::NoOffer, _) => {
+            (Shortage::WithData { host: host.clone(), why: None }, vec![Fix::SeeVolumes { host }])
+        }
         (why, fix) => (Shortage::WithData { host, why: Some(Box::new(why)) }, Vec::from_iter(fix)),
     }
 }

@@ -104,8 +104,11 @@ impl Observer {
             .volumes
             .all()
             .filter(|it| about.has_app(snapshot.volumes.shown_under(&it.owner).as_str()));
+        let sets = Vec::from_iter(sets.map(|it| &**it));
+        all.extend(diagnosis.uncopied(sets.iter().copied()));
         all.extend(
-            sets.flat_map(|it| diagnosis.unmounted(it).into_iter().chain(diagnosis.left_over(it))),
+            sets.iter()
+                .flat_map(|it| diagnosis.unmounted(it).into_iter().chain(diagnosis.left_over(it))),
         );
         let of_jobs = snapshot.jobs.jobs.values().filter(|it| about.has_app(it.id().as_str()));
         all.extend(of_jobs.filter_map(|it| jobs::concern(it, snapshot.wall(now))));

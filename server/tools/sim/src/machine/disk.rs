@@ -89,8 +89,15 @@ impl World {
         let (volumes, place) = (volumes.collect(), Place::Agent(machine.to_string()));
         let held = self.repositories.keys().filter(|(at, _)| *at == place);
         let repositories = held.map(|(_, name)| name.clone()).collect();
-        let findings =
-            Findings { id: inspection.id, volumes, repositories, place, has_streams: true };
+        let fitness = Some(model::copying::Fitness::default());
+        let findings = Findings {
+            id: inspection.id,
+            volumes,
+            repositories,
+            place,
+            has_streams: true,
+            fitness,
+        };
         self.enqueue_for_agent(machine, Command::Inspected(framework, findings));
     }
 }

@@ -42,6 +42,11 @@ impl World {
             _ if self.machines[machine].disk.hides(&folder) => Err("no such folder".to_owned()),
             Order::List { at, .. } => Ok(self.list(&errand.job.repository, at)),
             Order::Import | Order::Export { .. } => Err("this agent has no streams".to_owned()),
+            Order::Fingerprint => {
+                let of = |it| self.check.copies.fingerprint(&path_of(machine, it));
+                let volumes = errand.job.volumes.iter().cloned();
+                Ok(Outcome::Fingerprints(volumes.zip(errand.folders.iter().map(of)).collect()))
+            }
             Order::Hold => Ok(Outcome::Held(Place::Agent(machine.to_string()))),
             Order::Discard
             | Order::Thin { .. }

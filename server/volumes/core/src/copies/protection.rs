@@ -21,6 +21,18 @@ pub fn check_protection(it: &Protection) -> Result<(), InvalidDefinition> {
     }
     within("/copies", it.copies, 0..=Protection::MAX_COPIES)?;
     within("/max_pause_seconds", it.max_pause_seconds, Protection::PAUSE_SECONDS)?;
+    if it.manual_only && it.every_seconds.is_some() {
+        return Err(InvalidDefinition::rule(
+            "/manual_only",
+            "contradicts `every_seconds`; leave one of them out",
+        ));
+    }
+    if it.onsite_only && it.offsite {
+        return Err(InvalidDefinition::rule(
+            "/onsite_only",
+            "contradicts `offsite`; leave one of them out",
+        ));
+    }
     if it.copies == 0 && !it.offsite {
         return Err(InvalidDefinition::rule(
             "/copies",

@@ -25,6 +25,10 @@ impl Unwanted {
         self.0.is_empty()
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     pub(crate) fn add(&mut self, copies: Vec<(Place, Vec<String>)>) {
         self.0.extend(copies);
         self.0.drain(..self.0.len().saturating_sub(MAX_UNWANTED));
@@ -57,10 +61,7 @@ mod tests {
     fn two_months_of_snapshots_thin_out_to_hours_days_and_weeks() {
         let (mut all, step) = (Vec::new(), HOUR_MS / 4);
         for number in 0..56 * 24 * 4 {
-            all.insert(
-                0,
-                Wish { id: number * step, is_manual: number == 3, user: None, after_run: None },
-            );
+            all.insert(0, Wish { id: number * step, is_manual: number == 3, ..Wish::default() });
             let kept = survivors(all.iter());
             all.retain(|it| kept.contains(&it.id));
         }

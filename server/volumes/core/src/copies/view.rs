@@ -1,7 +1,6 @@
 //! The copies of a set as clients see them.
 
 use model::Timestamp;
-use model::copying::Place;
 use wire::volumes::{self, Activity, Problem, Protection, Step};
 
 use super::{Lease, Phase, Purpose, Reading, Taken, Transfer};
@@ -14,6 +13,19 @@ impl Inventory {
     /// The protection of `owner`, which may be the default.
     pub fn protection_of(&self, owner: impl Into<Owner>) -> Protection {
         self.protections.get(&owner.into()).copied().unwrap_or_default()
+    }
+
+    /// Whether the snapshots of `owner` go off site.
+    pub(crate) fn goes_offsite(&self, owner: &Owner) -> bool {
+        let protection = self.protection_of(owner);
+        protection.offsite || ((self.has_offsite || self.is_rehearsal) && !protection.onsite_only)
+    }
+
+    /// Why a set that has been used gets none of the automatic snapshots that it should.
+    pub fn obstacle_of(&self, set: &VolumeSet) -> Option<&String> {
+        self.obstacles.get(&set.agent).filter(|_| {
+            set.is_held() && set.incarnation > 0 && self.protection_of(&set.owner).is_automatic()
+        })
     }
 
     /// Whether the agent of a set does not answer.
@@ -43,6 +55,8 @@ impl Inventory {
         };
         volumes::Copies {
             protection: self.protection_of(&set.owner),
+            goes_offsite: self.goes_offsite(&set.owner),
+            obstacle: self.obstacle_of(set).cloned(),
             snapshots: copies.all_series().map(|it| it.taken.len()).sum(),
             latest: self.restorable(set, None).map(|it| set.show(it)),
             is_taking: copies
@@ -65,26 +79,31 @@ impl Inventory {
         }
     }
 
-    /// The snapshot with this id or else the latest, unless it has been lost with the machine.
+    /// The snapshot with this id, or else the latest. One that has been lost with the machine does not count.
     pub(crate) fn restorable<'a>(&self, set: &'a VolumeSet, id: Option<i64>) -> Option<&'a Taken> {
-        let taken = set.copies.snapshot(id)?;
+        let (series, taken) = set.copies.find(id)?;
         if !self.is_lost(set) {
             return Some(taken);
         }
+        let earlier =
+            series.taken.iter().rev().filter(|it| id.is_none() && it.wish.id < taken.wish.id);
         let shared = id.is_none().then(|| self.shared_before(set, taken)).flatten();
-        shared.into_iter().chain([taken]).find(|it| set.is_elsewhere(it))
+        shared.into_iter().chain([taken]).chain(earlier).find(|it| series.outlasts(it, &set.host))
     }
 
     /// The snapshot before `latest`, if the machine was lost before it had stored that one of every linked volume. A
     /// database would not start on tables that are newer than its log.
     fn shared_before<'a>(&self, set: &'a VolumeSet, latest: &Taken) -> Option<&'a Taken> {
-        let every = self.protection_of(&set.owner).every_seconds?;
+        let protection = self.protection_of(&set.owner);
         let before =
             set.copies.series.as_ref()?.taken.iter().rfind(|it| it.wish.id < latest.wish.id)?;
-        let is_recent = latest.wish.id - before.wish.id <= 2_000 * i64::from(every) + SLACK_MS;
+        // Automatic snapshots are skipped only while nothing changes, so the one before is recent at any age.
+        let is_recent = protection.every_seconds.map_or(protection.is_automatic(), |every| {
+            latest.wish.id - before.wish.id <= 2_000 * i64::from(every) + SLACK_MS
+        });
         let ends_there = |other: &VolumeSet| {
             let newest = other.copies.series.as_ref().and_then(|it| it.taken.last());
-            self.protection_of(&other.owner).every_seconds == Some(every)
+            self.protection_of(&other.owner).schedule() == protection.schedule()
                 && newest.is_some_and(|it| it.wish.id == before.wish.id)
         };
         (is_recent && self.neighbours(set).iter().any(|it| ends_there(it))).then_some(before)
@@ -93,7 +112,7 @@ impl Inventory {
     /// Whether a set gets no snapshots, since those would go off site or thin out the ones that are there.
     pub(crate) fn only_reads(&self, set: &VolumeSet) -> bool {
         self.is_rehearsal
-            && (self.protection_of(&set.owner).offsite
+            && (self.goes_offsite(&set.owner)
                 || set.copies.all_series().any(crate::copies::Series::is_offsite))
     }
 
@@ -121,16 +140,14 @@ impl VolumeSet {
             .collect()
     }
 
-    /// Whether another machine has a snapshot. After a move, its only holder may be the set's own agent.
-    pub(crate) fn is_elsewhere(&self, taken: &Taken) -> bool {
-        let shown = self.show(taken);
-        shown.is_offsite || !shown.hosts.is_empty()
+    /// Whether only its own machine has its latest snapshot, as on a lone agent, or after a move to the holder.
+    pub(crate) fn is_exposed(&self) -> bool {
+        self.copies.find(None).is_some_and(|(series, it)| !series.outlasts(it, &self.host))
     }
 
     fn show(&self, taken: &Taken) -> volumes::Snapshot {
-        let is_at = |place: &Place| taken.copies.iter().any(|(at, _)| at == place);
-        let holders =
-            self.copies.find(Some(taken.wish.id)).into_iter().flat_map(|(it, _)| &it.holders);
+        let series = self.copies.find(Some(taken.wish.id)).into_iter();
+        let holders = series.flat_map(|(it, _)| it.holders_of(taken));
         volumes::Snapshot {
             id: taken.wish.id,
             is_manual: taken.wish.is_manual,
@@ -138,7 +155,7 @@ impl VolumeSet {
             added_bytes: taken.added_bytes,
             pause_ms: taken.pause_ms,
             hosts: holders
-                .filter(|it| it.host != self.host && it.place.as_ref().is_some_and(is_at))
+                .filter(|it| it.host != self.host)
                 .map(|it| it.host.to_string())
                 .collect(),
             is_offsite: taken.is_offsite(),

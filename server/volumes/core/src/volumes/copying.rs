@@ -1,8 +1,10 @@
 //! Looks after the copies of sets. [`Volumes::tend`] is a reconciler: it compares a set's record with what
 //! agents have reported, takes one step, and says which job is wanted now. So a new leader simply goes on.
 
+mod automatic;
 mod checks;
 mod convoys;
+mod evicting;
 mod holders;
 mod leases;
 mod listing;
@@ -40,6 +42,9 @@ pub(super) struct Copying {
     transfers: BTreeMap<InstanceId, Owner>,
     talks: talks::Talks,
     peers: holders::Peers,
+    automatic: automatic::Automatic,
+    /// When copies were last evicted from each agent.
+    evicted_at: BTreeMap<AgentId, Instant>,
     /// For each repository, where inspections have found it since a restore of the masters.
     found_holders: BTreeMap<String, BTreeMap<Place, AgentId>>,
 }
@@ -53,6 +58,10 @@ struct Case {
     agents: BTreeSet<AgentId>,
     /// Since when offers are awaited, to find a holder or a new agent.
     searches_since: Option<Instant>,
+    /// The id of the job that its agent was last seen to work on, and since when. A job may first wait for its turn.
+    working_since: Option<(String, Instant)>,
+    /// Why the last agent that was asked cannot hold its snapshot.
+    refusal: Option<String>,
     /// Why offers have not suited its transfer.
     rejections: BTreeSet<RejectReason>,
     /// The latest time at which its instance may have been paused.
@@ -65,6 +74,9 @@ impl Copying {
     /// Takes note of a set that has changed, or of its end.
     pub(super) fn note(&mut self, label: &InstanceId, set: Option<&VolumeSet>) {
         self.due.insert(label.clone());
+        if set.is_none() {
+            self.automatic.forget(label);
+        }
         if set.is_some_and(|it| it.copies.is_moving()) {
             self.case(label).is_moving = true;
         }
@@ -236,7 +248,9 @@ impl Volumes {
         (agent, host): (&AgentId, &str),
         job: Job,
     ) -> Option<Result<Outcome, String>> {
-        let ended = match self.copying.talks.status(agent, &job.id) {
+        let (now, status) = (self.now, self.copying.talks.status(agent, &job.id));
+        let is_at_work = matches!(status, Some(Status::Running(Some(_)) | Status::Pausing));
+        let ended = match status {
             Some(Status::Ended(result)) => {
                 Some(result.clone().map_err(|problem| format!("{host}: {problem}")))
             }
@@ -246,9 +260,19 @@ impl Volumes {
             Some(Status::Running(_) | Status::Pausing) | None => None,
         };
         let case = self.copying.case(label);
+        case.working_since.take_if(|(id, _)| *id != job.id);
+        if is_at_work {
+            case.working_since.get_or_insert_with(|| (job.id.clone(), now));
+        }
         case.agents.insert(agent.clone());
         case.job = Some((agent.clone(), job));
         ended
+    }
+
+    /// For how long an agent has worked on the job that [`Self::pursue`] has just seen end.
+    fn work_time(&mut self, label: &InstanceId) -> Duration {
+        let since = self.copying.case(label).working_since.take();
+        since.map_or(Duration::ZERO, |(_, since)| self.now.duration_since(since))
     }
 
     /// Takes offers for `time`, counted from the first call. Returns whether that is over.
@@ -295,7 +319,7 @@ impl Volumes {
             tracing::warn!("the volumes of {} have a problem ({of:?}): {problem}", set.instance);
         }
         let (wall, case) = (self.wall, self.copying.case(&set.label));
-        (case.searches_since, case.rejections) = Default::default();
+        (case.searches_since, case.rejections, case.refusal) = Default::default();
         self.change_copies(set, |copies| {
             copies.problems.remove(&of);
             copies.problems.extend(problem.map(|it| (of, (wall, it))));
@@ -344,6 +368,7 @@ fn job(id: String, repository: &str, set: Option<&VolumeSet>, order: Order) -> J
         volumes,
         order,
         known_parts: None,
+        automatic_bytes: None,
         keys: Keys::default(),
     }
 }

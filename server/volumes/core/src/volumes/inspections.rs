@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::copying::{Findings, Inspection, Note, NoteWrite, Place, Stamp};
+use model::copying::{Findings, Fitness, Inspection, Note, NoteWrite, Place, Room, Stamp};
 use model::{AgentId, InstanceId, Instant};
 
 use super::Timer;
@@ -15,9 +15,9 @@ use super::findings::is_new_name;
 use crate::disk::Description;
 use crate::{Attachment, Effect, VolumeSet, Volumes};
 
-/// How often the disks of an agent with volumes are looked at.
+/// How often the disks of an agent with volumes or automatic snapshots are looked at.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// The same while an operator may be mending one.
+/// The same while an operator may be mending one, or snapshots have to make room.
 const SHORT_INTERVAL: Duration = Duration::from_secs(2);
 /// The same while it makes a named volume.
 const NEW_INTERVAL: Duration = Duration::from_millis(200);
@@ -43,6 +43,9 @@ pub(super) struct Inspected {
     pub(super) host: Arc<str>,
     pub(super) has_answered: bool,
     pub(super) open: Option<Open>,
+    fitness: Option<Fitness>,
+    /// Whether it is inspected even without volumes.
+    is_regular: bool,
     renewal_due: Instant,
 }
 
@@ -69,6 +72,10 @@ impl Inspections {
 
     pub(super) fn has_answered(&self, agent: &AgentId) -> bool {
         self.agents.get(agent).is_some_and(|it| it.has_answered)
+    }
+
+    pub(super) fn fitness(&self, agent: &AgentId) -> Option<&Fitness> {
+        self.agents.get(agent)?.fitness.as_ref()
     }
 
     fn is_awaited_by(&self, set: &VolumeSet) -> bool {
@@ -124,6 +131,14 @@ impl Volumes {
             self.copying.wake(label.clone());
         }
         self.open_talk(agent);
+    }
+
+    /// Has `agent` inspected from now on, whether it has volumes or not.
+    pub(super) fn inspect_regularly(&mut self, agent: &AgentId) {
+        let known = self.inspections.agents.get_mut(agent);
+        if known.is_some_and(|it| !std::mem::replace(&mut it.is_regular, true)) {
+            self.inspect(agent, None);
+        }
     }
 
     /// Renews the descriptions of the sets in use too, so that a copy from earlier in the same run shows as outdated.
@@ -228,6 +243,8 @@ impl Volumes {
             return;
         };
         known.has_answered = true;
+        let is_regular = known.is_regular;
+        let room = self.note_fitness(agent, findings.fitness.as_ref());
         if let Place::Agent(address) = &findings.place {
             self.inventory.addresses.insert(agent.clone(), address.clone());
         }
@@ -238,10 +255,11 @@ impl Volumes {
         let is_troubled = sets
             .iter()
             .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
-        if !sets.is_empty() {
+        if is_regular || !sets.is_empty() {
             let interval = if sets.iter().any(|it| is_new_name(it)) {
                 NEW_INTERVAL
-            } else if is_troubled {
+            } else if is_troubled || (room == Room::Exhausted && !findings.repositories.is_empty())
+            {
                 SHORT_INTERVAL
             } else {
                 INTERVAL
@@ -250,6 +268,24 @@ impl Volumes {
         }
         let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
         labels.for_each(|it| self.copying.wake(it.clone()));
+    }
+
+    /// Returns the room that `agent` has now.
+    fn note_fitness(&mut self, agent: &AgentId, fitness: Option<&Fitness>) -> Room {
+        let Fitness { obstacle, room } = fitness.cloned().unwrap_or_default();
+        if self.inventory.obstacles.get(agent) != obstacle.as_ref() {
+            match obstacle {
+                Some(obstacle) => self.inventory.obstacles.insert(agent.clone(), obstacle),
+                None => self.inventory.obstacles.remove(agent),
+            };
+        }
+        if let Some(known) = self.inspections.agents.get_mut(agent) {
+            let before = std::mem::replace(&mut known.fitness, fitness.cloned());
+            if known.is_regular && room > before.unwrap_or_default().room {
+                self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+            }
+        }
+        room
     }
 
     /// Whether an instance may start on `set` now.

@@ -101,7 +101,7 @@ impl Volumes {
     }
 
     /// Deletes those of them that have no writes. One with writes was given up too early, and is left to a person.
-    pub fn settle_given_up(&mut self, agent: &AgentId, reported: &[Seeded]) {
+    pub(super) fn settle_given_up(&mut self, agent: &AgentId, reported: &[Seeded]) {
         let has = |set: &VolumeSet, state| {
             let mut own =
                 reported.iter().filter(|seen| set.volumes.iter().any(|it| it.id == seen.id));

@@ -68,6 +68,7 @@ impl Harness {
             volumes: volumes(),
             order,
             known_parts: None,
+            automatic_bytes: None,
             keys: Keys::default(),
         };
         self.request(&Request { jobs: vec![job], ..Request::default() })

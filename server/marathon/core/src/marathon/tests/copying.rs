@@ -1,9 +1,9 @@
 //! Snapshots, restores, moves and lost machines, with agents that do every job at once unless a test says otherwise.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use model::copying::{
-    Job, LeaseStatus, Moment, Order, Outcome, Place, Report, Request, Status, Stored,
+    Job, LeaseStatus, Moment, Order, Outcome, Place, Report, Request, Room, Status, Stored,
 };
 use model::{AgentId, TaskState};
 use serde_json::json;
@@ -18,8 +18,10 @@ use crate::effect::{Call, CopyRefusal, Reply};
 const DAY: u64 = 86_400;
 pub(super) const RESCUED: Protection = Protection {
     every_seconds: Some(30),
+    manual_only: false,
     copies: 1,
     offsite: false,
+    onsite_only: false,
     max_pause_seconds: 10,
     move_on_drain: false,
     restore_on_loss: true,
@@ -37,6 +39,8 @@ pub(super) struct Errands {
     pub(super) upset: Option<(Selector, Status)>,
     pub(super) lease: Option<LeaseStatus>,
     pub(super) disks: super::disks::Disks,
+    /// How often each volume has been written to, by its name.
+    pub(super) writes: BTreeMap<&'static str, u64>,
 }
 
 impl World {
@@ -65,7 +69,12 @@ impl World {
     }
 
     fn status_of(&self, agent: &AgentId, job: &Job) -> Status {
+        let is_full = |agent: &str| {
+            let fitness = self.errands.disks.fitness.get(agent);
+            job.automatic_bytes.is_some() && fitness.is_some_and(|it| it.room != Room::Ample)
+        };
         let copy = |place: &Place| match place {
+            Place::Agent(at) if is_full(at) => (place.clone(), Err("no room".to_owned())),
             Place::Agent(at) if !self.is_reachable(&AgentId::named(at).unwrap()) => {
                 (place.clone(), Err("down".to_owned()))
             }
@@ -80,10 +89,14 @@ impl World {
         }
         let outcome = match (&job.order, &self.errands.upset) {
             (order, Some((is_upset, status))) if is_upset(order) => return status.clone(),
+            (Order::Hold, _) if is_full(agent.as_str()) => {
+                return Status::Ended(Err("no room".to_owned()));
+            }
             (Order::Hold, _) => Outcome::Held(Place::Agent(agent.to_string())),
             (Order::Take { to, .. }, _) => {
                 Outcome::Copied { pause_ms: 7, copies: to.iter().map(copy).collect() }
             }
+            (Order::Fingerprint, _) => self.fingerprints(&job.volumes),
             (Order::Send { to, .. }, _) => Outcome::Copied { pause_ms: 0, copies: vec![copy(to)] },
             (Order::List { at, .. }, _) => Outcome::Listed(
                 at.iter()

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use model::copying::{Findings, Inspection, LeaseStatus, Note, OnDisk, Place};
+use model::copying::{Findings, Fitness, Inspection, LeaseStatus, Note, OnDisk, Place};
 use model::{AgentId, TaskState, VolumeId};
 use serde_json::json;
 use wire::volumes::{Doubt, Protection, Reason};
@@ -25,6 +25,8 @@ pub(super) struct Disks {
     pub(super) is_rehearsal: bool,
     notes: BTreeMap<String, BTreeMap<VolumeId, Note>>,
     unmounted: BTreeSet<&'static str>,
+    /// Of the agents that lack something.
+    pub(super) fitness: BTreeMap<&'static str, Fitness>,
 }
 
 impl World {
@@ -48,7 +50,9 @@ impl World {
         let held =
             self.copy_jobs().filter(|(of, it)| *of == agent.as_str() && it.id.contains("/hold"));
         let repositories = held.map(|(_, it)| it.repository.clone()).collect();
-        Findings { id: inspection.id, volumes, repositories, place, has_streams: true }
+        let fitness =
+            Some(self.errands.disks.fitness.get(agent.as_str()).cloned().unwrap_or_default());
+        Findings { id: inspection.id, volumes, repositories, place, has_streams: true, fitness }
     }
 
     /// Three agents that describe their volumes.

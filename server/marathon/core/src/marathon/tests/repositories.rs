@@ -117,7 +117,7 @@ fn a_snapshot_that_is_asked_for_during_another_is_taken_next() {
 
 #[test]
 fn a_daily_check_finds_damage_and_only_a_new_repository_that_works_replaces_the_old() {
-    let mut world = World::described(Protection::default());
+    let mut world = World::described(Protection { manual_only: true, ..Protection::default() });
     world.does(SNAPSHOT);
     let old = world.snapshot_ids();
     world.fail_at(|it| matches!(it, Order::Check { slice: (1, 30), .. }));

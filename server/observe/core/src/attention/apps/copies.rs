@@ -7,7 +7,6 @@ use volumes_core::VolumeSet;
 use wire::attention::{Cause, Concern, Fix, Severity, Subject};
 use wire::volumes::{Activity, Copies, State, Step};
 
-use super::disks::uncopied;
 use super::{Diagnosis, raw, subject};
 
 /// How long a move may look for room before it counts as stuck.
@@ -63,7 +62,7 @@ impl Diagnosis<'_> {
 
     fn copies_among(&self, subject: &Subject, homes: &[(&VolumeSet, Copies)]) -> Vec<Concern> {
         let warning = |home: &VolumeSet, cause| Concern {
-            fixes: vec![Fix::SeeVolumes { schedule: None, host: home.host.to_string() }],
+            fixes: vec![Fix::SeeVolumes { host: home.host.to_string() }],
             ..Concern::new(Severity::Warning, subject.clone(), cause)
         };
         let problems =
@@ -83,9 +82,8 @@ impl Diagnosis<'_> {
         });
         let overdue = homes.iter().find(|(_, it)| it.is_overdue && !it.is_lost);
         let overdue = overdue.filter(|_| !kinds.contains(&Activity::Snapshot));
-        let overdue = overdue.map(|(home, it)| {
-            warning(home, Cause::SnapshotOverdue { is_unscheduled: false, snapshot_ms: taken(it) })
-        });
+        let overdue = overdue
+            .map(|(home, it)| warning(home, Cause::SnapshotOverdue { snapshot_ms: taken(it) }));
         // A row for a host says that the app is leaving it, which is not so while another instance stays.
         let mut hosts: BTreeSet<_> =
             homes.iter().filter(|it| it.1.holds_agent).map(|it| &it.0.host).collect();
@@ -103,7 +101,7 @@ impl Diagnosis<'_> {
                 )
             })
         });
-        failed.chain(overdue).chain(moves).chain(uncopied(subject, homes)).collect()
+        failed.chain(overdue).chain(moves).collect()
     }
 }
 
@@ -111,10 +109,7 @@ fn lost(subject: &Subject, home: &VolumeSet, copies: &Copies) -> Concern {
     let (host, is_restoring) = (home.host.to_string(), copies.transfer.is_some());
     let restorable = home.volumes.first().filter(|_| copies.latest.is_some() && !is_restoring);
     let restore = restorable.map(|it| Fix::Restore { volume: it.uuid().to_owned() });
-    let fixes = restore
-        .into_iter()
-        .chain([Fix::SeeVolumes { schedule: None, host: host.clone() }])
-        .collect();
+    let fixes = restore.into_iter().chain([Fix::SeeVolumes { host: host.clone() }]).collect();
     let cause = Cause::VolumeLost { host, snapshot_ms: taken(copies), is_restoring };
     Concern {
         fixes,

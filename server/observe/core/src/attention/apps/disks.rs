@@ -1,12 +1,16 @@
-//! The concerns about what disks have: a volume that may not be used, writes in one place only, and data without a copy.
+//! The concerns about what disks have: a volume that may not be used, writes in one place only, and volumes that cannot be copied.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use marathon_core::snapshot::App;
 use volumes_core::{Lifecycle, VolumeSet};
 use wire::attention::{Cause, Concern, Fix, Severity, Subject};
-use wire::volumes::{Copies, Doubt, Reason, State};
+use wire::volumes::{Activity, Copies, Doubt, Reason, State};
 
 use super::{Diagnosis, subject};
 use crate::attention::millis;
+
+const MAX_NAMED: usize = 5;
 
 impl Diagnosis<'_> {
     pub(super) fn doubted_volume(&self, app: &App) -> Option<Concern> {
@@ -28,7 +32,7 @@ impl Diagnosis<'_> {
             let host = set.host.to_string();
             let restorable =
                 uuid(set).filter(|_| copies.latest.is_some() && doubt != Doubt::Unheard);
-            let mut fixes = vec![Fix::SeeVolumes { schedule: None, host: host.clone() }];
+            let mut fixes = vec![Fix::SeeVolumes { host: host.clone() }];
             fixes.extend(restorable.map(|volume| Fix::Restore { volume }));
             let cause = Cause::VolumeDoubted { host, doubt };
             Some(Concern { fixes, ..Concern::new(severity, subject.clone(), cause) })
@@ -60,22 +64,33 @@ impl Diagnosis<'_> {
             ..Concern::new(Severity::Warning, subject, cause)
         })
     }
-}
 
-/// With a schedule, a missing snapshot is overdue instead.
-pub(super) fn uncopied(subject: &Subject, homes: &[(&VolumeSet, Copies)]) -> Option<Concern> {
-    let (set, _) = homes.iter().find(|(set, it)| {
-        let is_usable =
-            set.is_confirmed && set.incarnation > 0 && !it.is_lost && it.doubt.is_none();
-        is_usable && it.snapshots == 0 && !it.is_taking && it.protection.every_seconds.is_none()
-    })?;
-    let fixes = vec![Fix::SeeVolumes { schedule: uuid(set), host: set.host.to_string() }];
-    let cause = Cause::SnapshotOverdue { is_unscheduled: true, snapshot_ms: None };
-    Some(Concern {
-        fixes,
-        raw: set.owner.path().map(ToString::to_string),
-        ..Concern::new(Severity::Notice, subject.clone(), cause)
-    })
+    /// One concern for each agent that cannot take the automatic snapshots of some of `sets`.
+    pub fn uncopied<'s>(&self, sets: impl Iterator<Item = &'s VolumeSet>) -> Vec<Concern> {
+        let mut by_agent = BTreeMap::<_, BTreeSet<_>>::new();
+        for set in sets {
+            if let Some(obstacle) = self.snapshot.volumes.obstacle_of(set) {
+                by_agent.entry((&set.agent, &set.host, obstacle)).or_default().insert(&set.owner);
+            }
+        }
+        let concerns = by_agent.into_iter().map(|((agent, host, obstacle), owners)| {
+            let mut names = Vec::from_iter(owners.iter().take(MAX_NAMED).map(ToString::to_string));
+            names.extend(
+                owners.len().checked_sub(MAX_NAMED + 1).map(|it| format!("{} more", it + 1)),
+            );
+            let subject = Subject::Agent { id: agent.to_string(), host: host.to_string() };
+            let cause = Cause::CopyFailed { of: Activity::Snapshot, host: host.to_string() };
+            Concern {
+                fixes: vec![Fix::SeeVolumes { host: host.to_string() }],
+                raw: Some(format!(
+                    "no automatic snapshot is taken of {}: {obstacle}",
+                    names.join(", ")
+                )),
+                ..Concern::new(Severity::Warning, subject, cause)
+            }
+        });
+        concerns.collect()
+    }
 }
 
 fn uuid(set: &VolumeSet) -> Option<String> {

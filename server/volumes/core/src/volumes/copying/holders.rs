@@ -1,11 +1,11 @@
-//! Chooses the agents that hold the repositories of a series. Marathon knows of agents only through their offers.
+//! Chooses the agents that hold the repositories of a series: others with room, or else a lone agent itself.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use matching::offer::Offer;
-use model::copying::{Order, Outcome};
+use model::copying::{Job, Order, Outcome, Room};
 use model::{AgentId, Instant, Scalar};
 
 use crate::copies::{Duty, Holder, Series};
@@ -62,6 +62,46 @@ impl Volumes {
         }
     }
 
+    /// Whether no other machine is there to hold the snapshots of `set`.
+    pub(super) fn is_alone(&self, set: &VolumeSet) -> bool {
+        let agents = &self.inspections.agents;
+        self.inspections.is_complete
+            && agents.contains_key(&set.agent)
+            && agents.values().all(|it| it.host == set.host)
+    }
+
+    /// Whether `agent` is there, is going to stay, and has room.
+    pub(super) fn is_good_holder(&self, agent: &AgentId) -> bool {
+        self.inspections.agents.contains_key(agent)
+            && !self.vacated.contains(agent)
+            && self.room_of(agent) == Room::Ample
+    }
+
+    /// The hosts of the good holders that `set` could have.
+    pub(super) fn good_hosts<'a>(
+        &'a self,
+        set: &'a VolumeSet,
+    ) -> impl Iterator<Item = &'a Arc<str>> {
+        let others = self.inspections.agents.iter().filter(|(_, it)| it.host != set.host);
+        let good = others.filter(|(id, _)| {
+            self.is_good_holder(id) && !self.copying.peers.has_failed_within(id, self.now, DISGRACE)
+        });
+        good.map(|(_, it)| &it.host)
+    }
+
+    /// Whether another agent would serve better than `holder`.
+    fn is_outdone(&self, set: &VolumeSet, series: &Series, holder: &Holder) -> bool {
+        let serves = |host: &Arc<str>| {
+            series.holders.iter().any(|it| it.host == *host && it.duty != Duty::Retired)
+        };
+        if holder.host == set.host {
+            return !self.is_alone(set) || holder.agent != set.agent;
+        }
+        let is_active = matches!(holder.duty, Duty::Active { .. });
+        (is_active && self.inspections.is_complete && !self.is_good_holder(&holder.agent))
+            && (self.is_alone(set) || self.good_hosts(set).any(|it| !serves(it)))
+    }
+
     /// Takes a step towards the right holders. Returns whether they are as good as they get.
     pub(super) fn has_holders(&mut self, set: &VolumeSet, series: &Series) -> bool {
         let wanted = self.inventory.protection_of(&set.owner).copies as usize;
@@ -71,7 +111,7 @@ impl Volumes {
             if is_failing {
                 self.copying.peers.blame(&holder.agent, self.now);
             }
-            if is_failing || holder.host == set.host || serving == wanted {
+            if is_failing || self.is_outdone(set, series, holder) || serving == wanted {
                 holder.duty = Duty::Retired;
             } else {
                 serving += 1;
@@ -80,9 +120,9 @@ impl Volumes {
         if holders == series.holders {
             if let Some(at) = holders.iter().position(|it| it.duty == Duty::Asked) {
                 self.ask_holder(set, series, &mut holders, at);
-            } else if serving == wanted {
+            } else if serving == wanted || (serving > 0 && self.is_alone(set)) {
                 return true;
-            } else if !self.has_searched(&set.label, SEARCH) {
+            } else if !self.is_alone(set) && !self.has_searched(&set.label, SEARCH) {
                 return false;
             } else if let Some((agent, host)) = self.best_peer(set, &holders) {
                 self.forget_discard(&agent, &series.id);
@@ -105,12 +145,11 @@ impl Volumes {
         at: usize,
     ) {
         let Holder { agent, host, .. } = holders[at].clone();
-        let job = super::job(
-            format!("{}/hold-{}", series.id, series.last_id),
-            &series.id,
-            None,
-            Order::Hold,
-        );
+        let id = format!("{}/hold-{}", series.id, series.last_id);
+        let job = Job {
+            automatic_bytes: self.automatic_bytes(set),
+            ..super::job(id, &series.id, None, Order::Hold)
+        };
         match self.pursue(&set.label, (&agent, &host), job) {
             None => {}
             Some(Ok(Outcome::Held(place))) => {
@@ -120,32 +159,37 @@ impl Volumes {
                 holders.retain(|it| it.agent == agent || it.place.as_ref() != Some(&place));
             }
             Some(refusal) => {
-                tracing::warn!(
-                    "{host} cannot hold the snapshots of {}: {}",
-                    set.instance,
-                    refusal.err().unwrap_or_default()
-                );
+                let why = refusal.err().unwrap_or_default();
+                tracing::warn!("{host} cannot hold the snapshots of {}: {why}", set.instance);
+                self.copying.case(&set.label).refusal =
+                    Some(format!("no agent can hold the snapshot. {why}"));
                 self.copying.peers.blame(&agent, self.now);
                 holders[at].duty = Duty::Retired;
             }
         }
     }
 
-    /// The agent with the most free disk, of those that have not failed lately if there are any.
+    /// The good holder with the most free disk, of those that have not failed lately if there are any.
     fn best_peer(&mut self, set: &VolumeSet, holders: &[Holder]) -> Option<(AgentId, Arc<str>)> {
-        let (peers, now) = (&mut self.copying.peers, self.now);
-        peers.offered.retain(|_, it| now.duration_since(it.at) < FRESH);
-        let is_taken = |host: &Arc<str>| {
-            *host == set.host
-                || holders.iter().any(|it| it.host == *host && it.duty != Duty::Retired)
+        let (now, offered) = (self.now, &mut self.copying.peers.offered);
+        offered.retain(|_, it| now.duration_since(it.at) < FRESH);
+        // An agent whose resources are all booked offers nothing, and may still have room on its disk.
+        for (agent, it) in self.inspections.agents.iter().filter(|it| !self.vacated.contains(it.0))
+        {
+            let peer = || Peer { host: Arc::clone(&it.host), free_disk: Scalar::ZERO, at: now };
+            offered.entry(agent.clone()).or_insert_with(peer);
+        }
+        let (peers, is_alone) = (&self.copying.peers, self.is_alone(set));
+        let is_free = |(id, it): &(&AgentId, &Peer)| {
+            let is_taken =
+                holders.iter().any(|own| own.host == it.host && own.duty != Duty::Retired);
+            let is_placed = if is_alone { **id == set.agent } else { it.host != set.host };
+            is_placed && !is_taken && !peers.has_failed_within(id, now, FRESH)
         };
-        let free = peers
-            .offered
-            .iter()
-            .filter(|(id, it)| !is_taken(&it.host) && !peers.has_failed_within(id, now, FRESH));
-        let (agent, _) = free
-            .max_by_key(|(id, it)| (!peers.has_failed_within(id, now, DISGRACE), it.free_disk))?;
-        let agent = agent.clone();
+        let (agent, _) = peers.offered.iter().filter(is_free).max_by_key(|(id, it)| {
+            (!peers.has_failed_within(id, now, DISGRACE), self.is_good_holder(id), it.free_disk)
+        })?;
+        let (agent, peers) = (agent.clone(), &mut self.copying.peers);
         let peer = peers.offered.get_mut(&agent)?;
         // Copies are not booked, so the next offer will not show this. Those that are chosen together still spread.
         peer.free_disk = peer.free_disk.saturating_sub(set.size());
@@ -154,13 +198,8 @@ impl Volumes {
 
     /// Gives up the retired holders that have no snapshot left.
     pub(super) fn dismiss_holders(&mut self, series: &mut Series) {
-        let has_copy = |it: &Holder| {
-            series
-                .taken
-                .iter()
-                .flat_map(|it| &it.copies)
-                .any(|(place, _)| Some(place) == it.place.as_ref())
-        };
+        let has_copy =
+            |it: &Holder| it.place.iter().any(|at| series.taken.iter().any(|it| it.is_at(at)));
         for holder in series.holders.extract_if(.., |it| it.duty == Duty::Retired && !has_copy(it))
         {
             if let Some(place) = holder.place {

@@ -134,7 +134,7 @@ fn adopt(series: &mut Series, place: &Place, listed: Vec<Listed>) {
     series.taken.iter_mut().for_each(|it| it.copies.retain(|(at, _)| at != place));
     for Listed { snapshot: id, tags, parts } in listed {
         if !known.contains(&id) {
-            let wish = Wish { id, is_manual: tags.is_manual, user: None, after_run: None };
+            let wish = Wish { id, is_manual: tags.is_manual, ..Wish::default() };
             series.taken.push(Taken { wish, added_bytes: 0, pause_ms: 0, copies: Vec::new() });
         }
         if let Some(taken) = series.taken.iter_mut().find(|it| it.wish.id == id) {

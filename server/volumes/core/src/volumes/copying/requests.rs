@@ -6,7 +6,7 @@ use model::AppId;
 use wire::volumes::Protection;
 
 use super::convoys::Member;
-use crate::copies::{Lease, Purpose, Reading, Transfer};
+use crate::copies::{Lease, Purpose, Reading, Transfer, Wish};
 use crate::records::{self, Path};
 use crate::{
     CopyChange, CopyRefusal, Inventory, Owner, Refusal, Restore, VolumeRefusal, VolumeSet, Volumes,
@@ -73,11 +73,11 @@ impl Volumes {
         }
     }
 
+    /// The choice to go without snapshots, or without those off site, is made for each volume alone.
     fn protection_of_linked(&self, owner: &Owner) -> Option<Protection> {
-        self.inventory
-            .linked_sets(owner)
-            .iter()
-            .find_map(|it| self.inventory.protections.get(&it.owner).copied())
+        let linked = self.inventory.linked_sets(owner);
+        let stored = linked.iter().filter_map(|it| self.inventory.protections.get(&it.owner));
+        stored.map(|it| Protection { onsite_only: false, ..*it }).find(|it| !it.manual_only)
     }
 
     pub(in crate::volumes) fn store_protection(&mut self, owner: &Owner, protection: Protection) {
@@ -103,7 +103,8 @@ impl Volumes {
             }
             CopyChange::Snapshot { user } => {
                 self.inventory.check_usable(set)?;
-                self.wish_together(set, true, user.as_deref());
+                let wish = Wish { is_manual: true, user, ..Wish::default() };
+                self.wish_together(set, |_| wish.clone());
             }
             CopyChange::Renew { user } => {
                 self.inventory.check_usable(set)?;
@@ -113,7 +114,8 @@ impl Volumes {
                 let mut renewed = set.clone();
                 let copies = Arc::make_mut(&mut renewed.copies);
                 copies.former = copies.series.take();
-                self.wish(&renewed, self.wall.as_millis(), true, user);
+                let id = self.wall.as_millis();
+                self.wish(&renewed, Wish { id, is_manual: true, user, ..Wish::default() });
             }
             CopyChange::Verify => self.verify(set)?,
             CopyChange::Move { host } => {

@@ -1,19 +1,23 @@
-//! Takes the snapshots of a set, by its app's schedule or by hand, and thins out the old ones.
+//! Takes the snapshots of a set, by its schedule or on request, and thins out the old ones.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::copying::{Order, Outcome, Place, Stored, Tags};
+use model::copying::{Job, Order, Outcome, Place, Room, Stored, Tags};
 use wire::volumes::Activity;
 
+use crate::copies::pacing::{RETRY, Urgency};
 use crate::copies::{Duty, Reading, Series, Taken, Wish, thinning};
 use crate::volumes::Timer;
 use crate::{VolumeSet, Volumes};
 
 const SUSPECT: &str = "the last check of its repositories has failed, so this snapshot may not be restorable; run `ekiden volume \
     verify`, and if that fails too, take a snapshot with --new_repository";
-/// The longest wait after a scheduled snapshot has failed.
-const RETRY: Duration = Duration::from_secs(300);
+/// The longest pause of a snapshot that nobody has asked for.
+const AUTOMATIC_PAUSE_SECONDS: u32 = 1;
+/// The agent keeps its staging folder for twice as long, unless the disk fills.
+const AUTOMATIC_STAGING: Duration = Duration::from_secs(12 * 3_600);
 /// A first snapshot of a volume that is younger than this shows it before its program has set it up.
 const BLANK_MS: i64 = 60_000;
 /// The second then follows after so long, and not only after a day.
@@ -25,14 +29,20 @@ const FREQUENT_SECONDS: u32 = 1_800;
 const TURN_POLL: Duration = Duration::from_secs(5);
 
 impl Volumes {
+    /// Whether the cluster has an off-site repository, which then gets the snapshots of all volumes.
+    pub fn set_offsite(&mut self, has_offsite: bool) {
+        if std::mem::replace(&mut self.inventory.has_offsite, has_offsite) != has_offsite {
+            self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+        }
+    }
+
     /// The off-site repository has a new location, which has none of the snapshots so far.
     pub fn offsite_moved(&mut self) {
         for set in Vec::from_iter(self.by_label.values().cloned()) {
-            let is_concerned = set.is_held() && self.inventory.protection_of(&set.owner).offsite;
+            let is_concerned = set.is_held() && self.inventory.goes_offsite(&set.owner);
             if is_concerned && set.copies.series.as_ref().is_some_and(|it| it.queued.is_none()) {
                 // A queued wish waits for a transfer or another snapshot, and outlasts a failover.
-                let id = self.wall.as_millis();
-                let wish = Wish { id, is_manual: false, user: None, after_run: None };
+                let wish = Wish { id: self.wall.as_millis(), ..Wish::default() };
                 self.change_series(&set, |it| it.queued = Some(wish));
             }
         }
@@ -44,36 +54,40 @@ impl Volumes {
             && !self.inventory.is_lost(set)
             && !self.inventory.only_reads(set);
         if let Some(queued) = set.copies.series.as_ref().and_then(|it| it.queued.as_ref()) {
-            return self.wish(set, queued.id, queued.is_manual, queued.user.clone());
+            return self.wish(set, queued.clone());
+        }
+        if self.advance_automatic(set) {
+            return;
         }
         let Some(wait) = self.next_snapshot_after(set).filter(|_| is_usable) else { return };
         let last = set.copies.series.as_ref().map(|it| it.last_id);
         if last.is_none_or(|it| self.has_waited(&set.label, it, wait))
             && self.in_step_with(set).iter().all(|it| !it.copies.is_busy())
         {
-            self.wish_together(set, false, None);
+            self.wish_together(set, |_| Wish::default());
         }
     }
 
     /// The linked volumes with the same schedule. A database may have its log on one and its tables on another, so their
     /// snapshots have to show the same moment.
-    fn in_step_with(&self, set: &VolumeSet) -> Vec<Arc<VolumeSet>> {
-        let every = |it: &VolumeSet| self.inventory.protection_of(&it.owner).every_seconds;
+    pub(super) fn in_step_with(&self, set: &VolumeSet) -> Vec<Arc<VolumeSet>> {
+        let schedule = |it: &VolumeSet| self.inventory.protection_of(&it.owner).schedule();
         let mut all = self.inventory.neighbours(set);
         all.retain(|it| {
-            every(it) == every(set)
+            schedule(it) == schedule(set)
                 && self.inventory.check_usable(it).is_ok()
                 && !self.inventory.only_reads(it)
         });
         all
     }
 
-    pub(super) fn wish_together(&mut self, set: &VolumeSet, is_manual: bool, user: Option<&str>) {
+    /// Asks for a snapshot of `set` and of those that are in step with it. The wishes get one id.
+    pub(super) fn wish_together(&mut self, set: &VolumeSet, wish: impl Fn(&VolumeSet) -> Wish) {
         let others = self.in_step_with(set);
         let all = || others.iter().map(|it| &**it).chain([set]);
         let earliest = all().flat_map(|it| &it.copies.series).map(|it| it.last_id + 1);
         let id = earliest.fold(self.wall.as_millis(), i64::max);
-        all().for_each(|it| self.wish(it, id, is_manual, user.map(str::to_owned)));
+        all().for_each(|it| self.wish(it, Wish { id, ..wish(it) }));
     }
 
     /// How long after the last attempt another is due, if ever.
@@ -81,16 +95,15 @@ impl Volumes {
         let every = self.inventory.protection_of(&set.owner).every_seconds;
         let every = every.map(|it| Duration::from_secs(it.into()));
         let Some(series) = &set.copies.series else { return every };
-        let is_exposed = set.copies.snapshot(None).is_some_and(|it| !set.is_elsewhere(it));
-        let is_everywhere = !self.inventory.protection_of(&set.owner).offsite
+        let is_exposed = set.is_exposed() && !self.is_alone(set);
+        let is_everywhere = !self.inventory.goes_offsite(&set.owner)
             || series.taken.last().is_some_and(Taken::is_offsite);
         let is_complete = is_everywhere
             && self.inventory.attachment(set).is_none()
             && series.complete_up_to == Some(set.incarnation);
-        let has_failed = series.taken.last().is_none_or(|it| it.wish.id != series.last_id);
         let age = series.last_id - set.created_at.as_millis();
         let is_blank = series.taken.len() == 1 && age < BLANK_MS;
-        match (is_exposed, has_failed) {
+        match (is_exposed, series.has_failed()) {
             (true, false) => Some(Duration::ZERO),
             (true, true) => Some(every.map_or(RETRY, |it| it.min(RETRY))),
             (false, _) if is_complete => None,
@@ -100,7 +113,7 @@ impl Volumes {
         }
     }
 
-    pub(super) fn wish(&mut self, set: &VolumeSet, id: i64, is_manual: bool, user: Option<String>) {
+    pub(super) fn wish(&mut self, set: &VolumeSet, wish: Wish) {
         let (wall, known) = (self.wall, set.copies.series.clone());
         let mut series = known.unwrap_or_else(|| Series {
             id: self.entropy.random_uuid(),
@@ -108,7 +121,7 @@ impl Volumes {
             ..Series::default()
         });
         let after_run = self.inventory.attachment(set).is_none().then_some(set.incarnation);
-        let wish = Wish { id: id.max(series.last_id + 1), is_manual, user, after_run };
+        let wish = Wish { id: wish.id.max(series.last_id + 1), after_run, ..wish };
         if series.wanted.is_some() || series.reading.is_some() {
             // The snapshot under way may lack what was written just before this request.
             series.queued = Some(wish);
@@ -179,7 +192,7 @@ impl Volumes {
     /// Where new snapshots go.
     fn places(&self, set: &VolumeSet, series: &Series) -> Vec<Place> {
         let active = series.holders.iter().filter(|it| matches!(it.duty, Duty::Active { .. }));
-        let offsite = self.inventory.protection_of(&set.owner).offsite.then_some(Place::Offsite);
+        let offsite = self.inventory.goes_offsite(&set.owner).then_some(Place::Offsite);
         active.filter_map(|it| it.place.clone()).chain(offsite).collect()
     }
 
@@ -200,35 +213,22 @@ impl Volumes {
             self.timers.arm_by(self.now + TURN_POLL, Timer::Copies(set.label.clone()));
             return;
         }
-        let (protection, to) = (self.inventory.protection_of(&set.owner), self.places(set, series));
-        let (max_pause_seconds, next_in_seconds) =
-            (protection.max_pause_seconds, protection.every_seconds.unwrap_or(0));
+        let to = self.places(set, series);
         let result = if to.is_empty() {
-            Err("no other agent can hold the snapshot; add one, or use an off-site repository"
-                .to_owned())
+            Err(self.copying.case(&set.label).refusal.take().unwrap_or_else(|| {
+                "no other agent can hold the snapshot; add one, or use an off-site repository"
+                    .to_owned()
+            }))
         } else {
-            let tags = Tags {
-                app: set.owner.to_string(),
-                generation: set.descent.generation,
-                is_manual: wish.is_manual,
-            };
             let with = others.iter().filter(|it| wished(it).contains(&Some(wish.id)));
-            let with = with.flat_map(|it| &it.volumes).map(|it| it.id.clone()).collect();
-            let order = Order::Take {
-                to,
-                snapshot: wish.id,
-                max_pause_seconds,
-                next_in_seconds,
-                tags,
-                with,
-            };
-            let job = super::job(id, &series.id, Some(set), order);
+            let job = self.take_job(set, (series, wish), to, &Vec::from_iter(with.map(|it| &**it)));
             let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else {
                 return;
             };
             result
         };
-        let mut series = Series { wanted: None, ..series.clone() };
+        let work_ms = self.work_time(&set.label).as_millis().try_into().unwrap_or(u64::MAX);
+        let mut series = Series { wanted: None, work_ms, ..series.clone() };
         let problem = match result {
             Ok(Outcome::Copied { pause_ms, copies }) => {
                 let taken =
@@ -252,6 +252,45 @@ impl Volumes {
             (it.series, it.former) = (Some(series), None);
             it.problems.retain(|of, _| !is_renewed || *of == Activity::Lease);
         });
+    }
+
+    /// The job that takes the snapshot `wish` of `set`, and clones the sets `with` it.
+    fn take_job(
+        &self,
+        set: &VolumeSet,
+        (series, wish): (&Series, &Wish),
+        to: Vec<Place>,
+        with: &[&VolumeSet],
+    ) -> Job {
+        let protection = self.inventory.protection_of(&set.owner);
+        let is_automatic = self.automatic_bytes(set).is_some();
+        let order = Order::Take {
+            to,
+            snapshot: wish.id,
+            max_pause_seconds: if is_automatic {
+                AUTOMATIC_PAUSE_SECONDS
+            } else {
+                protection.max_pause_seconds
+            },
+            next_in_seconds: match protection.every_seconds {
+                None if is_automatic => {
+                    let rest = Urgency::Routine.rest(Duration::from_millis(series.work_ms));
+                    rest.max(AUTOMATIC_STAGING).as_secs().try_into().unwrap_or(u32::MAX)
+                }
+                every => every.unwrap_or(0),
+            },
+            tags: Tags {
+                app: set.owner.to_string(),
+                generation: set.descent.generation,
+                is_manual: wish.is_manual,
+            },
+            with: with.iter().flat_map(|it| &it.volumes).map(|it| it.id.clone()).collect(),
+        };
+        let bytes = with.iter().chain([&set]).filter_map(|it| self.automatic_bytes(it)).sum();
+        Job {
+            automatic_bytes: is_automatic.then_some(bytes),
+            ..super::job(take_id(series, wish), &series.id, Some(set), order)
+        }
     }
 
     /// Adds a snapshot if it has arrived anywhere, and returns what is wrong with its copies.
@@ -293,7 +332,10 @@ impl Volumes {
             (series.base, series.complete_up_to) = (Some(taken.wish.id), taken.wish.after_run);
             series.taken.retain(|it| !it.copies.is_empty());
             series.taken.push(taken);
-            let kept = thinning::survivors(series.taken.iter().rev().map(|it| &it.wish));
+            let mut kept = thinning::survivors(series.taken.iter().rev().map(|it| &it.wish));
+            // While the other agents are away, the newer snapshots are only on the volume's own machine.
+            let elsewhere = series.taken.iter().rfind(|it| series.outlasts(it, &set.host));
+            kept.extend(elsewhere.map(|it| it.wish.id));
             // A transfer that waits for this snapshot to end may want an older one.
             let awaited = set.copies.transfer.as_ref().and_then(|it| it.purpose.snapshot());
             for thinned in series
@@ -303,24 +345,33 @@ impl Volumes {
                 series.unpruned += 1;
                 series.unwanted.add(thinned.copies);
             }
-            let is_frequent = protection.every_seconds.is_some_and(|it| it < FREQUENT_SECONDS);
+            let is_frequent = protection.is_automatic()
+                || protection.every_seconds.is_some_and(|it| it < FREQUENT_SECONDS);
             series.is_pruning = set.copies.transfer.is_none()
-                && series.unpruned >= if is_frequent { PRUNED_TOGETHER } else { 1 };
+                && (series.unpruned >= if is_frequent { PRUNED_TOGETHER } else { 1 }
+                    || (protection.is_automatic()
+                        && set.copies.problems.contains_key(&Activity::Thinning)));
         }
         (!problems.is_empty()).then(|| problems.join("; "))
     }
 
     fn prune(&mut self, set: &VolumeSet, series: &Series) {
         let newest = series.taken.last();
-        let at = Vec::from_iter(newest.iter().flat_map(|it| &it.copies).map(|(at, _)| at.clone()));
+        let crowded = series.holders.iter().filter(|it| self.room_of(&it.agent) != Room::Ample);
+        let automatic_bytes = crowded.clone().next().map(|_| 0);
+        let at = newest.iter().flat_map(|it| &it.copies).map(|(at, _)| at);
+        let at = BTreeSet::from_iter(at.chain(crowded.flat_map(|it| &it.place)).cloned());
+        let at = Vec::from_iter(at);
         let mut elsewhere = series.unwanted.clone();
         let job = super::job(
-            format!("{}/thin-{}", series.id, newest.map_or(0, |it| it.wish.id)),
+            format!("{}/thin-{}-{}", series.id, series.last_id, series.unwanted.len()),
             &series.id,
             Some(set),
             Order::Thin { forget: elsewhere.take(&at), at, up_to: 0, keep: Vec::new() },
         );
-        if let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) {
+        if let Some(result) =
+            self.pursue(&set.label, (&set.agent, &set.host), Job { automatic_bytes, ..job })
+        {
             // What a failure leaves goes with the next pruning.
             let unwanted = if result.is_ok() { elsewhere } else { series.unwanted.clone() };
             let series = Series { is_pruning: false, unpruned: 0, unwanted, ..series.clone() };

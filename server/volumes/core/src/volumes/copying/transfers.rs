@@ -11,6 +11,7 @@ use std::time::Duration;
 use model::copying::{Order, Outcome};
 use wire::volumes::{Activity, Reason};
 
+use crate::copies::Wish;
 use crate::copies::{Copies, Lease, Phase, Purpose, Series, Transfer};
 use crate::{Effect, Lifecycle, VolumeSet, Volumes};
 
@@ -237,7 +238,7 @@ impl Volumes {
         outcome: Outcome,
     ) {
         match outcome {
-            Outcome::Done | Outcome::Listed(_) => {}
+            Outcome::Done | Outcome::Listed(_) | Outcome::Fingerprints(_) => {}
             Outcome::Held(place) => transfer.from = vec![(place, Vec::new())],
             Outcome::Copied { copies, .. } => {
                 transfer.from = copies
@@ -322,7 +323,7 @@ impl Volumes {
             && let Some(new) = transfer.target.as_ref().and_then(|(label, _)| self.set(label))
             && new.copies.series.is_some()
         {
-            self.wish_together(&new, false, None);
+            self.wish_together(&new, |_| Wish::default());
         }
     }
 
