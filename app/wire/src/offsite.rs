@@ -1,4 +1,4 @@
-//! The off-site repository of a cluster, on port 5050. All routes are for operators.
+//! The off-site repository of a cluster and its recovery key, on port 5050. All routes are for operators.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -13,6 +13,12 @@ pub const PATH: &str = "/ekiden/v1/offsite";
 pub const BACKUPS_PATH: &str = "/ekiden/v1/offsite/backups";
 /// `POST` takes a [`Confirmation`], ends a rehearsal, and returns the [`Status`].
 pub const CONFIRM_PATH: &str = "/ekiden/v1/offsite/confirm";
+/// `POST` returns the [`Recovery`].
+pub const KEY_PATH: &str = "/ekiden/v1/recovery-key";
+/// On an agent, for masters: `PUT` stores the encrypted backup that `name` names, and `DELETE` removes those of its key.
+pub const AGENT_PATH: &str = "/ekiden/v1/master-backups";
+/// The folder of those backups in an agent's work directory.
+pub const AGENT_FOLDER: &str = "master-backups";
 /// The allowed times between two backups.
 pub const EVERY_SECONDS: RangeInclusive<u32> = 10..=86_400;
 
@@ -36,7 +42,7 @@ pub struct Settings {
 pub struct Accepted {
     /// After the first backup with these settings.
     pub status: Status,
-    /// A new key. No other answer has it.
+    /// The key, if the cluster had no off-site repository, or the key is new.
     pub recovery_key: Option<Secret<String>>,
 }
 
@@ -53,6 +59,26 @@ pub struct Status {
     pub problem: Option<String>,
     /// When this cluster was restored, until an operator confirms that the old one is gone.
     pub rehearses_since_ms: Option<i64>,
+}
+
+/// What brings the masters back after the loss of their disks.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Recovery {
+    /// Opens the backups on agents, and those off site.
+    pub recovery_key: Secret<String>,
+    /// Those on agents.
+    pub backups: OnAgents,
+}
+
+/// How the masters' backups on agents fare. It is stored as it is.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OnAgents {
+    /// When the newest was made.
+    pub backup_ms: Option<i64>,
+    /// The machines that have it.
+    pub hosts: Vec<String>,
+    /// Why fewer machines than wanted have taken the latest attempt.
+    pub problem: Option<String>,
 }
 
 /// The operator's word that the old cluster is gone.

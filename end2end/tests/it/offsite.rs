@@ -4,8 +4,16 @@ use std::net::TcpListener;
 
 use anyhow::{Result, ensure};
 use end2end::engine_hosts::TIMEOUT;
-use end2end::hosts::Switch;
+use end2end::hosts::{Switch, join_line};
 use end2end::waiting::until;
+
+/// The master has to prove itself to the agent, since the cluster has TLS and an account.
+async fn an_agent_gets_a_backup(switch: &Switch, founded: &str) -> Result<()> {
+    let mut agent = switch.host(3).await?;
+    agent.set_up(join_line(founded, false)?).await?;
+    let list = "ls var/lib/ekiden/agent/master-backups/masters-*";
+    until("the agent has a backup", TIMEOUT, async || agent.run(list).await).await.map(drop)
+}
 
 #[tokio::test]
 async fn a_restored_cluster_only_rehearses_while_the_old_one_makes_backups() -> Result<()> {
@@ -13,18 +21,20 @@ async fn a_restored_cluster_only_rehearses_while_the_old_one_makes_backups() -> 
     let (mut old, mut new, place) =
         (switch.host(1).await?, switch.host(2).await?, safe.path().display());
     old.set_steady().and(new.set_steady())?;
-    old.set_up("ekiden init --no-agent --ip 192.0.2.1").await?;
+    let founded = old.set_up("ekiden init --no-agent --ip 192.0.2.1").await?;
     let job = "echo '{id: /, jobs: [{id: mail, task: {cmd: x}}]}' | ekiden deploy -";
     until("the cluster answers", TIMEOUT, async || old.run(job).await).await?;
     old.refuses("ekiden offsite set /dev/null/x", "nothing was changed").await?;
     let key = old.run(&format!("ekiden offsite set {place} --every 1hrs")).await?;
     let key = key.trim();
+    ensure!(founded.contains(key), "the cluster has two recovery keys");
+    Box::pin(an_agent_gets_a_backup(&switch, &founded)).await?;
     old.run(&format!("! grep -r {key} var master.log")).await?;
     let (status, _) =
         old.machine.curl("https://192.0.2.1:5050/ekiden/v1/offsite", &["--insecure"]).await?;
     ensure!(status == "401", "{status}");
     old.run("echo 'long enough' | ekiden user add vic --role viewer").await?;
-    for command in ["show", "backup", "confirm", "off", "set /dev/null/x"] {
+    for command in ["show", "backup", "confirm", "off", "key", "set /dev/null/x"] {
         let line =
             format!("EKIDEN_USER=vic EKIDEN_PASSWORD='long enough' ekiden offsite {command}");
         old.refuses(&line, "operator").await?;
@@ -60,7 +70,7 @@ async fn a_restored_cluster_only_rehearses_while_the_old_one_makes_backups() -> 
     new.refuses("ekiden offsite backup", "has failed").await?;
     until("the failure needs attention", TIMEOUT, async || {
         let (_, status, _) = new.attempt("ekiden status").await?;
-        ensure!(status.contains("cannot back up off site"), "{status}");
+        ensure!(status.contains("has a problem with its backups"), "{status}");
         Ok(())
     })
     .await

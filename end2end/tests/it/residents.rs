@@ -2,6 +2,7 @@
 
 mod command_line;
 mod console;
+mod defaults;
 mod named;
 
 use std::time::Duration;

@@ -39,10 +39,15 @@ pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
             )
             .await
         }
-        ClusterCommand::Restore { file, work_dir, myid } => {
+        ClusterCommand::Restore { file, key_file, work_dir, myid } => {
             let own = OwnMaster::read();
-            backups::restore(&file, &work_dir.unwrap_or(own.work_dir), myid.unwrap_or(own.myid))
-                .await
+            backups::restore(
+                &file,
+                key_file.as_deref(),
+                &work_dir.unwrap_or(own.work_dir),
+                myid.unwrap_or(own.myid),
+            )
+            .await
         }
     }
 }

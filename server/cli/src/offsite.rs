@@ -5,7 +5,10 @@ use host::text::inert;
 use http::Method;
 use model::Timestamp;
 use wire::machines::Secret;
-use wire::offsite::{Accepted, BACKUPS_PATH, CONFIRM_PATH, Confirmation, PATH, Settings, Status};
+use wire::offsite::{
+    Accepted, BACKUPS_PATH, CONFIRM_PATH, Confirmation, KEY_PATH, OnAgents, PATH, Recovery,
+    Settings, Status,
+};
 
 use crate::cluster::Prefer;
 use crate::flags::{MarathonTarget, OffsiteCommand};
@@ -44,11 +47,9 @@ pub(crate) async fn run(target: MarathonTarget, command: OffsiteCommand) -> Resu
             warn_of_local_volumes(&cluster.marathon()).await;
             note(match recovery_key {
                 Some(_) => {
-                    "Keep the recovery key away from the cluster, with the location and the credentials. It is printed only now."
+                    "Keep the recovery key away from the cluster, with the location and the credentials."
                 }
-                None => {
-                    "The recovery key stays, and is not printed again. If you have lost it, add --new-key."
-                }
+                None => "The recovery key stays. `ekiden offsite key` prints it.",
             });
             Ok(recovery_key.map(|it| format!("{}\n", inert(&it.0))).unwrap_or_default())
         }
@@ -56,6 +57,14 @@ pub(crate) async fn run(target: MarathonTarget, command: OffsiteCommand) -> Resu
             let status = client.get(PATH).await?;
             warn_of_local_volumes(&cluster.marathon()).await;
             format.show(&status, shown)
+        }
+        OffsiteCommand::Key => {
+            let Recovery { recovery_key, backups } =
+                serde_json::from_slice(&client.call(Method::POST, KEY_PATH, Vec::new()).await?)?;
+            note(&on_agents(&backups));
+            backups.problem.iter().for_each(|it| warn(&inert(it)));
+            note("Keep the recovery key away from the cluster.");
+            Ok(format!("{}\n", inert(&recovery_key.0)))
         }
         OffsiteCommand::Backup => Ok(shown(&serde_json::from_slice(
             &client.call(Method::POST, BACKUPS_PATH, Vec::new()).await?,
@@ -72,6 +81,22 @@ pub(crate) async fn run(target: MarathonTarget, command: OffsiteCommand) -> Resu
             Ok("The masters have forgotten the repository. Snapshots with --offsite fail, unless agents have --snapshot_repository.\n".to_owned())
         }
     }
+}
+
+fn on_agents(backups: &OnAgents) -> String {
+    backups.backup_ms.map_or_else(
+        || {
+            "No agent has a backup of the masters yet. It goes to the first two on other machines."
+                .to_owned()
+        },
+        |at| {
+            format!(
+                "The masters' backup of {} is on {}.",
+                Timestamp::from_millis(at),
+                inert(&backups.hosts.join(" and "))
+            )
+        },
+    )
 }
 
 fn shown(status: &Status) -> String {

@@ -75,8 +75,11 @@ pub(crate) async fn master(
     // The application console on Marathon's port shows task sandboxes, so that port needs the Mesos ACLs too.
     let marathon_rules = Rules { acls: rules.acls.clone(), ..marathon.rules() };
     let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles)
-        .with_machines(register::config(&settings, address.ip, secret.clone(), ssl_dir), flags)
-        .with_offsite(offsite)
+        .with_machines(
+            register::config(&settings, address.ip, secret.clone(), ssl_dir.clone()),
+            flags,
+        )
+        .with_offsite(offsite, ssl_dir)
         .guarding(&ports, iter::once(rules.clone()).chain(iter::repeat(marathon_rules)))?;
     let trusts_deployers = config.core.trusts_deployers;
     let mut routers = vec![parts.mesos_router(flags, &address, secret, rules, trusts_deployers)];

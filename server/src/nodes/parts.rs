@@ -1,7 +1,8 @@
 //! Builds the Mesos master, Marathon and their consoles. They all run on top of a coordination node that has already
 //! been started.
 
-use std::path::Path;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -76,7 +77,7 @@ pub(super) struct Parts<'a> {
     /// `None` for a Marathon that runs alone.
     machines: Option<Machines>,
     /// The routes of the off-site repository.
-    offsite: Router,
+    offsite: Option<(web::offsite::Offsite, Option<PathBuf>)>,
     consumers: Consumers,
     masters: Masters,
     /// The authentication gate for each port, in port order.
@@ -125,7 +126,7 @@ impl<'a> Parts<'a> {
             ports,
             accounts,
             machines: None,
-            offsite: Router::new(),
+            offsite: None,
             consumers,
             masters,
             node,
@@ -154,11 +155,30 @@ impl<'a> Parts<'a> {
         }
     }
 
-    /// Makes the Mesos leader send backups off site.
-    pub(super) fn with_offsite(self, offsite: web::offsite::Offsite) -> Self {
-        let routes = offsite.routes();
-        self.process.spawn(offsite.run(marathon_service::offsite_repositories));
-        Self { offsite: routes, ..self }
+    /// Makes the Mesos leader send backups off site and to agents. Those on agents have the authority in `ssl_dir`.
+    pub(super) fn with_offsite(
+        self,
+        offsite: web::offsite::Offsite,
+        ssl_dir: Option<PathBuf>,
+    ) -> Self {
+        self.process.spawn(offsite.clone().run(marathon_service::offsite_repositories));
+        Self { offsite: Some((offsite, ssl_dir)), ..self }
+    }
+
+    fn manage_backups(&self, master: &master_service::MasterHandle, address: IpAddr) -> Router {
+        let Some((offsite, ssl_dir)) = self.offsite.clone() else { return Router::new() };
+        let (session, routes) = (self.node.session(), offsite.routes());
+        let (accounts, stop) = (Some(self.accounts.clone()), self.process.stop.clone());
+        let backups = master_service::Backups {
+            offsite,
+            relay: master_service::Relay::new(session.clone(), accounts, stop),
+            master: master.clone(),
+            address,
+            ssl_dir,
+            repositories: Box::new(move || marathon_service::repositories(&session)),
+        };
+        self.process.spawn(backups.run());
+        routes
     }
 
     fn manage_machines(&self, master: &master_service::MasterHandle) -> Router {
@@ -311,7 +331,7 @@ impl<'a> Parts<'a> {
             .manage_accounts(Election::Mesos)
             .merge(self.manage_consumers(Election::Mesos))
             .merge(self.manage_machines(&service.handle))
-            .merge(self.offsite.clone())
+            .merge(self.manage_backups(&service.handle, address.ip))
             .merge(auth::session_routes(self.accounts.clone(), Election::Mesos));
         service
             .router

@@ -18,6 +18,7 @@ use web::ApiError;
 use web::auth::users::NewUser;
 use web::auth::{Accounts, Caller, Identity, Redacted, Registrar};
 use web::machines::Machines;
+use web::offsite::Offsite;
 use wire::machines::{Admission, Application, NewToken, Scope, Service};
 
 use super::machine::Machine;
@@ -36,6 +37,8 @@ pub(super) struct Founded {
     pub(super) admission: Admission,
     /// `None` if a backup has brought the accounts.
     pub(super) password: Option<String>,
+    /// `None` for a restored cluster, whose operator has just given it.
+    pub(super) recovery_key: Option<String>,
     /// The lines that join a master and an agent.
     pub(super) lines: [String; 2],
 }
@@ -60,6 +63,7 @@ pub(super) async fn found(
     let settings = machine.master()?.flags;
     let (flags, folder) = (&settings.mesos, machine.node(Service::Master).path().to_owned());
     host::private::master_folder(&flags.work_dir)?;
+    origin.iter().try_for_each(|it| it.restore_authority(&folder))?;
     let authority = Authority::open(&folder, Clock.wall())?.fingerprint();
     let config = Config {
         address: SocketAddr::new(application.address, flags.peer_port).to_string(),
@@ -67,7 +71,7 @@ pub(super) async fn found(
         ..Config::new(NodeId(1), &flags.work_dir, || Clock.wall())
     };
     let has_accounts = match origin {
-        Some(origin) => Box::pin(origin.restore(&flags.work_dir, &config)).await?,
+        Some(origin) => Box::pin(origin.restore(&config)).await?,
         None => false,
     };
     let secret = Arc::new(ClusterSecret::read_or_create(&flags.work_dir.join(CLUSTER_SECRET))?);
@@ -77,6 +81,7 @@ pub(super) async fn found(
     })??;
     let accounts = Accounts::new(node.session(), Arc::clone(&secret));
     let registrar = Registrar { accounts, election: Election::Mesos };
+    let offsite = Offsite::new(&node, Some(Arc::clone(&secret)), &flags.work_dir);
     let machines = Machines::new(
         &node,
         register::config(&settings, application.address, Some(secret), Some(folder)),
@@ -90,7 +95,11 @@ pub(super) async fn found(
             let record = marathon_core::records::encryption();
             Box::pin(preset(&node, record)).await.context("cannot store --encrypt")?;
         }
-        Box::pin(write_records(&registrar, &machines, application, authority, has_accounts)).await
+        let key = Box::pin(as_leader(|| offsite.fetch_key())).await?.recovery_key.0;
+        let founded =
+            Box::pin(write_records(&registrar, &machines, application, authority, has_accounts))
+                .await?;
+        Ok(Founded { recovery_key: origin.is_none().then_some(key), ..founded })
     };
     let founded = tokio::select! {
         error = Box::pin(lead(&node)) => Err(error),
@@ -157,6 +166,7 @@ async fn write_records(
         authority,
         admission,
         password: (!has_accounts).then_some(password),
+        recovery_key: None,
         lines,
     })
 }

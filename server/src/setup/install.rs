@@ -13,11 +13,12 @@ use net::tls::authority::{AUTHORITY_KEY_FILE, HOLDER_FILE};
 use net::tls::request::NewKey;
 use net::tls::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE};
 use wire::machines::{Admission, Application, NodeName, Service};
+use wire::members::MasterList;
 
 use super::Wishes;
 use super::journal::{Journal, write};
 use super::machine::Machine;
-use super::settings::{CLUSTER_SECRET, Files, Plan};
+use super::settings::{CLUSTER_SECRET, Files, MASTERS, Plan, masters_setting, zookeeper_url};
 use crate::nodes::address::{System as _, ThisMachine};
 
 /// The plan for adding `services`, as far as this machine decides it.
@@ -48,6 +49,27 @@ pub(super) fn plan(
         further: Files::new(),
         keeps_list: has_master,
     })
+}
+
+/// Leads the services of this machine to the masters in `list`, if they know none of them. That is so after the masters
+/// have been restored at other addresses. Returns the services that have to be restarted for it.
+pub(super) async fn follow_masters(
+    machine: &Machine,
+    journal: &mut Journal,
+    list: &MasterList,
+) -> Result<BTreeSet<Service>> {
+    let (new, mut lost) = (list.on_port(list.port), machine.joined());
+    lost.retain(|service| {
+        let known = machine.node(*service).masters().map(|it| it.on_port(it.port));
+        *service != Service::Master && known.is_some_and(|it| it.iter().all(|it| !new.contains(it)))
+    });
+    for service in &lost {
+        let setting = masters_setting(*service, list, journal.authority.is_some());
+        let files = setting.into_iter().chain([(MASTERS.to_owned(), zookeeper_url(list))]);
+        journal.write(machine, &files.collect())?;
+        net::masters::remember(machine.node(*service).masters_file(), list.clone()).await?;
+    }
+    Ok(lost)
 }
 
 /// Nodes that have keys, but are not on the disk yet.

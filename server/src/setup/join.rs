@@ -35,15 +35,22 @@ pub(super) async fn run(
         let masters =
             machine.node(*service).masters().map(|it| it.on_port(it.port)).unwrap_or_default();
         is_done = missing.is_empty()
-            && (journal.authority.is_some() || masters.contains(&invitation.master.to_string()));
-    }
-    if !is_done {
-        Box::pin(add(machine, invitation, &missing, wishes)).await?;
+            && (masters.contains(&invitation.master.to_string())
+                || (journal.authority.is_some()
+                    && standing::is_answered(&machine.node(*service)).await));
     }
     let units = Units::of(machine).await;
+    let mut moved = BTreeSet::new();
+    if !is_done {
+        moved = Box::pin(add(machine, invitation, &missing, wishes)).await?;
+    }
+    units.restart(&moved).await?;
     units.start().await?;
     let services = listed(&machine.joined());
     print(match missing.is_empty() {
+        true if !moved.is_empty() => {
+            format!("This machine follows the new masters, as: {services}.")
+        }
         true => {
             format!("This machine has joined already, as: {services}. Its settings are unchanged.")
         }
@@ -87,22 +94,26 @@ pub(super) async fn check_again(
     Ok(())
 }
 
-/// Gets the cluster's consent to `services`, and installs them.
+/// Gets the cluster's consent to `services`, and installs them. Returns the earlier services that have new masters.
 pub(super) async fn add(
     machine: &Machine,
     invitation: Invitation,
     services: &BTreeSet<Service>,
     wishes: &Wishes,
-) -> Result<()> {
+) -> Result<BTreeSet<Service>> {
     let given = address::given(wishes.ip, machine, services)?;
     let (host, authority) = (invitation.master.host.clone(), invitation.token.authority.clone());
     let exchange = Exchange::open(invitation).await?;
     let terms: Terms = exchange.ask(TERMS_PATH, services).await?;
     checks::clock(Clock.wall().as_millis(), terms.now_ms)?;
-    let earlier = Journal::read(machine)?;
+    let mut earlier = Journal::read(machine)?;
     ensure!(earlier.as_ref().is_none_or(|it| it.cluster == terms.cluster), OTHER_CLUSTER);
+    let moved = match &mut earlier {
+        Some(journal) => install::follow_masters(machine, journal, &terms.masters).await?,
+        None => BTreeSet::new(),
+    };
     if services.is_empty() {
-        return Ok(());
+        return Ok(moved);
     }
     let address = earlier
         .as_ref()
@@ -124,7 +135,7 @@ pub(super) async fn add(
     let admission = exchange.ask(JOIN_PATH, &newcomer.application(ports)).await?;
     let mut journal = earlier.unwrap_or_else(|| Journal::new(address));
     (journal.cluster, journal.authority) = (terms.cluster, authority);
-    newcomer.install(machine, &mut journal, &admission).await
+    newcomer.install(machine, &mut journal, &admission).await.map(|()| moved)
 }
 
 /// Takes over the cluster's settings, and checks those that only a person can set.

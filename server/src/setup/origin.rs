@@ -7,18 +7,17 @@ use anyhow::{Context as _, Result};
 use bytes::Bytes;
 use coordination::{Config, StateMachine};
 use host::clock::Clock;
-use host::{durable, restic, settings_file};
+use host::{durable, restic};
 use model::copying::Remote;
 use model::{RecordWrite, Timestamp};
-use web::offsite::{self, Backup, Repository};
-
-use super::settings::CLUSTER_SECRET;
-
-const KEY_VARIABLE: &str = "EKIDEN_RECOVERY_KEY";
+use net::tls::AUTHORITY_FILE;
+use net::tls::authority::AUTHORITY_KEY_FILE;
+use web::offsite::{self, AuthorityFiles, Backup, RecoveryKey, Repository, SealedBackup};
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct OriginFlags {
-    /// Restores the cluster whose off-site repository is there, as a rehearsal.
+    /// Restores a cluster from the work directory of an agent that has its backup, or as a rehearsal from its off-site
+    /// repository.
     #[arg(long, value_name = "LOCATION")]
     pub(super) from: Option<String>,
     /// The credentials of that repository, as lines like `NAME=VALUE`.
@@ -30,8 +29,15 @@ pub(crate) struct OriginFlags {
 }
 
 pub(super) struct Origin {
-    repository: Repository,
+    source: Source,
     pub(super) backup: Backup,
+}
+
+enum Source {
+    /// All machines may be lost, so the new cluster begins with none.
+    Offsite(Repository),
+    /// The cluster keeps its machines, which trust this authority.
+    Agent(AuthorityFiles),
 }
 
 impl OriginFlags {
@@ -40,41 +46,67 @@ impl OriginFlags {
         let Some(location) = self.from.clone() else { return Ok(None) };
         let variables = self.environment.as_deref().map(restic::read_variables).transpose()?;
         let remote = Remote { location, variables: variables.unwrap_or_default() };
+        let key = RecoveryKey::read(self.key_file.as_deref())?;
+        if let Some((backup, authority)) =
+            SealedBackup::open_newest(Path::new(&remote.location), &key)?
+        {
+            let authority = authority.with_context(|| {
+                format!(
+                    "this cluster has no certificate authority of its own, so its agents would not reach a master from `ekiden init`; set \
+                     the master up as before, and run `ekiden restore {} --key-file FILE` there",
+                    remote.location
+                )
+            })?;
+            return Ok(Some(Origin { source: Source::Agent(authority), backup }));
+        }
         restic::check_remote(&remote)?;
-        let key = match &self.key_file {
-            Some(path) => settings_file::read(path).with_context(|| format!("cannot read {}", path.display()))?,
-            None => std::env::var(KEY_VARIABLE).ok().with_context(|| format!("--from needs the recovery key; name its file with --key-file, or set {KEY_VARIABLE}"))?,
-        };
-        let repository = Repository { remote, key: key.parse()? };
-        let backup = Box::pin(repository.fetch()).await.context("no backup was found; check the location, the credentials and the recovery key, which are those of `ekiden offsite set`")?;
-        Ok(Some(Origin { repository, backup }))
+        let repository = Repository { remote, key };
+        let backup = Box::pin(repository.fetch()).await.context("no backup was found; check the location, the credentials and the recovery key, which are those of `ekiden offsite set`, or name the work directory of an agent that has the folder `master-backups`")?;
+        Ok(Some(Origin { source: Source::Offsite(repository), backup }))
     }
 }
 
 impl Origin {
-    /// Fills the empty `work_dir`, and returns whether the cluster has accounts.
-    pub(super) async fn restore(&self, work_dir: &Path, config: &Config) -> Result<bool> {
-        let (file, secret) = (work_dir.join(offsite::STAGE), work_dir.join(CLUSTER_SECRET));
-        if secret.exists() {
-            // It may be the only key to another cluster's snapshots.
-            std::fs::rename(&secret, secret.with_extension(Clock.wall().as_millis().to_string()))?;
-        }
-        durable::replace(&secret, &self.backup.secret.bytes(), durable::PRIVATE)?;
-        durable::replace(&file, &self.backup.state, durable::PRIVATE)?;
-        let state = coordination::restore(&file, config, |it| self.amendments(it)).await;
-        durable::remove_if_exists(&file)?;
+    /// Whether the machines of the backup stay in the cluster.
+    pub(super) const fn keeps_machines(&self) -> bool {
+        matches!(self.source, Source::Agent(_))
+    }
+
+    /// The certificates of the authority that those trust.
+    pub(super) fn authority(&self) -> Option<&str> {
+        let Source::Agent(authority) = &self.source else { return None };
+        Some(&authority.certificates)
+    }
+
+    /// Puts that authority into the master's `folder`.
+    pub(super) fn restore_authority(&self, folder: &Path) -> Result<()> {
+        let Source::Agent(AuthorityFiles { certificates, key }) = &self.source else {
+            return Ok(());
+        };
+        std::fs::create_dir_all(folder)?;
+        durable::replace(&folder.join(AUTHORITY_KEY_FILE), key.0.as_bytes(), durable::PRIVATE)?;
+        durable::replace(&folder.join(AUTHORITY_FILE), certificates.as_bytes(), durable::PRIVATE)?;
+        Ok(())
+    }
+
+    /// Fills the empty work directory of `config`, and returns whether the cluster has accounts.
+    pub(super) async fn restore(&self, config: &Config) -> Result<bool> {
+        let state = self.backup.restore(config, |it| self.amendments(it)).await;
         Ok(!web::auth::stored_accounts(
             state?.platform().iter().map(|(path, it)| (path, &it.value)),
         )
         .is_empty())
     }
 
-    /// The new cluster knows no machine of the old one, so it waits for none, and a rehearsal talks to none.
+    /// After the loss of everything, the new cluster knows no machine of the old one, so it waits for none, and a rehearsal talks to none.
     fn amendments(&self, state: &StateMachine) -> Vec<RecordWrite> {
         let now = Clock.wall();
+        let Source::Offsite(repository) = &self.source else {
+            return Vec::from_iter(offsite::rehearse(state, now));
+        };
         let stored = state.platform().iter().map(|(path, it)| (path, &it.value));
         let changed = without_machines(&stored.collect(), now);
-        let rehearsal = offsite::rehearse_with(state, &self.repository, &self.backup, now);
+        let rehearsal = offsite::rehearse_with(state, repository, &self.backup, now);
         changed.into_iter().chain(web::machines::forget_all(state)).chain([rehearsal]).collect()
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use wire::machines::{Admission, Service};
+use wire::members::MasterList;
 
 use super::machine::{Machine, settings_folder};
 
@@ -45,11 +46,12 @@ impl Plan {
     pub(super) fn files(&self, admission: &Admission, machine: &Machine) -> Files {
         let mut files = self.further.clone();
         if !self.keeps_list {
-            files.insert(
-                MASTERS.to_owned(),
-                format!("zk://{}/mesos", admission.masters.on_port(2181).join(",")),
-            );
+            files.insert(MASTERS.to_owned(), zookeeper_url(&admission.masters));
         }
+        let has_tls = admission.authority.is_some();
+        files.extend(
+            self.services.keys().filter_map(|it| masters_setting(*it, &admission.masters, has_tls)),
+        );
         files.extend(
             admission.authority.as_ref().map(|it| (AUTHORITY.to_owned(), it.trim_end().to_owned())),
         );
@@ -84,7 +86,7 @@ impl Plan {
         node: &Path,
     ) -> Vec<(&'static str, Option<String>)> {
         let text = |path: &Path| path.display().to_string();
-        let (address, list) = (self.address.to_string(), &admission.masters);
+        let address = self.address.to_string();
         let has_tls = admission.authority.is_some();
         // Other programs often have ports 53 and 80 on the machine's other addresses.
         let is_confined = self.is_confined || matches!(service, Service::Lb | Service::Dns);
@@ -94,7 +96,6 @@ impl Plan {
             ("work_dir", work_dir.map(text)),
             ("ip", is_confined.then(|| address.clone())),
         ];
-        let masters = ("master", Some(list.on_port(list.port).join(",")));
         match service {
             Service::Master => flags.extend([
                 ("hostname", Some(address)),
@@ -102,18 +103,33 @@ impl Plan {
                 ("cluster_secret_file", work_dir.map(|it| text(&it.join(CLUSTER_SECRET)))),
                 ("client_ip", (!self.is_zookeeper_open).then(|| self.loopback().to_string())),
             ]),
-            Service::Agent => flags.extend([("hostname", Some(address)), masters]),
-            Service::Lb => {
-                let scheme = if has_tls { "https" } else { "http" };
-                let urls: Vec<_> = list
-                    .on_port(list.http_port)
-                    .iter()
-                    .map(|it| format!("{scheme}://{it}"))
-                    .collect();
-                flags.push(("marathon", Some(urls.join(","))));
-            }
-            Service::Dns => flags.push(masters),
+            Service::Agent => flags.push(("hostname", Some(address))),
+            Service::Lb | Service::Dns => {}
         }
         flags
     }
+}
+
+pub(super) fn zookeeper_url(list: &MasterList) -> String {
+    format!("zk://{}/mesos", list.on_port(2181).join(","))
+}
+
+/// The file that tells `service` where the masters are, and its content.
+pub(super) fn masters_setting(
+    service: Service,
+    list: &MasterList,
+    has_tls: bool,
+) -> Option<(String, String)> {
+    let (flag, value) = match service {
+        Service::Master => return None,
+        Service::Agent | Service::Dns => ("master", list.on_port(list.port)),
+        Service::Lb => {
+            let scheme = if has_tls { "https" } else { "http" };
+            (
+                "marathon",
+                list.on_port(list.http_port).iter().map(|it| format!("{scheme}://{it}")).collect(),
+            )
+        }
+    };
+    Some((format!("{}/{flag}", settings_folder(service)), value.join(",")))
 }

@@ -47,6 +47,11 @@ pub(crate) async fn of(machine: &Machine, service: Service) -> Result<Standing> 
     })
 }
 
+/// Whether any of the masters that a node knows is there.
+pub(super) async fn is_answered(folder: &NodeFolder) -> bool {
+    folder.ask(Method::GET, "").await.is_ok()
+}
+
 /// What the masters say.
 pub(super) async fn in_cluster(folder: &NodeFolder) -> Standing {
     match folder.ask(Method::GET, "").await {

@@ -1,5 +1,6 @@
 //! Starts and stops the services with systemd, or says how to do that without it.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -27,6 +28,18 @@ impl<'a> Units<'a> {
             && Path::new("/run/systemd/system").exists()
             && run("systemctl", &["cat", "ekiden-master.service"]).await.is_ok();
         Self { machine, exist }
+    }
+
+    /// Has `services` read where the masters are now. An agent's tasks keep running.
+    pub(super) async fn restart(&self, services: &BTreeSet<Service>) -> Result<()> {
+        for service in services {
+            if self.exist {
+                run("systemctl", &["try-restart", &format!("ekiden-{service}")]).await?;
+            } else {
+                print(format_args!("The masters have moved, so restart `ekiden {service}`."));
+            }
+        }
+        Ok(())
     }
 
     /// Starts all joined services, and waits until each works.

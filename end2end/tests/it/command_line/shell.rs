@@ -15,11 +15,12 @@ use tokio::process::Command;
 const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// What differs from run to run, and what stands for it in a transcript.
-const MASKS: [(&str, &str); 12] = [
+const MASKS: [(&str, &str); 13] = [
     (r"(?m)^! \.\.\. .*\n", ""),
     (r"\d{4}-\d\d-\d\dT[\d:_.]+Z", "TIME"),
     (r"\b[0-9a-f]{8}(\.[0-9a-f]{32}){2}", "TOKEN"),
     (r"password +[0-9a-f]{20}", "password  PASSWORD"),
+    (r"recovery key +[0-9a-f-]{47}", "recovery key  KEY"),
     (r"(?:/[\w.-]+)+/(founder|joiner|tls)\b", "/$1"),
     (r"127(\.\d+){3}(:3\d{4})?", "HOST"),
     (r"(fingerprint|not) [^\s;,]{20,}", "$1 FINGERPRINT"),

@@ -1,4 +1,4 @@
-//! The commands of the manual's page on the loss of everything, with PostgreSQL and an S3 server.
+//! The commands of the manual's page on the loss of the master's machine and of everything, with PostgreSQL and an S3 server.
 
 use anyhow::{Context as _, Result, ensure};
 use end2end::clients;
@@ -27,6 +27,7 @@ services:
   site: {build: site, volumes: ["./pictures:/pictures:ro"], command: sleep 1000, stop_signal: SIGKILL}
   count: {<<: *client, command: 'psql -Atc "select count(*) from t"', x-ekiden: {schedule: "@yearly"}}
 volumes: {data: {}, notes: {}}
+x-ekiden: {snapshots: {notes: never}}
 "#;
 
 /// Reads a file of the built image, and one of the mounted folder.
@@ -37,6 +38,13 @@ fn blocks(language: &str) -> Vec<String> {
     all.map(|it| it.replace("https://s3.example.com", "http://192.0.2.9:9000")).collect()
 }
 
+async fn machine(switch: &Switch, last: u8) -> Result<EngineHost> {
+    let it = EngineHost::start(switch, last).await?;
+    it.engine.copy_image("ekiden-test-postgres").await?;
+    it.host.write("etc/mesos-slave/docker_socket", &it.engine.socket().display().to_string())?;
+    Ok(it)
+}
+
 /// A machine that runs `init` with this recovery key, and a second that joins it.
 async fn site(
     switch: &Switch,
@@ -44,14 +52,7 @@ async fn site(
     init: &str,
     key: &str,
 ) -> Result<([EngineHost; 2], String)> {
-    let machine = async |last| {
-        let it = EngineHost::start(switch, last).await?;
-        it.engine.copy_image("ekiden-test-postgres").await?;
-        it.host
-            .write("etc/mesos-slave/docker_socket", &it.engine.socket().display().to_string())?;
-        anyhow::Ok(it)
-    };
-    let (mut one, mut two) = tokio::try_join!(machine(first), machine(first + 1))?;
+    let (mut one, mut two) = tokio::try_join!(machine(switch, first), machine(switch, first + 1))?;
     one.host.set_steady()?;
     one.host.write("s3.env", &blocks("ini").concat())?;
     one.host.write("recovery.key", key)?;
@@ -160,4 +161,52 @@ async fn postgresql_comes_back_on_new_machines_with_every_commit_of_its_last_sna
         desk.run("ekiden volume key /shop/data | awk '/^repository/ { printf $2 }'").await?;
     storage.run(&format!("ls s3/backups/new/{repository}/snapshots/*")).await?;
     acknowledged(desk, 0).await.map(drop)
+}
+
+#[tokio::test]
+async fn without_any_setting_postgresql_outlives_its_machine_and_the_only_master() -> Result<()> {
+    const DATABASE: &str = "{name: shop, services: {db: {image: ekiden-test-postgres, environment: {POSTGRES_PASSWORD: tiger}, \
+        volumes: ['data:/var/lib/postgresql/data'], x-ekiden: {constraints: ['hostname:UNLIKE:192.0.2.3']}}}, volumes: {data: {}}}";
+    tokio::task::spawn_blocking(xtask::images::make_postgres).await??;
+    let switch = Switch::start().await?;
+    let (mut first, mut second, mut third) =
+        tokio::try_join!(machine(&switch, 1), machine(&switch, 2), switch.host(3))?;
+    first.host.set_steady()?;
+    let founded = first.host.set_up("ekiden init --ip 192.0.2.1").await?;
+    let key =
+        founded.lines().find_map(|it| it.trim().strip_prefix("recovery key")).context("no key")?;
+    let sql = |it| format!("ekiden exec shop/db -- psql -h localhost -Atc '{it}'");
+    eventually(&first.host, "ekiden agents list | grep -F 192.0.2.1").await?;
+    first.host.write("compose.yaml", DATABASE)?;
+    first.host.run("ekiden deploy compose.yaml --timeout 3m").await?;
+    eventually(&first.host, &sql("create table t as select generate_series(1, 500)")).await?;
+
+    // The lone agent has the first snapshot, and the machines that join get the next and the masters' backup.
+    eventually(&first.host, "ekiden volume list | grep own-agent").await?;
+    second.host.set_up(join_line(&founded, false)?).await?;
+    eventually(&first.host, "ekiden volume list | grep -F 192.0.2.2").await?;
+    third.set_up(join_line(&founded, false)?).await?;
+    eventually(&first.host, "ekiden offsite key 2>&1 | grep -F '192.0.2.2 and 192.0.2.3'").await?;
+    first.host.run("ekiden status --check").await?;
+    drop(first);
+
+    let line = blocks("console").into_iter().find_map(|it| {
+        let line = it.lines().find_map(|it| it.strip_prefix("other# "))?;
+        Some(line.replace("/var/lib/", "var/lib/"))
+    });
+    let (line, desk) = (line.context("the page has no such command")?, &mut second.host);
+    desk.set_steady()?;
+    desk.write("recovery.key", &"0".repeat(40))?;
+    desk.refuses(&line, "another recovery key").await?;
+    desk.write("recovery.key", key)?;
+    desk.stop("agent").await?;
+    let restored = desk.set_up(&line).await?;
+    third.stop("agent").await?;
+    third.set_up(join_line(&restored, false)?).await?;
+    eventually(desk, "ekiden agents list | grep -F 192.0.2.3").await?;
+    eventually(desk, "ekiden machine remove 192.0.2.1 --force").await?;
+    eventually(desk, "ekiden volume restore --all --yes | grep -F /shop/data").await?;
+    ensure!(eventually(desk, &sql("select count(*) from t")).await?.trim() == "500");
+    // The account is that of the first machine.
+    get(desk, &founded, "192.0.2.2:8080/v2/apps/shop/db").await.map(drop)
 }

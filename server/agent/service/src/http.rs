@@ -10,6 +10,7 @@ mod endpoint;
 pub(crate) mod executor_api;
 pub(crate) mod executors;
 mod lines;
+mod master_backups;
 mod metrics;
 mod served;
 mod state;
@@ -158,6 +159,9 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
         request.uri().path().strip_prefix(model::content::calls::PATH).map(str::to_owned)
     {
         return Box::pin(api.shared.content.answer(&name, request)).await;
+    }
+    if request.uri().path() == wire::offsite::AGENT_PATH {
+        return Box::pin(master_backups::answer(&api, request)).await.into_response();
     }
     let path = endpoint(request.uri().path());
     let endpoint = Endpoint::at(&path);

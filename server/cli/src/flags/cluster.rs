@@ -74,8 +74,11 @@ pub enum ClusterCommand {
     },
     /// Prepares the first master of a new cluster from a backup.
     Restore {
-        /// The file that `ekiden backup` wrote.
+        /// The file that `ekiden backup` wrote, or the work directory of an agent that keeps the masters' backup.
         file: PathBuf,
+        /// The recovery key, for an agent's backup. The variable `EKIDEN_RECOVERY_KEY` may have it instead.
+        #[arg(long, alias = "key_file", value_name = "FILE")]
+        key_file: Option<PathBuf>,
         /// The master's work directory, which must not hold data yet; by default that in this machine's settings.
         #[arg(long)]
         work_dir: Option<PathBuf>,

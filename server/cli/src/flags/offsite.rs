@@ -27,6 +27,8 @@ pub enum OffsiteCommand {
     /// Shows the newest backup, and the volumes that have no snapshot there.
     #[command(alias = "status")]
     Show(Format),
+    /// Prints the recovery key, and names the agents that keep the masters' backup. It needs no off-site repository.
+    Key,
     /// Backs the masters up now.
     Backup,
     /// Confirms that the cluster from which this one was restored is gone. Jobs and backups then go on.
@@ -35,6 +37,6 @@ pub enum OffsiteCommand {
         #[arg(long)]
         force: bool,
     },
-    /// Forgets the repository, its credentials and the key. Nothing there is deleted.
+    /// Forgets the repository and its credentials. Nothing there is deleted.
     Off,
 }

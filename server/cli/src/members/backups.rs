@@ -11,6 +11,7 @@ use host::clock::Clock;
 use host::durable;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use web::offsite::{RecoveryKey, SealedBackup};
 use zookeeper_core::StateMachine;
 
 /// How long `recover` waits for a machine that is supposed to be gone.
@@ -36,9 +37,27 @@ pub(super) async fn of_stopped_master(file: &Path, work_dir: &Path) -> Result<St
     Ok(format!("{saved}its last change is from {}\n", master.last_change()))
 }
 
-pub(super) async fn restore(file: &Path, work_dir: &Path, myid: u8) -> Result<String> {
+pub(super) async fn restore(
+    file: &Path,
+    key_file: Option<&Path>,
+    work_dir: &Path,
+    myid: u8,
+) -> Result<String> {
     let rehearse = |state: &_| Vec::from_iter(web::offsite::rehearse(state, Clock.wall()));
-    let state = coordination::restore(file, &config(myid, work_dir), rehearse).await?;
+    let state = if file.is_dir() {
+        let found = SealedBackup::open_newest(file, &RecoveryKey::read(key_file)?)?;
+        let (backup, _) = found.with_context(|| {
+            format!("{} has no backup of the masters; name a backup's file, or the work directory of an agent that has the folder `master-backups`", file.display())
+        })?;
+        Box::pin(backup.restore(&config(myid, work_dir), rehearse)).await?
+    } else {
+        ensure!(
+            key_file.is_none(),
+            "--key-file is for an agent's work directory, and {} is no folder",
+            file.display()
+        );
+        coordination::restore(file, &config(myid, work_dir), rehearse).await?
+    };
     let mut text = format!(
         "restored master {myid} in {} to the state of {}; start it first, then add any other masters anew, with `ekiden join` or with --join and empty data folders\n",
         work_dir.display(),
@@ -139,11 +158,11 @@ mod tests {
         let unconfirmed = recover(&old, false).await.unwrap_err().to_string();
         assert!(unconfirmed.contains("If master 3 goes on alone"), "{unconfirmed}");
         of_stopped_master(&file, &old).await.unwrap();
-        let text = restore(&file, &bare, 1).await.unwrap();
+        let text = restore(&file, None, &bare, 1).await.unwrap();
         assert!(text.contains("\n  ann, with the tokens ci\n"), "{text}");
         assert!(text.contains("cluster_secret is missing"), "{text}");
         std::fs::create_dir(&prepared).unwrap();
         std::fs::write(prepared.join("cluster_secret"), [7; 32]).unwrap();
-        assert!(!restore(&file, &prepared, 1).await.unwrap().contains("is missing"));
+        assert!(!restore(&file, None, &prepared, 1).await.unwrap().contains("is missing"));
     }
 }

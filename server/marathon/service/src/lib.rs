@@ -20,6 +20,7 @@ mod scheduler;
 mod secrets;
 mod webhooks;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use coordination::{Election, Session};
@@ -93,8 +94,13 @@ pub fn recorded_volumes(session: &Session, agent: &model::AgentId) -> Vec<model:
 }
 
 /// The off-site repositories of volumes, as any master can read them.
-pub fn offsite_repositories(session: &Session) -> std::collections::BTreeSet<String> {
+pub fn offsite_repositories(session: &Session) -> BTreeSet<String> {
     recorded_sets(session).offsite_repositories().cloned().collect()
+}
+
+/// The names of all repositories of volumes.
+pub fn repositories(session: &Session) -> BTreeSet<String> {
+    recorded_sets(session).repositories().cloned().collect()
 }
 
 fn recorded_sets(session: &Session) -> volumes_core::Records {

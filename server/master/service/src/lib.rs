@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 
 mod audit;
+mod backups;
 mod config;
 mod effects;
 mod election;
@@ -36,6 +37,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+pub use self::backups::Backups;
 pub use self::config::MasterConfig;
 pub use self::http::{Relay, terminal_route, visible};
 pub use self::joined_nodes::node_routes;

@@ -64,6 +64,20 @@ paths:
         "200":
           description: The cluster writes to the repository from now on.
           content: {application/json: {schema: {$ref: "#/components/schemas/Offsite"}}}
+  /ekiden/v1/recovery-key:
+    post:
+      operationId: fetchRecoveryKey
+      x-role: operator
+      summary: Returns the key that opens the masters' backups, and says which agents keep one.
+      responses:
+        "200":
+          description: The key, which no longer needs attention.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Recovery"}
+              example:
+                {recovery_key: 0f3a9-77c21-5be04-d8816-2a4cf-93e5b-60d17-c4e88,
+                 backups: {backup_ms: 1799066400123, hosts: [10.0.0.22, 10.0.0.23], problem: null}}
 components:
   schemas:
     Offsite:
@@ -93,7 +107,19 @@ components:
       required: [status, recovery_key]
       properties:
         status: {$ref: "#/components/schemas/Offsite"}
-        recovery_key: {type: [string, "null"], description: "A new key for the backups. No other answer has it."}
+        recovery_key: {type: [string, "null"], description: "The key, if the cluster had no repository or the key is new."}
+    Recovery:
+      type: object
+      required: [recovery_key, backups]
+      properties:
+        recovery_key: {type: string, description: "Opens the backups on agents, and those off site."}
+        backups:
+          type: object
+          required: [backup_ms, hosts, problem]
+          properties:
+            backup_ms: {type: [integer, "null"], description: "When the newest backup on agents was made, in milliseconds since 1970."}
+            hosts: {type: array, items: {type: string}, description: The machines that have it.}
+            problem: {type: [string, "null"], description: Why fewer machines than wanted have taken the latest attempt.}
     OffsiteConfirmation:
       type: object
       additionalProperties: false

@@ -1,13 +1,16 @@
 //! The off-site repository of a cluster: where it is, the masters' backups there, and the rehearsal of a restored cluster.
+//! The same recovery key opens the backups that agents keep.
 //!
 //! Every master reads the record from its replica. The Mesos leader changes it, and makes the backups.
 //!
-//! Invariants: the recovery key leaves the masters only in the answer that makes it. A rehearsal writes nothing there.
+//! Invariants: the recovery key leaves the masters only in an answer to an operator. A rehearsal writes nothing there.
 
 mod http;
 mod key;
 mod record;
+mod recovery;
 mod repository;
+mod sealed;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -29,7 +32,9 @@ use self::http::Refusal;
 pub use self::key::RecoveryKey;
 use self::record::Record;
 pub use self::record::{rehearse, rehearse_with, status};
+pub use self::recovery::KeyRecord;
 pub use self::repository::{Backup, Repository};
+pub use self::sealed::{AuthorityFiles, SealedBackup};
 use crate::ApiError;
 use crate::writer::{Writer, own_fence};
 
@@ -50,6 +55,8 @@ struct Shared {
     secret: Option<Arc<ClusterSecret>>,
     /// Whoever changes the record holds this from the time of reading it.
     stage: Mutex<PathBuf>,
+    /// The same for the record of the key. It is taken after `stage`, which restic can hold up for minutes.
+    key_turn: Mutex<()>,
     writer: Writer,
 }
 
@@ -67,7 +74,14 @@ impl Offsite {
     ) -> Self {
         let (session, cluster, stage) =
             (node.session(), node.cluster(), Mutex::new(work_dir.join(STAGE)));
-        Self(Arc::new(Shared { session, cluster, secret, stage, writer: Writer::default() }))
+        Self(Arc::new(Shared {
+            session,
+            cluster,
+            secret,
+            stage,
+            key_turn: Mutex::default(),
+            writer: Writer::default(),
+        }))
     }
 
     /// What agents need for the snapshots of volumes.
@@ -132,20 +146,23 @@ impl Offsite {
             .map(|it| it.remote.variables.clone());
         let variables =
             new.environment.map(|it| Vec::from_iter(it.0)).or(stored).unwrap_or_default();
-        let key = old.filter(|_| !new.new_key).map(|it| it.key);
-        let is_new = key.is_none();
-        let repository = Repository {
-            remote: Remote { location, variables },
-            key: key.unwrap_or_else(RecoveryKey::random),
-        };
+        let _key_turn = self.0.key_turn.lock().await;
+        let (mut key, mut key_record) = self.key()?;
+        if new.new_key {
+            key = RecoveryKey::random();
+            key_record = self.key_record(&key, true)?;
+        }
+        let is_shown = new.new_key || old.is_none();
+        key_record.is_fetched |= is_shown;
+        let repository = Repository { remote: Remote { location, variables }, key };
         host::restic::check_remote(&repository.remote).map_err(Refusal::Invalid)?;
         let secret = self.secret()?;
         let made_at = self.store(&repository, &stage, true).await.map_err(Refusal::Unusable)?;
         let record = Record::new(&repository, secret, every_seconds, made_at);
-        self.write(record.put()).await?;
+        self.write(vec![record.put(), key_record.put()]).await?;
         Ok(Accepted {
             status: record.status,
-            recovery_key: is_new.then(|| Secret(repository.key.text().to_owned())),
+            recovery_key: is_shown.then(|| Secret(repository.key.text().to_owned())),
         })
     }
 
@@ -157,7 +174,7 @@ impl Offsite {
         record.status.backup_ms =
             stored.as_ref().map_or(record.status.backup_ms, |it| it.as_millis());
         record.status.problem = stored.as_ref().err().map(|it| format!("{it:#}"));
-        self.write(record.put()).await?;
+        self.write(vec![record.put()]).await?;
         stored.map_err(Refusal::Failed)?;
         Ok(record.status)
     }
@@ -177,7 +194,7 @@ impl Offsite {
                     return Err(Refusal::Alive(newest).into());
                 }
             }
-            self.write(record.put()).await?;
+            self.write(vec![record.put()]).await?;
         }
         Ok(record.status)
     }
@@ -185,7 +202,10 @@ impl Offsite {
     async fn switch_off(&self) -> Result<(), ApiError> {
         let _stage = self.writing().await?;
         self.record()?;
-        self.write(RecordWrite::delete(record::PATH)).await
+        // The key may be stored nowhere else yet.
+        let _key_turn = self.0.key_turn.lock().await;
+        let key = self.key().ok().map(|(_, it)| it.put());
+        self.write(key.into_iter().chain([RecordWrite::delete(record::PATH)]).collect()).await
     }
 
     async fn store(
@@ -194,9 +214,14 @@ impl Offsite {
         stage: &Path,
         may_create: bool,
     ) -> anyhow::Result<Timestamp> {
-        let (made_at, secret) = (Clock.wall(), ClusterSecret::from_bytes(self.secret()?.bytes()));
-        let backup = Backup { made_at, state: self.0.cluster.backup().await?, secret };
+        let backup = self.backup().await?;
+        let made_at = backup.made_at;
         Box::pin(repository.store(backup, stage, may_create)).await.map(|()| made_at)
+    }
+
+    async fn backup(&self) -> anyhow::Result<Backup> {
+        let (made_at, secret) = (Clock.wall(), ClusterSecret::from_bytes(self.secret()?.bytes()));
+        Ok(Backup { made_at, state: self.0.cluster.backup().await?, secret })
     }
 
     /// The turn to write to the repository.
@@ -204,12 +229,8 @@ impl Offsite {
         if self.is_rehearsal() { Err(Refusal::Rehearsal) } else { Ok(self.0.stage.lock().await) }
     }
 
-    async fn write(&self, write: RecordWrite) -> Result<(), ApiError> {
-        self.0
-            .writer
-            .change(&self.0.session, Election::Mesos, async { Ok(vec![write]) })
-            .await
-            .map(drop)
+    async fn write(&self, writes: Vec<RecordWrite>) -> Result<(), ApiError> {
+        self.0.writer.change(&self.0.session, Election::Mesos, async { Ok(writes) }).await.map(drop)
     }
 
     fn record(&self) -> Result<Record, Refusal> {

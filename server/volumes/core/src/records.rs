@@ -164,6 +164,11 @@ impl Records {
         all.filter(|it| it.is_offsite()).map(|it| &it.id)
     }
 
+    /// The names of all repositories.
+    pub fn repositories(&self) -> impl Iterator<Item = &String> {
+        self.sets.iter().flat_map(|it| it.copies.all_series()).map(|it| &it.id)
+    }
+
     /// Adds a record, if it is one of volumes.
     ///
     /// # Errors

@@ -3,6 +3,7 @@
 //! Every master does this itself, with the address from its replica of the agent's record. So a session does not depend
 //! on which master leads. The agent learns who the client is, decides what it may do, and has its calls audited.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
@@ -10,7 +11,7 @@ use std::{fmt, io};
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::request::Parts;
-use axum::http::{self, HeaderMap, StatusCode};
+use axum::http::{self, HeaderMap, Method, StatusCode};
 use axum::response::Response;
 use coordination::Session;
 use host::address::authority;
@@ -22,7 +23,9 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use web::auth::{Accounts, Login, Revocation};
+use web::offsite::SealedBackup;
 use web::operator::transport::Rejection;
+use wire::offsite::AGENT_PATH;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a call under way checks that its agent is still a member. The connection to a dead machine stays open.
@@ -77,6 +80,24 @@ impl Relay {
     pub(super) async fn state(&self, agent: &AgentId) -> Result<Response, Rejection> {
         let login = self.accounts.clone().map(Login::Ticket);
         self.send(agent, login, Request::get("/state").body(Body::empty())).await
+    }
+
+    /// Has the agent store a backup of the masters, or delete those of its key. The master is at `from`.
+    pub(crate) async fn backup(
+        &self,
+        agent: &AgentId,
+        from: IpAddr,
+        method: Method,
+        backup: &SealedBackup,
+    ) -> Result<Response, Rejection> {
+        let id = utf8_percent_encode(agent.as_str(), NON_ALPHANUMERIC);
+        let body =
+            if method == Method::PUT { backup.content.clone().into() } else { Body::empty() };
+        let request = Request::builder()
+            .method(method)
+            .uri(format!("{AGENT_PATH}?agent_id={id}&name={}", backup.name));
+        let login = self.accounts.clone().map(|accounts| Login::of_master_at(accounts, from));
+        self.send(agent, login, request.body(body)).await
     }
 
     /// Resolves when a call must not go on.

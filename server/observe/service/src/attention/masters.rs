@@ -2,6 +2,7 @@
 
 use observe_core::attention::full_disk;
 use tokio::sync::watch;
+use web::offsite::KeyRecord;
 use wire::attention::{Cause, Concern, Fix, Leader, NEARLY_FULL, Severity, Subject};
 use wire::members::{Member, Role};
 
@@ -14,14 +15,16 @@ pub struct Masters {
 }
 
 impl Masters {
-    /// Masters that are down or whose disk is full, and the state of their off-site backups.
+    /// Masters that are down or whose disk is full, and the state of their backups.
     pub fn concerns(&self) -> Vec<Concern> {
         let members = driver::members::describe(&self.cluster);
         let leader = members.iter().find(|it| it.leads_mesos);
         let offsite = leader.zip(web::offsite::status(&self.cluster.state()));
+        let key = leader.zip(KeyRecord::read(&self.cluster.state()));
         of_members(&members)
             .into_iter()
             .chain(offsite.and_then(|(leader, it)| of_offsite(leader, it)))
+            .chain(key.and_then(|(leader, it)| of_key(leader, it)))
             .collect()
     }
 
@@ -64,6 +67,20 @@ fn of_offsite(leader: &Member, status: wire::offsite::Status) -> Option<Concern>
         raw,
         fixes: vec![Fix::Run { command: command.to_owned() }],
         ..Concern::new(Severity::Warning, subject(leader), cause)
+    })
+}
+
+fn of_key(leader: &Member, record: KeyRecord) -> Option<Concern> {
+    let (raw, command) = if record.is_fetched {
+        (record.backups.problem?, "ekiden agents list")
+    } else {
+        let raw = "nobody has fetched the recovery key, which opens the masters' backups on agents";
+        (raw.to_owned(), "ekiden offsite key > recovery.key")
+    };
+    Some(Concern {
+        raw: Some(raw),
+        fixes: vec![Fix::Run { command: command.to_owned() }],
+        ..Concern::new(Severity::Warning, subject(leader), Cause::BackupFailed)
     })
 }
 

@@ -32,6 +32,8 @@ pub enum Purpose<'a> {
     Joining(&'a str),
     /// The answer to the newcomer's request with this ciphertext.
     Answer(&'a str),
+    /// A backup of the masters that agents keep.
+    Backup,
 }
 
 impl Purpose<'_> {
@@ -44,6 +46,7 @@ impl Purpose<'_> {
             Self::Receiver(name) => format!("receiver {name}"),
             Self::Joining(path) => format!("joining {path}"),
             Self::Answer(request) => format!("answer {request}"),
+            Self::Backup => "backup".to_owned(),
         })
     }
 }
@@ -68,8 +71,12 @@ impl Seal {
 
     /// Encrypts and authenticates a value.
     pub fn close(&self, purpose: Purpose<'_>, value: &impl Serialize) -> Vec<u8> {
+        self.close_bytes(purpose, serde_json::to_vec(value).expect("wire types serialize"))
+    }
+
+    /// The same for bytes.
+    pub fn close_bytes(&self, purpose: Purpose<'_>, mut text: Vec<u8>) -> Vec<u8> {
         let nonce: [u8; NONCE_LEN] = rand::random();
-        let mut text = serde_json::to_vec(value).expect("wire types serialize");
         self.0
             .seal_in_place_append_tag(
                 Nonce::assume_unique_for_key(nonce),
@@ -83,9 +90,16 @@ impl Seal {
     /// Decrypts a value. Returns `None` if the ciphertext was altered, or if the value was encrypted with a different
     /// secret or for a different `purpose`.
     pub fn open<T: DeserializeOwned>(&self, purpose: Purpose<'_>, sealed: &[u8]) -> Option<T> {
+        serde_json::from_slice(&self.open_bytes(purpose, sealed)?).ok()
+    }
+
+    /// The same for bytes.
+    pub fn open_bytes(&self, purpose: Purpose<'_>, sealed: &[u8]) -> Option<Vec<u8>> {
         let (nonce, text) = sealed.split_first_chunk()?;
         let (nonce, mut text) = (Nonce::assume_unique_for_key(*nonce), text.to_vec());
-        serde_json::from_slice(self.0.open_in_place(nonce, purpose.label(), &mut text).ok()?).ok()
+        let length = self.0.open_in_place(nonce, purpose.label(), &mut text).ok()?.len();
+        text.truncate(length);
+        Some(text)
     }
 
     /// Like [`Self::close`], for a JSON body.

@@ -51,6 +51,14 @@ impl Login {
         Self::Delegated(accounts, Delegation { identity, client: gate::client(request) })
     }
 
+    /// The same with the rights of the cluster itself, for the master at `address`.
+    pub fn of_master_at(accounts: Accounts, address: std::net::IpAddr) -> Self {
+        Self::Delegated(
+            accounts,
+            Delegation { identity: super::Identity::Cluster, client: address },
+        )
+    }
+
     /// Reads a file that contains either a token, or a name and a password.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let text = settings_file::secret(path).map_err(anyhow::Error::msg)?;
@@ -71,21 +79,21 @@ impl Login {
 
     /// Adds the credentials to a request.
     pub fn sign<B>(&self, mut request: Request<B>) -> Request<B> {
-        if let Some(value) = self.value(request.uri()) {
+        if let Some(value) = self.value(request.method(), request.uri()) {
             request.headers_mut().insert(AUTHORIZATION, value);
         }
         request
     }
 
-    fn value(&self, uri: &Uri) -> Option<HeaderValue> {
+    fn value(&self, method: &Method, uri: &Uri) -> Option<HeaderValue> {
         match self {
             Self::None => None,
             Self::Fixed(value) => Some(value.clone()),
-            Self::File(path) => Self::read(path).ok()?.value(uri),
+            Self::File(path) => Self::read(path).ok()?.value(method, uri),
             Self::Master(accounts) => header("Bearer", &accounts.operator_token()?.0),
             Self::Ticket(accounts) => header("Bearer", &super::agents::ticket(accounts, uri)?),
             Self::Delegated(accounts, delegation) => {
-                let (request, now) = (request_line(&Method::POST, uri), Clock.wall().as_millis());
+                let (request, now) = (request_line(method, uri), Clock.wall().as_millis());
                 header("Bearer", &delegation.token(accounts, &request, now)?)
             }
         }

@@ -6,7 +6,9 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use http::StatusCode;
 use model::Timestamp;
-use wire::offsite::{Accepted, BACKUPS_PATH, CONFIRM_PATH, Confirmation, PATH, Settings, Status};
+use wire::offsite::{
+    Accepted, BACKUPS_PATH, CONFIRM_PATH, Confirmation, KEY_PATH, PATH, Recovery, Settings, Status,
+};
 
 use super::Offsite;
 use crate::ApiError;
@@ -80,6 +82,7 @@ impl Offsite {
             .route(PATH, get(show).put(set).delete(switch_off))
             .route(BACKUPS_PATH, post(back_up))
             .route(CONFIRM_PATH, post(confirm))
+            .route(KEY_PATH, post(fetch_key))
             .layer(DefaultBodyLimit::max(MAX_BODY))
             .with_state(self.clone())
     }
@@ -115,6 +118,11 @@ async fn switch_off(
 async fn back_up(offsite: State<Offsite>, caller: Extension<Caller>) -> Answer<Status> {
     admit(&caller, "BACK_UP_OFFSITE")?;
     offsite.back_up().await.map(Json)
+}
+
+async fn fetch_key(offsite: State<Offsite>, caller: Extension<Caller>) -> Answer<Recovery> {
+    admit(&caller, "FETCH_RECOVERY_KEY")?;
+    offsite.fetch_key().await.map(Json)
 }
 
 async fn confirm(

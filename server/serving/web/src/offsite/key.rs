@@ -1,11 +1,18 @@
 //! The recovery key, which people copy by hand.
 
+use std::path::Path;
 use std::str::FromStr;
 
+use anyhow::Context as _;
+use host::cluster_secret::ClusterSecret;
+use host::settings_file;
+use net::certificate::seal::Seal;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
 const DIGITS: usize = 40;
 const GROUP: usize = 5;
+const VARIABLE: &str = "EKIDEN_RECOVERY_KEY";
 
 /// 160 random bits.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,6 +25,23 @@ impl std::fmt::Debug for RecoveryKey {
 }
 
 impl RecoveryKey {
+    /// Reads the key from `file`, or without one from the environment.
+    ///
+    /// # Errors
+    /// If there is none, or it is no key.
+    pub fn read(file: Option<&Path>) -> anyhow::Result<Self> {
+        let text = match file {
+            Some(path) => settings_file::read(path)
+                .with_context(|| format!("cannot read {}", path.display()))?,
+            None => std::env::var(VARIABLE).ok().with_context(|| {
+                format!(
+                    "this needs the recovery key; name its file with --key-file, or set {VARIABLE}"
+                )
+            })?,
+        };
+        text.parse()
+    }
+
     pub(super) fn random() -> Self {
         let digits = rand::random::<[u8; DIGITS / 2]>().map(|it| format!("{it:02x}")).concat();
         Self::grouped(&Vec::from_iter(digits.chars()))
@@ -30,6 +54,12 @@ impl RecoveryKey {
     /// As it is shown, which is also restic's password.
     pub(super) fn text(&self) -> &str {
         &self.0
+    }
+
+    /// Encrypts the backups that agents keep.
+    pub(super) fn seal(&self) -> Seal {
+        let digest = Sha256::new_with_prefix("ekiden-recovery/1 ").chain_update(&self.0).finalize();
+        Seal::new(&ClusterSecret::from_bytes(digest.into()))
     }
 
     /// Each key has its own repository, so clusters can share a location.
@@ -45,7 +75,7 @@ impl FromStr for RecoveryKey {
         let digits = Vec::from_iter(text.to_lowercase().chars().filter(|it| it.is_alphanumeric()));
         anyhow::ensure!(
             digits.len() == DIGITS,
-            "a recovery key has {DIGITS} characters in groups of {GROUP}, and this one has {}; give the key that `ekiden offsite set` has printed",
+            "a recovery key has {DIGITS} characters in groups of {GROUP}, and this one has {}; give the key that `ekiden init` or `ekiden offsite key` has printed",
             digits.len()
         );
         match digits.iter().position(|it| !it.is_ascii_hexdigit()) {

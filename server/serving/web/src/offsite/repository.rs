@@ -5,10 +5,12 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use coordination::{Config, StateMachine};
+use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use host::{durable, restic};
-use model::Timestamp;
 use model::copying::Remote;
+use model::{RecordWrite, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt as _;
 
@@ -32,6 +34,31 @@ pub struct Backup {
     /// For [`coordination::restore`].
     pub state: Vec<u8>,
     pub secret: ClusterSecret,
+}
+
+impl Backup {
+    /// Fills the empty work directory of `config`, and returns the restored state.
+    ///
+    /// # Errors
+    /// If that has data, or cannot be written.
+    pub async fn restore(
+        &self,
+        config: &Config,
+        amend: impl FnOnce(&StateMachine) -> Vec<RecordWrite>,
+    ) -> Result<StateMachine> {
+        let (file, secret) = (config.data_dir.join(super::STAGE), config.data_dir.join(SECRET));
+        host::private::master_folder(&config.data_dir)?;
+        durable::replace(&file, &self.state, durable::PRIVATE)?;
+        let state = coordination::restore(&file, config, amend).await;
+        durable::remove_if_exists(&file)?;
+        let state = state?;
+        if std::fs::read(&secret).is_ok_and(|it| it != self.secret.bytes()) {
+            // It may be the only key to another cluster's snapshots.
+            std::fs::rename(&secret, secret.with_extension(Clock.wall().as_millis().to_string()))?;
+        }
+        durable::replace(&secret, &self.secret.bytes(), durable::PRIVATE)?;
+        Ok(state)
+    }
 }
 
 #[derive(Deserialize)]
