@@ -189,8 +189,7 @@ pub(crate) async fn is_kept_safe(shop: &Workshop, name: &str, password: &str) ->
         let all = shop.marathon().get(&format!("/ekiden/v1/volumes?app=/shop/{name}")).await?;
         let copies = &all["volumes"][0]["copies"];
         ensure!(
-            copies["protection"]["every_seconds"] == 86_400
-                && copies["latest"]["hosts"][0].is_string(),
+            copies["latest"]["is_manual"] == false && copies["latest"]["hosts"][0].is_string(),
             "{all}"
         );
         Ok(())
