@@ -212,6 +212,10 @@ async fn break_things(cluster: &Cluster, operator: &Operator<'_>) -> Result<()> 
     operator.create("/shop/web", &lost, json!({})).await?;
     cluster.idle().await?;
     operator.run("status --check").await?;
+    // An empty volume needs no snapshot, so a failure would not last.
+    for volume in std::fs::read_dir(cluster.data().join("agent-1/volumes/roles/marathon"))? {
+        std::fs::write(volume?.path().join("row"), "1")?;
+    }
     cluster.control("kill", "agent-2").await?;
     let crash = json!({"cmd": "echo 数据库拒绝连接 >&2; exit 3", "backoffSeconds": 1, "maxLaunchDelaySeconds": 2});
     operator.create("/shop/api", &staying, crash).await?;
