@@ -174,6 +174,9 @@ pub struct Wish {
     /// What the volumes had just before, if that has led to the snapshot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<Fingerprint>,
+    /// Whether launches wait for it, because they are going to change the volume's files.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub precedes_sync: bool,
 }
 
 /// A snapshot that exists.
@@ -306,6 +309,14 @@ impl Copies {
         self.series
             .as_ref()
             .is_some_and(|it| it.wanted.is_some() || it.is_pruning || it.reading.is_some())
+    }
+
+    /// Whether launches wait for a snapshot.
+    pub(crate) fn holds_up_sync(&self) -> bool {
+        self.series
+            .iter()
+            .flat_map(|it| it.wanted.iter().chain(&it.queued))
+            .any(|it| it.precedes_sync)
     }
 
     /// Whether the data is leaving its agent.

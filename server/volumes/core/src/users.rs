@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{AgentId, AppId, PathId, VolumePath};
-use run_spec::{Disk, Mount, Persistent, RunSpec, VersionedRunSpec};
+use run_spec::{Disk, Folder, Mount, Persistent, RunSpec, VersionedRunSpec};
 
 use crate::{Attachment, Inventory, Lifecycle, Owner, Presence, VolumeSet};
 
@@ -16,6 +16,8 @@ pub struct User {
     /// The earlier definitions with which tasks still run, or may start.
     pub earlier: Vec<Arc<VersionedRunSpec>>,
     pub is_job: bool,
+    /// The paths in its container at which a launch may change files although a program has written there.
+    pub synced: BTreeSet<String>,
     /// How many tasks wait to be launched.
     pub waiting: usize,
     pub tasks: Vec<(AgentId, Presence)>,
@@ -28,6 +30,18 @@ impl User {
 
     pub(crate) fn tasks_on(&self, agent: &AgentId) -> impl Iterator<Item = Presence> {
         self.tasks.iter().filter(move |(at, _)| at == agent).map(|(_, it)| *it)
+    }
+
+    /// The named volumes into which its next launch brings other files than one of `old` would have.
+    pub(crate) fn newly_synced(&self, old: &Self) -> Vec<VolumePath> {
+        let (Some(new), Some(old)) = (&self.definition, &old.definition) else { return Vec::new() };
+        let synced = Folder::all_of(&new.spec).filter(|it| self.synced.contains(it.container_path));
+        let changed = synced.filter(|new| {
+            Folder::all_of(&old.spec).all(|it| (&it.folder, it.tree) != (&new.folder, new.tree))
+        });
+        changed
+            .filter_map(|it| if let Folder::Volume(path) = it.folder { Some(path) } else { None })
+            .collect()
     }
 
     /// Whether it needs its volumes now.

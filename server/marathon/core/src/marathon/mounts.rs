@@ -47,6 +47,7 @@ impl Marathon {
             earlier.extend(own.map(|it| (it.version, Arc::clone(it))));
         }
         user.earlier = earlier.into_values().collect();
+        user.synced = definition.map(|it| self.state.synced_paths(&it.spec)).unwrap_or_default();
         for run in job.iter().flat_map(|it| it.active()) {
             user.waiting += usize::from(run.phase == Phase::Waiting);
             user.tasks.extend(run.attempts.last().filter(|it| it.end.is_none()).map(|it| {

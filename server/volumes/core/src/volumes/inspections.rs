@@ -296,7 +296,8 @@ impl Volumes {
         let waits = self.is_hearing()
             || (is_awaited(set) && (set.disk.written != Stamp::ZERO || may_answer(set)))
             || replaced.is_some_and(|it| is_awaited(it) && may_answer(it))
-            || self.awaits_lease(set);
+            || self.awaits_lease(set)
+            || set.copies.holds_up_sync();
         !waits && set.doubt().is_none()
     }
 

@@ -45,6 +45,7 @@ impl Volumes {
             .flat_map(|it| it.spec.mounts());
         let added = present.filter(|new| old.mounts().all(|it| it.name != new.name));
         let added = Vec::from_iter(added.filter_map(|it| self.inventory.owner_of(id, it)));
+        let synced = user.newly_synced(&old);
         self.index_user(id, &old, user);
         self.creation.due.extend(owners.iter().filter_map(|it| it.path().cloned()));
         for (had_task, set) in sets {
@@ -67,6 +68,7 @@ impl Volumes {
             }
         }
         added.iter().for_each(|it| self.protect_like_linked(it));
+        synced.iter().for_each(|it| self.save_before_sync(it));
     }
 
     fn index_user(&mut self, id: &AppId, old: &User, new: User) {

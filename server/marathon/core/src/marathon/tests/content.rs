@@ -36,7 +36,11 @@ fn site(root: Digest) -> RunSpec {
 }
 
 fn folder() -> RunSpec {
-    let volume = json!({"containerPath": "/srv", "hostPath": format!("volume:site@{TREE}"), "mode": "RW", "persistent": {"size": 10}});
+    folder_with(TREE)
+}
+
+fn folder_with(tree: Digest) -> RunSpec {
+    let volume = json!({"containerPath": "/srv", "hostPath": format!("volume:site@{tree}"), "mode": "RW", "persistent": {"size": 10}});
     mounting(1, volume, "")
 }
 
@@ -306,4 +310,35 @@ fn a_launch_has_the_policy_that_its_folder_has_now_also_in_a_rollback() {
     choose(&mut world, FolderPolicy::Keep);
     world.group("/shop", GroupChange::Version(first)).unwrap();
     assert!(synced_at_last_launch(&world).is_empty());
+}
+
+#[test]
+fn new_files_come_into_a_written_folder_only_after_a_snapshot() {
+    for (writes, policy, waits) in [
+        (Writes::Some, FolderPolicy::Sync, true),
+        (Writes::Some, FolderPolicy::Keep, false),
+        (Writes::NoneSoFar, FolderPolicy::Sync, false),
+    ] {
+        let (mut world, home, report) = World::with_folder(writes);
+        world.upload(NEWER);
+        world.store_reports(&home, report(writes));
+        let key = folders::key_of(&Folder::all_of(&folder()).next().unwrap().folder);
+        let (value, expected) = (Some(folders::encode(policy)), Expected::Any);
+        world.send_request(|request| {
+            Command::PutDocument(PutDocument { request, key, value, expected })
+        });
+        world.errands.upset = Some((
+            |it| matches!(it, model::copying::Order::Take { .. }),
+            model::copying::Status::Running(None),
+        ));
+        let launches = world.tasks.len();
+        world.put(folder_with(NEWER)).unwrap();
+        world.wait(60);
+        world.restart();
+        world.wait(60);
+        assert_eq!(world.tasks.len() == launches, waits, "{writes:?} {policy:?}");
+        world.errands.upset = None;
+        world.wait(60);
+        assert_eq!(world.tasks.len(), launches + 1);
+    }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use model::content::messages::{Seeded, Writes};
 use model::copying::{Fingerprint, Job, Order, Outcome, Room};
-use model::{AgentId, InstanceId, Instant, VolumeId};
+use model::{AgentId, InstanceId, Instant, VolumeId, VolumePath};
 use wire::volumes::Activity;
 
 use crate::copies::pacing::{SOON, Urgency};
@@ -68,6 +68,26 @@ impl Volumes {
         self.settle_given_up(agent, reported);
     }
 
+    /// Has a written folder copied before a deploy changes it. If that fails, the deploy goes on, and the failure needs attention.
+    pub(in crate::volumes) fn save_before_sync(&mut self, path: &VolumePath) {
+        let Some(set) = self.inventory.held_by(path).cloned() else { return };
+        let is_written = set.incarnation > 0 && !self.copying.automatic.is_unwritten(&set);
+        let is_wanted =
+            !self.inventory.protection_of(path).manual_only && !set.copies.holds_up_sync();
+        if is_written && is_wanted && self.can_copy(&set) {
+            self.wish_together(&set, |it| Wish {
+                precedes_sync: it.label == set.label,
+                ..Wish::default()
+            });
+        }
+    }
+
+    fn can_copy(&self, set: &VolumeSet) -> bool {
+        self.inspections.fitness(&set.agent).is_some_and(|it| it.obstacle.is_none())
+            && self.inventory.check_usable(set).is_ok()
+            && !self.inventory.only_reads(set)
+    }
+
     /// The size of `set`, if the snapshot that it waits for is an automatic one.
     pub(super) fn automatic_bytes(&self, set: &VolumeSet) -> Option<u64> {
         let wish = set.copies.series.as_ref()?.wanted.as_ref()?;
@@ -78,11 +98,7 @@ impl Volumes {
 
     /// Takes a step with a set that nothing else keeps busy. Returns whether it gets automatic snapshots.
     pub(super) fn advance_automatic(&mut self, set: &VolumeSet) -> bool {
-        let is_possible = self.inventory.protection_of(&set.owner).is_automatic()
-            && self.inspections.fitness(&set.agent).is_some_and(|it| it.obstacle.is_none())
-            && self.inventory.check_usable(set).is_ok()
-            && !self.inventory.only_reads(set);
-        if !is_possible {
+        if !(self.inventory.protection_of(&set.owner).is_automatic() && self.can_copy(set)) {
             self.copying.automatic.forget(&set.label);
             return false;
         }

@@ -124,7 +124,10 @@ impl Volumes {
         let wish = Wish { id: wish.id.max(series.last_id + 1), after_run, ..wish };
         if series.wanted.is_some() || series.reading.is_some() {
             // The snapshot under way may lack what was written just before this request.
-            series.queued = Some(wish);
+            let Wish { is_manual, precedes_sync, .. } = series.queued.take().unwrap_or_default();
+            let (is_manual, precedes_sync) =
+                (is_manual || wish.is_manual, precedes_sync || wish.precedes_sync);
+            series.queued = Some(Wish { is_manual, precedes_sync, ..wish });
         } else {
             (series.last_id, series.wanted, series.queued) = (wish.id, Some(wish), None);
         }
