@@ -295,6 +295,9 @@ pub enum Cause {
         size: f64,
         /// How much of that is in use.
         used_percent: u32,
+        /// Whether its agent has paused the instance, because it takes the room of other volumes.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_paused: bool,
     },
     /// An instance waits for the machine that has its volumes.
     VolumeLost {

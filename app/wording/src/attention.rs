@@ -165,6 +165,13 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
             let left = roughly(lang, expires_ms - now_ms);
             say!(lang, "expires in {left}", "将在 {left}后过期")
         }
+        Cause::VolumeNearlyFull { volume, is_paused: true, .. } => {
+            say!(
+                lang,
+                "is paused, because its volume {volume} is full",
+                "已被暂停，因为它的卷 {volume} 已满"
+            )
+        }
         Cause::VolumeNearlyFull { volume, used_percent, .. } => {
             say!(
                 lang,
@@ -301,6 +308,9 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             )
         }
         Cause::KeptFree { resource, amount, apps, .. } => kept_free(lang, *resource, *amount, apps),
+        Cause::VolumeNearlyFull { host, size, is_paused: true, .. } => {
+            volumes::paused(lang, host, *size)
+        }
         Cause::VolumeNearlyFull { host, size, .. } => volumes::nearly_full(lang, host, *size),
         Cause::VolumeLost { is_restoring: true, .. } => {
             say!(lang, "A snapshot is being restored.", "正在恢复快照。")

@@ -4,6 +4,7 @@ mod command_line;
 mod console;
 mod defaults;
 mod named;
+mod overflow;
 
 use std::time::Duration;
 

@@ -16,6 +16,15 @@ pub(super) fn nearly_full(lang: Lang, host: &str, size: f64) -> String {
     )
 }
 
+pub(super) fn paused(lang: Lang, host: &str, size: f64) -> String {
+    let size = mebibytes(size);
+    say!(
+        lang,
+        "It has {size} on {host}, and has grown into the room of other volumes. It goes on once it is larger, or that disk has more room.",
+        "它在 {host} 上预留了 {size}，现已占用其他卷的空间。扩大该卷或腾出磁盘空间后，它会继续运行。"
+    )
+}
+
 /// The warning about a writable `hostPath`, with its cures.
 pub fn may_leave(lang: Lang, path: &str) -> String {
     say!(

@@ -8,6 +8,7 @@ mod gateway;
 mod guarding;
 mod mirror;
 mod of_content;
+mod overflow;
 mod reading;
 mod repositories;
 mod restic;
@@ -90,10 +91,10 @@ impl Copier {
             (Arc::new(Repositories::open(disks.clone())), Workshops::new(work_dir));
         tracker.spawn(until_stopped(guarding, stop.clone()));
         tracker.spawn(until_stopped(
-            Arc::clone(&workshops).keep_tidy(snapshots, disks.clone()),
+            Arc::clone(&workshops).keep_tidy(snapshots.clone(), disks.clone()),
             stop.clone(),
         ));
-        Arc::new(Self {
+        let copier = Arc::new(Self {
             config: config.snapshots.clone(),
             address: host::address::authority(&config.advertised_ip.to_string(), config.port),
             warden,
@@ -106,9 +107,11 @@ impl Copier {
             background: Semaphore::new(MAX_BACKGROUND),
             pausing: tokio::sync::Mutex::default(),
             running: Mutex::default(),
-            tracker,
-            stop,
-        })
+            tracker: tracker.clone(),
+            stop: stop.clone(),
+        });
+        tracker.spawn(until_stopped(Box::pin(Arc::clone(&copier).guard_room(snapshots)), stop));
+        copier
     }
 
     /// Starts an errand, and reports its end.
@@ -137,9 +140,16 @@ impl Copier {
     pub(crate) fn inspect(self: &Arc<Self>, order: Inspect) {
         let copier = Arc::clone(self);
         self.tracker.spawn_blocking(move || {
+            let mut volumes =
+                crate::volumes::descriptions::inspect(&order, &copier.workshops.work_dir);
+            for (volume, (folder, _)) in volumes.iter_mut().zip(&order.volumes) {
+                let pressure = copier.disks.pressure.borrow();
+                (volume.used_bytes, volume.is_paused) =
+                    (pressure.used.get(folder).copied(), pressure.paused.contains(folder));
+            }
             let findings = Findings {
                 id: order.inspection.id,
-                volumes: crate::volumes::descriptions::inspect(&order, &copier.workshops.work_dir),
+                volumes,
                 has_streams: true,
                 fitness: Some(copier.fitness(!order.volumes.is_empty())),
                 repositories: copier.repositories.names(),

@@ -205,8 +205,7 @@ async fn recover_and_start(
     let disk = full_disk::report_use(work_dir.path().to_owned(), inbox.clone());
     tracker.spawn(until_stopped(disk, stop.clone()));
     let pressure = watch::Sender::default();
-    let disks =
-        room::Disks { work_dir: work_dir.path().to_owned(), pressure: pressure.subscribe() };
+    let disks = room::Disks { work_dir: work_dir.path().to_owned(), pressure: pressure.clone() };
     let bounds =
         output_bounds::run(config.output_bounds, talkers, snapshot.clone(), pressure.clone());
     tracker.spawn(until_stopped(bounds, stop.clone()));

@@ -5,12 +5,14 @@
 
 mod plan;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use agent_core::container::Kind;
+use agent_core::holdings::Folder;
 use agent_core::{Executor, Snapshot};
 use containerizer::Process;
 use tokio::sync::watch;
@@ -33,12 +35,16 @@ pub struct OutputBounds {
     pub commands: [Option<u64>; 2],
 }
 
-/// What the watcher and the sampling tell each other.
+/// What those who watch the disk and the sampling tell each other.
 #[derive(Debug, Default)]
 pub(crate) struct Pressure {
     /// The bytes that volumes on this disk have reserved, and do not use yet.
     /// `None` until they have been measured.
     pub(crate) reserved: Option<u64>,
+    /// The bytes that each volume took when it was last measured.
+    pub(crate) used: BTreeMap<Folder, u64>,
+    /// The volumes whose users are paused for lack of room.
+    pub(crate) paused: BTreeSet<Folder>,
     squeezed: Option<(String, Instant)>,
 }
 

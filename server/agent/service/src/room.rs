@@ -1,12 +1,15 @@
 //! How much of a disk may be used for what. All sizes are in bytes.
 //!
-//! From the roomiest disk to the fullest: automatic snapshots stop, their older copies go, the output of tasks is cut, and
-//! the last copies go.
+//! From the roomiest disk to the fullest: automatic snapshots stop, their older copies go, the output of tasks is cut,
+//! the last copies go, and a task that writes beyond the size of its volume is paused.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use agent_core::Snapshot;
+use agent_core::holdings::Folder;
 use anyhow::ensure;
 use model::copying::Room;
 use tokio::sync::watch;
@@ -48,13 +51,23 @@ impl Disk {
     }
 
     pub(crate) fn room(self) -> Room {
-        if self.free < (self.size / 20).max(self.reserved + self.margin()) {
+        if self.free < self.size / 20 || !self.has_reserved_room() {
             Room::Exhausted
         } else if self.free < self.size / 20 * 3 || self.shortfall() > 0 {
             Room::Short
         } else {
             Room::Ample
         }
+    }
+
+    /// Whether the volumes can grow to their sizes, with a margin.
+    pub(crate) fn has_reserved_room(self) -> bool {
+        self.free >= self.reserved + self.margin()
+    }
+
+    /// Whether half of that margin is gone too, in which the copies had their time to go.
+    pub(crate) fn is_reserved_room_at_stake(self) -> bool {
+        self.reserved > 0 && self.free < self.reserved + self.margin() / 2
     }
 
     pub(crate) fn has_filled_since(self, free: u64) -> bool {
@@ -71,7 +84,7 @@ impl Disk {
 #[derive(Debug, Clone)]
 pub(crate) struct Disks {
     pub(crate) work_dir: PathBuf,
-    pub(crate) pressure: watch::Receiver<Pressure>,
+    pub(crate) pressure: watch::Sender<Pressure>,
 }
 
 impl Disks {
@@ -97,6 +110,23 @@ impl Disks {
         );
         Ok(())
     }
+}
+
+/// The volumes on the disk of the work directory, each with its size.
+pub(crate) fn sized_volumes(Snapshot { holdings, settings, .. }: &Snapshot) -> Vec<(Folder, u64)> {
+    let Ok(total) = holdings.total(&settings.description.info.resources) else { return Vec::new() };
+    let sized =
+        total.volumes().filter(|(kind, _)| kind.source().is_none()).filter_map(|(kind, _)| {
+            let mebibytes =
+                crate::sampling::whole(total.filter(|it| it == kind).scalar("disk").to_f64())?;
+            Some((holdings.folder(kind)?.clone(), mebibytes << 20))
+        });
+    sized.collect()
+}
+
+/// The bytes into which `volumes` may still grow. One that has not been measured counts as empty.
+pub(crate) fn unused(volumes: &[(Folder, u64)], used: &BTreeMap<Folder, u64>) -> u64 {
+    volumes.iter().map(|(it, size)| size.saturating_sub(used.get(it).copied().unwrap_or(0))).sum()
 }
 
 /// Copies may not take the last of a disk, which the tasks and the journal need: 5 %, or 1 GiB if that is less.
@@ -141,5 +171,16 @@ mod tests {
         let rooms = [15, 14, 5, 4].map(|free| disk(free, 0).room());
         assert_eq!(rooms, [Room::Ample, Room::Short, Room::Short, Room::Exhausted]);
         assert_eq!([41, 40].map(|free| disk(free, 40).room()), [Room::Ample, Room::Exhausted]);
+    }
+
+    #[test]
+    fn the_copies_go_before_a_task_is_paused() {
+        let with = |more: u64| Disk { free: (40 << 30) + (more << 20), ..disk(0, 40) };
+        let outcome = |disk: Disk| (disk.room(), disk.is_reserved_room_at_stake());
+        assert_eq!(
+            [600, 500].map(|it| outcome(with(it))),
+            [(Room::Exhausted, false), (Room::Exhausted, true)]
+        );
+        assert!(!disk(0, 0).is_reserved_room_at_stake());
     }
 }

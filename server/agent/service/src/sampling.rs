@@ -3,12 +3,13 @@
 //! The kernel's counters only grow, so CPU and traffic are differences between two readings. A container's first report
 //! lacks them.
 
-mod sizes;
+pub(crate) mod sizes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use agent_core::container::ContainerName;
+use agent_core::holdings::Folder;
 use agent_core::{Command, Executor, Snapshot};
 use containerizer::{Meter, Usage, machine_traffic};
 use host::clock::Clock;
@@ -21,6 +22,7 @@ use self::sizes::Sizes;
 use crate::http::executors::allocated;
 use crate::http::usage::running;
 use crate::output_bounds::Pressure;
+use crate::room;
 
 /// The counters at one moment.
 #[derive(Default)]
@@ -54,11 +56,12 @@ pub(super) async fn run(
             sizes.advance(
                 running(&snapshot).map(|it| &it.sandbox).chain(&volumes).map(String::as_str),
             );
-            (report(&snapshot, &before, &now, &sizes), reserved(&snapshot, &sizes), now, sizes)
+            (report(&snapshot, &before, &now, &sizes), used(&snapshot, &sizes), now, sizes)
         });
-        let Ok((mut report, reserved, now, advanced)) = sampling.await else { return };
-        pressure
-            .send_modify(|it| (it.reserved, report.noisy_task) = (Some(reserved), it.noisy_task()));
+        let Ok((mut report, (used, reserved), now, advanced)) = sampling.await else { return };
+        pressure.send_modify(|it| {
+            (it.used, it.reserved, report.noisy_task) = (used, Some(reserved), it.noisy_task());
+        });
         (before, sizes) = (now, advanced);
         if inbox.send(Command::UseMeasured(report)).await.is_err() {
             return;
@@ -97,17 +100,13 @@ fn report(snapshot: &Snapshot, before: &Reading, now: &Reading, sizes: &Sizes) -
     }
 }
 
-/// The bytes into which the volumes in the work directory may still grow.
-fn reserved(Snapshot { holdings, settings, .. }: &Snapshot, sizes: &Sizes) -> u64 {
-    let Ok(total) = holdings.total(&settings.description.info.resources) else { return 0 };
-    let unused =
-        total.volumes().filter(|(kind, _)| kind.source().is_none()).filter_map(|(kind, _)| {
-            let size = whole(total.filter(|it| it == kind).scalar("disk").to_f64())? << 20;
-            size.checked_sub(
-                sizes.of(&holdings.folder(kind)?.path(&settings.work_dir)).unwrap_or(0),
-            )
-        });
-    unused.sum()
+/// What each volume takes, and the bytes into which those in the work directory may still grow.
+fn used(snapshot: &Snapshot, sizes: &Sizes) -> (BTreeMap<Folder, u64>, u64) {
+    let measured =
+        |it: &Folder| Some((it.clone(), sizes.of(&it.path(&snapshot.settings.work_dir))?));
+    let used = snapshot.holdings.folders.values().filter_map(measured).collect();
+    let reserved = room::unused(&room::sized_volumes(snapshot), &used);
+    (used, reserved)
 }
 
 /// The thousandths of a CPU, and the traffic, between two readings of a container.
@@ -151,7 +150,7 @@ fn bounds(snapshot: &Snapshot, executor: &Executor) -> [Amounts; 2] {
 
 /// `None` for no limit, and for the rate of a counter that was reset or read while the clock was set back.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is checked first")]
-fn whole(value: f64) -> Option<u64> {
+pub(crate) fn whole(value: f64) -> Option<u64> {
     (value.is_finite() && value >= 0.0).then(|| value.round() as u64)
 }
 

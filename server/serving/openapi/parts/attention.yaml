@@ -125,6 +125,7 @@ components:
         used_percent: {type: integer, description: "`disk_nearly_full`, `volume_nearly_full`: how much is in use."}
         volume: {type: [string, "null"], description: "`volume_nearly_full`: the volume's name. `volume_left_over`: its id."}
         size: {type: number, description: "`volume_nearly_full`: the volume's size in MiB."}
+        is_paused: {type: boolean, description: "`volume_nearly_full`: whether the agent has paused the instance for lack of room."}
         host: {type: string, description: "`volume_…`, `copy_failed`, `moving`: the host name of the volume's agent."}
         snapshot_ms:
           description: "`volume_lost`, `volume_left_over`, `snapshot_overdue`: when the snapshot in question was taken."

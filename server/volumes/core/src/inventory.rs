@@ -6,7 +6,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use matching::RejectReason;
 use matching::offer::Offer;
-use model::{AgentId, AppId, InstanceId, PathId, Scalar, VolumePath};
+use model::{AgentId, AppId, InstanceId, PathId, Scalar, VolumeId, VolumePath};
 use run_spec::RunSpec;
 use wire::volumes::{NEVER_MS, Protection, State};
 
@@ -44,6 +44,8 @@ pub struct Inventory {
     pub exports: OrdMap<InstanceId, Export>,
     /// `host:port` of the agents that can import and export.
     pub addresses: OrdMap<AgentId, String>,
+    /// The volumes whose users their agents have paused for lack of room.
+    pub paused: OrdSet<VolumeId>,
     /// Why each of these agents cannot copy its volumes.
     pub obstacles: OrdMap<AgentId, String>,
     /// Whether the cluster has an off-site repository.
@@ -57,7 +59,7 @@ pub struct Inventory {
 pub struct Export {
     /// Its name at the agent.
     pub stream: String,
-    pub(crate) volume: model::VolumeId,
+    pub(crate) volume: VolumeId,
     /// `None` while it is being made.
     pub outcome: Option<Result<(), String>>,
 }

@@ -70,6 +70,9 @@ pub struct VolumeSet {
     /// Whether it is kept because it had no writes, and its name has gone on elsewhere without it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_given_up: bool,
+    /// False for a set from before 0.33.0, whose size meant little, until that has been raised to what it uses.
+    #[serde(default)]
+    pub has_firm_size: bool,
 }
 
 /// Whether a set belongs to its app.
@@ -109,6 +112,7 @@ impl VolumeSet {
             descent: Descent::default(),
             disk: Disk::default(),
             is_given_up: false,
+            has_firm_size: true,
         }
     }
 

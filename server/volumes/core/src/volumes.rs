@@ -12,6 +12,7 @@ mod mounting;
 mod renaming;
 mod requests;
 mod room;
+mod sizing;
 mod spreading;
 mod succession;
 mod tying;

@@ -133,7 +133,15 @@ impl Agent {
             let (size, source) = (all.filter(|it| it == kind).disk(), kind.source().cloned());
             Some((
                 folder.clone(),
-                OnDisk { id: volume.id.clone(), size, source, is_missing: false, note: None },
+                OnDisk {
+                    id: volume.id.clone(),
+                    size,
+                    source,
+                    is_missing: false,
+                    note: None,
+                    used_bytes: None,
+                    is_paused: false,
+                },
             ))
         });
         let (framework, volumes) = (framework.clone(), volumes.collect());

@@ -283,8 +283,8 @@ mod tests {
 
     /// On a disk on which volumes may still grow by `reserved` bytes.
     fn open(work_dir: &Path, reserved: u64) -> Repositories {
-        let (sender, pressure) = tokio::sync::watch::channel(Pressure::default());
-        sender.send_modify(|it| it.reserved = Some(reserved));
+        let pressure = tokio::sync::watch::Sender::new(Pressure::default());
+        pressure.send_modify(|it| it.reserved = Some(reserved));
         Repositories::open(Disks { work_dir: work_dir.to_owned(), pressure })
     }
 

@@ -48,6 +48,13 @@ impl Sizes {
     }
 }
 
+/// The bytes that `folder` takes now, however long it takes to count them.
+pub(crate) fn count_at_once(folder: &str) -> u64 {
+    let mut count = Count::default();
+    count.advance(folder, usize::MAX);
+    count.complete.unwrap_or(0)
+}
+
 impl Count {
     /// Returns how many of `files` it has not needed.
     fn advance(&mut self, sandbox: &str, files: usize) -> usize {

@@ -114,6 +114,12 @@ pub struct OnDisk {
     pub is_missing: bool,
     /// Its note, which is synced.
     pub note: Option<Note>,
+    /// What its files took when they were last measured.
+    #[serde(default)]
+    pub used_bytes: Option<u64>,
+    /// Whether its users are paused, because it has grown into the room that other volumes have reserved.
+    #[serde(default)]
+    pub is_paused: bool,
 }
 
 impl OnDisk {

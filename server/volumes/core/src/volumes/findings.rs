@@ -14,7 +14,7 @@ use crate::copies::{Lease, Series};
 use crate::disk::Description;
 use crate::{Attachment, Descent, Disk, Dissent, Effect, Fault, LocalVolume, VolumeSet, Volumes};
 
-type Found<'a> = BTreeMap<&'a VolumeId, &'a OnDisk>;
+pub(super) type Found<'a> = BTreeMap<&'a VolumeId, &'a OnDisk>;
 
 impl Volumes {
     /// `asked` has the sets that the agent should have had when the inspection was sent.
@@ -38,6 +38,7 @@ impl Volumes {
             }
         }
         self.note_repositories(agent, findings);
+        self.note_use(agent, &found);
     }
 
     /// Makes a record for a set that has none. The next inspection fills it in.
@@ -72,6 +73,7 @@ impl Volumes {
             descent: Descent::default(),
             disk: Disk { is_unheard: true, ..Disk::default() },
             is_given_up: false,
+            has_firm_size: false,
         });
         self.survey();
     }

@@ -25,6 +25,8 @@ pub(super) struct Disks {
     pub(super) is_rehearsal: bool,
     notes: BTreeMap<String, BTreeMap<VolumeId, Note>>,
     unmounted: BTreeSet<&'static str>,
+    /// What every volume takes.
+    pub(super) used_bytes: Option<u64>,
     /// Of the agents that lack something.
     pub(super) fitness: BTreeMap<&'static str, Fitness>,
 }
@@ -33,6 +35,7 @@ impl World {
     pub(super) fn inspect(&mut self, agent: &AgentId, inspection: &Inspection) -> Findings {
         let (total, disks) = (self.total_of(agent.as_str()).clone(), &mut self.errands.disks);
         let is_missing = disks.unmounted.contains(agent.as_str());
+        let used_bytes = disks.used_bytes;
         let notes = disks.notes.entry(agent.to_string()).or_default();
         for write in &inspection.writes {
             if !is_missing && write.replaces(notes.get(&write.volume)) {
@@ -44,7 +47,15 @@ impl World {
                 total.filter(|it| it == kind).disk(),
                 notes.get(&it.id).filter(|_| !is_missing).cloned(),
             );
-            OnDisk { id: it.id.clone(), size, source: None, is_missing, note }
+            OnDisk {
+                id: it.id.clone(),
+                size,
+                source: None,
+                is_missing,
+                note,
+                used_bytes,
+                is_paused: false,
+            }
         });
         let (volumes, place) = (volumes.collect(), Place::Agent(agent.to_string()));
         let held =

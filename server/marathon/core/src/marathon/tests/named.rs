@@ -344,3 +344,18 @@ fn a_service_mounts_a_volume_by_its_id_and_down_leaves_that() {
     down(&mut world, "/shop");
     assert_eq!(world.uuids(&["data"]), data);
 }
+
+#[test]
+fn a_volume_from_before_the_upgrade_gets_the_size_that_it_uses_once() {
+    let mut world = World::with_shop(Protection::default());
+    let old = volumes_core::VolumeSet { has_firm_size: false, ..(*world.named("data")).clone() };
+    let record =
+        world.records.iter_mut().find(|(path, _)| path.ends_with(old.label.as_str())).unwrap();
+    *record.1 = model::stored::to_record(&old).into();
+    world.restart();
+    for used in [150, 200] {
+        world.errands.disks.used_bytes = Some(used << 20);
+        world.wait(70);
+        assert_eq!(["data", "log"].map(|it| world.named(it).whole_size()), [150, 100]);
+    }
+}

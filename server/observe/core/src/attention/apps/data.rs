@@ -6,7 +6,7 @@ use marathon_core::Snapshot;
 use marathon_core::queue::{QueueEntry, RejectReason};
 use marathon_core::snapshot::App;
 use model::AgentId;
-use volumes_core::{Lifecycle, VolumeSet};
+use volumes_core::{Lifecycle, LocalVolume, VolumeSet};
 use wire::attention::{Cause, Concern, Fix, NEARLY_FULL, Severity, Shortage};
 
 use super::{Diagnosis, subject};
@@ -24,7 +24,7 @@ fn kept(snapshot: &Snapshot) -> Kept<'_> {
 }
 
 impl Diagnosis<'_> {
-    /// The fullest of the app's volumes, if it is nearly full.
+    /// The fullest of the app's volumes, if it is nearly full. One whose users are paused comes first.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -36,8 +36,10 @@ impl Diagnosis<'_> {
         let all = all.filter_map(|(home, it)| {
             Some(((100.0 * measured.of(it)? / it.size.to_f64()) as u32, home, it))
         });
-        let (used_percent, home, volume) =
-            all.max_by_key(|it| it.0).filter(|it| it.0 >= NEARLY_FULL)?;
+        let is_paused = |it: &LocalVolume| self.snapshot.volumes.paused.contains(&it.id);
+        let fullest = all.max_by_key(|it| (is_paused(it.2), it.0));
+        let (used_percent, home, volume) = fullest.filter(|it| it.0 >= NEARLY_FULL)?;
+        let is_paused = is_paused(volume);
         let (name, size) = (volume.name.clone(), volume.size.to_f64());
         let to = (size as u32).saturating_mul(2 * used_percent.div_ceil(150));
         let can_grow = volume.source.as_ref().is_none_or(|it| !it.is_mount);
@@ -47,8 +49,10 @@ impl Diagnosis<'_> {
             host: home.host.to_string(),
             size,
             used_percent,
+            is_paused,
         };
-        Some(Concern { fixes, ..Concern::new(Severity::Warning, subject(app), cause) })
+        let severity = if is_paused { Severity::Critical } else { Severity::Warning };
+        Some(Concern { fixes, ..Concern::new(severity, subject(app), cause) })
     }
 
     pub fn movable(&self, app: &App) -> Option<Concern> {
