@@ -14,6 +14,8 @@ pub struct Transfer {
     pub is_single: bool,
     /// The named volumes that have to be made on the machine of that data, with their sizes in MiB.
     pub volumes: Vec<(VolumePath, u32)>,
+    /// The names of the volumes that have to be made for each instance, on the machine of its data.
+    pub own: Vec<String>,
 }
 
 impl Transfer {
@@ -26,7 +28,8 @@ impl Transfer {
         let unplaced = new.mounts().filter(|_| !present.has_mounts());
         let volumes =
             unplaced.filter_map(|it| Some((it.path(&app)?, it.demand.as_ref()?.size))).collect();
-        (!paths.is_empty()).then_some(Self { app, paths, is_single, volumes })
+        let own = new.own_copies().map(|it| it.name.clone()).collect();
+        (!paths.is_empty()).then_some(Self { app, paths, is_single, volumes, own })
     }
 }
 

@@ -104,9 +104,9 @@ pub struct Gap {
 pub struct Tie {
     pub app: String,
     pub host: String,
-    /// The path of a named volume that is not known to be unwritten; `None` for own copies.
+    /// The path of a named volume that is not known to be unwritten; `None` for the own volumes of instances.
     pub volume: Option<String>,
-    /// Where own copies are on the machine.
+    /// Where the folders of instances are on the machine, if they have yet to become volumes.
     pub folder: Option<String>,
 }
 
@@ -187,7 +187,7 @@ pub struct Compare {
 pub struct Comparisons {
     /// `None` until somebody has chosen.
     pub policy: Option<FolderPolicy>,
-    /// One for each machine on which a program has written to the folder.
+    /// One for each volume in which a program has written to the folder.
     pub written: Vec<Comparison>,
 }
 

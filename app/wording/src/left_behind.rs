@@ -45,8 +45,8 @@ fn reason(lang: Lang, obstacle: Obstacle) -> String {
     match obstacle {
         Obstacle::OwnCopies => say!(
             lang,
-            "Each replica has a copy of its own, which no other mount can take over; to share data, mount a volume by its name.",
-            "每个副本都有自己的一份数据，其他挂载无法接管；如需共享数据，请按名称挂载卷。"
+            "Each replica has data of its own, which this mount cannot take over; `ekiden volume list` shows it.",
+            "每个副本都有自己的数据，这个挂载无法接管；可用 `ekiden volume list` 查看。"
         ),
         Obstacle::ReadOnly => say!(
             lang,

@@ -1,5 +1,6 @@
 //! What the mounts of a project show each other, and what becomes of their data when they get other names.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -75,8 +76,43 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     let unknown = json!({"name": "db", "services": {"db": service(&["gone:/data"])}, "volumes": {"gone": {"external": true}}});
     let refusal = desk.refusal(&unknown).await?;
     ensure!(refusal.contains("ekiden volume import /db/name.gone --docker gone"), "{refusal}");
+    replicas_keep_their_own_folders(&desk).await?;
     a_drain_finds_a_write_that_was_not_reported(&desk).await?;
     cluster.stop().await
+}
+
+async fn replicas_keep_their_own_folders(desk: &Desk<'_>) -> Result<()> {
+    let queue = |name: &str| {
+        let mut service = service(&["./spool:/spool"]);
+        let line = "[ -e /spool/id ] || cat /proc/sys/kernel/random/uuid > /spool/id; echo has $(cat /spool/id /spool/page)";
+        service["command"][2] =
+            format!("trap exit TERM; {}; sleep 1000 & wait", line.replace('$', "$$")).into();
+        service["scale"] = 2.into();
+        json!({"name": "queue", "services": {name: service}})
+    };
+    let ids = async |app: &str, page: &str| {
+        until("both replicas have said what they have", Duration::from_secs(60), async || {
+            let printed = desk.cluster.manage(&["logs", app]).await?;
+            let ids = printed.lines().filter_map(|it| it.strip_suffix(page)?.split_once("has "));
+            let ids = BTreeSet::from_iter(ids.map(|(_, id)| id.to_owned()));
+            ensure!(ids.len() == 2, "{printed}");
+            Ok(ids)
+        })
+        .await
+    };
+    fs::create_dir(desk.folder.join("spool"))?;
+    fs::write(desk.folder.join("spool/page"), "one")?;
+    desk.deploy(&queue("old"), &[]).await?;
+    let first = ids("queue/old", "one").await?;
+    let listed = desk.cluster.manage(&["volume", "list", "/queue"]).await?;
+    ensure!(listed.contains("old.2~folder.spool"), "{listed}");
+
+    fs::write(desk.folder.join("spool/page"), "two")?;
+    let refusal = desk.refusal(&queue("old")).await?;
+    ensure!(refusal.contains("--sync"), "{refusal}");
+    desk.deploy(&queue("new"), &["--keep-data", "--force", "--sync", "./spool"]).await?;
+    ensure!(ids("queue/new", "two").await? == first);
+    desk.cluster.manage(&["down", "queue"]).await.map(drop)
 }
 
 async fn a_drain_finds_a_write_that_was_not_reported(desk: &Desk<'_>) -> Result<()> {

@@ -71,7 +71,7 @@ pub enum DataTransfer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Obstacle {
-    /// Before or after the change, each instance has a copy of its own.
+    /// Several instances have data of their own, and would get one volume; or the two kinds of volumes do not match.
     OwnCopies,
     /// The new mount shows only deployed files.
     ReadOnly,

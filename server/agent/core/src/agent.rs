@@ -207,6 +207,7 @@ impl Agent {
             Command::PortsTried(asker, answer) => self.ports_tried(&asker, answer),
             Command::ProbeRelayed(report) => Vec::from_iter(self.tell_keeper(&report)),
             Command::FromStore(framework, data) => self.send_report_of_store(&framework, data),
+            Command::FolderAdopted(name, folder) => Vec::from_iter(self.note_mount(name, folder)),
             Command::TimerFired(timer) => self.timer_fired(now, timer),
         }
     }

@@ -99,6 +99,8 @@ pub enum Command {
     ProbeRelayed(Report),
     /// The content store has a report for a framework.
     FromStore(FrameworkId, Bytes),
+    /// A running container has a folder that has become a volume.
+    FolderAdopted(ContainerName, Folder),
     /// A timer fired.
     TimerFired(Timer),
 }
@@ -138,6 +140,7 @@ impl Command {
             Self::PortsTried(..) => "PortsTried",
             Self::ProbeRelayed(_) => "ProbeRelayed",
             Self::FromStore(..) => "FromStore",
+            Self::FolderAdopted(..) => "FolderAdopted",
             Self::TimerFired(_) => "TimerFired",
         }
     }

@@ -3,7 +3,6 @@
 use model::content::{COPY_PREFIX, Digest, FILES_PREFIX};
 use model::docker::VOLUME_PREFIX;
 use model::protocol::OwnLabel;
-use model::standing::Standing;
 use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::volume::Mode;
 
@@ -32,41 +31,24 @@ pub enum Source {
     Files(Digest),
     /// The volume in this folder, once it is up to date with a tree.
     Volume(String, Digest),
-    /// A folder of the instance's own.
-    Copy {
-        /// The safe path of its app.
-        app: String,
-        /// What the app calls it.
-        name: String,
-        /// The number of the instance, with which its copies go.
-        number: Option<u32>,
-        /// Without one, the image fills it.
-        tree: Option<Digest>,
-    },
 }
 
 impl Source {
     /// The tree that it needs.
     #[must_use]
-    pub fn tree(&self) -> Option<Digest> {
+    pub fn tree(&self) -> Digest {
         match self {
-            Self::Files(tree) | Self::Volume(_, tree) => Some(*tree),
-            Self::Copy { tree, .. } => *tree,
+            Self::Files(tree) | Self::Volume(_, tree) => *tree,
         }
     }
 
     /// `None` for an ordinary host path. A named volume has its folder in the place of its id by now.
-    fn of(host_path: &str, number: Option<u32>) -> Option<Self> {
+    fn of(host_path: &str) -> Option<Self> {
         let (name, tree) = Digest::split(host_path);
         if let Some(folder) = name.strip_prefix(VOLUME_PREFIX) {
             return Some(Self::Volume(folder.to_owned(), tree?));
         }
-        let Some(copy) = name.strip_prefix(COPY_PREFIX) else {
-            return name.strip_prefix(FILES_PREFIX).and(tree).map(Self::Files);
-        };
-        let is_name = |it: &str| !matches!(it, "" | "." | "..") && !it.contains(['/', '\0']);
-        let (app, name) = copy.split_once('/').filter(|(app, it)| is_name(app) && is_name(it))?;
-        Some(Self::Copy { app: app.to_owned(), name: name.to_owned(), number, tree })
+        name.strip_prefix(FILES_PREFIX).and(tree).map(Self::Files)
     }
 }
 
@@ -75,12 +57,20 @@ pub(crate) fn take_mounts(
     task: &mut TaskInfo,
     folder: &str,
 ) -> Result<Vec<ContentMount>, Unrunnable> {
-    let (mut mounts, number) = (Vec::new(), Standing::of(task).and_then(|it| it.number));
+    let mut mounts = Vec::new();
     let synced = OwnLabel::SyncedFolders.value_in(task.labels.as_ref());
     let synced: Vec<String> =
         synced.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
     for volume in task.container.iter_mut().flat_map(|it| &mut it.volumes) {
-        let Some(source) = Source::of(volume.host_path(), number) else { continue };
+        if volume.host_path().starts_with(COPY_PREFIX) {
+            // As a path in the sandbox, it would start the program empty.
+            let text = format!(
+                "Marathon has named no volume for `{}`; upgrade the masters",
+                volume.container_path
+            );
+            return Err(Unrunnable::Unsupported(text));
+        }
+        let Some(source) = Source::of(volume.host_path()) else { continue };
         if matches!(source, Source::Files(_)) && volume.mode() != Mode::Ro {
             return Err(Unrunnable::Unsupported(format!(
                 "the files at `{}` are shared with other tasks, so their mode must be RO",
@@ -118,17 +108,17 @@ mod tests {
         let files = format!("files:site@{tree}");
         assert_eq!(take(&files, "RO").unwrap()[0].source, Source::Files(tree));
         assert!(take(&files, "RW").is_err());
-        let copy = Source::Copy { app: "a_b".into(), name: "x".into(), number: None, tree: None };
-        assert_eq!(take("copy:a_b/x", "RW").unwrap()[0].source, copy);
-        for plain in ["files:site", "copy:x", "copy:../x", "copy:a/../b", &format!("/a@{tree}")] {
+        assert!(take("copy:a_b/x", "RW").is_err());
+        for plain in ["files:site", "./copy:x", &format!("/a@{tree}")] {
             assert_eq!(take(plain, "RW").unwrap(), [], "{plain}");
         }
     }
 
     #[test]
     fn only_the_folders_that_the_label_names_are_synced() {
+        let source = format!("volume:/v@{}", Digest([7; 32]));
         let volume =
-            |path: &str| json!({"container_path": path, "host_path": "copy:a_b/x", "mode": "RW"});
+            |path: &str| json!({"container_path": path, "host_path": source, "mode": "RW"});
         let container = json!({"type": "MESOS", "volumes": [volume("/data"), volume("/src")]});
         let mut task = TaskInfo {
             container: serde_json::from_value(container).unwrap(),

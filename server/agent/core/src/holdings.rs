@@ -61,6 +61,18 @@ impl Folder {
         &self.name
     }
 
+    /// The volume that it is for.
+    #[must_use]
+    pub const fn id(&self) -> &VolumeId {
+        &self.id
+    }
+
+    /// Whether one instance of an app has it for itself.
+    #[must_use]
+    pub fn is_of_instance(&self) -> bool {
+        self.id.is_of_instance()
+    }
+
     /// Where its copies are prepared. That is on its own disk, so that files can be cloned and renamed.
     #[must_use]
     pub fn workshop(&self, work_dir: &str) -> String {

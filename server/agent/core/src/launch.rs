@@ -182,19 +182,18 @@ impl Launch {
         crate::one_off::apply(&program, &mut spec);
         mounting::apply(&program, &mut spec, &settings.work_dir)?;
         let post_start = hooks::of(&program)?.post_start;
-        if let Spec::Docker(spec) = &mut spec
-            && OwnLabel::DockerDefaults.is_on_in(program.labels.as_ref())
-        {
+        if let Spec::Docker(spec) = &mut spec {
             let has_tree = |folder: &String| {
                 content
                     .iter()
                     .any(|it| matches!(&it.source, Source::Volume(own, _) if own == folder))
             };
-            spec.options.seeded_folders.extend(volumes.iter().filter(|it| !has_tree(it)).cloned());
-        }
-        if let Spec::Docker(spec) = &mut spec {
-            let of_image = content.iter().filter(|it| it.source.tree().is_none());
-            spec.options.seeded_folders.extend(of_image.map(|it| it.path.clone()));
+            let is_own = |path: &String| {
+                lent.iter().any(|it| it.is_of_instance() && it.path(&settings.work_dir) == *path)
+            };
+            let fills_all = OwnLabel::DockerDefaults.is_on_in(program.labels.as_ref());
+            let of_image = volumes.iter().filter(|it| !has_tree(it) && (fills_all || is_own(it)));
+            spec.options.seeded_folders.extend(of_image.cloned());
         }
         let fetch = FetchItem::all_of(program.command.as_ref())
             .map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))?;

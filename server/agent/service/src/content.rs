@@ -3,6 +3,7 @@
 //! `content-store` has the disk. Here are the ways in: Marathon's orders in `keeper`, requests on port 5051 in `calls`,
 //! the engine's pulls in `registry`, and launches.
 
+mod adoption;
 mod calls;
 mod folders;
 mod heirs;
@@ -30,6 +31,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::warn;
 
+pub(crate) use self::adoption::hand_over;
 use self::keeper::{Event, Keeper};
 pub(crate) use self::launches::Fetches;
 use self::peers::Turns;
@@ -64,9 +66,9 @@ pub(crate) struct Content {
     registry: OnceCell<Registry>,
     /// By root.
     fetching: Turns<Digest>,
-    /// By folder, or by app for its own copies and its bequests.
+    /// By folder, or by app for its bequests.
     changing: Turns<PathBuf>,
-    /// How many launches have got a writable folder.
+    /// How many launches have got a volume.
     launches: AtomicU64,
     /// Has the folders looked at now.
     stirred: Notify,

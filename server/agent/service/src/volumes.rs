@@ -26,6 +26,7 @@ use tokio::task::spawn_blocking;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
+use crate::content::hand_over;
 use crate::copying::Workshops;
 
 const OPEN: u32 = 0o777;
@@ -108,8 +109,10 @@ impl NewFolders {
         }
         for folder in std::mem::take(&mut self.0) {
             let path = folder.path(&work_dir.to_string_lossy());
-            let target = PathBuf::from(&path);
-            let created = spawn_blocking(move || create(&target)).await;
+            let (target, work_dir, new) =
+                (PathBuf::from(&path), work_dir.to_owned(), folder.clone());
+            let make = move || if hand_over(&work_dir, &new)? { Ok(()) } else { create(&target) };
+            let created = spawn_blocking(make).await;
             if let Err(error) = created.map_err(io::Error::from).flatten() {
                 warn!("could not create `{path}`, the folder of a new volume: {error}");
                 self.0.insert(folder);

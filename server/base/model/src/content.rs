@@ -6,7 +6,7 @@
 //! | `files:NAME@sha256:…` as a host path | that tree, read-only |
 //! | `files:NAME@sha256:…` as a URI | that tree, copied into the sandbox |
 //! | `volume:NAME@sha256:…` as a host path | the named volume, brought up to date with that tree |
-//! | `copy:NAME@sha256:…` as a host path | a folder for each instance, likewise; without a digest, the image fills it |
+//! | `copy:NAME@sha256:…` as a host path | a volume for each instance, likewise; without a digest, the image fills it |
 
 pub mod calls;
 pub mod messages;

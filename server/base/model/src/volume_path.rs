@@ -3,10 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::PathId;
+use crate::{AppId, PathId, VolumeId};
 
 /// With two `#` and a uuid, a path makes a file name.
 const MAX_BYTES: usize = 255 - 2 - 36;
+/// Stands between an instance and the name of its own volume. No app has it in its id, and no compose file in a name.
+const OWN: char = '~';
 
 /// A group and a name. Volumes do not share their names with apps, and may be spelt as in a compose file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +56,19 @@ impl VolumePath {
         }
     }
 
+    /// The volume that the instance with `number` has for `copy:NAME`, such as `/shop/db.2~data`. A long name is cut to fit.
+    pub fn of_instance(app: &AppId, number: u32, name: &str) -> Option<Self> {
+        let (group, name) = (app.parent()?, format!("{}.{number}{OWN}{name}", app.name()?));
+        let end = name.floor_char_boundary(MAX_BYTES.checked_sub(group.as_str().len())?);
+        Self::new(group, name[..end].trim_end()).ok().filter(|it| split_own(&it.name).is_some())
+    }
+
+    /// The arguments of [`Self::of_instance`]; `None` for a volume of the whole group.
+    pub fn instance(&self) -> Option<(AppId, u32, &str)> {
+        let (app, number, name) = split_own(&self.name)?;
+        Some((PathId::resolve(app, &self.group).ok()?, number, name))
+    }
+
     /// The group whose apps, pods and jobs may mount the volume.
     pub const fn group(&self) -> &PathId {
         &self.group
@@ -65,6 +80,19 @@ impl VolumePath {
     }
 }
 
+impl VolumeId {
+    /// Whether it was made for a path from [`VolumePath::of_instance`].
+    pub fn is_of_instance(&self) -> bool {
+        self.as_str().split('#').nth(1).and_then(split_own).is_some()
+    }
+}
+
+fn split_own(name: &str) -> Option<(&str, u32, &str)> {
+    let (instance, name) = name.split_once(OWN)?;
+    let (app, number) = instance.rsplit_once('.')?;
+    Some((app, number.parse().ok()?, name))
+}
+
 impl fmt::Display for VolumePath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.group.as_str().trim_end_matches('/'), self.name)
@@ -74,6 +102,18 @@ impl fmt::Display for VolumePath {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_volume_of_an_instance_names_its_app_and_its_number() {
+        let app = AppId::parse("/shop/db.2").unwrap();
+        let path = VolumePath::of_instance(&app, 3, "a~b.4").unwrap();
+        assert_eq!(path.to_string(), "/shop/db.2.3~a~b.4");
+        assert_eq!(path.instance(), Some((app.clone(), 3, "a~b.4")));
+        assert!(VolumePath::of_instance(&app, 3, &"é".repeat(108)).is_some());
+        for text in ["/shop/db.2", "/shop/folder.a~", "/shop/db~2.data"] {
+            assert_eq!(VolumePath::parse(text).unwrap().instance(), None, "{text}");
+        }
+    }
 
     #[test]
     fn a_path_is_shown_as_it_was_written_or_refused() {

@@ -303,7 +303,9 @@ pub(super) fn ties(state: &Snapshot, group: &PathId) -> Vec<Tie> {
     });
     let deployed = specs.iter().filter(|it| it.has_own_copies()).map(|it| it.id());
     let left = state.content.copies.keys().filter(|it| it.is_within(group));
-    let copies = deployed.chain(left).map(|it| tie(it, None));
+    let own = state.volumes.all().filter(|it| it.is_held()).filter_map(|it| it.owner.instance());
+    let own = own.filter(|(app, _)| app.is_within(group)).map(|(app, _)| tie(&app, None));
+    let copies = deployed.chain(left).map(|it| tie(it, None)).chain(own);
     state.volumes.engine_ties(group).into_iter().chain(volumes).chain(copies).collect()
 }
 

@@ -12,9 +12,9 @@ pub enum Effect {
     JoinRole,
     /// Send a request to an agent. The service adds the keys.
     Tell(AgentId, Request),
-    /// Instances with own copies may go to other agents than before.
-    WantOffers,
-    /// An agent has just said this of the named volumes that have a tree.
+    /// More is known of the folders that instances have had since before 0.33.0.
+    CopiesReported,
+    /// An agent has just said this of the volumes that a tree or an image fills.
     Seeded(AgentId, Vec<Seeded>),
     /// It is time to look again at the unwritten volumes of this agent.
     ReviewTies(AgentId),

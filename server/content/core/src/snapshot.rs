@@ -18,7 +18,7 @@ pub struct Snapshot {
     pub items: OrdMap<Digest, Arc<Item>>,
     /// The agents on the roster whose version has a store.
     pub agents: OrdMap<AgentId, Agent>,
-    /// The own copies that programs have written to, on those agents.
+    /// The folders of instances that have yet to become volumes, on those agents.
     pub copies: OrdMap<AppId, OrdMap<AgentId, Copies>>,
     /// Whether the agents have been asked to report.
     pub is_awake: bool,

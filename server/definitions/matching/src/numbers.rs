@@ -4,8 +4,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use model::AgentId;
-
 /// How an instance has its number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tenure {
@@ -27,49 +25,38 @@ pub struct Numbers {
     awaited: BTreeSet<u32>,
     /// How many instances wait.
     waiting: usize,
-    /// Where the written copy that goes with a number is.
-    homes: BTreeMap<u32, AgentId>,
-}
-
-/// A number for an instance on some agent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Choice {
-    pub number: u32,
-    /// Whether its written copy is on that agent.
-    pub is_at_home: bool,
 }
 
 impl Numbers {
     /// `held` has the numbers of the live tasks, and `waiting` the last number of each instance without one.
-    pub fn new(
-        most: u32,
-        mut held: Vec<(u32, Tenure)>,
-        waiting: &[Option<u32>],
-        homes: BTreeMap<u32, AgentId>,
-    ) -> Self {
+    pub fn new(most: u32, mut held: Vec<(u32, Tenure)>, waiting: &[Option<u32>]) -> Self {
         // Of several with one number, the last counts.
         held.sort_by_key(|(_, it)| (*it == Tenure::Staying, *it == Tenure::Leaving));
-        let mut all = Self { most, waiting: waiting.len(), homes, ..Self::default() };
+        let mut all = Self { most, waiting: waiting.len(), ..Self::default() };
         all.held.extend(held);
         all.awaited = waiting.iter().flatten().copied().filter(|it| !all.is_taken(*it)).collect();
         all
     }
 
-    /// A number for an instance that has had `own`; `None` if all that are left belong on other agents.
-    ///
-    /// Waiting instances are alike, so one may take the number of another if that is what `agent` can have.
-    pub fn choose(&self, own: Option<u32>, agent: &AgentId) -> Option<Choice> {
-        let has_newcomer = self.waiting > self.awaited.len();
-        let is_due = |it: u32| self.awaited.contains(&it) || (has_newcomer && it <= self.most);
-        let mut here = self.homes.iter().filter(|(_, at)| *at == agent).map(|(it, _)| *it);
-        if let Some(number) = here.find(|it| is_due(*it) && !self.held.contains_key(it)) {
-            return Some(Choice { number, is_at_home: true });
-        }
-        let is_free = |it: &u32| !self.homes.contains_key(it);
+    /// A number for an instance that has had `own`.
+    pub fn choose(&self, own: Option<u32>) -> Option<u32> {
         let mut earlier = own.iter().chain(&self.awaited).copied();
-        let earlier = earlier.find(|it| self.awaited.contains(it) && is_free(it));
-        let number = earlier.or_else(|| has_newcomer.then(|| self.fresh()).flatten())?;
-        Some(Choice { number, is_at_home: false })
+        earlier
+            .find(|it| self.awaited.contains(it))
+            .or_else(|| self.has_newcomer().then(|| self.fresh())?)
+    }
+
+    /// The numbers that waiting instances may get if no two tasks can have one number, as when each has volumes.
+    ///
+    /// Waiting instances are alike, so one may take the number of another if that is what an agent can have.
+    pub fn due(&self) -> BTreeSet<u32> {
+        let first = (1..=self.most).take_while(|_| self.has_newcomer());
+        first.chain(self.awaited.iter().copied()).filter(|it| !self.is_held(*it)).collect()
+    }
+
+    /// Whether any task has `number`, even one that is ending.
+    pub fn is_held(&self, number: u32) -> bool {
+        self.held.contains_key(&number)
     }
 
     /// An instance has been launched with `number`.
@@ -81,14 +68,15 @@ impl Numbers {
 
     /// A gap comes first, and then the place of an instance that is to be replaced.
     fn fresh(&self) -> Option<u32> {
-        let is_open = |it: &u32| !self.is_taken(*it) && !self.awaited.contains(it);
-        let is_free = |it: &u32| is_open(it) && !self.homes.contains_key(it);
+        let is_free = |it: &u32| !self.is_taken(*it) && !self.awaited.contains(it);
         let free = || (1..=self.most).filter(is_free);
         let gap = free().find(|it| self.held.get(it) != Some(&Tenure::Leaving));
-        gap.or_else(|| free().next()).or_else(|| {
-            let has_home_left = self.homes.range(..=self.most).any(|(it, _)| is_open(it));
-            if has_home_left { None } else { (self.most..u32::MAX).map(|it| it + 1).find(is_free) }
-        })
+        gap.or_else(|| free().next())
+            .or_else(|| (self.most..u32::MAX).map(|it| it + 1).find(is_free))
+    }
+
+    fn has_newcomer(&self) -> bool {
+        self.waiting > self.awaited.len()
     }
 
     fn is_taken(&self, number: u32) -> bool {
@@ -101,18 +89,11 @@ mod tests {
     use super::Tenure::{Ending, Leaving, Staying};
     use super::*;
 
-    /// The numbers of the instances that wait, if they are launched one by one on `agent`.
-    fn on(agent: &'static str, mut numbers: Numbers, waiting: &[Option<u32>]) -> Vec<u32> {
-        let launch = |own: &Option<u32>| {
-            let number = numbers.choose(*own, &AgentId::from(agent))?.number;
-            numbers.take(number);
-            Some(number)
-        };
-        waiting.iter().map_while(launch).collect()
-    }
-
+    /// The numbers of the instances that wait, if they are launched one by one.
     fn plain(most: u32, held: &[(u32, Tenure)], waiting: &[Option<u32>]) -> Vec<u32> {
-        on("A", Numbers::new(most, held.to_vec(), waiting, BTreeMap::new()), waiting)
+        let mut numbers = Numbers::new(most, held.to_vec(), waiting);
+        let launch = |own: &Option<u32>| numbers.choose(*own).inspect(|it| numbers.take(*it));
+        waiting.iter().map_while(launch).collect()
     }
 
     #[test]
@@ -126,14 +107,12 @@ mod tests {
     }
 
     #[test]
-    fn a_number_with_a_written_copy_is_given_only_there_and_only_once_that_is_free() {
-        let homed = |agent, most, held: &[(u32, Tenure)], waiting: &[Option<u32>]| {
-            let homes = [(1, AgentId::from("A")), (2, AgentId::from("B"))].into();
-            on(agent, Numbers::new(most, held.to_vec(), waiting, homes), waiting)
+    fn a_number_is_due_only_once_its_last_task_has_ended() {
+        let due = |most, held: &[(u32, Tenure)], waiting: &[Option<u32>]| {
+            Vec::from_iter(Numbers::new(most, held.to_vec(), waiting).due())
         };
-        assert_eq!(homed("B", 2, &[], &[Some(1), Some(2)]), [2]);
-        assert_eq!(homed("C", 3, &[], &[None; 3]), [3]);
-        assert!(homed("B", 1, &[], &[None]).is_empty());
-        assert!(homed("A", 1, &[(1, Ending)], &[None]).is_empty());
+        assert_eq!(due(3, &[(1, Leaving), (2, Ending)], &[None; 2]), [3]);
+        assert_eq!(due(2, &[(2, Staying)], &[Some(3)]), [3]);
+        assert!(due(1, &[(1, Staying)], &[None]).is_empty());
     }
 }

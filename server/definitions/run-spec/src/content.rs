@@ -4,6 +4,9 @@ use model::content::{COPY_PREFIX, Digest, FILES_PREFIX, ImageName};
 
 use crate::{Body, Fetch, RunSpec, Storage};
 
+/// With this label set to `true`, an instance leaves its own volumes behind when their machine is lost or drained.
+const MAY_START_EMPTY_LABEL: &str = "EKIDEN_MAY_START_EMPTY";
+
 /// A file or a folder in the store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tree {
@@ -12,7 +15,7 @@ pub struct Tree {
     pub root: Digest,
 }
 
-/// A lasting folder that each instance has for itself.
+/// A volume that each instance has for itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OwnCopy {
     /// Tells it from the app's other ones.
@@ -44,6 +47,11 @@ impl Tree {
 }
 
 impl OwnCopy {
+    /// Tells it from a named volume of the same definition.
+    pub fn key(&self) -> String {
+        format!("{COPY_PREFIX}{}", self.name)
+    }
+
     pub(crate) fn host_path(&self) -> String {
         format!("{COPY_PREFIX}{}", Digest::join(&self.name, self.tree))
     }
@@ -86,7 +94,7 @@ impl RunSpec {
         images.chain(trees.map(|it| Root { digest: it.root, name: it.name, is_image: false }))
     }
 
-    /// The folders that each instance has for itself.
+    /// The volumes that each instance has for itself.
     pub fn own_copies(&self) -> impl Iterator<Item = &OwnCopy> {
         self.volumes()
             .filter_map(|it| if let Storage::Copy(it) = &it.storage { Some(it) } else { None })
@@ -95,6 +103,16 @@ impl RunSpec {
     /// Whether it has any of those.
     pub fn has_own_copies(&self) -> bool {
         self.own_copies().next().is_some()
+    }
+
+    /// Whether each instance has a lasting number, which its names and its own volumes go by.
+    pub fn is_numbered(&self) -> bool {
+        self.identity().is_some() || self.has_own_copies()
+    }
+
+    /// Whether its owner would rather have an instance start on new volumes than wait for a machine.
+    pub fn may_start_empty(&self) -> bool {
+        self.labels().get(MAY_START_EMPTY_LABEL).is_some_and(|it| it == "true")
     }
 
     /// Gives each image of the store that has no digest the one that `pushed` knows for its tag, which is `latest` by default.

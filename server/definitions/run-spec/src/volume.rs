@@ -159,9 +159,12 @@ impl RunSpec {
 
     /// Whether an instance has to end before its successor can have its data.
     pub fn has_exclusive_data(&self) -> bool {
-        self.is_resident() || self.has_mounts() || self.external_volumes().any(|it| !it.is_shared)
-// No agent runs two instances of such an app anyway.
-|| (self.has_own_copies() && !self.is_on_every_agent())
+        // No agent runs two instances of an app that is on every agent.
+        let has_own = self.has_own_copies() && !self.is_on_every_agent();
+        has_own
+            || self.is_resident()
+            || self.has_mounts()
+            || self.external_volumes().any(|it| !it.is_shared)
     }
 
     /// A folder of the agent to which the app writes, although its instances may restart on another agent.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use model::MESOS_BRIDGE;
-use model::content::{COPY_PREFIX, Digest};
+use model::content::Digest;
 use model::docker::VOLUME_PREFIX;
 use proto::mesos::v1;
 use proto::mesos::v1::container_info::docker_info::Network;
@@ -202,20 +202,17 @@ fn shared_volume(volume: &SharedVolume) -> v1::Volume {
 
 /// `None` for a persistent volume, which is among the task's resources.
 fn volume(volume: &Volume, launch: &Launch) -> Option<v1::Volume> {
+    let named = |name: &str, tree| {
+        // Without an id the agent fails the task, which must not run without its data.
+        let id = launch.mounted.as_ref().and_then(|all| all.id_of(name));
+        Some(format!("{VOLUME_PREFIX}{}", Digest::join(id.map_or("", |it| it.as_str()), tree)))
+    };
     let (host_path, source) = match &volume.storage {
         Storage::Host(path) => (Some(path.clone()), None),
         Storage::External(external) => (None, Some(Box::new(driver_source(external)))),
-        Storage::Named(it) => {
-            // Without an id the agent fails the task, which must not run without its data.
-            let id = launch.mounted.as_ref().and_then(|all| all.id_of(&it.name));
-            let name = Digest::join(id.map_or("", |it| it.as_str()), it.tree);
-            (Some(format!("{VOLUME_PREFIX}{name}")), None)
-        }
+        Storage::Named(it) => (named(&it.name, it.tree), None),
+        Storage::Copy(it) => (named(&it.key(), it.tree), None),
         Storage::Files(it) => (Some(it.host_path()), None),
-        Storage::Copy(it) => {
-            let (app, name) = (launch.spec().id().safe_path(), Digest::join(&it.name, it.tree));
-            (Some(format!("{COPY_PREFIX}{app}/{name}")), None)
-        }
         Storage::Persistent(_) => return None,
     };
     let container_path = volume.container_path.clone();

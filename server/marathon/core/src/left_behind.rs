@@ -52,7 +52,7 @@ impl Apps for Snapshot {
         self.changes.values().flat_map(|change| &change.project.renames).collect()
     }
 
-    fn has_written_copies(&self, app: &AppId) -> bool {
+    fn awaits_adoption(&self, app: &AppId) -> bool {
         self.content.copies.contains_key(app)
     }
 

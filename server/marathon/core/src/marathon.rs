@@ -27,7 +27,7 @@ mod network;
 mod numbers;
 mod offers;
 mod overdue;
-mod own_copies;
+mod own_volumes;
 mod pending;
 mod probing;
 mod projects;

@@ -203,9 +203,9 @@ components:
         app: {type: string}
         host: {type: string}
         volume:
-          description: The path of the named volume that has the data, or null if each instance has its own copy.
+          description: The path of the named volume that has the data, or null if each instance has its own.
           type: [string, "null"]
-        folder: {type: [string, "null"], description: Where such copies are on the machine.}
+        folder: {type: [string, "null"], description: "Where the folders of instances are on the machine, if they are from before 0.33.0 and have yet to become volumes."}
     ImageLookup:
       type: object
       required: [app, image]

@@ -16,8 +16,8 @@ pub enum Effect {
     WantOffers,
     /// The sets of this app have changed, so its instances may have to.
     Changed(AppId),
-    /// Kill the tasks of this user on this agent.
-    Evict(AppId, AgentId),
+    /// Kill the tasks of this user on this agent: all, or those with this number.
+    Evict(AppId, AgentId, Option<u32>),
     /// Kill the task of this instance, which goes on waiting for its set.
     Stop(InstanceId),
     /// End this instance.

@@ -34,6 +34,8 @@ pub struct Inventory {
     pub(crate) ties: OrdMap<PathId, OrdMap<AppId, Arc<Tie>>>,
     /// From here on, all is kept in memory only.
     pub users: OrdMap<AppId, Arc<User>>,
+    /// For each app whose instances have volumes of their own, a user for each instance, by its number.
+    pub(crate) instance_users: OrdMap<AppId, OrdMap<u32, Arc<User>>>,
     /// Of the services that cannot run on any machine.
     pub(crate) berths: OrdMap<AppId, Berth>,
     /// The users with a mount of each name, whichever app it names besides.
@@ -84,6 +86,7 @@ impl Inventory {
             by_name: select(&self.by_name, |it| shows(it.group())),
             ties: select(&self.ties, &shows),
             users: select(&self.users, &shows),
+            instance_users: select(&self.instance_users, &shows),
             ..self.clone()
         }
     }

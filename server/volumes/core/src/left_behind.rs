@@ -15,7 +15,7 @@ use run_spec::{RunSpec, Storage};
 use wire::volumes::{self as json, DataTransfer, Obstacle};
 
 use self::sources::Sources;
-use crate::{Inventory, Owner, Rename, VolumeRefusal};
+use crate::{Inventory, Owner, Rename, VolumeRefusal, VolumeSet};
 
 /// What the host knows of the apps, their past and their folders.
 pub trait Apps {
@@ -27,7 +27,8 @@ pub trait Apps {
     fn rolled_back(&self, app: &AppId) -> Option<&RunSpec>;
     /// Those of the changes that can still be rolled back.
     fn renames(&self) -> Vec<&Rename>;
-    fn has_written_copies(&self, app: &AppId) -> bool;
+    /// Whether agents have folders of its instances that have yet to become volumes.
+    fn awaits_adoption(&self, app: &AppId) -> bool;
     fn is_unwritten(&self, agent: &AgentId, volume: &VolumeId) -> bool;
 }
 
@@ -72,7 +73,7 @@ impl LeftBehind {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Data {
     Volume(VolumePath),
-    /// The own copies with this name.
+    /// The own volumes with this name of all instances of an app.
     Copies(AppId, String),
     /// The persistent volumes of an app's instances.
     Persistent(AppId),
@@ -91,6 +92,15 @@ struct Place<'a> {
 }
 
 impl Data {
+    /// What definitions call it.
+    fn name(&self) -> Option<&str> {
+        match self {
+            Self::Volume(path) => Some(path.name()),
+            Self::Copies(_, name) => Some(name),
+            Self::Persistent(_) | Self::Files(..) => None,
+        }
+    }
+
     fn owner(&self) -> Owner {
         match self {
             Self::Volume(path) => path.into(),
@@ -103,7 +113,7 @@ impl Place<'_> {
     /// Whether the name of its volume only follows from that of its service, so that nobody has chosen it.
     fn is_of_image(&self) -> bool {
         let own = format!("{}.", self.spec.id().name().unwrap_or_default());
-        matches!(&self.data, Data::Volume(path) if path.name().starts_with(&own))
+        self.data.name().is_some_and(|name| name.starts_with(&own))
     }
 
     fn overlaps(&self, other: &Self) -> bool {
@@ -131,7 +141,7 @@ impl Finder<'_> {
             return outdated.map_or_else(|| Ok(chosen.to_vec()), |rename| Err(refusal(rename)));
         }
         let mut targets = changes.iter().filter_map(|(_, new)| *new);
-        if !targets.any(|new| new.has_mounts() || new.is_resident())
+        if !targets.any(|new| new.has_mounts() || new.has_own_copies() || new.is_resident())
             || self.apps.renames().is_empty()
         {
             return Ok(Vec::new());
@@ -186,30 +196,37 @@ impl Finder<'_> {
             partners.entry(&fresh.data).or_default().insert(&source.data);
         }
         let judge = |(source, fresh): &(Place<'_>, Place<'_>)| {
-            let rename = Rename { from: source.data.owner(), to: fresh.data.owner() };
-            let obstacle = match (&source.data, &fresh.data) {
-                (_, Data::Files(..)) => Some(Obstacle::ReadOnly),
-                (Data::Volume(_), Data::Volume(_)) | (Data::Persistent(_), Data::Persistent(_)) => {
-                    [
-                        (source.path != fresh.path, Obstacle::OtherPath),
-                        (
-                            [source, fresh].iter().any(|place| partners[&place.data].len() > 1),
-                            Obstacle::Ambiguous,
-                        ),
-                        (stays_in_use(&source.data), Obstacle::StillMounted),
-                        (!self.is_new(&fresh.data), Obstacle::Occupied),
-                        (!self.volumes.can_rename(&rename), Obstacle::Busy),
-                    ]
-                    .into_iter()
-                    .find_map(|(applies, obstacle)| applies.then_some(obstacle))
-                }
-                _ => Some(Obstacle::OwnCopies),
-            };
+            let renames = self.renames_between(source, fresh);
+            let is_adopting =
+                matches!(&source.data, Data::Copies(app, _) if self.apps.awaits_adoption(app));
+            let obstacle = [
+                (matches!(fresh.data, Data::Files(..)), Obstacle::ReadOnly),
+                (is_adopting, Obstacle::Busy),
+                (renames.is_empty(), Obstacle::OwnCopies),
+                (source.path != fresh.path, Obstacle::OtherPath),
+                (
+                    [source, fresh].iter().any(|place| partners[&place.data].len() > 1),
+                    Obstacle::Ambiguous,
+                ),
+                (stays_in_use(&source.data), Obstacle::StillMounted),
+                (
+                    !self.is_new(&fresh.data)
+                        || renames.iter().any(|it| self.volumes.held_by(&it.to).is_some()),
+                    Obstacle::Occupied,
+                ),
+                (!renames.iter().all(|it| self.volumes.can_rename(it)), Obstacle::Busy),
+            ];
+            let obstacle =
+                obstacle.into_iter().find_map(|(applies, obstacle)| applies.then_some(obstacle));
+            let whole = Rename { from: source.data.owner(), to: fresh.data.owner() };
+            let rename = renames.first().unwrap_or(&whole);
             // A service that has left its running project earlier may have nothing to do with a new one.
             let has_just_left = changed.contains(source.spec.id())
                 || source.spec.id().parent().is_some_and(|group| self.apps.is_vacant(&group));
-            let is_evident = is_within_one_group(&rename)
+            let is_evident = is_within_one_group(rename)
                 && (self.was_renamed(&rename.to)
+                    || (source.spec.id(), source.data.name())
+                        == (fresh.spec.id(), fresh.data.name())
                     || (has_just_left && is_renamed_service(source, fresh)));
             let transfer = match (obstacle, self.is_unwritten(&source.data)) {
                 (Some(_), true) => return None,
@@ -217,14 +234,57 @@ impl Finder<'_> {
                 (None, is_unwritten) if is_unwritten || is_evident => DataTransfer::Automatic,
                 (None, _) => DataTransfer::OnRequest,
             };
-            Some(LeftBehind {
-                app: fresh.spec.id().clone(),
-                path: fresh.path.clone(),
+            let renames = if renames.is_empty() { vec![whole] } else { renames };
+            let (app, path) = (fresh.spec.id(), &fresh.path);
+            Some(Vec::from_iter(renames.into_iter().map(|rename| LeftBehind {
+                app: app.clone(),
+                path: path.clone(),
                 rename,
                 transfer,
-            })
+            })))
         };
-        found.iter().filter_map(judge).collect()
+        found.iter().filter_map(judge).flatten().collect()
+    }
+
+    /// What would bring all data of `source` to `fresh`; nothing if that cannot be done. Between one volume for all and one
+    /// for each instance, the data is that of the first instance.
+    fn renames_between(&self, source: &Place<'_>, fresh: &Place<'_>) -> Vec<Rename> {
+        let own =
+            |app, number, name: &str| VolumePath::of_instance(app, number, name).map(Owner::Name);
+        let (from, to) = (source.data.owner(), fresh.data.owner());
+        match (&source.data, &fresh.data) {
+            (Data::Volume(_), Data::Volume(_)) | (Data::Persistent(_), Data::Persistent(_)) => {
+                vec![Rename { from, to }]
+            }
+            (Data::Volume(_), Data::Copies(app, name)) => {
+                Vec::from_iter(own(app, 1, name).map(|to| Rename { from, to }))
+            }
+            (Data::Copies(old, old_name), Data::Copies(app, name)) => {
+                let sets = self.volumes.own_sets_named(old, old_name).into_iter();
+                sets.filter_map(|(number, set)| {
+                    Some(Rename { from: set.owner.clone(), to: own(app, number, name)? })
+                })
+                .collect()
+            }
+            (Data::Copies(app, name), Data::Volume(_)) => {
+                let (first, others): (Vec<_>, Vec<_>) =
+                    self.volumes.own_sets_named(app, name).into_iter().partition(|it| it.0 == 1);
+                let is_alone = fresh.spec.instances() <= 1
+                    || !others.iter().any(|(_, set)| self.is_written(set));
+                Vec::from_iter(
+                    first
+                        .first()
+                        .filter(|_| is_alone)
+                        .map(|(_, set)| Rename { from: set.owner.clone(), to }),
+                )
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn is_written(&self, set: &VolumeSet) -> bool {
+        set.incarnation > 0
+            && !set.volumes.iter().all(|volume| self.apps.is_unwritten(&set.agent, &volume.id))
     }
 
     /// Whether some change that can still be rolled back has given the data of `owner` another name.
@@ -284,7 +344,14 @@ impl Finder<'_> {
             Data::Volume(_) | Data::Persistent(_) => {
                 self.volumes.of(data.owner()).any(|set| set.is_held() && set.incarnation > 0)
             }
-            Data::Copies(app, _) => self.apps.has_written_copies(app),
+            Data::Copies(app, name) => {
+                self.apps.awaits_adoption(app)
+                    || self
+                        .volumes
+                        .own_sets_named(app, name)
+                        .iter()
+                        .any(|(_, set)| self.is_written(set))
+            }
             Data::Files(..) => false,
         }
     }

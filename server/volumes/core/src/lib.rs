@@ -5,6 +5,7 @@
 //! | volume | a folder on one agent, whose disk is reserved |
 //! | set | a named volume, or all volumes of one instance in Marathon's own form |
 //! | user | an app, a pod or a job that mounts volumes by name; the volumes of one user are *linked*, and stay together |
+//! | own volume | a named volume whose user is one instance of an app, by its number |
 //! | attachment | the instance or the users that have a set mounted, or wait to |
 //! | snapshot | the content of a set at one moment, in a restic repository |
 //! | transfer | a move, a restore or an import; it fills a new set. Those of linked volumes form a *convoy* |
@@ -24,6 +25,7 @@ mod disk;
 mod effect;
 mod inventory;
 pub mod left_behind;
+mod own;
 mod owner;
 mod records;
 mod request;
@@ -39,6 +41,7 @@ pub use disk::{Descent, Disk, Dissent, Fault};
 pub use effect::Effect;
 pub use inventory::{Export, Inventory};
 pub use matching::LocalVolume;
+pub use own::{FIRST_SIZE, Own, Replica, Replicas};
 pub use owner::Owner;
 pub use records::{PREFIX, Records, without_machines};
 pub use request::{

@@ -15,6 +15,16 @@ pub struct NewVolume {
     pub host: Option<String>,
     /// The role for which it is reserved.
     pub role: Role,
+    /// The uuid under which that agent has reported a folder, if the volume is to be that folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adopts: Option<String>,
+}
+
+impl NewVolume {
+    /// An empty one, or the growth of one.
+    pub const fn new(size: u32, host: Option<String>, role: Role) -> Self {
+        Self { size, host, role, adopts: None }
+    }
 }
 
 /// What happens to a named volume, or to the volumes of one instance.

@@ -3,7 +3,7 @@
 //! A set outlives its instance. While the app is scaled down it waits, and the instance comes back to it with the same id.
 //! Once the app is destroyed or the instance wiped, its volumes are kept for a while, and can be given to an app again.
 //!
-//! **Invariant:** volumes are destroyed only in [`Lifecycle::Deleting`], which follows [`Lifecycle::Kept`].
+//! **Invariant:** volumes are destroyed only in [`Lifecycle::Deleting`], which follows [`Lifecycle::Kept`] unless they have no writes.
 
 use std::sync::Arc;
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use model::{AgentId, AppId, PathId, VolumePath};
 use run_spec::{Disk, Folder, Mount, Persistent, RunSpec, VersionedRunSpec};
 
-use crate::{Attachment, Inventory, Lifecycle, Owner, Presence, VolumeSet};
+use crate::{Attachment, Inventory, Lifecycle, Own, Owner, Presence, Replicas, VolumeSet};
 
-/// An app, a pod or a job with mounts.
+/// An app, a pod or a job with mounts; or one instance with volumes of its own.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct User {
     /// `None` while the tasks of a destroyed app end.
@@ -21,11 +21,20 @@ pub struct User {
     /// How many tasks wait to be launched.
     pub waiting: usize,
     pub tasks: Vec<(AgentId, Presence)>,
+    pub replicas: Replicas,
+    /// Only this core sets it.
+    pub own: Option<Own>,
 }
 
 impl User {
     pub(crate) fn mounts(&self) -> impl Iterator<Item = &Mount> {
-        self.definition.iter().chain(&self.earlier).flat_map(|it| it.spec.mounts())
+        let named = self.specs().filter(|_| self.own.is_none()).flat_map(RunSpec::mounts);
+        named.chain(self.own.iter().flat_map(|it| &it.mounts))
+    }
+
+    /// For an app, whether it has volumes that all its instances share.
+    pub fn has_mounts(&self) -> bool {
+        self.mounts().next().is_some()
     }
 
     pub(crate) fn tasks_on(&self, agent: &AgentId) -> impl Iterator<Item = Presence> {
@@ -39,9 +48,14 @@ impl User {
         let changed = synced.filter(|new| {
             Folder::all_of(&old.spec).all(|it| (&it.folder, it.tree) != (&new.folder, new.tree))
         });
-        changed
-            .filter_map(|it| if let Folder::Volume(path) = it.folder { Some(path) } else { None })
-            .collect()
+        let path = |folder| match (folder, self.number()) {
+            (Folder::Volume(path), None) => Some(path),
+            (Folder::Copies(app, name), Some(number)) => {
+                VolumePath::of_instance(&app, number, &name)
+            }
+            (Folder::Volume(_), Some(_)) | (Folder::Copies(..), None) => None,
+        };
+        changed.filter_map(|it| path(it.folder)).collect()
     }
 
     /// Whether it needs its volumes now.
@@ -74,7 +88,12 @@ impl Inventory {
 
     /// What any task of `user` mounts.
     pub fn used_by(&self, user: &AppId) -> BTreeSet<Owner> {
-        let mounts = self.users.get(user).into_iter().flat_map(|it| it.mounts());
+        let mounts = self
+            .users
+            .get(user)
+            .into_iter()
+            .chain(self.instances_of(user))
+            .flat_map(|it| it.mounts());
         mounts.filter_map(|it| self.owner_of(user, it)).collect()
     }
 
@@ -84,7 +103,7 @@ impl Inventory {
         self.of(app).filter(|it| it.is_held()).chain(mounted).collect()
     }
 
-    /// The users of what `owner` holds, in the order of their ids.
+    /// The users of what `owner` holds, in the order of their ids. The instance that has it as its own comes last.
     pub fn users_of(&self, owner: &Owner) -> Vec<(&AppId, &Arc<User>)> {
         let paths = match owner {
             _ if self.users.is_empty() => Vec::new(),
@@ -99,6 +118,7 @@ impl Inventory {
         let users = ids.into_iter().filter_map(|it| self.users.get_key_value(it));
         users
             .filter(|(id, it)| it.mounts().any(|it| self.owner_of(id, it).as_ref() == Some(owner)))
+            .chain(owner.path().and_then(|it| self.instance_user(it)))
             .collect()
     }
 
@@ -123,11 +143,16 @@ impl Inventory {
         let (mut found, mut seen) = (BTreeSet::from([owner.clone()]), BTreeSet::new());
         let mut open = Vec::from_iter(owner.is_name().then(|| owner.clone()));
         while let Some(next) = open.pop() {
-            for (user, _) in self.users_of(&next).into_iter().filter(|(it, _)| seen.insert(*it)) {
+            for (id, user) in self.users_of(&next) {
+                // The instances of an app run together if they share any volume.
+                let whole = self.users.get(id).filter(|it| it.has_mounts());
+                let mounted = match whole {
+                    _ if !seen.insert((id, user.number().filter(|_| whole.is_none()))) => continue,
+                    Some(_) => self.used_by(id),
+                    None => user.mounts().filter_map(|it| self.owner_of(id, it)).collect(),
+                };
                 open.extend(
-                    self.used_by(user)
-                        .into_iter()
-                        .filter(|it| it.is_name() && found.insert(it.clone())),
+                    mounted.into_iter().filter(|it| it.is_name() && found.insert(it.clone())),
                 );
             }
         }
@@ -153,7 +178,11 @@ impl Inventory {
             self.users_of(&path.into()).into_iter().flat_map(|(_, it)| &it.definition);
         // A user in another group may have a volume of the same name there.
         let own = definitions.filter(|it| it.spec.id().parent().as_ref() == Some(path.group()));
-        let mounts = own.flat_map(|it| it.spec.mounts()).filter(|it| it.name == path.name());
+        let of_instance = self.instance_user(path).into_iter().flat_map(|(_, it)| it.mounts());
+        let mounts = own
+            .flat_map(|it| it.spec.mounts())
+            .chain(of_instance)
+            .filter(|it| it.name == path.name());
         let largest = mounts.filter_map(|it| it.demand.as_ref()).max_by_key(|it| it.size);
         let size = largest.map(|it| it.size).max(self.requested.get(path).map(|it| it.size))?;
         let (disk, constraints) =

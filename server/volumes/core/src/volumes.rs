@@ -1,11 +1,13 @@
 //! The state machine: its state, and the commands that tell it about its surroundings.
 
+mod adoption;
 mod conversion;
 mod copying;
 mod creation;
 mod findings;
 mod hearing;
 mod inspections;
+mod instances;
 mod launches;
 mod lifecycle;
 mod mounting;

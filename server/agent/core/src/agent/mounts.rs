@@ -36,9 +36,9 @@ impl Agent {
         let exclusive = self.folders_of(resources.iter().filter(|it| it.shared.is_none()));
         let parent_of = |name| self.executors.get(name)?.parent.as_ref();
         let is_sibling = |other| parent_of(name).is_some_and(|it| parent_of(other) == Some(it));
-        let is_rival = |other, folder| {
+        let is_rival = |other, folder: &Folder| {
             if lent.contains(folder) {
-                self.may_precede(other, name)
+                self.may_precede(other, name, folder)
             } else {
                 !self.is_borrower(other)
             }
@@ -97,8 +97,8 @@ impl Agent {
         Ok(folders)
     }
 
-    /// Whether `name` is meant to be the only task of its app, and `other` may be an earlier one.
-    fn may_precede(&self, other: &ContainerName, name: &ContainerName) -> bool {
+    /// Whether `name` is meant to be the only task of its app with `folder`, and `other` may be an earlier one.
+    fn may_precede(&self, other: &ContainerName, name: &ContainerName, folder: &Folder) -> bool {
         let mut labels = self
             .own_task(name)
             .into_iter()
@@ -107,7 +107,7 @@ impl Agent {
         let app = |name| {
             app_of(&instance_of(&TaskId::named(&self.own_task(name)?.info.task_id.value)?)?.0)
         };
-        labels.any(|it| it.key == OwnLabel::SoleWriter.key())
+        (folder.is_of_instance() || labels.any(|it| it.key == OwnLabel::SoleWriter.key()))
             && app(other).is_none_or(|it| Some(it) == app(name))
     }
 
@@ -123,6 +123,14 @@ impl Agent {
         self.folders_of(resources.iter())
             .iter()
             .all(|folder| mounted.is_some_and(|all| all.contains(folder)))
+    }
+
+    /// A folder that the container `name` has mounted has become the volume in `folder`.
+    pub(super) fn note_mount(&mut self, name: ContainerName, folder: Folder) -> Option<Effect> {
+        let mut folders = self.holdings.mounts.get(&name).cloned().unwrap_or_default();
+        let is_news = self.live(&name).is_some() && !folders.contains(&folder);
+        folders.push(folder);
+        is_news.then(|| self.set_mounts(name, folders))
     }
 
     pub(super) fn unmount(&mut self, name: &ContainerName) -> Option<Effect> {

@@ -5,7 +5,6 @@
 //!
 //! **Invariant:** a bequest goes only after its copy is synced, or after a week in which no task has come for it.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
@@ -96,9 +95,14 @@ impl Content {
             if heirs.is_empty() {
                 continue;
             } else if self.docker()?.is_running(&bequest.container).await? {
-                // A further replica starts afresh, but a named volume is the only heir.
+                // The volume of a replica takes the data of another that has ended, but a shared one is the only heir.
+                let state = self.state();
+                let own = Vec::from_iter(
+                    state.holdings.folders.values().filter(|it| it.is_of_instance()),
+                );
                 let is_named = volumes.iter().any(|it| {
                     launch.volumes.contains(&it.source)
+                        && !own.iter().any(|own| it.source.ends_with(own.name()))
                         && bequest.paths.contains(&cleaned(&it.target))
                 });
                 ensure!(
@@ -143,11 +147,8 @@ impl Content {
         Ok(bridge::read_by(pieces, fill).await?)
     }
 
-    /// How many bequests wait for each app.
-    pub(super) fn bequests_by_app(&self) -> BTreeMap<AppId, u32> {
-        let mut counts = BTreeMap::new();
-        self.bequests().into_iter().for_each(|it| *counts.entry(it.app).or_default() += 1);
-        counts
+    pub(super) fn has_bequests(&self) -> bool {
+        !entries(&self.folder.join(FOLDER)).is_empty()
     }
 
     pub(super) async fn sweep_bequests(&self) -> Result<()> {

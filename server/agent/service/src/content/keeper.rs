@@ -33,7 +33,7 @@ pub(super) enum Event {
     Ended(u64, anyhow::Result<()>),
     Wanted(Digest, oneshot::Sender<Sources>),
     Found(Findings),
-    /// A launch has got a writable folder.
+    /// A launch has got a volume.
     Launched,
     Damaged,
 }
@@ -81,7 +81,13 @@ impl Keeper {
             Event::Request(framework, request) => self.obey(framework, *request).await,
             Event::Ended(id, outcome) => self.end(id, outcome).await,
             Event::Wanted(root, reply) => self.wants.entry(root).or_default().push(reply),
-            Event::Found(findings) => self.findings = Some(findings),
+            Event::Found(mut findings) => {
+                for (container, folder) in std::mem::take(&mut findings.adoption.mounted) {
+                    let _stopping =
+                        self.inbox.send(Command::FolderAdopted(container, folder)).await;
+                }
+                self.findings = Some(findings);
+            }
             Event::Launched => {}
             Event::Damaged => self.needs_survey = true,
         }
@@ -176,7 +182,7 @@ impl Keeper {
             wants: self.wants.keys().copied().collect(),
             needs_survey: self.needs_survey,
             volumes,
-            copies: findings.copies.clone(),
+            copies: findings.adoption.pending.clone(),
         };
         if self.last_report.as_ref() != Some(&report) {
             let _stopping =

@@ -21,7 +21,7 @@ use model::content::{Digest, FILES_PREFIX, ImageName};
 use percent_encoding::percent_decode_str;
 
 use super::Content;
-use super::folders::{LEDGERS, make_closed, make_copy};
+use super::folders::{LEDGERS, make_closed};
 use super::keeper::Event;
 use super::registry::Registry;
 
@@ -47,8 +47,7 @@ impl Content {
     /// Makes the mounts of a launch, and the files that it fetches from the store.
     pub(crate) async fn provide(self: &Arc<Self>, launch: &Launch) -> Result<Fetches> {
         let fetched = launch.fetch.iter().filter_map(|it| Some(stored(it)?.1));
-        let trees =
-            Vec::from_iter(launch.content.iter().filter_map(|it| it.source.tree()).chain(fetched));
+        let trees = Vec::from_iter(launch.content.iter().map(|it| it.source.tree()).chain(fetched));
         let image =
             if let Spec::Docker(spec) = &launch.spec { ImageName::of(&spec.image) } else { None };
         let roots =
@@ -82,37 +81,25 @@ impl Content {
     }
 
     async fn mount_all(self: &Arc<Self>, launch: &Launch) -> Result<()> {
-        let mut slot: Option<PathBuf> = None;
         for ContentMount { path, source, is_synced } in launch.content.clone() {
             let update = if is_synced { Update::Merge } else { Update::IfUnwritten };
-            // The guard goes along, since the work on the disk goes on when the launch is cancelled.
-            slot = match source {
+            match source {
                 Source::Files(tree) => {
-                    self.blocking(move |it| symlink(it.store.materialise(tree)?, path)).await?;
-                    continue;
+                    self.blocking(move |it| symlink(it.store.materialise(tree)?, path)).await?
                 }
                 Source::Volume(data, tree) => {
+                    // The guard goes along, since the work on the disk goes on when the launch is cancelled.
                     let turn = self.changing.take(data.clone().into()).await;
                     self.blocking(move |it| {
                         make_closed(&it.folder.join(LEDGERS))?;
-                        it.mount(&it.volume(Path::new(&data)), Some(tree), update, &path)
+                        it.mount(&it.volume(Path::new(&data)), tree, update, &path)
                             .map(|()| drop(turn))
                     })
                     .await?;
-                    slot
                 }
-                Source::Copy { app, name, number, tree } => {
-                    let (app, mounts) = (self.copies().join(app), self.mounts_of(launch));
-                    let turn = self.changing.take(app.clone()).await;
-                    self.blocking(move |it| {
-                        let (_turn, slot) =
-                            (turn, slot.map_or_else(|| it.take_slot(&app, number, &mounts), Ok)?);
-                        it.mount(&make_copy(&slot, &name)?, tree, update, &path)
-                            .map(|()| Some(slot))
-                    })
-                    .await?
-                }
-            };
+            }
+        }
+        if !launch.volumes.is_empty() {
             self.launches.fetch_add(1, Ordering::SeqCst);
             self.tell(Event::Launched);
             self.stirred.notify_one();
@@ -120,14 +107,8 @@ impl Content {
         Ok(())
     }
 
-    fn mount(
-        &self,
-        folder: &Folder,
-        tree: Option<Digest>,
-        update: Update,
-        link: &str,
-    ) -> io::Result<()> {
-        if tree.map(|it| folder.apply(&self.store, it, update)).transpose()? != Some(true) {
+    fn mount(&self, folder: &Folder, tree: Digest, update: Update, link: &str) -> io::Result<()> {
+        if !folder.apply(&self.store, tree, update)? {
             return symlink(&folder.data, link);
         }
         // A task that mounts the whole volume could put a link in the file's place at any moment. A hard link stays the file.

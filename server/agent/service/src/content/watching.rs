@@ -12,13 +12,14 @@ use content_store::folder::Folder;
 use host::clock::Clock;
 use host::trouble::Trouble;
 use model::content::Digest;
-use model::content::messages::{Copies, Seeded, Writes};
-use model::{AppId, Timestamp, VolumeId};
+use model::content::messages::{Seeded, Writes};
+use model::{Timestamp, VolumeId};
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::Content;
-use super::folders::{LEDGERS, copies_in, entries, idle_since, note_use, number_of};
+use super::adoption::Adoption;
+use super::folders::{LEDGERS, entries};
 use super::keeper::Event;
 use super::launches::ROOTS;
 
@@ -36,7 +37,7 @@ pub(super) struct Findings {
     /// How many launches there had been when it began.
     pub(super) launches: u64,
     pub(super) volumes: Vec<Seeded>,
-    pub(super) copies: Vec<Copies>,
+    pub(super) adoption: Adoption,
 }
 
 /// For each folder that was unwritten at the last look: when that began, and whether it was idle and all of it has been read.
@@ -49,12 +50,14 @@ impl Content {
             (Unwritten::new(), Instant::now(), Trouble::default());
         loop {
             let (began, mut findings) = (Instant::now(), Findings::default());
-            if let Ok(look) = self.blocking(move |it| Ok(it.look(&unwritten))).await {
-                (findings, unwritten) = look;
+            if let Ok((adoption, look)) =
+                self.blocking(move |it| Ok((it.review_slots(), it.look(&unwritten)))).await
+            {
+                (findings, unwritten) = (Findings { adoption, ..look.0 }, look.1);
             } else {
                 unwritten = Unwritten::new();
             }
-            let is_idle = findings.volumes.is_empty() && !self.copies().exists();
+            let is_idle = findings.volumes.is_empty() && !self.has_slots();
             self.tell(Event::Found(findings));
             let pause = if is_idle {
                 SWEEP_EVERY
@@ -99,40 +102,18 @@ impl Content {
             after.insert(folder.data.clone(), (now, is_sure));
             if is_sure { Writes::None } else { Writes::NoneSoFar }
         };
-        let mut volumes = Vec::new();
+        // An empty volume may be about to get the data of a container.
+        let (mut volumes, has_bequests) = (Vec::new(), self.has_bequests());
         for ((_, id), it) in &state.holdings.folders {
             let folder = self.volume(Path::new(&it.path(&state.settings.work_dir)));
-            if folder.ledger.exists() {
+            if folder.ledger.exists() || (it.is_of_instance() && !has_bequests) {
                 volumes.push(Seeded {
                     id: id.clone(),
                     state: judge(&folder, !state.holdings.is_mounted(it)),
                 });
             }
         }
-        let (mut written, mut idle) = (self.bequests_by_app(), BTreeMap::new());
-        let taken = self.taken_slots();
-        for app in entries(&self.copies()) {
-            let has_writes =
-                |slot: &PathBuf| copies_in(slot).any(|it| judge(&it, false) == Writes::Some);
-            let slots = Vec::from_iter(entries(&app).into_iter().filter(has_writes));
-            // Until the agent has recovered, a container that runs may not count as live.
-            let known = slots.iter().filter(|_| state.is_recovered());
-            let mut since = Vec::from_iter(known.filter_map(|it| note_use(it, taken.contains(it))));
-            since.sort_by(|a, b| b.cmp(a));
-            let id =
-                app.file_name().and_then(|it| AppId::parse(&it.to_str()?.replace('_', "/")).ok());
-            if let Some(id) = id.filter(|_| !slots.is_empty()) {
-                let numbers = slots.iter().filter_map(|it| Some((number_of(it)?, idle_since(it))));
-                idle.insert(id.clone(), (since, Vec::from_iter(numbers)));
-                *written.entry(id).or_default() += u32::try_from(slots.len()).unwrap_or(u32::MAX);
-            }
-        }
-        let copies = written.into_iter().map(|(app, written)| {
-            let folder = self.copies().join(app.safe_path()).display().to_string();
-            let (idle_since, numbers) = idle.remove(&app).unwrap_or_default();
-            Copies { app, written, idle_since, numbers, folder }
-        });
-        (Findings { launches, volumes, copies: copies.collect() }, after)
+        (Findings { launches, volumes, ..Findings::default() }, after)
     }
 
     async fn sweep(self: &Arc<Self>) -> anyhow::Result<()> {
@@ -140,28 +121,8 @@ impl Content {
         if !self.state().is_recovered() {
             return Ok(());
         }
-        for app in entries(&self.copies()) {
-            let turn = self.changing.take(app.clone()).await;
-            self.blocking(move |it| it.sweep_slots(&app).map(|()| drop(turn))).await?;
-        }
         self.blocking(Self::sweep_store).await?;
         self.sweep_bequests().await
-    }
-
-    fn sweep_slots(&self, app: &Path) -> std::io::Result<()> {
-        let taken = self.taken_slots();
-        let is_unwritten =
-            |it: Folder| it.is_written(&self.store, Some(Timestamp::default())).is_ok_and(|it| !it);
-        for slot in entries(app).iter().filter(|it| !taken.contains(*it)) {
-            if copies_in(slot).all(is_unwritten) {
-                // Half of a copy would look like one from which a program has deleted files.
-                let doomed =
-                    self.folder.join(MOUNTS).join(format!("{:032x}", rand::random::<u128>()));
-                fs::rename(slot, &doomed).or_else(|_| fs::remove_dir_all(slot))?;
-            }
-        }
-        let _has_slots = fs::remove_dir(app);
-        Ok(())
     }
 
     fn sweep_store(&self) -> std::io::Result<()> {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Digest;
 use crate::lifetime::ImageCheck;
-use crate::{AppId, TaskId, VolumeId};
+use crate::{TaskId, VolumeId};
 
 /// What all paths begin with.
 pub const PATH: &str = "/ekiden/v1/store/";
@@ -108,8 +108,6 @@ pub struct Compare {
 pub enum Folder {
     /// A named volume.
     Volume(VolumeId),
-    /// All own copies of an app with this name.
-    Copies(AppId, String),
 }
 
 /// The answer to a [`Compare`].

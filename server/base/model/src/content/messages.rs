@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Digest;
 use crate::copying::Remote;
-use crate::{AppId, Timestamp, VolumeId};
+use crate::{AppId, TaskId, Timestamp, VolumeId};
 
 /// From Marathon to an agent. An agent reports only after the first one that its process has got.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,9 +104,9 @@ pub struct Report {
     pub wants: Vec<Digest>,
     /// Whether it has found a held root damaged since its last survey.
     pub needs_survey: bool,
-    /// All named volumes on it that a tree has been copied into.
+    /// All named volumes on it that a tree has been copied into, and those of instances.
     pub volumes: Vec<Seeded>,
-    /// For each app with own copies: how many instances have left writes in theirs, and the folder with those.
+    /// The folders of instances that have yet to become volumes.
     pub copies: Vec<Copies>,
 }
 
@@ -123,7 +123,7 @@ pub enum Status {
     Failed(String),
 }
 
-/// A named volume that a tree has been copied into.
+/// A named volume that a tree or an image fills.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seeded {
     /// Its id.
@@ -143,18 +143,27 @@ pub enum Writes {
     None,
 }
 
-/// The own copies of one app on one agent that have been written to.
+/// The folders that instances of one app have on one agent since before 0.33.0.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Copies {
     /// The app.
     pub app: AppId,
-    /// How many instances they are for; at least 1.
-    pub written: u32,
-    /// For each of them that no instance has now, when the last one left it; the latest first.
-    pub idle_since: Vec<Timestamp>,
-    /// Those of them that go with the number of an instance, each with its own `idle_since`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub numbers: Vec<(u32, Option<Timestamp>)>,
     /// Where they are on the agent.
     pub folder: String,
+    /// Empty until the agent has been upgraded, and knows which of them are in use.
+    #[serde(default)]
+    pub slots: Vec<Slot>,
+}
+
+/// The folders of one instance.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Slot {
+    /// The name of each, and a uuid. The agent turns it into the volume that is created with this uuid.
+    pub folders: Vec<(String, String)>,
+    /// That of the instance, if it had one.
+    pub number: Option<u32>,
+    /// The task that has them now.
+    pub task: Option<TaskId>,
+    /// When the last task left them.
+    pub idle_since: Option<Timestamp>,
 }

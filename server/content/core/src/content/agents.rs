@@ -91,7 +91,7 @@ impl Content {
         if std::mem::take(&mut self.state.is_calling) {
             self.timers.disarm(&Timer::RollCall);
             self.due.append(&mut self.short);
-            self.effects.push(Effect::WantOffers);
+            self.effects.push(Effect::CopiesReported);
         }
     }
 

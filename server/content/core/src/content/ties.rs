@@ -1,4 +1,4 @@
-//! What the agents say about writable folders: which named volumes are unwritten, and where written own copies are.
+//! What the agents say about writable folders: which named volumes are unwritten, and which have yet to become volumes.
 //!
 //! The first is stored, because it matters when an agent can no longer say it. The second matters only for agents that can.
 
@@ -59,6 +59,6 @@ impl Content {
         for it in copies {
             all.entry(it.app.clone()).or_default().insert(agent.clone(), it);
         }
-        self.effects.push(Effect::WantOffers);
+        self.effects.push(Effect::CopiesReported);
     }
 }

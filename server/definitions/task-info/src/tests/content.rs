@@ -8,23 +8,28 @@ use super::launch;
 use crate::task_info;
 
 #[test]
-fn a_task_names_its_trees_and_its_own_copies_with_its_app() {
+fn a_task_names_its_trees_and_its_own_volumes() {
     let root = Digest([7; 32]);
     let mount = |path: String| json!({"containerPath": "/x", "hostPath": path, "mode": "RO"});
     let volumes =
         [format!("files:a@{root}"), "copy:b".to_owned(), format!("copy:c@{root}")].map(mount);
     let app =
         json!({"id": "/web/nginx", "container": {"docker": {"image": "x"}, "volumes": volumes}});
-    let task = task_info(&launch(app, &[1])).unwrap();
+    let volumes = [("copy:b", "B"), ("copy:c", "C")].map(|(name, id)| matching::LocalVolume {
+        id: id.into(),
+        name: name.to_owned(),
+        size: model::Scalar::ZERO,
+        source: None,
+    });
+    let mut launch = launch(app, &[1]);
+    launch.mounted =
+        Some(matching::Mounted { agent: launch.agent.clone(), volumes: volumes.into() });
+    let task = task_info(&launch).unwrap();
     let paths =
         Vec::from_iter(task.container.unwrap().volumes.into_iter().flat_map(|it| it.host_path));
     assert_eq!(
         paths,
-        [
-            format!("files:a@{root}"),
-            "copy:web_nginx/b".to_owned(),
-            format!("copy:web_nginx/c@{root}")
-        ]
+        [format!("files:a@{root}"), "volume:B".to_owned(), format!("volume:C@{root}")]
     );
 }
 

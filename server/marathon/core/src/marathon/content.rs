@@ -60,8 +60,8 @@ impl Marathon {
             Effect::Persist(write) => self.persist(write),
             Effect::JoinRole => self.join(&Role::from(ROLE)),
             Effect::Tell(agent, request) => self.call(Call::Content { agent, request }),
-            Effect::WantOffers => self.revive_for_copies(),
-            Effect::Seeded(agent, all) => self.with_volumes(|it| it.note_writes(&agent, &all)),
+            Effect::CopiesReported => self.adopt_copies(),
+            Effect::Seeded(agent, all) => self.note_writes(&agent, &all),
             Effect::ReviewTies(agent) => self.review_ties(&agent),
             Effect::Surveyed(agent) => self.loosen_ties_at(&agent),
         }
@@ -86,7 +86,6 @@ impl Marathon {
         let lost = Vec::from_iter(lost.map(|(id, _)| id.clone()));
         self.with_content(|it, _| it.agents_listed(members, is_complete));
         lost.iter().for_each(|it| self.review_ties(it));
-        self.revive_for_copies();
     }
 
     /// Notes that the definition or the instances of an app or a job may have changed.
@@ -94,8 +93,6 @@ impl Marathon {
         let Some(spec) = self.state.present_spec(id) else { return };
         let (roots, has_copies) =
             (Vec::from_iter(spec.roots().map(|it| it.digest)), spec.has_own_copies());
-        // One of its instances may have left a copy.
-        self.subscription.wants_offers |= has_copies && self.launches.waiting(id).next().is_some();
         if has_copies || !roots.is_empty() {
             self.with_content(|content, _| {
                 content.wake();
@@ -123,6 +120,20 @@ impl Marathon {
         } else if !self.volumes.has_sets_on(agent) {
             self.with_content(|it, _| it.forget_unwritten(agent));
         }
+    }
+
+    /// Whether `agent` takes new tasks, and is of the right kind for `spec`.
+    pub(super) fn may_run_on(&self, spec: &RunSpec, agent: &AgentId) -> bool {
+        self.state.roster.agents.get(agent).is_some_and(|it| {
+            let window =
+                it.unavailability.and_then(|it| it.avoided(self.settings.maintenance_lead));
+            !(it.is_deactivated
+                || self.vacating.includes(agent)
+                || window.is_some_and(|it| it.contains(&self.wall())))
+                && self.state.content.agents.contains_key(agent)
+                && self.state.volumes.tied_host(spec.id()).is_none_or(|host| host == &*it.host)
+                && matching::belongs_on(spec, &it.host, &it.attributes)
+        })
     }
 
     /// Has the volumes of `user` made anew elsewhere, if they have no writes and their agent is lost or being vacated.

@@ -67,7 +67,7 @@ impl Marathon {
                         .filter_map(|job| {
                             let spec = job.definition.spec();
                             let agent = &self.state.volumes.sets_named_in(spec).first()?.agent;
-                            Some((job.id().clone(), self.volumes.mounted_for(spec, agent)?))
+                            Some((job.id().clone(), self.volumes.mounted_for(spec, None, agent)?))
                         })
                         .collect(),
                 };

@@ -51,7 +51,10 @@ impl Marathon {
         let volumes = &self.state.volumes;
         let berth = volumes.berth_of(spec.id()).and_then(|it| it.host()).map(str::to_owned);
         let home = volumes.sets_named_in(spec).first().map(|it| it.host.to_string()).or(berth);
-        let is_bound = home.is_some() || spec.is_resident() || spec.is_on_every_agent();
+        let is_bound = home.is_some()
+            || spec.is_resident()
+            || spec.is_on_every_agent()
+            || spec.has_own_copies();
         let possible =
             offers.iter().filter(|it| home.as_ref().is_none_or(|home| **home == *it.host));
         for offer @ Offer { agent, resources, .. } in possible {

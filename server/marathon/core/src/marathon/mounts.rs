@@ -16,18 +16,17 @@ use crate::run_spec::VersionedRunSpec;
 const SKIPPED_RUNS: u64 = 1_000;
 
 impl Marathon {
-    pub(super) fn is_user(&self, app: &AppId) -> bool {
-        self.state.volumes.users.contains_key(app)
-    }
-
     pub(super) fn review_mounts(&mut self, id: &AppId) {
         self.review_machine(id);
         let job = self.state.jobs.jobs.get(id);
         let definition = self.state.tree.get(id).or(job.map(|it| &it.definition.task));
         let original =
             self.state.deployment_of(id).and_then(|it| it.plan.intent_of(id)?.original.as_ref());
-        if !self.is_user(id)
-            && !definition.into_iter().chain(original).any(|it| it.spec.has_mounts())
+        if !self.state.volumes.users.contains_key(id)
+            && !definition
+                .into_iter()
+                .chain(original)
+                .any(|it| it.spec.has_mounts() || it.spec.has_own_copies())
         {
             return;
         }
@@ -57,8 +56,16 @@ impl Marathon {
                 )
             }));
         }
+        let has_own =
+            user.definition.iter().chain(&user.earlier).any(|it| it.spec.has_own_copies());
+        if has_own {
+            user.replicas = self.replicas_of(id);
+        }
         self.with_volumes(|it| it.note_user(id, user));
         self.loosen_tie(id);
+        if has_own {
+            self.leave_stranded_volumes(id);
+        }
         // Such an instance waits for its machine only as long as its data is there.
         let is_left_behind = |it: &&Arc<Instance>| {
             it.is_wanted()
@@ -68,6 +75,7 @@ impl Marathon {
                         .volumes
                         .sets_named_in(&own.spec)
                         .iter()
+                        .chain(&self.state.own_sets_of(it))
                         .any(|set| it.agent() != Some(&set.agent))
                 })
         };
@@ -82,10 +90,11 @@ impl Marathon {
         let gap = SKIPPED_RUNS * (1 + self.entropy.below(SKIPPED_RUNS));
         let all = self.state.instances.values().flat_map(|it| it.values());
         let users = all.filter(|it| {
-            self.state
-                .tree
-                .get(&it.app)
-                .is_some_and(|it| it.spec.has_mounts() || it.spec.with_named_volumes().is_some())
+            self.state.tree.get(&it.app).is_some_and(|it| {
+                it.spec.has_mounts()
+                    || it.spec.has_own_copies()
+                    || it.spec.with_named_volumes().is_some()
+            })
         });
         for it in Vec::from_iter(users.cloned()) {
             self.put(
@@ -95,10 +104,11 @@ impl Marathon {
         }
     }
 
-    pub(super) fn evict(&mut self, app: &AppId, agent: &AgentId) {
+    pub(super) fn evict(&mut self, app: &AppId, agent: &AgentId, number: Option<u32>) {
         let there = self
             .state
             .instances_of(app)
+            .filter(|it| number.is_none() || it.number() == number)
             .filter(|it| it.agent() == Some(agent) && it.is_wanted() && !self.is_being_killed(it));
         for instance in there.cloned().collect::<Vec<_>>() {
             self.kill_or_forget(&instance);

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use matching::numbers::Choice;
+use matching::numbers::Numbers;
 use matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
 use matching::{Placement, Spread};
 use model::standing::Standing;
@@ -16,8 +16,6 @@ use volumes_core::Prepared;
 
 use super::Marathon;
 use super::instances::Write;
-use super::numbers::Numbering;
-use super::own_copies::Vacancies;
 use crate::effect::{Call, Launch};
 use crate::health::Checks;
 use crate::instance::{Condition, Instance, Run, Task};
@@ -40,10 +38,8 @@ struct Launching<'a> {
     role: &'a Role,
     /// For each app that has been tried, the version that was, and the spread for its constraints.
     spreads: BTreeMap<AppId, (Timestamp, Spread)>,
-    /// For each app with own copies that has been tried, where its instances are awaited.
-    vacancies: BTreeMap<AppId, Vacancies>,
     /// For each service that has been tried, the version that was, and its numbers.
-    numbers: BTreeMap<AppId, (Timestamp, Numbering)>,
+    numbers: BTreeMap<AppId, (Timestamp, Numbers)>,
     operations: &'a mut Operations,
 }
 
@@ -98,23 +94,27 @@ impl Queue for Launching<'_> {
             };
             return Some(Err((!is_bound).then(misfit).flatten().unwrap_or(reasons)));
         };
-        if definition.spec.has_mounts() {
-            if core.volumes.mounted_for(&definition.spec, &offer.agent).is_none() {
-                // A volume gets no agent on which its user does not fit, and that is the reason to show.
-                if core.state.volumes.sets_named_in(&definition.spec).is_empty() {
-                    reasons = matching::place(
-                        &definition,
-                        offer,
-                        left,
-                        &Spread::new(&definition),
-                        &mut core.entropy,
-                    )
+        let (has_mounts, has_own) =
+            (definition.spec.has_mounts(), definition.spec.has_own_copies());
+        let mut number = if has_own { self.number_at_home(&definition, offer) } else { None };
+        let core = &mut *self.core;
+        if (has_mounts || has_own)
+            && core.volumes.mounted_for(&definition.spec, number, &offer.agent).is_none()
+        {
+            // A volume gets no agent on which its user does not fit, and that is the reason to show.
+            if core.state.volumes.sets_named_in(&definition.spec).is_empty() {
+                let spread = if has_mounts {
+                    &Spread::new(&definition)
+                } else {
+                    spread_in(&mut self.spreads, core, &definition)
+                };
+                reasons = matching::place(&definition, offer, left, spread, &mut core.entropy)
                     .err()
                     .unwrap_or(reasons);
-                }
-                return Some(Err(reasons));
             }
-        } else if core.avoids(offer) && !is_bound {
+            return Some(Err(reasons));
+        }
+        if core.avoids(offer) && !(is_bound || has_mounts || core.state.has_own_data(app, number)) {
             // Compat: report maintenance as the reason for refusing the offer. The original Marathon reports an
             // unfulfilled constraint instead, which hides the real cause.
             return Some(Err(vec![RejectReason::AgentMaintenance]));
@@ -128,55 +128,76 @@ impl Queue for Launching<'_> {
         if role_of(&definition.spec) != *self.role {
             return Some(Err(vec![RejectReason::UnfulfilledRole]));
         }
-        let choice = match definition.spec.identity() {
-            Some(_) => match self.choose_number(&instance, &definition, offer) {
-                None => return Some(Err(reasons)),
-                choice => choice,
-            },
-            None => None,
-        };
-        let core = &mut *self.core;
-        let mut vacancies = core.goes_by_copies(&definition.spec).then(|| {
-            self.vacancies.entry(app.clone()).or_insert_with(|| core.vacancies(&definition))
-        });
-        let is_at_home = choice.is_some_and(|it| it.is_at_home);
-        if !is_at_home && vacancies.as_ref().is_some_and(|it| !it.admits(&offer.agent)) {
-            return Some(Err(reasons));
+        if definition.spec.is_numbered() && !has_own {
+            number = self.numbers_of(&definition).choose(instance.number());
+            if number.is_none() {
+                return Some(Err(reasons));
+            }
         }
-        if self.spreads.get(app).is_none_or(|(version, _)| *version != definition.version) {
-            self.spreads.insert(app.clone(), (definition.version, core.spread(&definition)));
-        }
-        let (_, spread) = self.spreads.get_mut(app)?;
-        match matching::place(&definition, offer, left, spread, &mut core.entropy) {
+        let (core, alone) = (&mut *self.core, Spread::new(&definition));
+        let spread = spread_in(&mut self.spreads, core, &definition);
+        // Its volumes have been spread, so it need not wait for its turn under GROUP_BY.
+        let is_placed = has_own && !spread.is_full(&definition, &offer.host, &offer.attributes);
+        match matching::place(
+            &definition,
+            offer,
+            left,
+            if is_placed { &alone } else { spread },
+            &mut core.entropy,
+        ) {
             Ok(placement) => {
                 spread.add(&definition, &offer.host, &offer.attributes);
-                vacancies.iter_mut().for_each(|it| it.fill(&offer.agent));
-                if let Some((choice, (_, all))) = choice.zip(self.numbers.get_mut(app)) {
-                    all.take(choice, &definition, offer);
+                if let Some(number) = number {
+                    self.numbers_of(&definition).take(number);
                 }
-                let standing = Standing { number: choice.map(|it| it.number), ..standing };
-                self.launch(&instance, &definition, offer, placement, standing)
+                self.launch(
+                    &instance,
+                    &definition,
+                    offer,
+                    placement,
+                    Standing { number, ..standing },
+                )
             }
             Err(reasons) => Some(Err(reasons)),
         }
     }
 }
 
+/// The spread for the constraints of `definition`, which is counted once in a pass.
+fn spread_in<'a>(
+    all: &'a mut BTreeMap<AppId, (Timestamp, Spread)>,
+    core: &Marathon,
+    definition: &VersionedRunSpec,
+) -> &'a mut Spread {
+    let count = || (definition.version, core.spread(definition));
+    let known = all.entry(definition.spec.id().clone()).or_insert_with(count);
+    if known.0 != definition.version {
+        *known = count();
+    }
+    &mut known.1
+}
+
 impl Launching<'_> {
-    fn choose_number(
-        &mut self,
-        instance: &Instance,
-        definition: &VersionedRunSpec,
-        offer: &Offer,
-    ) -> Option<Choice> {
-        let app = &instance.app;
-        if definition.spec.has_own_copies() && self.core.state.content.is_calling {
-            return None;
+    fn numbers_of(&mut self, definition: &VersionedRunSpec) -> &mut Numbers {
+        let count = || (definition.version, self.core.numbers(definition));
+        let known = self.numbers.entry(definition.spec.id().clone()).or_insert_with(count);
+        if known.0 != definition.version {
+            *known = count();
         }
-        if self.numbers.get(app).is_none_or(|(version, _)| *version != definition.version) {
-            self.numbers.insert(app.clone(), (definition.version, self.core.numbers(definition)));
-        }
-        self.numbers.get(app)?.1.choose(instance.number(), definition, offer)
+        &mut known.1
+    }
+
+    /// A free number whose own volumes are ready on the agent of `offer`.
+    fn number_at_home(&mut self, definition: &VersionedRunSpec, offer: &Offer) -> Option<u32> {
+        let awaited = self.core.volumes.numbers_awaited_on(definition.spec.id(), &offer.agent);
+        awaited.into_iter().find(|it| {
+            !self.numbers_of(definition).is_held(*it)
+                && self
+                    .core
+                    .volumes
+                    .mounted_for(&definition.spec, Some(*it), &offer.agent)
+                    .is_some()
+        })
     }
 
     fn launch(
@@ -261,7 +282,6 @@ impl Marathon {
             core: self,
             role,
             spreads: BTreeMap::new(),
-            vacancies: BTreeMap::new(),
             numbers: BTreeMap::new(),
             operations: &mut operations,
         };
@@ -271,6 +291,7 @@ impl Marathon {
         pass.run(&mut queue);
         for matching in &pass.offers {
             self.record_statistics(matching);
+            self.note_refusals(matching);
         }
         self.accept_or_decline(role, pass.offers, operations);
     }
@@ -355,18 +376,29 @@ impl Marathon {
             tasks: tasks.collect(),
         });
         let launch = Launch {
+            mounted: self.volumes.mounted_for(&definition.spec, instance.number(), &offer.agent),
             instance: Arc::new(instance.clone()),
             definition: Arc::clone(definition),
             resources,
             env_vars_prefix: Arc::clone(&self.settings.env_vars_prefix),
             has_enforced_role: self.state.tree.enforced_role(&instance.app).is_some(),
-            mounted: self.volumes.mounted_for(&definition.spec, &offer.agent),
             synced: self.state.synced_paths(&definition.spec),
         };
         self.watch_launch(&instance);
         self.backoffs.alive(&instance.app, self.now);
         self.put(instance, Write::Now);
         launch
+    }
+
+    /// An instance that does not fit beside its own volumes gets others, once the agent has said that those have no writes.
+    fn note_refusals(&mut self, matching: &OfferInMatching<Launch>) {
+        let (agent, tree) = (&matching.offer.agent, &self.state.tree);
+        let refused =
+            matching.refused.keys().filter(|app| self.launches.waiting(app).next().is_some());
+        let own = refused.filter_map(|app| tree.get(app)).filter(|it| it.spec.has_own_copies());
+        if own.filter(|it| self.volumes.note_refusal(&it.spec, agent)).count() > 0 {
+            self.ask_for_writes(agent);
+        }
     }
 
     /// Records whether each app could use the offer. `/v2/queue` shows these statistics.

@@ -63,7 +63,14 @@ impl Marathon {
             .volumes
             .tied_host(&instance.app)
             .is_some_and(|it| instance.host() == Some(it));
-        let strategy = if is_tied { UnreachableStrategy::Disabled } else { strategy };
+        let is_with_data = app.is_some_and(|it| !it.definition.spec.is_on_every_agent())
+            && self
+                .state
+                .own_sets_of(&instance)
+                .iter()
+                .any(|it| instance.agent() == Some(&it.agent));
+        let strategy =
+            if is_tied || is_with_data { UnreachableStrategy::Disabled } else { strategy };
         let UnreachableStrategy::Window { inactive_after, expunge_after } = strategy else {
             return self.put(instance, Write::Behind);
         };

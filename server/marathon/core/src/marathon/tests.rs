@@ -36,6 +36,7 @@ mod networking;
 mod numbering;
 mod offering;
 mod operator;
+mod own_volumes;
 mod pods;
 mod projects;
 mod properties;

@@ -67,7 +67,8 @@ impl Marathon {
         !instance.condition.is_unreachable()
             && !instance.is_resident()
             && occupied_agent(instance).is_some_and(|agent| self.vacating.includes(agent))
-            && !self.is_user(&instance.app)
+            && !self.state.volumes.users.get(&instance.app).is_some_and(|it| it.has_mounts())
+            && !self.state.has_own_data(&instance.app, instance.number())
             && !self.is_bound(instance)
     }
 
@@ -169,7 +170,6 @@ impl Marathon {
             self.pending.touch(app);
         }
         self.vacating.agents.extend(found);
-        self.revive_for_copies();
         self.release_empty_agents();
     }
 

@@ -38,7 +38,7 @@ impl Marathon {
                 self.jobs.revive();
             }
             Effect::Changed(app) => self.pending.touch(&app),
-            Effect::Evict(app, agent) => self.evict(&app, &agent),
+            Effect::Evict(app, agent, number) => self.evict(&app, &agent, number),
             Effect::Stop(instance) => self.stop_for_transfer(&instance),
             Effect::Decommission(instance) => self.decommission(&instance),
             Effect::Heard => self.reconcile_tasks(),

@@ -27,7 +27,7 @@ pub(crate) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
             (rank(instance), instance.version >= current, age)
         }
     });
-    if definition.spec.identity().is_some() {
+    if definition.spec.is_numbered() {
         spare_numbers_first(instances, definition.spec.instances());
     }
 }
@@ -64,7 +64,7 @@ pub(crate) fn choose<'a>(
         .filter(|constraint| matches!(constraint.operator, Operator::GroupBy(_)))
         .map(|constraint| constraint.field.as_str())
         .collect();
-    if fields.is_empty() || definition.spec.identity().is_some() {
+    if fields.is_empty() || definition.spec.is_numbered() {
         instances.truncate(surplus);
         return instances;
     }

@@ -208,7 +208,8 @@ pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Reques
     if matches!(*request.method(), Method::GET | Method::HEAD) {
         let state = api.snapshot().await?;
         let spec = &find_app_or_pod(&state, &id)?.definition.spec;
-        let named = state.volumes.named_in(spec).into_iter().find(Owner::is_name);
+        let own = state.volumes.own_paths(spec.id()).into_iter().map(Owner::Name);
+        let named = state.volumes.named_in(spec).into_iter().chain(own).find(Owner::is_name);
         return Ok(Json(state.volumes.protection_of(named.unwrap_or_else(|| spec.id().into())))
             .into_response());
     }
@@ -252,7 +253,21 @@ impl Api {
         &self,
         choices: Vec<(VolumePath, SnapshotChoice)>,
     ) -> Result<(), ApiError> {
-        for (path, choice) in choices {
+        let state = self.snapshot().await?;
+        let with_own = choices.into_iter().flat_map(|(path, choice)| {
+            let apps = state
+                .volumes
+                .users
+                .keys()
+                .filter(|app| app.parent().as_ref() == Some(path.group()));
+            let own = apps.flat_map(|app| state.volumes.own_paths(app));
+            let mut paths = Vec::from_iter(
+                own.filter(|own| own.instance().is_some_and(|(.., name)| name == path.name())),
+            );
+            paths.push(path);
+            paths.into_iter().map(move |path| (path, choice))
+        });
+        for (path, choice) in Vec::from_iter(with_own) {
             let volumes = &self.snapshot().await?.volumes;
             let is_new = volumes.held_by(&path).is_none()
                 && !volumes.protections.contains_key(&Owner::from(&path));

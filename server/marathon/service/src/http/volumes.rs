@@ -27,7 +27,7 @@ pub(super) async fn member(api: Api, Path(id): Path<String>, request: Request) -
         return Err(InvalidDefinition::rule("/size", "must be at least 1 MiB").into());
     }
     let role = role_within(&api.snapshot().await?.tree.role_in(path.group()));
-    perform(&api, id, VolumeChange::Create(NewVolume { size, host: checked(host)?, role })).await?;
+    perform(&api, id, VolumeChange::Create(NewVolume::new(size, checked(host)?, role))).await?;
     Ok(StatusCode::ACCEPTED)
 }
 

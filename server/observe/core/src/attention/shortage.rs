@@ -10,6 +10,7 @@ use model::lacks::Lack;
 use model::{Kind, Ranges, Resources, Scalar};
 use volumes_core::VolumeSet;
 use wire::attention::{Fix, Resource, Shortage};
+use wire::volumes::State;
 
 /// An agent that has something to offer does so again within two minutes, by default. One that stays silent for this
 /// long while others go on offering is full or gone.
@@ -40,6 +41,9 @@ pub fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortage, Vec<
     if let Some(found) = super::machines::shortage(snapshot, spec, &recent) {
         return found;
     }
+    if let Some(found) = of_instance(snapshot, spec, &recent) {
+        return found;
+    }
     if spec.has_mounts() {
         return of_user(snapshot, spec, &recent);
     }
@@ -56,6 +60,27 @@ pub fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortage, Vec<
     let fewer = can_shrink.then_some(Fix::Scale { to: running });
     let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
     (why, fewer.into_iter().chain(fix).chain(agent).collect())
+}
+
+/// Why an instance with volumes of its own does not start, if it is because of those.
+fn of_instance(
+    snapshot: &Snapshot,
+    spec: &RunSpec,
+    offers: &[&UnusedOffer],
+) -> Option<(Shortage, Vec<Fix>)> {
+    let (volumes, paths) = (&snapshot.volumes, snapshot.volumes.own_paths(spec.id()));
+    let mut sets = paths.iter().filter_map(|it| volumes.held_by(it));
+    if let Some(home) = sets.find(|it| volumes.state_of(it) == State::Waiting) {
+        return Some(at_home(
+            spec,
+            home,
+            offers.iter().copied().find(|it| it.offer.agent == home.agent),
+        ));
+    }
+    let would_fit =
+        offers.iter().any(|it| it.reasons == [RejectReason::NoCorrespondingReservationFound]);
+    let missing = paths.iter().find(|it| would_fit && volumes.held_by(*it).is_none())?;
+    Some((Shortage::NoVolume { app: missing.to_string() }, vec![Fix::Edit]))
 }
 
 /// Why an app that mounts volumes by name does not start.

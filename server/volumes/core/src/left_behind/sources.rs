@@ -130,8 +130,7 @@ fn by_path<'a>(places: impl IntoIterator<Item = Place<'a>>) -> ByPath<'a> {
 }
 
 fn names(place: &Place<'_>) -> Option<(String, String)> {
-    let Data::Volume(path) = &place.data else { return None };
-    Some((place.spec.id().name()?.to_owned(), path.name().to_owned()))
+    Some((place.spec.id().name()?.to_owned(), place.data.name()?.to_owned()))
 }
 
 fn runs_the_same(old: &RunSpec, new: &RunSpec) -> bool {

@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use matching::offer::Offer;
 use matching::{RejectReason, disks};
-use model::{AgentId, Conversion, Instant, OfferId, Resources, Role, Scalar, VolumeId, VolumePath};
+use model::{
+    AgentId, AppId, Conversion, Instant, OfferId, Resources, Role, Scalar, VolumeId, VolumePath,
+};
 use proto::mesos::v1::offer::Operation;
 use run_spec::Persistent;
 
@@ -20,7 +22,7 @@ use super::spreading::Siblings;
 use crate::records::{self, Path};
 use crate::reservation::Reserved;
 use crate::{
-    Effect, LocalVolume, NewVolume, Owner, VolumeRefusal, VolumeSet, Volumes, role_within,
+    Effect, LocalVolume, NewVolume, Owner, User, VolumeRefusal, VolumeSet, Volumes, role_within,
 };
 
 /// How long a new volume waits for an offer of the agents that have the others of its group.
@@ -34,6 +36,8 @@ pub(super) struct Creation {
     pub(super) due: BTreeSet<VolumePath>,
     /// The names that need disk.
     pub(super) searches: BTreeMap<VolumePath, Search>,
+    /// The waiting instances that have not fitted beside their own volumes.
+    pub(super) refused: BTreeSet<(AppId, u32)>,
 }
 
 #[derive(Debug)]
@@ -61,6 +65,9 @@ impl Volumes {
                 ));
             }
         }
+        if self.inventory.requested.get(path).is_some_and(|it| it.adopts.is_some()) {
+            return Err(VolumeRefusal::Unplaced(path.clone()));
+        }
         self.store_request(path, Some(wanted));
         Ok(())
     }
@@ -83,9 +90,17 @@ impl Volumes {
             return self.store_request(path, None);
         }
         let users = self.inventory.users_of(&path.into());
+        // The task of an instance may be from a definition without this volume.
+        let is_due = |id: &AppId, user: &User| match user.own {
+            Some(_) => {
+                user.waiting > 0
+                    && self.inventory.users.get(id).is_some_and(|it| !it.replicas.awaits_adoption)
+            }
+            None => user.is_active(),
+        };
         let active = users
             .iter()
-            .filter(|(_, it)| it.is_active())
+            .filter(|(id, it)| is_due(id, it))
             .find_map(|(_, it)| it.definition.as_ref());
         let role = self.inventory.demand(path).and_then(|demand| match held {
             Some(set) => lacks(set, demand.size).then(|| set.role.clone()),
@@ -158,6 +173,12 @@ impl Volumes {
             self.inventory.requested.get(path).and_then(|it| it.host.as_deref()),
         );
         let (demand, anchors) = (self.inventory.demand(path)?, self.inventory.linked_sets(&owner));
+        let own = self.inventory.instance_user(path).and_then(|(_, it)| it.own.as_ref());
+        if let Some(agent) = own.and_then(|it| it.agent.as_ref()).filter(|_| host.is_none()) {
+            return offers.iter().position(|it| {
+                it.agent == *agent && without_disks(it, std::slice::from_ref(&demand)).is_ok()
+            });
+        }
         let berth = self.berth_of_volume(&owner).filter(|_| host.is_none() && anchors.is_empty());
         let host = match &berth {
             Some(berth) => Some(berth.host()?),
@@ -181,7 +202,8 @@ impl Volumes {
         let demands =
             Vec::from_iter(linked.iter().filter_map(|it| self.inventory.demand(it.path()?)));
         let siblings = siblings.of(&self.inventory, &owner);
-        let nearby = self.preferred_agents(path, &siblings);
+        let (nearby, spread) =
+            (self.preferred_agents(path, &siblings), self.inventory.spread_beside(path));
         let mut open = Vec::from_iter(offers.iter().enumerate().filter(|(_, it)| !self.avoids(it)));
         open.sort_by_cached_key(|(_, it)| {
             (
@@ -194,7 +216,7 @@ impl Volumes {
         for need in [Need::All].into_iter().chain((waited >= ROOMY).then_some(Need::Least)) {
             for (at, offer) in &open {
                 let fits = without_disks(offer, &demands)
-                    .and_then(|left| self.fit_users(&linked, offer, &left, need))
+                    .and_then(|left| self.fit_users(&linked, offer, &left, need, spread.as_ref()))
                     .is_ok();
                 let declined = &mut self.creation.searches.get_mut(path)?.declined;
                 if fits {
@@ -217,7 +239,11 @@ impl Volumes {
         siblings: &BTreeMap<AgentId, usize>,
     ) -> BTreeSet<AgentId> {
         if siblings.is_empty() {
-            return self.agents_of_group(path);
+            return if path.instance().is_some() {
+                BTreeSet::new()
+            } else {
+                self.agents_of_group(path)
+            };
         }
         let agents =
             || self.inspections.agents.keys().filter(|agent| !self.vacated.contains(*agent));
@@ -244,10 +270,12 @@ impl Volumes {
         demand: &Persistent,
         offer: &mut Offer,
     ) -> Option<Vec<Operation>> {
-        let (set, operations) = self.reserve_name(path, demand, offer)?;
+        let adopted = self.inventory.requested.get(path).and_then(|it| it.adopts.clone());
+        let incarnation = adopted.is_some().into();
+        let (set, operations) = self.reserve_name(path, demand, adopted, offer)?;
         tracing::info!("making the volume {path} on {}", set.host);
         self.protect_by_default(&set.owner);
-        self.store(VolumeSet { incarnation: 0, ..set });
+        self.store(VolumeSet { incarnation, ..set });
         Some(operations)
     }
 
@@ -256,6 +284,7 @@ impl Volumes {
         &mut self,
         path: &VolumePath,
         demand: &Persistent,
+        uuid: Option<String>,
         offer: &mut Offer,
     ) -> Option<(VolumeSet, Vec<Operation>)> {
         let (disk, name) =
@@ -263,7 +292,7 @@ impl Volumes {
         let id = VolumeId::generate(format_args!(
             "{}#{name}#{}",
             path.group().safe_path(),
-            self.entropy.random_uuid()
+            uuid.unwrap_or_else(|| self.entropy.random_uuid())
         ));
         let source = disk.kinds().find_map(|it| it.source().cloned());
         let volumes = vec![LocalVolume { id, name, size: disk.disk(), source }];

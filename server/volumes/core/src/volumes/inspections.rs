@@ -100,7 +100,11 @@ impl Volumes {
                     unheard.extend(known.map(|it| (agent.clone(), it.host)));
                     self.inventory.addresses.remove(&agent);
                     self.inventory.obstacles.remove(&agent);
-                    self.sets_on(&agent).iter().for_each(|it| self.copying.wake(it.label.clone()));
+                    for set in self.sets_on(&agent) {
+                        self.copying.wake(set.label.clone());
+                        self.effects
+                            .extend(set.owner.instance().map(|(app, _)| Effect::Changed(app)));
+                    }
                 }
             }
         }

@@ -3,6 +3,7 @@
 //! **Invariant:** no user starts while a transfer has halted one of its volumes, and those that run are killed then. The
 //! agent copies the rest only after every container with the volume has ended, so no write is left behind.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use matching::Mounted;
@@ -10,15 +11,24 @@ use model::identity::{app_of, instance_of};
 use model::{AgentId, AppId, Scalar, TaskId, VolumePath};
 use run_spec::{Mount, RunSpec};
 
-use crate::{Effect, LocalVolume, Presence, User, VolumeSet, Volumes};
+use crate::{Effect, LocalVolume, Presence, User, VolumeSet, Volumes, own};
 
 impl Volumes {
     /// An app or a job is like this now. It may have no mounts any more.
     pub fn note_user(&mut self, id: &AppId, user: User) {
         let old = self.inventory.users.get(id).cloned().unwrap_or_default();
-        if *old == user {
-            return;
+        let is_redefined = (&old.definition, &old.earlier, &old.synced)
+            != (&user.definition, &user.earlier, &user.synced);
+        self.note_instances(id, &user, is_redefined);
+        if old.replicas.awaits_adoption != user.replicas.awaits_adoption {
+            self.creation.due.extend(self.inventory.own_paths(id));
         }
+        if *old != user {
+            self.change_user(id, &old, user);
+        }
+    }
+
+    pub(super) fn change_user(&mut self, id: &AppId, old: &User, user: User) {
         for mount in user.mounts() {
             let is_named_there = |app: &AppId| {
                 self.definitions.get(app).is_some_and(|it| it.spec.mounts_by_name(&mount.name))
@@ -27,26 +37,29 @@ impl Volumes {
                 self.store_alias(&app);
             }
         }
-        let mut owners = self.inventory.used_by(id);
-        owners.extend(user.mounts().filter_map(|it| self.inventory.owner_of(id, it)));
+        let mounts = old.mounts().chain(user.mounts());
+        let owners = BTreeSet::from_iter(mounts.filter_map(|it| self.inventory.owner_of(id, it)));
         let sets = owners.iter().filter_map(|it| self.inventory.held_by(it).cloned());
         let sets = Vec::from_iter(sets.map(|it| (self.has_task(&it), it)));
         let is_new_wait =
             user.waiting > old.waiting || (user.waiting > 0 && user.definition != old.definition);
         let has_lost_task = user.tasks.len() < old.tasks.len();
-        if has_lost_task && self.has_renamed_volume(id, &old) {
+        if has_lost_task && self.has_renamed_volume(id, old) {
             self.effects.push(Effect::WantOffers);
         }
         // A new leader hears of every user for the first time, which adds no mount.
         let present = user
             .definition
             .iter()
-            .filter(|_| old.definition.is_some())
+            .filter(|_| old.definition.is_some() && user.own.is_none())
             .flat_map(|it| it.spec.mounts());
         let added = present.filter(|new| old.mounts().all(|it| it.name != new.name));
         let added = Vec::from_iter(added.filter_map(|it| self.inventory.owner_of(id, it)));
-        let synced = user.newly_synced(&old);
-        self.index_user(id, &old, user);
+        let synced = user.newly_synced(old);
+        match user.number() {
+            Some(number) => self.index_instance(id, number, user),
+            None => self.index_user(id, old, user),
+        }
         self.creation.due.extend(owners.iter().filter_map(|it| it.path().cloned()));
         for (had_task, set) in sets {
             self.copying.wake(set.label.clone());
@@ -86,7 +99,7 @@ impl Volumes {
         } else {
             self.destroyed_users.remove(id);
         }
-        if new.mounts().next().is_some() {
+        if new.has_mounts() || new.specs().any(RunSpec::has_own_copies) {
             self.inventory.users.insert(id.clone(), Arc::new(new));
         } else {
             self.inventory.users.remove(id);
@@ -115,9 +128,14 @@ impl Volumes {
         self.strays.iter().any(|(task, at)| at == agent && app_of_task(task).as_ref() == Some(app))
     }
 
-    /// The volumes that `spec` names, if a task may start on them on `agent` now.
-    pub fn mounted_for(&self, spec: &RunSpec, agent: &AgentId) -> Option<Mounted> {
-        let volume = |mount: &Mount| {
+    /// The volumes that `spec` names, and those of its instance with `number`, if a task may start on them on `agent` now.
+    pub fn mounted_for(
+        &self,
+        spec: &RunSpec,
+        number: Option<u32>,
+        agent: &AgentId,
+    ) -> Option<Mounted> {
+        let volume = |name: String, mount: &Mount| {
             let set = self.inventory.held_by(self.inventory.owner_of(spec.id(), mount)?)?;
             let path = set.owner.path();
             let is_usable = set.agent == *agent
@@ -128,9 +146,15 @@ impl Volumes {
                 .volume(path.map_or(mount.name.as_str(), VolumePath::name))
                 .filter(|_| is_usable)?;
             // The volumes of two groups can have one name, so each goes by what the definition calls it.
-            Some(LocalVolume { name: mount.name.clone(), ..found.clone() })
+            Some(LocalVolume { name, ..found.clone() })
         };
-        let volumes: Vec<_> = spec.mounts().map(volume).collect::<Option<_>>()?;
+        let mut volumes: Vec<_> =
+            spec.mounts().map(|it| volume(it.name.clone(), it)).collect::<Option<_>>()?;
+        if spec.has_own_copies() {
+            for (key, mount) in own::mounts_of(spec.id(), spec, number?) {
+                volumes.push(volume(key, &mount)?);
+            }
+        }
         (!volumes.is_empty()).then(|| Mounted { agent: agent.clone(), volumes })
     }
 
@@ -141,15 +165,20 @@ impl Volumes {
             let alive = user.tasks_on(&set.agent).filter(|it| *it != Presence::Unreachable).count();
             alive > 0
                 && user.definition.as_ref().is_none_or(|it| {
-                    *id == spec.id()
-                        && !user.is_job
-                        && alive >= it.spec.instances().max(spec.instances()) as usize
+                    let most = if user.own.is_some() {
+                        1
+                    } else {
+                        it.spec.instances().max(spec.instances())
+                    };
+                    *id == spec.id() && !user.is_job && alive >= most as usize
                 })
         };
         let group_of = |task| app_of_task(task)?.parent();
         let had_old_name = |(id, user): (&AppId, &Arc<User>)| {
-            user.tasks_on(&set.agent).any(|task| task != Presence::Unreachable)
-                && self.has_renamed_volume(id, user)
+            self.inventory.instances_of(id).chain([user]).any(|user| {
+                user.tasks_on(&set.agent).any(|task| task != Presence::Unreachable)
+                    && self.has_renamed_volume(id, user)
+            })
         };
         let mut destroyed =
             self.destroyed_users.iter().filter_map(|id| self.inventory.users.get_key_value(id));
@@ -170,13 +199,15 @@ impl Volumes {
     /// The users that wait to start on `agent`, and can start nowhere else.
     pub fn awaiting(&self, agent: &AgentId) -> Vec<AppId> {
         let users = self.users_on(agent).into_iter();
-        users.filter(|(_, it)| it.waiting > 0).map(|(id, _)| id).collect()
+        users.filter(|(_, it)| it.waiting > 0).map(|((id, _), _)| id).collect()
     }
 
     pub(super) fn evict_users(&mut self, set: &VolumeSet) {
         let users = self.inventory.users_of(&set.owner).into_iter();
         let there = users.filter(|(_, it)| !it.is_job && it.tasks_on(&set.agent).next().is_some());
-        self.effects.extend(there.map(|(id, _)| Effect::Evict(id.clone(), set.agent.clone())));
+        self.effects.extend(
+            there.map(|(id, it)| Effect::Evict(id.clone(), set.agent.clone(), it.number())),
+        );
     }
 }
 

@@ -31,9 +31,12 @@ impl Volumes {
             (VolumeChange::Protect(protection), _) => self.protect_owner(&set.owner, protection),
             (VolumeChange::Copy(change), _) => self.change_copy(&set, uuid, change)?,
             (VolumeChange::Accept, _) => self.accept(&set)?,
+            (VolumeChange::Wipe, Lifecycle::Held) if set.owner.instance().is_some() => {
+                self.keep(&set, Reason::Wiped)
+            }
             (VolumeChange::Wipe, Lifecycle::Held) if let Some(path) = set.owner.path() => {
                 let (size, role) = (set.whole_size(), set.role.clone());
-                self.store_request(path, Some(NewVolume { size, host: None, role }));
+                self.store_request(path, Some(NewVolume::new(size, None, role)));
                 self.keep(&set, Reason::Wiped);
             }
             (VolumeChange::Wipe, _) => self.wipe(&set.instance),

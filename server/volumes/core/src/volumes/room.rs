@@ -29,7 +29,8 @@ pub(super) enum Need {
     Least,
 }
 
-type Users = BTreeMap<AppId, Arc<User>>;
+/// By the app, and the number of an instance that has volumes of its own.
+type Users = BTreeMap<(AppId, Option<u32>), Arc<User>>;
 
 impl Volumes {
     /// The users of the volumes that are on `agent`, or on their way there.
@@ -47,7 +48,7 @@ impl Volumes {
     fn users_of_all<'a>(&self, owners: impl Iterator<Item = &'a Owner>) -> Users {
         owners
             .flat_map(|it| self.inventory.users_of(it))
-            .map(|(id, it)| (id.clone(), Arc::clone(it)))
+            .map(|(id, it)| ((id.clone(), it.number()), Arc::clone(it)))
             .collect()
     }
 
@@ -61,44 +62,46 @@ impl Volumes {
     }
 
     /// Checks that the users of `owners` fit into `left` of `offer`, after those that are bound to its agent already.
+    /// `spread` has the other instances of a user that stands for one.
     pub(super) fn fit_users(
         &mut self,
         owners: &BTreeSet<Owner>,
         offer: &Offer,
         left: &Resources,
         need: Need,
+        spread: Option<&Spread>,
     ) -> Result<(), Vec<RejectReason>> {
         let (own, mut others) = (self.users_of_all(owners.iter()), self.users_on(&offer.agent));
         others.retain(|id, _| need == Need::All && !own.contains_key(id));
         let mut left = left.filter(|it| it.label(SET_LABEL).is_none());
-        for (id, user) in others.iter().chain(&own) {
-            let Some(definition) = user.definition.as_ref().filter(|it| it.spec.has_mounts())
+        for (key @ (id, number), user) in others.iter().chain(&own) {
+            // An app with volumes that all its instances share stands for those.
+            let Some(definition) =
+                user.definition.as_ref().filter(|it| it.spec.has_mounts() == number.is_none())
             else {
                 continue;
             };
-            if own.contains_key(id)
+            let (is_own, alone) = (own.contains_key(key), Spread::new(definition));
+            let spread = spread.filter(|_| is_own && number.is_some()).unwrap_or(&alone);
+            if is_own
                 && !(matching::belongs_on(&definition.spec, &offer.host, &offer.attributes)
                     && self.may_follow(id, &offer.host))
             {
                 return Err(vec![RejectReason::UnfulfilledConstraint]);
             }
-            if self.withholds(id, &offer.agent) && own.contains_key(id) {
+            if self.withholds(id, &offer.agent) && is_own {
                 return Err(vec![RejectReason::InsufficientPorts]);
             }
             let wanted = match need {
-                Need::All if !user.is_job => definition.spec.instances() as usize,
+                Need::All if !user.is_job && number.is_none() => {
+                    definition.spec.instances() as usize
+                }
                 Need::All | Need::Least => usize::from(user.is_active()),
             };
             for _ in user.tasks_on(&offer.agent).count()..wanted {
-                match matching::place(
-                    definition,
-                    offer,
-                    &left,
-                    &Spread::new(definition),
-                    &mut self.entropy,
-                ) {
+                match matching::place(definition, offer, &left, spread, &mut self.entropy) {
                     Ok(placement) => left = placement.left,
-                    Err(reasons) if own.contains_key(id) => return Err(reasons),
+                    Err(reasons) if is_own => return Err(reasons),
                     Err(_) => break,
                 }
             }

@@ -17,10 +17,14 @@ impl Volumes {
             }
         }
         for set in self.sets_on(agent) {
-            let is_open = !set.has_firm_size && set.agent == *agent && set.is_mountable();
+            let is_own = set.owner.instance().is_some();
+            let is_open =
+                (is_own || !set.has_firm_size) && set.agent == *agent && set.is_mountable();
             let used = set.volumes.first().and_then(|it| found.get(&it.id)?.used_bytes);
-            if let Some(used) = used.filter(|_| is_open) {
-                self.raise_size(&set, u32::try_from(used.div_ceil(MIB)).unwrap_or(u32::MAX));
+            if let Some(used) = used.filter(|_| is_open).map(|it| it.div_ceil(MIB)) {
+                // Nobody has chosen the size of an instance's own volume, so it grows in steps.
+                let size = if is_own { used.next_power_of_two() } else { used };
+                self.raise_size(&set, u32::try_from(size).unwrap_or(u32::MAX));
             }
         }
     }
@@ -30,11 +34,8 @@ impl Volumes {
         if let Some(path) = set.owner.path()
             && used > self.inventory.demand(path).map_or(0, |it| it.size).max(set.whole_size())
         {
-            tracing::info!("{path} uses {used} MiB, so its size is raised to that");
-            self.store_request(
-                path,
-                Some(NewVolume { size: used, host: None, role: set.role.clone() }),
-            );
+            tracing::info!("{path} has outgrown its size, which is raised to {used} MiB");
+            self.store_request(path, Some(NewVolume::new(used, None, set.role.clone())));
         }
         self.store(VolumeSet { has_firm_size: true, ..set.clone() });
     }

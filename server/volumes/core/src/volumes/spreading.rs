@@ -1,5 +1,5 @@
 //! Keeps the members of a replicated store apart. They are the services of one group that have the same image, and no volume
-//! in common.
+//! in common; or the instances of one app, if each has volumes of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,12 +12,25 @@ type Kind = (PathId, String);
 
 /// How many services of each kind have their volumes on each agent. It is counted when it is first needed.
 #[derive(Debug, Default)]
-pub(super) struct Siblings(Option<BTreeMap<Kind, BTreeMap<AgentId, usize>>>);
+pub(super) struct Siblings {
+    services: Option<BTreeMap<Kind, BTreeMap<AgentId, usize>>>,
+    instances: BTreeMap<AppId, BTreeMap<AgentId, usize>>,
+}
 
 impl Siblings {
     /// The agents of the services that are like the users of `owner`, none of whose volumes has been made yet.
     pub(super) fn of(&mut self, inventory: &Inventory, owner: &Owner) -> BTreeMap<AgentId, usize> {
-        let all = self.0.get_or_insert_with(|| count(inventory));
+        if let Some((app, number)) = owner.instance() {
+            let counts = self.instances.entry(app).or_insert_with_key(|app| {
+                let mut counts = BTreeMap::new();
+                for (agent, _) in inventory.places_of_instances(app, number) {
+                    *counts.entry(agent.clone()).or_default() += 1;
+                }
+                counts
+            });
+            return counts.clone();
+        }
+        let all = self.services.get_or_insert_with(|| count(inventory));
         let mut found = BTreeMap::new();
         for (agent, count) in
             kinds_of(inventory, owner).iter().filter_map(|kind| all.get(kind)).flatten()
@@ -29,7 +42,11 @@ impl Siblings {
 
     /// The first volume of the users of `owner` has been made on `agent`.
     pub(super) fn add(&mut self, inventory: &Inventory, owner: &Owner, agent: &AgentId) {
-        let Some(all) = &mut self.0 else { return };
+        if let Some((app, _)) = owner.instance() {
+            self.instances.entry(app).and_modify(|it| *it.entry(agent.clone()).or_default() += 1);
+            return;
+        }
+        let Some(all) = &mut self.services else { return };
         for kind in kinds_of(inventory, owner) {
             *all.entry(kind).or_default().entry(agent.clone()).or_default() += 1;
         }

@@ -3,6 +3,7 @@
 //! **Invariant:** such a set is kept without a time limit. It is deleted only on its agent's word that it has no writes,
 //! because a program may have written after the last report.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::content::messages::{Seeded, Writes};
@@ -56,10 +57,11 @@ impl Volumes {
             .iter()
             .any(|it| it.is_job && it.tasks_on(&first.agent).any(|it| it != Presence::Unreachable));
         let specs = Vec::from_iter(users.iter().flat_map(|it| &it.definition).map(|it| &it.spec));
-        // Without a tree, nothing would fill the new volume.
+        // Without a tree, nothing would fill the new volume. That of an instance is unwritten only while it is empty.
         let has_tree = |set: &Arc<VolumeSet>| {
             let mut mounts = specs.iter().flat_map(|it| it.mounts());
-            mounts.any(|it| it.tree.is_some() && set.volume(&it.name).is_some())
+            set.owner.instance().is_some()
+                || mounts.any(|it| it.tree.is_some() && set.volume(&it.name).is_some())
         };
         if !has_run && sets.iter().all(has_tree) && has_room(&first.agent, &specs) {
             sets
@@ -72,9 +74,9 @@ impl Volumes {
     pub fn give_up(&mut self, set: &VolumeSet) {
         let Some(path) = set.owner.path() else { return };
         tracing::info!("{path} has no writes, so it is made anew away from {}", set.host);
-        if self.inventory.demand(path).is_none() {
+        if self.inventory.demand(path).is_none() && path.instance().is_none() {
             let (size, role) = (set.whole_size(), set.role.clone());
-            self.store_request(path, Some(NewVolume { size, host: None, role }));
+            self.store_request(path, Some(NewVolume::new(size, None, role)));
         }
         self.evict_users(set);
         self.store(VolumeSet {
@@ -87,7 +89,8 @@ impl Volumes {
 
     /// The apps and jobs that mount a volume of `agent`.
     pub fn users_at(&self, agent: &AgentId) -> Vec<AppId> {
-        self.users_on(agent).into_keys().collect()
+        let ids = self.users_on(agent).into_keys().map(|(id, _)| id);
+        Vec::from_iter(BTreeSet::from_iter(ids))
     }
 
     /// Whether any set is on `agent`.

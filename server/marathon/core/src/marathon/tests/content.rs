@@ -5,7 +5,7 @@ use std::time::Duration;
 use content_core::{Change, Name, Refusal as Content};
 use model::content::Digest;
 use model::content::calls::Summary;
-use model::content::messages::{Copies, Order, Report, Seeded, Status, Writes};
+use model::content::messages::{Order, Report, Seeded, Status, Writes};
 use model::{AgentId, Timestamp};
 use serde_json::{Value, json};
 use wire::content::FolderPolicy;
@@ -44,14 +44,6 @@ fn folder_with(tree: Digest) -> RunSpec {
     mounting(1, volume, "")
 }
 
-fn replicas(instances: u32, mark: &str) -> RunSpec {
-    mounting(
-        instances,
-        json!({"containerPath": "/data", "hostPath": "copy:data", "mode": "RW"}),
-        mark,
-    )
-}
-
 impl World {
     /// Has `agent` do all jobs of its latest request, and say `report` besides.
     pub(super) fn store_reports(&mut self, agent: &str, report: Report) {
@@ -73,11 +65,10 @@ impl World {
         self.settle();
     }
 
-    /// Has every agent report, and `written` say that it has one written copy.
-    fn stores_report(&mut self, written: &str) {
+    /// Has every agent report that it has nothing special.
+    pub(super) fn stores_report(&mut self) {
         for agent in self.core.state.content.agents.clone().keys() {
-            let copies = Vec::from_iter((agent.as_str() == written).then(|| copy_left_at(0)));
-            self.store_reports(agent.as_str(), Report { copies, ..Report::default() });
+            self.store_reports(agent.as_str(), Report::default());
         }
     }
 
@@ -95,7 +86,7 @@ impl World {
             self.send_request(|request| Command::Content { request, change }),
             Some(Reply::Done)
         );
-        (0..3).for_each(|_| self.stores_report(""));
+        (0..3).for_each(|_| self.stores_report());
     }
 
     /// Returns the agent of the folder, and its report with this state.
@@ -116,32 +107,6 @@ impl World {
 
     fn given_up(&self) -> usize {
         self.core.state.volumes.all().filter(|it| it.reason() == Some(Reason::Replaced)).count()
-    }
-}
-
-fn copy_left_at(millis: i64) -> Copies {
-    let idle_since = vec![Timestamp::from_millis(millis)];
-    Copies {
-        app: id("/shop/web"),
-        written: 1,
-        idle_since,
-        numbers: Vec::new(),
-        folder: "/copies".to_owned(),
-    }
-}
-
-#[test]
-fn after_scaling_down_an_instance_keeps_to_the_copy_that_was_used_last() {
-    for last in ["S0", "S1"] {
-        let mut world = World::with_disks();
-        world.create(replicas(0, "a")).unwrap();
-        for agent in world.core.state.content.agents.clone().keys() {
-            let copies = vec![copy_left_at((agent.as_str() == last).into())];
-            world.store_reports(agent.as_str(), Report { copies, ..Report::default() });
-        }
-        world.scale("/shop/web", 1).unwrap();
-        world.wait(1);
-        assert_eq!(world.running_on(), [last]);
     }
 }
 
@@ -245,41 +210,6 @@ fn a_written_folder_and_one_that_a_restored_backup_calls_unwritten_wait_for_thei
         world.wait(120);
         assert_eq!((world.given_up(), world.named("site").agent.as_str()), (0, &*home));
     }
-}
-
-#[test]
-fn a_successor_goes_to_the_written_copy_also_under_a_new_leader() {
-    for written in ["S0", "S1"] {
-        let mut world = World::with_disks();
-        world.create(replicas(1, "a")).unwrap();
-        world.settle();
-        assert!(world.live_tasks().is_empty(), "it waits for the reports");
-        world.stores_report(written);
-        world.wait(1);
-        assert_eq!(world.running_on(), [written]);
-        world.restart();
-        world.put(replicas(1, "b")).unwrap();
-        world.wait(1);
-        world.stores_report(written);
-        world.wait(1);
-        assert_eq!((world.running_on(), world.deployments().len()), (vec![written], 0));
-    }
-}
-
-#[test]
-fn only_as_many_instances_wait_as_there_are_written_copies_on_usable_agents() {
-    let mut world = World::with_disks();
-    world.checks_capacity = false;
-    world.create(replicas(0, "a")).unwrap();
-    world.stores_report("S1");
-    // The roster still lists it, but it makes no offers.
-    world.set_reachable("S1", false);
-    world.scale("/shop/web", 3).unwrap();
-    world.wait(1);
-    assert_eq!(world.live_tasks().len(), 2);
-    world.switch_off("S1");
-    world.wait(1);
-    assert_eq!(world.live_tasks().len(), 3);
 }
 
 #[test]

@@ -85,11 +85,11 @@ impl World {
     fn make(&mut self, name: &str, size: u32, host: &str) {
         self.asks(
             name,
-            VolumeChange::Create(NewVolume {
+            VolumeChange::Create(NewVolume::new(
                 size,
-                host: Some(host.to_owned()),
-                role: Role::from(volumes_core::ROLE),
-            }),
+                Some(host.to_owned()),
+                Role::from(volumes_core::ROLE),
+            )),
         );
     }
 }
@@ -348,7 +348,7 @@ fn a_service_mounts_a_volume_by_its_id_and_down_leaves_that() {
 #[test]
 fn a_volume_from_before_the_upgrade_gets_the_size_that_it_uses_once() {
     let mut world = World::with_shop(Protection::default());
-    let old = volumes_core::VolumeSet { has_firm_size: false, ..(*world.named("data")).clone() };
+    let old = VolumeSet { has_firm_size: false, ..(*world.named("data")).clone() };
     let record =
         world.records.iter_mut().find(|(path, _)| path.ends_with(old.label.as_str())).unwrap();
     *record.1 = model::stored::to_record(&old).into();

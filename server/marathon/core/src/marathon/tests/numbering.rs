@@ -1,11 +1,9 @@
 //! The lasting numbers of a service's instances.
 
-use model::content::messages::{Copies, Report};
-use model::{TaskId, TaskState, Timestamp};
+use model::{TaskId, TaskState};
 use serde_json::{Value, json};
 
-use super::world::{World, app, id, world};
-use crate::command::AppChange;
+use super::world::{World, app, world};
 use crate::run_spec::RunSpec;
 
 const WEB: &str = "/shop/web";
@@ -20,19 +18,9 @@ fn plain(instances: u32, mark: &str) -> RunSpec {
     web(instances, mark, json!({}))
 }
 
-fn with_copies(instances: u32, mark: &str) -> RunSpec {
-    constrained(instances, mark, &[])
-}
-
-fn constrained(instances: u32, mark: &str, constraints: &[[&str; 2]]) -> RunSpec {
-    let volume = json!({"containerPath": "/data", "hostPath": "copy:data", "mode": "RW"});
-    let container = json!({"type": "DOCKER", "docker": {"image": "mq"}, "volumes": [volume]});
-    web(instances, mark, json!({"container": container, "constraints": constraints}))
-}
-
 impl World {
     /// The number, the agent and the task of each live instance, in order.
-    fn numbered(&self) -> Vec<(u32, String, TaskId)> {
+    pub(super) fn numbered(&self) -> Vec<(u32, String, TaskId)> {
         let live = self.instances(WEB).into_iter().filter(|it| it.condition.is_active());
         let mut all = Vec::from_iter(live.map(|it| {
             let run = it.run.as_ref().unwrap();
@@ -42,27 +30,8 @@ impl World {
         all
     }
 
-    fn numbers(&self) -> Vec<u32> {
+    pub(super) fn numbers(&self) -> Vec<u32> {
         self.numbered().into_iter().map(|it| it.0).collect()
-    }
-
-    /// Each agent says that it has the written copy of one number, if it is listed.
-    fn report_copies(&mut self, homes: &[(u32, &str)]) {
-        for agent in self.core.state.content.agents.clone().keys() {
-            let idle = Timestamp::default();
-            let own = homes.iter().filter(|it| it.1 == agent.as_str()).map(|it| Copies {
-                app: id(WEB),
-                written: 1,
-                idle_since: vec![idle],
-                numbers: vec![(it.0, Some(idle))],
-                folder: "/copies".to_owned(),
-            });
-            self.store_reports(
-                agent.as_str(),
-                Report { copies: own.collect(), ..Report::default() },
-            );
-        }
-        self.wait(1);
     }
 }
 
@@ -128,92 +97,4 @@ fn an_upgrade_that_stops_first_and_a_lost_agent_leave_the_same_numbers() {
     world.lose_agent("S0");
     world.wait(10);
     assert_eq!(world.numbers(), [1, 2, 3, 4]);
-}
-
-#[test]
-fn a_number_returns_to_its_written_copy_after_an_upgrade_and_after_down_and_up() {
-    for homes in [[(1, "S0"), (2, "S1")], [(1, "S1"), (2, "S0")]] {
-        let assert_at_home = |world: &World, count: usize| {
-            let all = world.numbered();
-            assert_eq!(Vec::from_iter(all.iter().map(|it| (it.0, &*it.1))), homes[..count]);
-        };
-        let mut world = World::with_disks();
-        world.create(with_copies(2, "a")).unwrap();
-        world.settle();
-        world.report_copies(&homes);
-        assert_at_home(&world, 2);
-        world.put(with_copies(2, "b")).unwrap();
-        world.wait(5);
-        assert_at_home(&world, 2);
-        world.change(vec![AppChange::Delete(id(WEB))], false).unwrap();
-        world.wait(5);
-        world.restart();
-        world.create(with_copies(1, "b")).unwrap();
-        world.settle();
-        world.report_copies(&homes);
-        assert_at_home(&world, 1);
-    }
-}
-
-/// `S0` and `S2` are in one rack.
-const ONE_EACH: [[[&str; 2]; 1]; 2] = [[["hostname", "UNIQUE"]], [["rack", "UNIQUE"]]];
-
-#[test]
-fn a_newcomer_leaves_a_number_the_place_at_its_copy() {
-    for constraints in ONE_EACH {
-        let mut world = World::with_disks();
-        world.create(constrained(1, "a", &constraints)).unwrap();
-        world.settle();
-        world.report_copies(&[(1, "S0")]);
-        world.change(vec![AppChange::Delete(id(WEB))], false).unwrap();
-        world.wait(5);
-        // The first number can return only later, and the second must not go to its rack meanwhile.
-        let room = std::mem::take(world.total_of("S0"));
-        let other = std::mem::take(world.total_of("S1"));
-        world.create(constrained(2, "a", &constraints)).unwrap();
-        world.wait(5);
-        assert_eq!(world.numbers().is_empty(), constraints[0][0] == "rack");
-        (*world.total_of("S0"), *world.total_of("S1")) = (room, other);
-        world.wait(130);
-        assert_eq!(world.numbers(), [1, 2]);
-        assert_eq!(world.numbered()[0].1, "S0");
-    }
-}
-
-#[test]
-fn an_upgrade_after_a_loss_keeps_the_copy_of_the_survivor() {
-    for survivor in 0..2 {
-        let mut world = World::with_disks();
-        world.create(constrained(2, "a", &ONE_EACH[0])).unwrap();
-        world.settle();
-        world.report_copies(&[]);
-        let before = world.numbered();
-        let (number, home, _) = &before[survivor];
-        world.report_copies(&[(*number, home)]);
-        // The survivor's agent is the first with room for the new version.
-        let spare = ["S0", "S1", "S2"].into_iter().find(|it| before.iter().all(|at| at.1 != *it));
-        let room = std::mem::take(world.total_of(spare.unwrap()));
-        world.switch_off(&before[1 - survivor].1);
-        world.put(constrained(2, "b", &ONE_EACH[0])).unwrap();
-        world.wait(5);
-        *world.total_of(spare.unwrap()) = room;
-        world.wait(130);
-        assert!(world.core.state.deployments.is_empty());
-        assert_eq!(world.numbers(), [1, 2]);
-        assert_eq!(world.numbered()[survivor].1, *home);
-    }
-}
-
-#[test]
-fn a_number_gives_up_a_copy_whose_place_another_has_taken() {
-    for (constraints, copy) in ONE_EACH.into_iter().zip(["S0", "S2"]) {
-        let mut world = World::with_disks();
-        world.create(constrained(2, "a", &constraints)).unwrap();
-        world.settle();
-        world.report_copies(&[(1, "S0"), (2, "S1")]);
-        world.report_copies(&[(2, copy)]);
-        world.set_state(&world.numbered()[1].2, TaskState::Failed);
-        world.wait(130);
-        assert_eq!(world.numbers(), [1, 2]);
-    }
 }

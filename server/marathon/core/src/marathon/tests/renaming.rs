@@ -29,12 +29,12 @@ fn resident(id: &str) -> RunSpec {
     with_volume(id, 2, json!({"containerPath": "data", "persistent": {"size": 10}}), json!({}))
 }
 
-fn up(specs: impl IntoIterator<Item = RunSpec>) -> GroupChange {
+pub(super) fn up(specs: impl IntoIterator<Item = RunSpec>) -> GroupChange {
     GroupChange::Up(Box::new(Project { group: apps(specs), ..Project::default() }))
 }
 
 impl World {
-    fn with_project(specs: impl IntoIterator<Item = RunSpec>) -> Self {
+    pub(super) fn with_project(specs: impl IntoIterator<Item = RunSpec>) -> Self {
         let mut world = Self::with_disks();
         world.group("/shop", up(specs)).unwrap();
         world.rest();
@@ -42,14 +42,14 @@ impl World {
     }
 
     /// The source and the transfer of all that `change` would leave behind.
-    fn left_by(&self, group: &str, change: &GroupChange) -> Value {
+    pub(super) fn left_by(&self, group: &str, change: &GroupChange) -> Value {
         let preview = self.core.state.preview(&id(group), change.clone()).unwrap();
         let all = self.core.state.left_behind_by(&preview);
         all.iter().map(|data| json!([data.rename.from.to_string(), data.transfer])).collect()
     }
 
     /// `change` as with `--keep-data`.
-    fn keeping(&self, group: &str, change: GroupChange) -> GroupChange {
+    pub(super) fn keeping(&self, group: &str, change: GroupChange) -> GroupChange {
         let preview = self.core.state.preview(&id(group), change.clone()).unwrap();
         let all = self.core.state.left_behind_by(&preview).into_iter();
         let renames =
@@ -76,8 +76,14 @@ fn a_new_name_at_the_place_of_data_is_found_with_what_can_be_done_about_it() {
         (
             vec![db("volume:db.data")],
             vec![db("copy:db.data")],
-            json!([["/shop/db.data", "own_copies"]]),
+            json!([["/shop/db.data", "automatic"]]),
         ),
+        (
+            vec![db("copy:db.data")],
+            vec![service("/shop/pg", "copy:pg.data")],
+            json!([["/shop/db.1~db.data", "automatic"]]),
+        ),
+        (vec![db("copy:a")], vec![db("copy:b")], json!([["/shop/db.1~a", "on_request"]])),
         (
             vec![db("volume:a"), backup("volume:a")],
             vec![db("volume:b"), backup("volume:a")],

@@ -1,7 +1,5 @@
 //! `POST /ekiden/v1/folders/compare`: what a tree would change in a folder that programs have written to, and whether it may.
 
-use std::collections::BTreeSet;
-
 use axum::Json;
 use axum::extract::Request;
 use axum::http::Method;
@@ -68,7 +66,9 @@ pub(super) async fn compare(api: Api, request: Request) -> Result<Json<Compariso
     let places = if is_volume {
         volume(&state, &path, overwrite)?
     } else {
-        copies(&state, &app, path.name())
+        let sets = state.volumes.own_sets_named(&app, path.name()).into_iter();
+        let own = sets.filter_map(|(_, set)| set.owner.path()).map(|it| volume(&state, it, false));
+        own.collect::<Result<Vec<_>, _>>()?.concat()
     };
     if let Some(new) = policy.filter(|_| policy != before) {
         let (key, value) = (folders::key_of(&folder), Some(folders::encode(new)));
@@ -141,15 +141,4 @@ fn volume(
         )));
     }
     Ok(set.volumes.iter().map(|it| (set.agent.clone(), Folder::Volume(it.id.clone()))).collect())
-}
-
-/// An instance may have written since its agent's last report.
-fn copies(state: &Snapshot, app: &AppId, name: &str) -> Vec<(AgentId, Folder)> {
-    let reported = state.content.copies.get(app).into_iter().flat_map(|it| it.keys());
-    let agents =
-        BTreeSet::from_iter(reported.chain(state.instances_of(app).filter_map(|it| it.agent())));
-    agents
-        .into_iter()
-        .map(|it| (it.clone(), Folder::Copies(app.clone(), name.to_owned())))
-        .collect()
 }

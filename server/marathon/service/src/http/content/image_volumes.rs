@@ -2,14 +2,15 @@
 //!
 //! Invariant: the agents keep the data, and each new volume has its machine, before the deployment begins.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use marathon_core::Snapshot;
 use marathon_core::command::{GroupChange, VolumeChange};
 use migrations::image_volumes::Transfer;
+use model::VolumePath;
 use model::content::calls::{BEQUEATH, Bequest};
-use volumes_core::{NewVolume, role_within};
+use volumes_core::{FIRST_SIZE, NewVolume, role_within};
 
 use super::agents::SHORT_CALL;
 use crate::http::error::ApiError;
@@ -34,12 +35,21 @@ impl Api {
         for transfer in &transfers {
             let failed =
                 |it: ApiError| it.context(&format!("cannot keep the data of '{}'", transfer.app));
-            let Some(host) = self.keep_data(&state, transfer).await.map_err(failed)? else {
-                continue;
-            };
+            let holders = self.keep_data(&state, transfer).await.map_err(failed)?;
+            for (number, host) in &holders {
+                let own = transfer
+                    .own
+                    .iter()
+                    .filter_map(|name| VolumePath::of_instance(&transfer.app, *number, name));
+                wanted.extend(
+                    own.filter(|it| state.volumes.held_by(it).is_none())
+                        .map(|path| (path, (FIRST_SIZE, Arc::clone(host)))),
+                );
+            }
+            let Some((_, host)) = holders.into_iter().next() else { continue };
             for (path, size) in &transfer.volumes {
                 if let Some((_, other)) =
-                    wanted.insert(path, (*size, host.clone())).filter(|it| it.1 != host)
+                    wanted.insert(path.clone(), (*size, host.clone())).filter(|it| it.1 != host)
                 {
                     return Err(ApiError::unprocessable(format!(
                         "the new volume '{path}' would be shared by services that have data on {other} and on {host}; deploy once without sharing it"
@@ -49,18 +59,18 @@ impl Api {
         }
         for (path, (size, host)) in wanted {
             let role = role_within(&state.tree.role_in(path.group()));
-            let volume = NewVolume { size, host: Some(host.to_string()), role };
+            let volume = NewVolume::new(size, Some(host.to_string()), role);
             volumes::perform(self, path.to_string(), VolumeChange::Create(volume)).await?;
         }
         Ok(())
     }
 
-    /// Returns the first machine on which an instance has such data.
+    /// Returns the machine of each instance that has such data, with the number of its successor.
     async fn keep_data(
         &self,
         state: &Snapshot,
         Transfer { app, paths, is_single, .. }: &Transfer,
-    ) -> Result<Option<Arc<str>>, ApiError> {
+    ) -> Result<Vec<(u32, Arc<str>)>, ApiError> {
         let live = state.instances_of(app).filter(|it| {
             it.is_wanted() && (it.condition.is_active() || it.condition.is_unreachable())
         });
@@ -72,7 +82,9 @@ impl Api {
                 paths.join(", ")
             )));
         }
-        let mut first = None;
+        let (mut holders, held) =
+            (Vec::new(), BTreeSet::from_iter(runs.iter().filter_map(|it| it.standing.number)));
+        let mut unused = (1..=u32::MAX).filter(|it| !held.contains(it));
         for run in runs {
             let agent = state.content.agents.get(&run.agent).ok_or_else(|| {
                 ApiError::unprocessable(format!(
@@ -82,8 +94,9 @@ impl Api {
             })?;
             let bequest = Bequest { task: run.lead().clone(), paths: paths.clone() };
             let kept: Vec<String> = self.call(agent, (BEQUEATH, SHORT_CALL), &bequest).await?;
-            first = first.or_else(|| (!kept.is_empty()).then(|| Arc::clone(&run.host)));
+            let number = run.standing.number.or_else(|| unused.next()).filter(|_| !kept.is_empty());
+            holders.extend(number.map(|it| (it, Arc::clone(&run.host))));
         }
-        Ok(first)
+        Ok(holders)
     }
 }

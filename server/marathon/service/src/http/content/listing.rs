@@ -80,9 +80,7 @@ fn ties(state: &Snapshot, group: &PathId) -> Vec<Tie> {
             spec.mounts().filter(|it| it.tree.is_some()).filter_map(|it| it.path(spec.id()));
         for path in BTreeSet::from_iter(seeded) {
             let held = state.volumes.held_by(&path);
-            let written = held.filter(|set| {
-                !set.volumes.iter().all(|it| content.is_unwritten(&set.agent, &it.id))
-            });
+            let written = held.filter(|set| !state.is_unwritten_set(set));
             ties.extend(written.map(|set| Tie {
                 app: spec.id().to_string(),
                 host: set.host.to_string(),
@@ -90,6 +88,18 @@ fn ties(state: &Snapshot, group: &PathId) -> Vec<Tie> {
                 folder: None,
             }));
         }
+    }
+    for set in state
+        .volumes
+        .all()
+        .filter(|it| it.is_held() && it.incarnation > 0 && !state.is_unwritten_set(it))
+    {
+        let app = set.owner.instance().map(|(app, _)| app).filter(|it| it.is_within(group));
+        ties.extend(app.map(|app| Tie {
+            app: app.to_string(),
+            host: set.host.to_string(),
+            ..Tie::default()
+        }));
     }
     for (app, all) in content.copies.iter().filter(|(app, _)| app.is_within(group)) {
         ties.extend(all.iter().filter_map(|(agent, copies)| {

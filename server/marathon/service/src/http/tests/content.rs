@@ -117,13 +117,6 @@ async fn answer(
             })
             .into_response()
         }
-        calls::COMPARE => Json(calls::Comparison {
-            is_written: true,
-            conflicts: vec!["a".to_owned()],
-            count: 1,
-            ..Default::default()
-        })
-        .into_response(),
         calls::BEQUEATH => {
             let calls::Bequest { paths, .. } = serde_json::from_slice(&body).unwrap();
             disk.kept.extend(paths.clone());
@@ -418,11 +411,9 @@ async fn written_copies_are_ties_and_no_deployer_overwrites_those_of_an_app_with
         json!([{"containerPath": "/srv", "hostPath": path, "mode": "RW"}]);
     expect(&shop, "PUT /v2/apps/shop/web", app.clone(), 201).await;
     let copies = vec![Copies {
-        numbers: Vec::new(),
         app: AppId::parse("/shop/web").unwrap(),
-        written: 1,
-        idle_since: Vec::new(),
         folder: "/w".to_owned(),
+        slots: Vec::new(),
     }];
     let report =
         marathon.stores.lock().unwrap().get_mut("S2").unwrap().serve(&messages::Request::default());
@@ -438,10 +429,8 @@ async fn written_copies_are_ties_and_no_deployer_overwrites_those_of_an_app_with
         json!({"app": "/shop/web", "host_path": path, "policy": "sync", "overwrite": true}),
     );
     let answer = expect(&shop, compare, body.clone(), 200).await;
-    let Comparisons { policy, written } = serde_json::from_str(&answer).unwrap();
-    let found =
-        Vec::from_iter(written.iter().map(|it| (&*it.host, it.conflicts.join(","), it.count)));
-    assert_eq!((policy, found), (Some(FolderPolicy::Sync), vec![("host-S2", "a".to_owned(), 1)]));
+    let Comparisons { policy, .. } = serde_json::from_str(&answer).unwrap();
+    assert_eq!(policy, Some(FolderPolicy::Sync));
     expect(&bank, compare, body.clone(), 403).await;
     app["container"]["docker"]["privileged"] = json!(true);
     expect(&api, "PUT /v2/apps/shop/web?force=true", app, 200).await;

@@ -31,18 +31,22 @@ impl Diagnosis<'_> {
         reason = "the casts saturate"
     )]
     pub fn full_volume(&self, app: &App, measured: &VolumeUse) -> Option<Concern> {
-        let homes = self.homes(app).into_iter().map(|(it, _)| it);
+        let is_paused = |it: &LocalVolume| self.snapshot.volumes.paused.contains(&it.id);
+        // The size of an instance's own volume follows what it uses.
+        let has_size =
+            |it: &&VolumeSet| it.owner.instance().is_none() || it.volumes.iter().any(is_paused);
+        let homes = self.homes(app).into_iter().map(|(it, _)| it).filter(has_size);
         let all = homes.flat_map(|home| home.volumes.iter().map(move |it| (home, it)));
         let all = all.filter_map(|(home, it)| {
             Some(((100.0 * measured.of(it)? / it.size.to_f64()) as u32, home, it))
         });
-        let is_paused = |it: &LocalVolume| self.snapshot.volumes.paused.contains(&it.id);
         let fullest = all.max_by_key(|it| (is_paused(it.2), it.0));
         let (used_percent, home, volume) = fullest.filter(|it| it.0 >= NEARLY_FULL)?;
         let is_paused = is_paused(volume);
         let (name, size) = (volume.name.clone(), volume.size.to_f64());
         let to = (size as u32).saturating_mul(2 * used_percent.div_ceil(150));
-        let can_grow = volume.source.as_ref().is_none_or(|it| !it.is_mount);
+        let can_grow =
+            volume.source.as_ref().is_none_or(|it| !it.is_mount) && home.owner.instance().is_none();
         let fixes = Vec::from_iter(can_grow.then(|| Fix::Grow { volume: name.clone(), to }));
         let cause = Cause::VolumeNearlyFull {
             volume: name,

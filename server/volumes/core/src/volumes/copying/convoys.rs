@@ -3,11 +3,11 @@
 //! **Invariant:** a convoy goes to one agent, stops its users once, and is committed only when all of it is ready. If one
 //! of its transfers fails, all are given up.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use matching::RejectReason;
 use matching::offer::Offer;
+use matching::{RejectReason, Spread};
 use model::VolumePath;
 use run_spec::{Disk, Persistent};
 
@@ -115,12 +115,31 @@ impl Volumes {
                             offer,
                             &it,
                             if is_modest { Need::Least } else { Need::All },
+                            self.spread_after_transfers(path).as_ref(),
                         )
                     }),
                 }
             }
         };
-        fit.map(|()| self.reserve_name(path, &demand, offer)).transpose()
+        fit.map(|()| self.reserve_name(path, &demand, None, offer)).transpose()
+    }
+
+    /// The spread for the own volume `path`. An instance that is on its way counts at both ends.
+    fn spread_after_transfers(&self, path: &VolumePath) -> Option<Spread> {
+        let (mut spread, (app, user)) =
+            (self.inventory.spread_beside(path)?, self.inventory.instance_user(path)?);
+        let others = self
+            .inventory
+            .own_sets(app)
+            .into_iter()
+            .filter(|(number, _)| Some(*number) != user.number());
+        let targets = others.filter_map(|(number, set)| {
+            Some((number, self.set(&set.copies.transfer.as_ref()?.target.as_ref()?.0)?))
+        });
+        for target in BTreeMap::from_iter(targets).values() {
+            spread.add(user.definition.as_ref()?, &target.host, &target.attributes);
+        }
+        Some(spread)
     }
 
     /// The disk for the data of `set` under `path`. Where nobody has named a kind of disk, it is the same as before.

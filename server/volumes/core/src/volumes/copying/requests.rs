@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use model::AppId;
+use model::{AppId, VolumePath};
 use wire::volumes::Protection;
 
 use super::convoys::Member;
@@ -26,6 +26,7 @@ impl Volumes {
         let spec = &self.definitions.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
         let mut owners = self.inventory.named_in(spec);
         owners.retain(Owner::is_name);
+        owners.extend(self.inventory.own_paths(app).into_iter().map(Owner::Name));
         if owners.is_empty() && !spec.is_resident() && protection != Protection::default() {
             return Err(CopyRefusal::NoVolumes(app.clone()).into());
         }
@@ -52,12 +53,14 @@ impl Volumes {
 
     /// Runs before volumes are made. An owner that holds some already may have been left unprotected on purpose.
     ///
-    /// A rescue needs all volumes of a task, so a further one is protected like the others.
+    /// A rescue needs all volumes of a task, so a further one is protected like the others. So is that of a further instance.
     pub(in crate::volumes) fn protect_by_default(&mut self, owner: &Owner) {
         if !self.inventory.protections.contains_key(owner)
             && self.inventory.held_by(owner).is_none()
         {
-            let linked = self.protection_of_linked(owner);
+            let linked = self
+                .protection_of_first_instance(owner)
+                .or_else(|| self.protection_of_linked(owner));
             self.store_protection(owner, linked.unwrap_or(self.inventory.default_protection));
         }
     }
@@ -71,6 +74,14 @@ impl Volumes {
         {
             self.protect_owner(owner, protection);
         }
+    }
+
+    fn protection_of_first_instance(&self, owner: &Owner) -> Option<Protection> {
+        let (app, _, name) = owner.path()?.instance()?;
+        self.inventory
+            .protections
+            .get(&Owner::Name(VolumePath::of_instance(&app, 1, name)?))
+            .copied()
     }
 
     /// The choice to go without snapshots, or without those off site, is made for each volume alone.
