@@ -45,6 +45,10 @@ pub enum Bug {
     ReasonMisread,
     /// An agent confirms a copy of content that it has not fetched.
     CopyNotMade,
+    /// An agent misses the writes in the volume of an instance.
+    WriteUnseen,
+    /// The same, but it never says that no container has the volume.
+    WriteUnseenInUse,
     /// An agent has the same boot id after every reboot.
     RebootNotNoticed,
     /// A ZooKeeper client's unanswered write is submitted again when its session resumes.
@@ -65,7 +69,7 @@ pub enum Bug {
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 28] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -84,6 +88,8 @@ impl Bug {
         Self::NotesNotWritten,
         Self::ReasonMisread,
         Self::CopyNotMade,
+        Self::WriteUnseen,
+        Self::WriteUnseenInUse,
         Self::RebootNotNoticed,
         Self::WriteRepeated,
         Self::SyncSkipped,

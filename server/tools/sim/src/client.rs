@@ -228,6 +228,7 @@ impl World {
         self.vary_dependencies(&mut posted);
         self.vary_spread(&mut posted, &mut instances);
         self.vary_ties(&mut posted);
+        self.vary_replicas(&mut posted);
         self.vary_losses(&mut posted);
         self.vary_endings(&mut posted);
         self.vary_scaling(&mut posted);

@@ -53,6 +53,7 @@ pub(crate) struct Checks {
     pub(crate) names: Option<crate::names::Addresses>,
     /// The releases that leaders have shown, in a run with a project.
     pub(crate) releases: Option<std::collections::BTreeSet<String>>,
+    pub(crate) replicas: Option<crate::replicas::Replicas>,
     pub(crate) runs: Option<crate::schedules::Runs>,
     pub(crate) scalings: Option<crate::autoscale::Scalings>,
     pub(crate) started: Started,

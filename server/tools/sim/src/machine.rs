@@ -286,6 +286,7 @@ impl World {
         self.check_deletion(&folder);
         self.check_kept(&folder);
         self.check_data_deleted(&errands::path_of(machine, &folder));
+        self.check_replica_deleted(&errands::path_of(machine, &folder));
         self.machines[machine].disk.delete(folder.name());
         self.enqueue_for_agent(machine, Command::FolderDeleted(folder));
     }

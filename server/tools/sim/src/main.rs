@@ -42,6 +42,9 @@ fn main() -> ExitCode {
         ["ports", rest @ ..] => (|seed, options| Ok(sim::run_with_ports(seed, options)?.0), rest),
         ["losses", rest @ ..] => (|seed, options| Ok(sim::run_with_losses(seed, options)?.0), rest),
         ["ties", rest @ ..] => (|seed, options| Ok(sim::run_with_ties(seed, options)?.0), rest),
+        ["replicas", rest @ ..] => {
+            (|seed, options| Ok(sim::run_with_replicas(seed, options)?.0), rest)
+        }
         ["endings", rest @ ..] => {
             (|seed, options| Ok(sim::run_with_endings(seed, options)?.0), rest)
         }
@@ -80,7 +83,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | replicas | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -256,6 +256,7 @@ impl World {
         }
         self.check_resources(machine);
         self.guard_looks(machine);
+        self.check_replica(machine, name);
         if self.check.data.is_some() {
             self.check_data_used(machine, name);
         } else {

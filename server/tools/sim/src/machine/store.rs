@@ -119,13 +119,18 @@ impl World {
         self.report_store(machine);
     }
 
-    fn report_store(&mut self, machine: usize) {
+    pub(crate) fn report_store(&mut self, machine: usize) {
         let Some(talk) = self.machines[machine].agent.as_ref().and_then(|it| it.store.as_ref())
         else {
             return;
         };
         let jobs = talk.jobs.iter().map(|(id, (_, status))| (*id, status.clone())).collect();
-        let report = Report { address: address_of(machine), jobs, ..Report::default() };
+        let report = Report {
+            address: address_of(machine),
+            jobs,
+            volumes: self.own_writes(machine),
+            ..Report::default()
+        };
         self.enqueue_for_agent(
             machine,
             Command::FromStore(talk.framework.clone(), copying::encode(&report)),

@@ -62,6 +62,7 @@ impl World {
     fn needs_roster(&self) -> bool {
         self.check.every_agent.is_some()
             || self.check.ties.is_some()
+            || self.check.replicas.is_some()
             || self.check.data.is_some()
             || self.check.content.is_some()
             || self.check.losses.is_some()

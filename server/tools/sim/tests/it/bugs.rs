@@ -122,6 +122,17 @@ fn a_breach_of_each_rule_for_data_is_detected() {
 }
 
 #[test]
+fn a_replica_that_loses_its_data_is_detected() {
+    for (bug, rule) in [(Bug::WriteUnseenInUse, "own data"), (Bug::WriteUnseen, "only copy")] {
+        let options = Options { bug: Some(bug), ..Options::default() };
+        let violates = |seed| {
+            sim::run_with_replicas(seed, options).is_err_and(|it| it.violation.invariant == rule)
+        };
+        assert!((0..SEEDS).any(violates), "{bug:?}");
+    }
+}
+
+#[test]
 fn a_copy_of_content_that_was_never_made_is_detected() {
     let options = Options { bug: Some(Bug::CopyNotMade), ..Options::default() };
     let failure = (0..SEEDS).find_map(|seed| run_with_content(seed, options).err()).unwrap();

@@ -185,6 +185,16 @@ fn seeds_pass_with_services_that_stay_on_their_machine() {
 }
 
 #[test]
+fn each_replica_keeps_its_own_data() {
+    let runs = (0..6).map(|seed| {
+        let run = sim::run_with_replicas(seed, Options::default());
+        run.unwrap_or_else(|failure| panic!("{failure} (cargo xtask sim replicas --seed {seed})")).1
+    });
+    let (returns, deleted) = runs.fold((0, 0), |sum, it| (sum.0 + it.returns, sum.1 + it.deleted));
+    assert!(returns > 20 && deleted > 0, "{returns} returns, {deleted} deletions");
+}
+
+#[test]
 fn only_an_exit_ends_a_service_and_no_leader_starts_it_again() {
     let ended = (0..12).map(|seed| {
         let run = sim::run_with_endings(seed, Options::default());
