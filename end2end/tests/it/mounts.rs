@@ -42,7 +42,13 @@ impl Desk<'_> {
 
 #[tokio::test]
 async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Result<()> {
-    let (mut cluster, folder) = (Cluster::start(2).await?, tempfile::tempdir()?);
+    let (mut cluster, folder) = (Cluster::prepare(2, &[])?, tempfile::tempdir()?);
+    // As 0.32.0 has left the folder of a replica.
+    let slot = cluster.data().join("agent-2/volumes/copies/earlier_db/1");
+    fs::create_dir_all(slot.join("data/data"))?;
+    fs::write(slot.join("data/data/row"), "kept")?;
+    fs::write(slot.join("#number"), "1")?;
+    cluster.run().await?;
     let desk = Desk { cluster: &cluster, folder: folder.path() };
     let shop = |name: &str, data: &str| {
         let services = json!({
@@ -77,6 +83,7 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     let refusal = desk.refusal(&unknown).await?;
     ensure!(refusal.contains("ekiden volume import /db/name.gone --docker gone"), "{refusal}");
     replicas_keep_their_own_folders(&desk).await?;
+    a_folder_of_an_earlier_release_is_a_volume(&desk).await?;
     a_drain_finds_a_write_that_was_not_reported(&desk).await?;
     cluster.stop().await
 }
@@ -113,6 +120,14 @@ async fn replicas_keep_their_own_folders(desk: &Desk<'_>) -> Result<()> {
     desk.deploy(&queue("new"), &["--keep-data", "--force", "--sync", "./spool"]).await?;
     ensure!(ids("queue/new", "two").await? == first);
     desk.cluster.manage(&["down", "queue"]).await.map(drop)
+}
+
+async fn a_folder_of_an_earlier_release_is_a_volume(desk: &Desk<'_>) -> Result<()> {
+    let volume = json!({"containerPath": "/data", "hostPath": "copy:data", "mode": "RW"});
+    let container = json!({"docker": {"image": "docker.io/busybox"}, "volumes": [volume]});
+    desk.deploy(&json!({"id": "/earlier/db", "cmd": "trap exit TERM; sleep 1000 & wait", "cpus": 0.1, "container": container}), &[]).await?;
+    ensure!(desk.run("earlier/db", "cat /data/row").await? == "kept");
+    desk.cluster.manage(&["app", "destroy", "--yes", "/earlier"]).await.map(drop)
 }
 
 async fn a_drain_finds_a_write_that_was_not_reported(desk: &Desk<'_>) -> Result<()> {

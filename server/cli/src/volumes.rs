@@ -8,11 +8,13 @@ mod tables;
 pub(crate) mod warnings;
 mod work;
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context as _, Result, ensure};
 use console_data::{escape, volume_key};
 use host::text::inert;
 use http::Method;
-use model::PathId;
+use model::{PathId, VolumePath};
 use volumes_core::copies::check_protection;
 use wire::volumes::{
     DEFAULT_PROTECTION_PATH, Give, Key, List, Move, PATH, PROTECTION_PATH, Protection, Restore,
@@ -225,16 +227,27 @@ fn choose_all(mut all: Vec<Volume>, which: &str) -> Result<Vec<Volume>> {
         None => it.app == which && it.state.is_held(),
     });
     let first = all.first().with_context(|| unknown(which))?;
-    if !is_app || first.path.is_none() {
-        ensure!(
-            all.iter().all(|it| it.instance == first.instance),
-            "`{}` fits the volumes of several instances; name one by its id\n{}",
-            inert(which),
-            tables::volumes(&all).trim_end()
-        );
+    let is_one_set = !is_app || first.path.is_none();
+    let numbers = BTreeSet::from_iter(all.iter().filter_map(number_of));
+    ensure!(
+        if is_one_set {
+            all.iter().all(|it| it.instance == first.instance)
+        } else {
+            numbers.len() < 2
+        },
+        "`{}` fits the volumes of several instances; name one by its id\n{}",
+        inert(which),
+        tables::volumes(&all).trim_end()
+    );
+    if is_one_set {
         all.truncate(1);
     }
     Ok(all)
+}
+
+/// That of the instance which has `volume` for itself.
+fn number_of(volume: &Volume) -> Option<u32> {
+    VolumePath::parse(volume.path.as_ref()?).ok()?.instance().map(|(_, number, _)| number)
 }
 
 fn choose(all: Vec<Volume>, which: &str) -> Result<Volume> {
@@ -333,12 +346,19 @@ mod tests {
                 "agent": "S", "host": "h", "size": 1.0, "used": null, "state": state});
             serde_json::from_value::<Volume>(json).unwrap()
         };
+        let own = |id, path: &str| Volume {
+            path: Some(path.to_owned()),
+            mounted_by: vec!["/web".to_owned()],
+            ..volume(id, "/web", id, "in_use")
+        };
         let all = vec![
             volume("a1", "/db", "x", "deleting"),
             volume("a2", "/db", "y", "in_use"),
             volume("b1", "/db", "y", "in_use"),
             volume("c1", "/two", "v", "in_use"),
             volume("c2", "/two", "w", "suspended"),
+            own("d1", "/web.1~data"),
+            own("d2", "/web.2~data"),
         ];
         let chosen =
             |which| choose(all.clone(), which).map(|it| it.id).map_err(|it| it.to_string());
@@ -346,6 +366,7 @@ mod tests {
         for (which, problem) in [
             ("a", "several"),
             ("/two", "several"),
+            ("/web", "several instances"),
             ("", "no volume"),
             ("db", "`/`"),
             ("/d", "no volume"),

@@ -8,7 +8,7 @@ use http::Method;
 use tokio::time::Instant;
 use wire::volumes::{Activity, Copies, Move, Problem, Restore, State, Volume};
 
-use super::{choose_all, list, named, tables, url};
+use super::{choose_all, list, named, number_of, tables, url};
 use crate::Client;
 use crate::flags::Lasting;
 use crate::progress::Progress;
@@ -151,6 +151,7 @@ pub(super) async fn carry_out(
 /// Whether something mounts both volumes.
 pub(super) fn is_beside(a: &Volume, b: &Volume) -> bool {
     a.mounted_by.iter().any(|it| b.mounted_by.contains(it))
+        && number_of(a).zip(number_of(b)).is_none_or(|(a, b)| a == b)
 }
 
 /// Waits until `work` is over for a volume. Returns that, and all volumes.

@@ -137,10 +137,11 @@ impl Listing<'_> {
         let volumes = &self.snapshot.volumes;
         let is_meant = |owner: &Owner| {
             let users = || {
-                volumes.users_of(owner).into_iter().map(|(it, _)| it).filter(|_| owner.is_name())
+                let users = volumes.users_of(owner).into_iter().map(|(it, _)| it.clone());
+                users.filter(|_| owner.is_name()).chain(owner.instance().map(|(app, _)| app))
             };
             ids.is_empty()
-                || ids.iter().any(|id| owner.place().is_within(id) || users().any(|it| it == id))
+                || ids.iter().any(|id| owner.place().is_within(id) || users().any(|it| it == *id))
         };
         let sets =
             volumes.sets.iter().filter(|(it, _)| is_meant(it)).flat_map(|(_, all)| all.values());

@@ -195,14 +195,16 @@ impl Finder<'_> {
             partners.entry(&source.data).or_default().insert(&fresh.data);
             partners.entry(&fresh.data).or_default().insert(&source.data);
         }
-        let judge = |(source, fresh): &(Place<'_>, Place<'_>)| {
-            let renames = self.renames_between(source, fresh);
+        let judge = |source: &Place<'_>, fresh: &Place<'_>, rename: Option<Rename>| {
+            let is_possible = rename.is_some();
+            let rename = rename
+                .unwrap_or_else(|| Rename { from: source.data.owner(), to: fresh.data.owner() });
             let is_adopting =
                 matches!(&source.data, Data::Copies(app, _) if self.apps.awaits_adoption(app));
             let obstacle = [
                 (matches!(fresh.data, Data::Files(..)), Obstacle::ReadOnly),
                 (is_adopting, Obstacle::Busy),
-                (renames.is_empty(), Obstacle::OwnCopies),
+                (!is_possible, Obstacle::OwnCopies),
                 (source.path != fresh.path, Obstacle::OtherPath),
                 (
                     [source, fresh].iter().any(|place| partners[&place.data].len() > 1),
@@ -210,20 +212,17 @@ impl Finder<'_> {
                 ),
                 (stays_in_use(&source.data), Obstacle::StillMounted),
                 (
-                    !self.is_new(&fresh.data)
-                        || renames.iter().any(|it| self.volumes.held_by(&it.to).is_some()),
+                    !self.is_new(&fresh.data) || self.volumes.held_by(&rename.to).is_some(),
                     Obstacle::Occupied,
                 ),
-                (!renames.iter().all(|it| self.volumes.can_rename(it)), Obstacle::Busy),
+                (!self.volumes.can_rename(&rename), Obstacle::Busy),
             ];
             let obstacle =
                 obstacle.into_iter().find_map(|(applies, obstacle)| applies.then_some(obstacle));
-            let whole = Rename { from: source.data.owner(), to: fresh.data.owner() };
-            let rename = renames.first().unwrap_or(&whole);
             // A service that has left its running project earlier may have nothing to do with a new one.
             let has_just_left = changed.contains(source.spec.id())
                 || source.spec.id().parent().is_some_and(|group| self.apps.is_vacant(&group));
-            let is_evident = is_within_one_group(rename)
+            let is_evident = is_within_one_group(&rename)
                 && (self.was_renamed(&rename.to)
                     || (source.spec.id(), source.data.name())
                         == (fresh.spec.id(), fresh.data.name())
@@ -234,16 +233,22 @@ impl Finder<'_> {
                 (None, is_unwritten) if is_unwritten || is_evident => DataTransfer::Automatic,
                 (None, _) => DataTransfer::OnRequest,
             };
-            let renames = if renames.is_empty() { vec![whole] } else { renames };
-            let (app, path) = (fresh.spec.id(), &fresh.path);
-            Some(Vec::from_iter(renames.into_iter().map(|rename| LeftBehind {
-                app: app.clone(),
-                path: path.clone(),
+            Some(LeftBehind {
+                app: fresh.spec.id().clone(),
+                path: fresh.path.clone(),
                 rename,
                 transfer,
-            })))
+            })
         };
-        found.iter().filter_map(judge).flatten().collect()
+        let mut all = Vec::new();
+        for (source, fresh) in found {
+            let renames = self.renames_between(source, fresh);
+            let none = renames.is_empty().then_some(None);
+            all.extend(
+                renames.into_iter().map(Some).chain(none).filter_map(|it| judge(source, fresh, it)),
+            );
+        }
+        all
     }
 
     /// What would bring all data of `source` to `fresh`; nothing if that cannot be done. Between one volume for all and one
@@ -385,7 +390,13 @@ fn group_of(owner: &Owner) -> Option<PathId> {
 }
 
 fn is_renamed_service(source: &Place<'_>, fresh: &Place<'_>) -> bool {
-    source.is_of_image() && fresh.is_of_image() && image_of(source.spec) == image_of(fresh.spec)
+    source.is_of_image() && fresh.is_of_image() && has_same_image(source.spec, fresh.spec)
+}
+
+/// An image that a deploy has uploaded has the name of its service, so its digest counts too.
+fn has_same_image(old: &RunSpec, new: &RunSpec) -> bool {
+    let digest = |spec: &RunSpec| Digest::split(&spec.workload().image()?.image).1;
+    image_of(old) == image_of(new) || digest(old).is_some_and(|it| digest(new) == Some(it))
 }
 
 /// The last part of the image's name, with its tag. That of a built image begins with its group.

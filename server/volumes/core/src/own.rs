@@ -21,8 +21,8 @@ pub struct Replicas {
     pub tasks: Vec<Replica>,
     /// The numbers with which waiting instances may start.
     pub due: BTreeSet<u32>,
-    /// The agents on which an app that runs on every agent has no task.
-    pub vacant: Vec<AgentId>,
+    /// The agents on which an app that runs on every agent has no task, with their host names.
+    pub vacant: Vec<(AgentId, Arc<str>)>,
     /// Whether an agent may have folders of the app that have yet to become volumes. It gets no empty ones meanwhile.
     pub awaits_adoption: bool,
 }
@@ -157,6 +157,14 @@ impl Inventory {
         mounts.filter_map(|it| it.path(app)).collect()
     }
 
+    /// Whether `owner` is an own volume of an app that runs on every agent, and so is of use only on its machine.
+    pub fn is_of_its_machine(&self, owner: &Owner) -> bool {
+        owner
+            .instance()
+            .and_then(|(app, _)| self.users.get(&app))
+            .is_some_and(|it| it.is_on_every_agent())
+    }
+
     /// The users that stand for the instances of `app`.
     pub(crate) fn instances_of(&self, app: &AppId) -> impl Iterator<Item = &Arc<User>> + use<'_> {
         self.instance_users.get(app).into_iter().flat_map(|it| it.values())
@@ -193,20 +201,26 @@ impl Inventory {
     }
 
     /// Gives each of `vacant` the number whose volumes it has, or else one that has none.
-    fn fill_vacancies(&self, app: &AppId, vacant: &[AgentId], all: &mut BTreeMap<u32, Share>) {
+    fn fill_vacancies(
+        &self,
+        app: &AppId,
+        vacant: &[(AgentId, Arc<str>)],
+        all: &mut BTreeMap<u32, Share>,
+    ) {
         let sets = if vacant.is_empty() { Vec::new() } else { self.own_sets(app) };
         let (mut homes, mut used) = (BTreeMap::new(), BTreeSet::from_iter(all.keys().copied()));
+        // A machine that has joined anew has another id, and may still have the volumes.
         for (number, set) in sets.into_iter().filter(|(number, _)| !all.contains_key(number)) {
             homes
-                .entry(&set.agent)
+                .entry(&set.host)
                 .and_modify(|it: &mut u32| *it = number.min(*it))
                 .or_insert(number);
             used.insert(number);
         }
         let mut unused = (1..=u32::MAX).filter(|it| !used.contains(it));
-        for agent in vacant {
+        for (agent, host) in vacant {
             let share = Share { waiting: 1, tasks: Vec::new(), agent: Some(agent.clone()) };
-            all.extend(homes.get(agent).copied().or_else(|| unused.next()).zip(Some(share)));
+            all.extend(homes.remove(host).or_else(|| unused.next()).zip(Some(share)));
         }
     }
 

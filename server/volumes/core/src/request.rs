@@ -228,6 +228,10 @@ pub enum CopyRefusal {
     /// HTTP 422.
     #[error("the volume belongs to no instance any more; name the `app` that gets the snapshot")]
     NeedsApp,
+    #[error(
+        "the volume is that of the instance on {0}, which would start empty without it; wait for that machine, or restore the snapshot under another name with `--to`"
+    )]
+    OfItsMachine(String),
     #[error("the volume has no snapshot")]
     NoSnapshots,
     #[error("the volume belongs to no instance any more; give it to an app first")]

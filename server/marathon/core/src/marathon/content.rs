@@ -9,6 +9,7 @@ use model::content::Digest;
 use model::copying::ROLE;
 use model::lacks::Lack;
 use model::{AgentId, AppId, Role};
+use volumes_core::User;
 
 use super::Marathon;
 use crate::effect::{Call, Refusal};
@@ -105,6 +106,25 @@ impl Marathon {
     pub(super) fn ask_for_writes(&mut self, agent: &AgentId) {
         if self.state.content.has_unwritten(agent) {
             self.with_content(|content, _| content.survey(agent));
+        }
+    }
+
+    /// The last report may be older than the last write of a destroyed app, and the next deploy decides by it what has data.
+    /// So where a task has ended, the volumes count as written until the agent has looked again.
+    pub(super) fn review_last_writes(&mut self, app: &AppId, now: &User) {
+        let before = self.state.volumes.users.get(app).into_iter().flat_map(|it| &it.tasks);
+        let mut left = BTreeSet::from_iter(before.map(|(agent, _)| agent.clone()));
+        for (agent, _) in &now.tasks {
+            left.remove(agent);
+        }
+        left.retain(|it| {
+            self.state.content.has_unwritten(it) && self.state.content.agents.contains_key(it)
+        });
+        for agent in &left {
+            self.with_content(|content, _| {
+                content.forget_unwritten(agent);
+                content.survey(agent);
+            });
         }
     }
 

@@ -56,6 +56,9 @@ impl Marathon {
                 )
             }));
         }
+        if user.definition.is_none() {
+            self.review_last_writes(id, &user);
+        }
         let has_own =
             user.definition.iter().chain(&user.earlier).any(|it| it.spec.has_own_copies());
         if has_own {

@@ -67,9 +67,10 @@ impl Marathon {
         {
             Some(definition) if definition.spec.is_on_every_agent() => {
                 let taken = BTreeSet::from_iter(tasks.iter().map(|it| &it.agent));
-                let free = self.state.roster.agents.keys().filter(|it| !taken.contains(it));
+                let is_vacant = |id| !taken.contains(id) && self.may_run_on(&definition.spec, id);
+                let vacant = self.state.roster.agents.iter().filter(|(id, _)| is_vacant(*id));
                 replicas.vacant =
-                    free.filter(|it| self.may_run_on(&definition.spec, it)).cloned().collect();
+                    vacant.map(|(id, it)| (id.clone(), Arc::clone(&it.host))).collect();
             }
             Some(definition) => replicas.due = self.numbers(definition).due(),
             None => {}

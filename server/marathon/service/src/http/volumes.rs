@@ -49,12 +49,19 @@ pub(super) async fn give(api: Api, Path(id): Path<String>, request: Request) -> 
     let Give { app, replace } = body::json(request).await?;
     let state = api.snapshot().await?;
     let replaced = replace.as_ref().and_then(|it| state.volumes.with_uuid(it));
-    let named =
-        replaced.map(|it| it.owner.clone()).filter(|it| it.is_name() && it.to_string() == app);
-    let to = match named.or_else(|| receiver(&state, &id, &AppId::parse(&app).ok()?)) {
+    let id_of_app = AppId::parse(&app).ok();
+    let is_own = |it: &Owner| it.instance().is_some_and(|(owner, _)| Some(owner) == id_of_app);
+    let named = replaced
+        .map(|it| it.owner.clone())
+        .filter(|it| is_own(it) || (it.is_name() && it.to_string() == app));
+    let has_own = id_of_app
+        .as_ref()
+        .and_then(|it| state.apps.get(it))
+        .is_some_and(|it| it.definition.spec.has_own_copies());
+    let to = match named.or_else(|| receiver(&state, &id, id_of_app.as_ref()?)) {
         Some(owner) => owner,
         // A misspelt app must not become the name of a volume.
-        None if VolumePath::parse(&app).is_ok_and(|it| is_meant(&state, &id, &it)) => {
+        None if !has_own && VolumePath::parse(&app).is_ok_and(|it| is_meant(&state, &id, &it)) => {
             Owner::Name(volume_path(&app)?)
         }
         None => Owner::App(change_id(&app)?),
@@ -73,7 +80,9 @@ fn is_meant(state: &Snapshot, volume: &str, path: &VolumePath) -> bool {
 /// What gets the data of `volume` that is meant for `app`: the app itself, or the named volume that it has in that place.
 pub(super) fn receiver(state: &Snapshot, volume: &str, app: &AppId) -> Option<Owner> {
     let spec = &state.apps.get(app)?.definition.spec;
-    let named = Vec::from_iter(state.volumes.named_in(spec).into_iter().filter(Owner::is_name));
+    let own = state.volumes.own_paths(app).into_iter().map(Owner::Name);
+    let named =
+        Vec::from_iter(state.volumes.named_in(spec).into_iter().filter(Owner::is_name).chain(own));
     let all = &state.volumes.with_uuid(volume)?.volumes;
     let name = &all.iter().find(|it| it.uuid() == volume).or(all.first())?.name;
     let namesake =

@@ -92,7 +92,10 @@ impl<'a> Diagnosis<'a> {
         let all = [
             running,
             lost,
-            no_place.or_else(|| self.held_back(app)).or_else(|| self.holds_drain(app)),
+            no_place
+                .or_else(|| self.held_back(app))
+                .or_else(|| self.holds_drain(app))
+                .or_else(|| self.volume_holds_drain(app)),
             self.rollback(app),
             self.hindered(app),
         ];

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wire::attention::{Cause, Concern, Resource, Severity, Shortage, Subject};
+use wire::attention::{Cause, Concern, Fix, Resource, Severity, Shortage, Subject};
 
 pub fn joined(mut all: Vec<Concern>, now_ms: u64) -> Vec<Concern> {
     let apps = Apps::of(&all);
@@ -26,6 +26,11 @@ pub fn joined(mut all: Vec<Concern>, now_ms: u64) -> Vec<Concern> {
             there.retain(|app| apps.troubled.contains(app));
             there.sort_by_key(|app| !apps.unplaced.contains_key(app));
             *why = there.first().and_then(|app| apps.unplaced.get(app)).cloned();
+            if let Some(Shortage::WithData { host, why: Some(inner) }) = why
+                && **inner == Shortage::Maintenance
+            {
+                concern.fixes = vec![Fix::Move { host: host.clone() }, Fix::CancelDrain];
+            }
             explained.extend(there.first().filter(|app| !apps.short.contains(*app)).cloned());
             !there.is_empty() || *deadline_ms < now_ms
         }

@@ -71,11 +71,14 @@ fn of_instance(
     let (volumes, paths) = (&snapshot.volumes, snapshot.volumes.own_paths(spec.id()));
     let mut sets = paths.iter().filter_map(|it| volumes.held_by(it));
     if let Some(home) = sets.find(|it| volumes.state_of(it) == State::Waiting) {
-        return Some(at_home(
-            spec,
-            home,
-            offers.iter().copied().find(|it| it.offer.agent == home.agent),
-        ));
+        let (why, mut fixes) =
+            at_home(spec, home, offers.iter().copied().find(|it| it.offer.agent == home.agent));
+        if snapshot.roster.agents.contains_key(&home.agent) && !spec.is_on_every_agent() {
+            fixes.push(Fix::Run {
+                command: format!("ekiden volume move {}", home.volumes.first()?.uuid()),
+            });
+        }
+        return Some((why, fixes));
     }
     let would_fit =
         offers.iter().any(|it| it.reasons == [RejectReason::NoCorrespondingReservationFound]);

@@ -143,6 +143,18 @@ fn a_guarantee_is_named_only_while_it_leaves_an_app_too_little() {
 }
 
 #[test]
+fn a_named_volume_that_holds_a_draining_agent_is_one_row_that_offers_its_move() {
+    let drain =
+        agent(json!({"kind": "drain_stuck", "deadline_ms": 600, "apps": ["/db"], "why": null}));
+    let why = json!({"kind": "with_data", "host": "node", "why": {"kind": "maintenance"}});
+    let cause =
+        serde_json::from_value(json!({"kind": "no_place", "instances": 1, "why": why})).unwrap();
+    let all = join::joined(vec![drain, app("/db", 2, cause)], 0);
+    assert_eq!(all.len(), 1, "{all:?}");
+    assert_eq!(all[0].fixes[0], Fix::Move { host: "node".to_owned() });
+}
+
+#[test]
 fn an_instance_that_moves_with_its_data_does_not_hold_a_draining_agent() {
     let is_held = |host: &str, severity| {
         let why = json!({"kind": "with_data", "host": "node", "why": null});

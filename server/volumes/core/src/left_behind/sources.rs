@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::{AppId, PathId};
 use run_spec::RunSpec;
 
-use super::{Data, Finder, Pair, Place, group_of, has, image_of};
+use super::{Data, Finder, Pair, Place, group_of, has, has_same_image};
 use crate::Owner;
 
 /// Places by their group and their path in the container.
@@ -134,5 +134,8 @@ fn names(place: &Place<'_>) -> Option<(String, String)> {
 }
 
 fn runs_the_same(old: &RunSpec, new: &RunSpec) -> bool {
-    image_of(old) == image_of(new) && old.workload().command == new.workload().command
+    // Nothing tells whether two builds are of one program.
+    let is_uploaded = |spec: &RunSpec| spec.stored_images().next().is_some();
+    (has_same_image(old, new) || (is_uploaded(old) && is_uploaded(new)))
+        && old.workload().command == new.workload().command
 }

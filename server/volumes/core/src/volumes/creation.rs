@@ -275,7 +275,12 @@ impl Volumes {
         let (set, operations) = self.reserve_name(path, demand, adopted, offer)?;
         tracing::info!("making the volume {path} on {}", set.host);
         self.protect_by_default(&set.owner);
-        self.store(VolumeSet { incarnation, ..set });
+        // Restored masters then know what has taken the place of a volume that went without anybody's word.
+        let given_up =
+            self.inventory.of(path).filter(|it| it.is_given_up && path.instance().is_some());
+        let last = given_up.max_by_key(|it| it.descent.generation);
+        let descent = last.map(|it| self.successor_of(it)).unwrap_or_default();
+        self.store(VolumeSet { incarnation, descent, ..set });
         Some(operations)
     }
 

@@ -126,7 +126,7 @@ impl Volumes {
         let Description {
             label,
             mut owner,
-            volumes,
+            mut volumes,
             created_at,
             incarnation,
             mut descent,
@@ -136,9 +136,23 @@ impl Volumes {
             ..
         } = description;
         // The restored definitions use the earlier name, so the restore takes a rename back as a rollback does.
-        if set.is_held() && descent.former_owners.contains(&set.owner) {
-            descent.note_rename(&owner, &set.owner);
-            owner = set.owner.clone();
+        let line = descent.line.as_ref().unwrap_or(&set.label);
+        let earlier = if set.is_held() {
+            descent.former_owners.get(&set.owner).cloned()
+        } else {
+            // It may have been moved after the rename.
+            let mut held = self
+                .by_label
+                .values()
+                .filter(|it| it.is_held() && it.owner.is_name() && owner.is_name());
+            held.find(|it| it.line() == line).map(|it| it.owner.clone()).filter(|it| *it != owner)
+        };
+        if let Some(earlier) = earlier {
+            descent.note_rename(&owner, &earlier);
+            if let Some(path) = earlier.path() {
+                volumes.iter_mut().for_each(|(_, name)| *name = path.name().to_owned());
+            }
+            owner = earlier;
         }
         // A set that an offer has shown first bears that time, and its age decides which instance goes on.
         set.created_at = created_at;

@@ -122,7 +122,7 @@ impl Volumes {
         if let Some(instance) = set.owner.instance() {
             self.creation.refused.remove(&instance);
         }
-        self.delete(set);
+        self.delete(&VolumeSet { is_given_up: true, ..set.clone() });
     }
 
     /// The own volumes that instances of `app` need not wait for, each with whether it is unwritten. Their agents are lost,

@@ -50,6 +50,7 @@ impl Volumes {
         if let Some(old) = self.set(&label).filter(|it| it.is_held() && it.agent != set.agent) {
             // Nobody will ever report the end of their tasks.
             self.evict_users(&old);
+            self.effects.extend(old.owner.instance().map(|(app, _)| Effect::Changed(app)));
         }
         let old = self.unlist(&label);
         self.inspections.index(&set, true);

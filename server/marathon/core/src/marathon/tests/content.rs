@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use content_core::{Change, Name, Refusal as Content};
 use model::content::Digest;
-use model::content::calls::Summary;
+use model::content::calls::{ImageFacts, Summary};
 use model::content::messages::{Order, Report, Seeded, Status, Writes};
 use model::{AgentId, Timestamp};
 use serde_json::{Value, json};
@@ -73,14 +73,18 @@ impl World {
     }
 
     fn upload(&mut self, root: Digest) {
+        self.upload_as(root, None);
+    }
+
+    pub(super) fn upload_as(&mut self, root: Digest, image: Option<ImageFacts>) {
         let name = Name {
             group: id("/shop"),
-            text: "site".to_owned(),
+            text: if image.is_some() { "ekiden.invalid/shop/web" } else { "site" }.to_owned(),
             is_pushed: false,
             source: None,
             at: Timestamp::default(),
         };
-        let upload = Some((AgentId::named("S0").unwrap(), Summary { bytes: 1, image: None }));
+        let upload = Some((AgentId::named("S0").unwrap(), Summary { bytes: 1, image }));
         let change = Change::Claim { root, name, upload };
         assert_eq!(
             self.send_request(|request| Command::Content { request, change }),
@@ -185,6 +189,16 @@ fn an_unwritten_folder_is_not_moved_but_left_behind_by_a_drain() {
         (1, vec![world.named("site").agent.as_str()])
     );
     assert!(world.has_accepted() && world.named("site").agent.as_str() != home);
+}
+
+#[test]
+fn after_down_a_folder_has_data_until_its_agent_has_looked_again() {
+    let (mut world, home, report) = World::with_folder(Writes::NoneSoFar);
+    world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+    world.settle();
+    assert!(!world.core.state.is_unwritten_set(&world.named("site")));
+    world.store_reports(&home, report(Writes::NoneSoFar));
+    assert!(world.core.state.is_unwritten_set(&world.named("site")));
 }
 
 #[test]

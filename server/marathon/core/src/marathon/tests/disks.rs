@@ -110,6 +110,15 @@ impl World {
         self.rest();
     }
 
+    /// A machine that is switched off comes back with its disk, and its agent with a new id.
+    pub(super) fn rejoin(&mut self, old: &str, new: &str) {
+        self.rename_agent(old, new);
+        let notes = &mut self.errands.disks.notes;
+        notes.insert(new.to_owned(), notes[old].clone());
+        self.set_reachable(new, true);
+        self.list_agents();
+    }
+
     fn copy_disk(&mut self, from: &str, to: &str) {
         *self.total_of(to) = self.total_of(from).clone();
         let notes = &mut self.errands.disks.notes;

@@ -2,17 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use model::content::Digest;
+use model::content::calls::ImageFacts;
 use model::content::messages::{Copies, Report, Seeded, Slot, Writes};
 use model::{TaskState, Timestamp};
 use serde_json::{Value, json};
 use wire::volumes::{Protection, Reason};
 
-use super::copying::{MOVE, RESCUED};
+use super::copying::{MOVE, RESCUED, SNAPSHOT, refused};
 use super::renaming::up;
 use super::world::{World, app, id};
 use crate::change::Moment;
-use crate::command::{AppChange, GroupChange, VolumeChange};
-use crate::effect::{Call, Refusal, Reply, VolumeRefusal};
+use crate::command::{AppChange, CopyChange, GroupChange, Restore, VolumeChange};
+use crate::effect::{Call, CopyRefusal, Refusal, Reply, VolumeRefusal};
 use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 const WEB: &str = "/shop/web";
@@ -266,13 +268,70 @@ fn an_app_on_every_agent_has_one_volume_on_each_and_holds_up_no_drain() {
     let before = world.data();
     assert_eq!(world.agents_in_use(), ["S0", "S1", "S2"]);
     world.roll_out(everywhere("b"));
+    let (number, _) = before.iter().find(|(_, it)| it.0 == "S0").unwrap();
+    world.asks(&format!("web.{number}~data"), VolumeChange::Copy(SNAPSHOT));
     world.switch_off("S0");
     world.rest();
+    let restore = CopyChange::Restore(Restore { machine_is_off: true, ..Restore::default() });
+    let refusal =
+        world.change_volume(&format!("/shop/web.{number}~data"), VolumeChange::Copy(restore));
+    assert_eq!(refusal, refused(CopyRefusal::OfItsMachine("host0".to_owned())));
     world.switch_on("S0");
     assert_eq!(world.data(), before);
     world.drain("S1");
     world.rest();
     assert!(world.has_accepted() && world.stored_volumes().len() == 3);
+}
+
+#[test]
+fn a_machine_that_joins_anew_has_its_volume_again() {
+    let everywhere = replicas(1, json!({"onEveryAgent": true, "instances": null}));
+    let mut world = World::with_replicas(everywhere, Writes::Some);
+    let before = world.in_use();
+    world.switch_off("S0");
+    world.rest();
+    world.rejoin("S0", "S9");
+    world.stores_report();
+    world.wait(120);
+    assert_eq!((world.in_use(), world.stored_volumes()), (before.clone(), before));
+}
+
+#[test]
+fn restored_masters_go_on_with_what_has_replaced_a_volume_without_writes() {
+    let mut world = World::with_replicas(replicas(1, json!({})), Writes::NoneSoFar);
+    let (backup, home) = (world.records.clone(), world.data()[&1].0.clone());
+    world.drain(&home);
+    world.report_own(|_| Writes::None);
+    let successor = world.in_use();
+    world.restore_masters(&backup);
+    world.wait(120);
+    assert_eq!((world.live_tasks().len(), world.in_use()), (1, successor));
+}
+
+#[test]
+fn the_data_of_an_uploaded_image_is_found_although_the_image_has_the_name_of_its_service() {
+    let digests = [1, 2].map(|it| Digest([it; 32]));
+    let service = |name: &str, digest| {
+        let volume = json!({"containerPath": "/data", "hostPath": format!("copy:{name}.data"), "mode": "RW"});
+        let image = format!("ekiden.invalid/shop/{name}@{digest}");
+        app(
+            &format!("/shop/{name}"),
+            1,
+            json!({"container": {"docker": {"image": image}, "volumes": [volume]}}),
+        )
+    };
+    let mut world = World::with_disks();
+    digests.iter().for_each(|it| world.upload_as(*it, Some(ImageFacts::default())));
+    world.group("/shop", up([service("web", digests[0])])).unwrap();
+    world.rest();
+    world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+    world.rest();
+    for (digest, transfer) in digests.into_iter().zip(["automatic", "on_request"]) {
+        assert_eq!(
+            world.left_by("/shop", &up([service("app", digest)])),
+            json!([["/shop/web.1~web.data", transfer]])
+        );
+    }
 }
 
 #[test]

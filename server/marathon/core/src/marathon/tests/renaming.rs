@@ -161,6 +161,19 @@ fn masters_from_before_a_rename_go_on_with_the_data_and_know_its_later_name() {
 }
 
 #[test]
+fn masters_from_before_a_rename_and_a_move_go_on_with_the_moved_data() {
+    let mut world = World::with_project([service("/shop/db", "volume:a")]);
+    let backup = world.records.clone();
+    world.group("/shop", world.keeping("/shop", up([service("/shop/db", "volume:b")]))).unwrap();
+    world.rest();
+    world.asks("b", VolumeChange::Copy(super::copying::MOVE));
+    let moved = world.in_use();
+    world.restore_masters(&backup);
+    world.wait(120);
+    assert_eq!([world.uuids(&["a"]), world.in_use()], [moved.clone(), moved]);
+}
+
+#[test]
 fn a_renamed_volume_keeps_its_data_and_its_protection_despite_a_crash_after_any_effect() {
     let protection = Protection { move_on_drain: true, ..Protection::default() };
     for effects in 0.. {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use marathon_core::snapshot::App;
 use volumes_core::VolumeSet;
-use wire::attention::{Cause, Concern, Fix, Severity, Subject};
+use wire::attention::{Cause, Concern, Fix, Severity, Shortage, Subject};
 use wire::volumes::{Activity, Copies, State, Step};
 
 use super::{Diagnosis, raw, subject};
@@ -31,10 +31,13 @@ impl Diagnosis<'_> {
         }
         let subject = Subject::App { id: group.to_string(), running: 0, wanted: 0 };
         let homes = [(set, volumes.copies_of(set, self.snapshot.wall(self.now)))];
-        let lost = homes[0]
+        let mut lost = homes[0]
             .1
             .is_lost
             .then(|| Concern { severity: Severity::Warning, ..lost(&subject, set, &homes[0].1) });
+        if let Some(lost) = lost.as_mut().filter(|_| volumes.is_of_its_machine(&set.owner)) {
+            lost.fixes.retain(|it| !matches!(it, Fix::Restore { .. }));
+        }
         lost.or_else(|| self.doubted_among(&subject, &homes))
             .into_iter()
             .chain(self.copies_among(&subject, &homes))
@@ -53,6 +56,28 @@ impl Diagnosis<'_> {
             return self.doubted_volume(app);
         };
         Some(lost(&subject(app), home, &copies))
+    }
+
+    /// The Mesos master sees by itself which tasks have persistent volumes, but not which mount named ones.
+    pub(super) fn volume_holds_drain(&self, app: &App) -> Option<Concern> {
+        let volumes = &self.snapshot.volumes;
+        let is_in_the_way = |set: &VolumeSet| {
+            let is_there = volumes.observations.get(&set.label).is_some_and(|it| it.is_in_the_way);
+            is_there
+                && set.owner.is_name()
+                && !set.copies.is_moving()
+                && !self.snapshot.is_unwritten_set(set)
+        };
+        let spec = &app.definition.spec;
+        let set = volumes.data_of(spec.id()).into_iter().find(|it| is_in_the_way(it));
+        let host = set.filter(|_| spec.has_mounts() || !spec.may_start_empty())?.host.to_string();
+        let why =
+            Shortage::WithData { host: host.clone(), why: Some(Box::new(Shortage::Maintenance)) };
+        let cause = Cause::NoPlace { instances: 1, why };
+        Some(Concern {
+            fixes: vec![Fix::Move { host }],
+            ..Concern::new(Severity::Warning, subject(app), cause)
+        })
     }
 
     /// The latest failure of each kind, an overdue snapshot that none of them explains, and the moves.

@@ -134,6 +134,9 @@ impl Volumes {
                 if host.as_deref() == Some(&set.host) {
                     return Err(CopyRefusal::SameHost(set.host.to_string()).into());
                 }
+                if host.is_none() && self.inventory.is_of_its_machine(&set.owner) {
+                    return Err(CopyRefusal::OfItsMachine(set.host.to_string()).into());
+                }
                 self.begin_convoy(set, Purpose::Move, &self.inventory.moving_with(set)?, host);
             }
             CopyChange::Restore(restore) => self.restore_snapshot(set, restore)?,
@@ -226,6 +229,12 @@ impl Inventory {
         match &restore.to {
             Some(to) if *to != set.owner || !set.is_held() => Ok(Purpose::Copy { snapshot }),
             None if !set.is_held() => Err(CopyRefusal::NeedsApp),
+            _ if self.is_lost(set)
+                && restore.host.is_none()
+                && self.is_of_its_machine(&set.owner) =>
+            {
+                Err(CopyRefusal::OfItsMachine(set.host.to_string()))
+            }
             _ if self.is_lost(set) && set.copies.lease != Lease::On && !restore.machine_is_off => {
                 Err(CopyRefusal::MayBeRunning(set.host.to_string()))
             }

@@ -55,14 +55,10 @@ impl Volumes {
     pub(super) fn is_in_the_way(&self, set: &VolumeSet) -> bool {
         let is_there =
             self.inventory.attachment(set).is_some_and(|it| it.has_task() && !it.is_unreachable());
-        // What runs on every agent has other volumes on the others.
-        let stays = || {
-            set.owner
-                .path()
-                .and_then(|it| self.inventory.instance_user(it))
-                .is_some_and(|(_, it)| it.is_on_every_agent())
-        };
-        is_there && set.is_held() && self.vacated.contains(&set.agent) && !stays()
+        is_there
+            && set.is_held()
+            && self.vacated.contains(&set.agent)
+            && !self.inventory.is_of_its_machine(&set.owner)
     }
 
     pub(super) fn needs_move(&self, set: &VolumeSet) -> bool {
