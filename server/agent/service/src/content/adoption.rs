@@ -45,10 +45,11 @@ pub(crate) fn hand_over(work_dir: &Path, volume: &holdings::Folder) -> io::Resul
         fs::read_to_string(copy.join(UUID))
             .is_ok_and(|uuid| volume.id().as_str().rsplit('#').next() == Some(&uuid))
     };
-    let slots = entries(&top(work_dir)).into_iter().flat_map(|app| entries(&app));
-    let Some(copy) = slots.flat_map(|slot| copies_in(&slot)).find(is_meant) else {
-        return Ok(false);
-    };
+    let mut folders = if volume.is_of_instance() { vec![top(work_dir)] } else { Vec::new() };
+    for _apps_slots_and_names in 0..3 {
+        folders = folders.iter().map(|it| folders_in(it)).collect::<io::Result<Vec<_>>>()?.concat();
+    }
+    let Some(copy) = folders.into_iter().find(is_meant) else { return Ok(false) };
     let target = PathBuf::from(volume.path(&work_dir.to_string_lossy()));
     let (source, ledgers) = (copy.join(DATA).canonicalize()?, work_dir.join(FOLDER).join(LEDGERS));
     if target.canonicalize().is_ok_and(|it| it == source) {
@@ -95,7 +96,10 @@ impl Content {
                 let user = users.get(&slot).map(|it| (&it.name, it.id.as_str()));
                 match self.review_slot(&state, &slot, user, &mut adoption) {
                     Ok(found) => slots.extend(found),
-                    Err(_) => is_complete = false,
+                    Err(error) => {
+                        tracing::debug!("cannot look at `{}`: {error}", slot.display());
+                        is_complete = false;
+                    }
                 }
             }
             let app = folder
@@ -118,7 +122,7 @@ impl Content {
         user: Option<(&ContainerName, &str)>,
         adoption: &mut Adoption,
     ) -> io::Result<Option<Slot>> {
-        let copies = copies_in(slot);
+        let copies = copies_in(slot)?;
         let volume_of = |copy: &PathBuf| {
             let data = copy.join(DATA).canonicalize().ok()?;
             state.holdings.folders.values().find(|it| data.ends_with(it.name())).cloned()
@@ -165,8 +169,26 @@ fn top(work_dir: &Path) -> PathBuf {
     work_dir.join(VOLUMES).join("copies")
 }
 
-fn copies_in(slot: &Path) -> Vec<PathBuf> {
-    entries(slot).into_iter().filter(|it| it.join(DATA).exists()).collect()
+/// A folder that cannot be read must not pass for an empty one, which would be deleted.
+fn folders_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    if !folder.try_exists()? {
+        return Ok(Vec::new());
+    }
+    let mut all = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        all.extend(entry.file_type()?.is_dir().then(|| entry.path()));
+    }
+    all.sort();
+    Ok(all)
+}
+
+fn copies_in(slot: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut all = Vec::new();
+    for copy in folders_in(slot)? {
+        all.extend(copy.join(DATA).try_exists()?.then_some(copy));
+    }
+    Ok(all)
 }
 
 fn name_and_uuid(copy: &Path) -> io::Result<(String, String)> {
@@ -182,6 +204,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_slot_that_cannot_be_read_does_not_pass_for_an_empty_one() {
+        let slot = tempfile::tempdir().unwrap();
+        let copy = slot.path().join("name");
+        fs::create_dir(&copy).unwrap();
+        fs::write(slot.path().join("#number"), "1").unwrap();
+        assert!(copies_in(slot.path()).unwrap().is_empty());
+        // Unlike a lack of permission, a loop of links fails for root too.
+        symlink(DATA, copy.join(DATA)).unwrap();
+        assert!(copies_in(slot.path()).is_err());
+    }
 
     #[test]
     fn a_folder_becomes_its_volume_in_place_also_after_an_attempt_that_the_journal_lacks() {
