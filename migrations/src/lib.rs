@@ -21,6 +21,7 @@ mod jobs;
 pub mod journal;
 mod marathon;
 mod master;
+mod ties;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +32,7 @@ pub use self::definitions::definition;
 use self::earlier::Outcome;
 
 /// The format of today's records. It rises with each migration, whatever the feature level is.
-const FORMAT: u32 = 25;
+const FORMAT: u32 = 26;
 
 /// Where the records of volumes were up to format 24.
 pub const EARLIER_SETS: &str = "/marathon-extensions/residences";
@@ -74,9 +75,11 @@ impl Owner {
             return Ok(Vec::new());
         }
         let (mut writes, mut overwritten) = (Vec::new(), BTreeSet::new());
-        for (path, value) in records.filter(|(_, value)| is_earlier(value)) {
+        let mut of_ties = BTreeMap::new();
+        for (path, value) in records {
+            of_ties.extend(ties::is_concerned(path).then_some((path, &value[..])));
             // The parts of a deployment that was one record replace any that an earlier leader has left there.
-            if overwritten.contains(path) {
+            if !is_earlier(value) || overwritten.contains(path) {
                 continue;
             }
             let new = (self.convert)(path, value, format)
@@ -85,6 +88,13 @@ impl Owner {
             overwritten.extend(new.iter().rev().skip(1).map(|it| it.path.clone()));
             writes.extend(new);
             writes.extend(has_moved.then(|| RecordWrite::delete(path)));
+        }
+        if self.mark == MARATHON.mark {
+            let converted = writes.iter().filter(|it| ties::is_concerned(&it.path));
+            let converted =
+                converted.filter_map(|it| Some((it.path.as_str(), it.value.as_deref()?)));
+            let later = ties::convert(&of_ties.into_iter().chain(converted).collect())?;
+            writes.extend(later);
         }
         writes.push(RecordWrite::put(self.mark, FORMAT.to_string()));
         Ok(writes)

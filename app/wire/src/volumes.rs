@@ -18,20 +18,6 @@ pub const PATH: &str = "/ekiden/v1/volumes";
 pub struct List {
     /// The volumes.
     pub volumes: Vec<Volume>,
-    /// The paths of machines to which services have written. No snapshot has them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub machine_paths: Vec<MachinePath>,
-}
-
-/// A path of a machine that holds a service there.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MachinePath {
-    /// The service.
-    pub app: String,
-    /// The host name of the machine.
-    pub host: String,
-    /// The path on it.
-    pub path: String,
 }
 
 /// One volume.
@@ -44,6 +30,9 @@ pub struct Volume {
     /// For a named volume, its group and name. That names its present data in requests too, percent-encoded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
+    /// Its folder, if that is a path of the machine. Then `size` and `used` say nothing about its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_path: Option<String>,
     /// The apps, pods and jobs that mount it by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mounted_by: Vec<String>,

@@ -84,6 +84,7 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     ensure!(refusal.contains("ekiden volume import /db/name.gone --docker gone"), "{refusal}");
     replicas_keep_their_own_folders(&desk).await?;
     a_folder_of_an_earlier_release_is_a_volume(&desk).await?;
+    Box::pin(a_path_of_a_machine_is_a_volume(&desk)).await?;
     a_drain_finds_a_write_that_was_not_reported(&desk).await?;
     cluster.stop().await
 }
@@ -128,6 +129,41 @@ async fn a_folder_of_an_earlier_release_is_a_volume(desk: &Desk<'_>) -> Result<(
     desk.deploy(&json!({"id": "/earlier/db", "cmd": "trap exit TERM; sleep 1000 & wait", "cpus": 0.1, "container": container}), &[]).await?;
     ensure!(desk.run("earlier/db", "cat /data/row").await? == "kept");
     desk.cluster.manage(&["app", "destroy", "--yes", "/earlier"]).await.map(drop)
+}
+
+/// Both agents are on this machine, so the other has files at the path too.
+async fn a_path_of_a_machine_is_a_volume(desk: &Desk<'_>) -> Result<()> {
+    let (cluster, path) = (desk.cluster, desk.folder.join("srv/bank"));
+    let mount = format!("{}:/data", path.display());
+    desk.deploy(&json!({"name": "bank", "services": {"db": service(&[&mount])}}), &[]).await?;
+    desk.run("bank/db", "echo one > /data/row; chown 70 /data").await?;
+    let host_of = async || anyhow::Ok(cluster.app("bank/db").await?["tasks"][0]["host"].take());
+    let home = host_of().await?;
+    let listed = cluster.manage(&["volume", "list", "/bank"]).await?;
+    ensure!(listed.contains(&format!(":{}", path.display())), "{listed}");
+
+    cluster.manage(&["volume", "snapshot", "/bank/db"]).await?;
+    desk.run("bank/db", "echo two > /data/row").await?;
+    for command in
+        [&["volume", "move", "/bank/db"][..], &["volume", "restore", "/bank/db", "--yes"]]
+    {
+        let refusal = format!("{:?}", cluster.manage(command).await.err());
+        ensure!(refusal.contains("move them away first"), "{refusal}");
+    }
+    ensure!(desk.run("bank/db", "cat /data/row; ls -A /data").await? == "two\nrow");
+
+    fs::rename(&path, path.with_extension("bad"))?;
+    let other = cluster.agent_host(if home == cluster.agent_host(1) { 2 } else { 1 });
+    cluster.manage(&["volume", "restore", "/bank/db", "--host", &other, "--yes"]).await?;
+    until("the service runs on the snapshot", Duration::from_secs(60), async || {
+        let found = desk.run("bank/db", "cat /data/row; stat -c %u /data").await?;
+        ensure!(found == "one\n70" && host_of().await? == other, "{found}");
+        Ok(())
+    })
+    .await?;
+    cluster.manage(&["down", "bank", "--volumes", "--yes"]).await?;
+    ensure!(fs::read_to_string(path.join("row"))? == "one\n");
+    Ok(())
 }
 
 async fn a_drain_finds_a_write_that_was_not_reported(desk: &Desk<'_>) -> Result<()> {

@@ -12,7 +12,9 @@ pub(super) fn earlier() -> Records {
         "agent": "S0", "host": "h", "attributes": [["rack", {"Text": "a"}]],
         "volumes": [], "footprint": [1_000, 0, 0], "ports": [80],
         "created_at": 5, "turn": 1, "was_running": true, "is_confirmed": true, "standing": "Held"});
-    let tie = json!({"site": {"host": "h", "attributes": []}, "paths": ["/srv"]});
+    let tie = |host: &str| {
+        first(json!({"site": {"host": host, "attributes": []}, "paths": ["/srv"]}).to_string())
+    };
     let (image, saved) = ((2_u32, "linux/amd64", vec!["/data"]), Some(("there", true)));
     let names = vec![("/g", "web:1", true, Some("web"), 5_i64)];
     let socket = (0_u32, [10_u8, 0, 0, 2], 5051_u16);
@@ -27,7 +29,9 @@ pub(super) fn earlier() -> Records {
             ("volumes/protections/2f672f64617461", first(r#"{"every_seconds":61}"#)),
             ("volumes/default-protection", first(r#"{"every_seconds":62}"#)),
             ("volumes/aliases/g_db", vec![0]),
-            ("volumes/ties/g_a", first(tie.to_string())),
+            ("volumes/ties/g_a", tie("h")),
+            ("volumes/ties/g_b", tie("other")),
+            ("volumes/ties/g_c", tie("h")),
             ("volumes/era", first(3_u64)),
             (&item, first((9_u64, image, names, vec!["S0"], saved, Some(6_i64)))),
             (&leftover, first("elsewhere")),
@@ -58,10 +62,25 @@ fn the_records_of_volumes_load() {
             "known_parts: None",
             r#"known_parts: Some(["part"])"#,
             "/g/db",
-            "/srv",
             "era: 3",
         ],
     );
+}
+
+#[test]
+fn ties_become_one_request_for_each_path_and_machine() {
+    let records = migrated(earlier());
+    let requests = listed(&records).filter(|(path, _)| path.contains("/volumes/requests/"));
+    let shown = requests.map(|(_, value)| {
+        let volumes_core::NewVolume { host, folder, .. } = stored::from_record(value).unwrap();
+        let (path, writers) = folder.map(|it| (it.path, it.writers)).unwrap();
+        json!([host, path, writers])
+    });
+    assert_eq!(
+        json!(Vec::from_iter(shown)),
+        json!([["h", "/srv", ["/g/a", "/g/c"]], ["other", "/srv", ["/g/b"]]])
+    );
+    assert!(records.keys().all(|path| !path.contains("/ties/")));
 }
 
 #[test]

@@ -124,6 +124,9 @@ fn actions(volume: &Volume) -> Vec<copies::Action> {
             all.extend(viewer::may_operate().then_some((DELETE, words.delete)));
         }
         State::Deleting => {}
+        _ if volume.host_path.is_some() => {
+            all.extend(volume.mounted_by.is_empty().then_some((REMOVE, words.delete)))
+        }
         _ if volume.path.is_some() => all.extend([
             (CREATE, words.grow),
             if volume.mounted_by.is_empty() { (REMOVE, words.delete) } else { (WIPE, words.wipe) },
@@ -198,7 +201,10 @@ fn users(Volume { app, path, mounted_by, instance, state, .. }: &Volume) -> AnyV
     view! { <div>{first}{tag}{(!others.is_empty()).then(|| view! { <span class="sub">{others}</span> })}</div> }.into_any()
 }
 
-fn gauge(&Volume { used, size, wanted_size, .. }: &Volume) -> AnyView {
+fn gauge(&Volume { used, size, wanted_size, ref host_path, .. }: &Volume) -> AnyView {
+    if let Some(path) = host_path {
+        return view! { <span class="sub mono" title=path.clone() data-testid="host-path">{path.clone()}</span> }.into_any();
+    }
     let wanted =
         wanted_size.map(|it| format!(" ({} {})", VolumeWords::here().awaited, mebibytes(it)));
     let is_full = used.is_some_and(|used| 100.0 * used >= f64::from(NEARLY_FULL) * size);

@@ -28,6 +28,7 @@ mod mounts;
 mod namespaces;
 mod network;
 mod operations;
+mod path_writers;
 mod ports;
 mod recovery;
 mod store;

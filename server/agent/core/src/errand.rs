@@ -1,7 +1,7 @@
 //! Errands: the jobs on volumes and repositories that frameworks have ordered, as the driver gets them.
 
-use model::FrameworkId;
-use model::copying::{Inspection, Job, OnDisk, Outcome};
+use model::copying::{HostPath, Inspection, Job, OnDisk, Outcome};
+use model::{ContainerId, FrameworkId};
 
 use crate::holdings::Folder;
 
@@ -20,6 +20,16 @@ pub struct Errand {
     pub folders: Vec<Folder>,
     /// Whether the errand of another volume has made the clones for this snapshot, and no container has spoilt them.
     pub is_cloned: bool,
+    /// The containers that could write to the job's paths of the machine when it began.
+    pub path_writers: Vec<ContainerId>,
+}
+
+impl Errand {
+    /// Where the volume of `folder` has its files, if that is a path of the machine.
+    #[must_use]
+    pub fn host_path(&self, folder: &Folder) -> Option<&HostPath> {
+        self.job.host_paths.get(folder.id())
+    }
 }
 
 /// What the driver reports of an errand.

@@ -6,6 +6,7 @@ mod filling;
 mod fingerprint;
 mod gateway;
 mod guarding;
+mod host_paths;
 mod mirror;
 mod of_content;
 mod overflow;
@@ -119,7 +120,7 @@ impl Copier {
         let (copier, cancel) = (Arc::clone(self), self.stop.child_token());
         self.running().insert(errand.id, cancel.clone());
         self.tracker.spawn(async move {
-            let workshops = copier.workshops.enter(&errand.folders).await;
+            let workshops = copier.workshops.enter(&errand).await;
             let mut work = Work { copier: &copier, errand: &errand, workshops, cancel };
             let outcome = Box::pin(work.carry_out()).await.map_err(|error| format!("{error:#}"));
             match &outcome {
@@ -205,6 +206,9 @@ impl<'a> Work<'a> {
             // The masters pace automatic snapshots by the time from here on.
             self.tell(News::Progress(0)).await;
         }
+        if !matches!(job.order, Order::Fill { .. } | Order::Import) {
+            self.open_host_paths().await?;
+        }
         let repositories = Arc::clone(&copier.repositories);
         let (name, token) = (job.repository.clone(), job.keys.token.clone());
         match &job.order {
@@ -233,6 +237,18 @@ impl<'a> Work<'a> {
             Order::AwaitIdle => anyhow::bail!("only the core knows whether a volume is idle"),
         }
         Ok(Outcome::Done)
+    }
+
+    /// Has the errand read the paths of the machine in place of the volumes' own folders.
+    async fn open_host_paths(&mut self) -> anyhow::Result<()> {
+        for workshop in &mut self.workshops {
+            let Some(path) = workshop.host_path.as_ref().map(|it| it.path.clone()) else {
+                continue;
+            };
+            let work_dir = PathBuf::from(&self.copier.workshops.work_dir);
+            workshop.volume = blocking(move || host_paths::source(&path, &work_dir)).await?;
+        }
+        Ok(())
     }
 
     /// Opens the job's repository in one place.

@@ -5,7 +5,9 @@
 
 mod inspection;
 
+use std::collections::BTreeMap;
 use std::fmt;
+use std::path::PathBuf;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -104,8 +106,21 @@ pub struct Job {
     /// Marks a job of an automatic snapshot, with the size of its volumes. Such a job leaves a fifth of each disk free.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub automatic_bytes: Option<u64>,
+    /// For the volumes whose folders are paths of the machine. An agent that reports no [`Fitness`] would ignore this.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub host_paths: BTreeMap<VolumeId, HostPath>,
     /// Added on the way out, so that no core has them.
     pub keys: Keys,
+}
+
+/// Where a volume has its data, in place of the folder that the agent has made for it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostPath {
+    /// An absolute path.
+    pub path: PathBuf,
+    /// The paths within that which other jobs fill.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nested: Vec<PathBuf>,
 }
 
 /// What opens a repository.
@@ -143,6 +158,24 @@ impl Remote {
 }
 
 impl Order {
+    /// Whether it reads or writes the files of volumes.
+    pub const fn opens_volumes(&self) -> bool {
+        match self {
+            Self::Fingerprint
+            | Self::Take { .. }
+            | Self::Export { .. }
+            | Self::Import
+            | Self::Send { .. }
+            | Self::Fill { .. } => true,
+            Self::Hold
+            | Self::Discard
+            | Self::List { .. }
+            | Self::Check { .. }
+            | Self::Thin { .. }
+            | Self::AwaitIdle => false,
+        }
+    }
+
     /// Whether it reads or writes [`Place::Offsite`].
     pub fn goes_offsite(&self) -> bool {
         match self {

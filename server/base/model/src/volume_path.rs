@@ -1,6 +1,7 @@
 //! The name of a volume that belongs to a group, such as `/shop/data`.
 
 use std::fmt;
+use std::path::Path;
 use std::sync::Arc;
 
 use crate::{AppId, PathId, VolumeId};
@@ -9,6 +10,10 @@ use crate::{AppId, PathId, VolumeId};
 const MAX_BYTES: usize = 255 - 2 - 36;
 /// Stands between an instance and the name of its own volume. No app has it in its id, and no compose file in a name.
 const OWN: char = '~';
+/// Begins the name of a volume whose folder is a path of a machine. No compose file has it in a name.
+const HOST: char = '@';
+/// So much of such a path is enough to recognise it.
+const MAX_HOST_BYTES: usize = 80;
 
 /// A group and a name. Volumes do not share their names with apps, and may be spelt as in a compose file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +68,19 @@ impl VolumePath {
         Self::new(group, name[..end].trim_end()).ok().filter(|it| split_own(&it.name).is_some())
     }
 
+    /// The names for a volume whose folder is `path` on a machine, best first: `/shop/@srv-db`, `/shop/@srv-db.2` and so on.
+    pub fn for_host_path(group: &PathId, path: &Path) -> impl Iterator<Item = Self> {
+        let plain = |c: char| if c.is_alphanumeric() || "._".contains(c) { c } else { '-' };
+        let text = String::from_iter(path.to_string_lossy().chars().skip(1).map(plain));
+        // A suffix has at most 11 bytes.
+        let room = MAX_BYTES.saturating_sub(group.as_str().len() + 12).min(MAX_HOST_BYTES);
+        let text = text[text.ceil_char_boundary(text.len().saturating_sub(room))..].to_owned();
+        (1..=u32::MAX).map_while(move |number| {
+            let suffix = if number == 1 { String::new() } else { format!(".{number}") };
+            Self::new(group.clone(), &format!("{HOST}{text}{suffix}")).ok()
+        })
+    }
+
     /// The arguments of [`Self::of_instance`]; `None` for a volume of the whole group.
     pub fn instance(&self) -> Option<(AppId, u32, &str)> {
         let (app, number, name) = split_own(&self.name)?;
@@ -113,6 +131,25 @@ mod tests {
         for text in ["/shop/db.2", "/shop/folder.a~", "/shop/db~2.data"] {
             assert_eq!(VolumePath::parse(text).unwrap().instance(), None, "{text}");
         }
+    }
+
+    #[test]
+    fn a_path_of_a_machine_gives_names_that_need_no_quoting() {
+        let group = PathId::parse("/shop").unwrap();
+        let names = |path: &str| {
+            Vec::from_iter(
+                VolumePath::for_host_path(&group, path.as_ref()).take(2).map(|it| it.to_string()),
+            )
+        };
+        assert_eq!(
+            names("/srv/我的 db/a.1~b"),
+            ["/shop/@srv-我的-db-a.1-b", "/shop/@srv-我的-db-a.1-b.2"]
+        );
+        assert_eq!(names("/"), ["/shop/@", "/shop/@.2"]);
+        assert_eq!(
+            names(&format!("/{}/db", "é".repeat(200)))[0],
+            format!("/shop/@{}-db", "é".repeat(38))
+        );
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use host::text::inert;
 use http::Method;
+use marathon_core::run_spec::service::{ENGINE_VOLUMES, holds_data};
 use model::Timestamp;
 use tokio::time::Instant;
 use wire::content::{Listing, Tie};
@@ -55,13 +56,21 @@ const fn has_declined(Volume { copies, .. }: &Volume) -> bool {
     copies.protection.onsite_only || copies.protection.manual_only
 }
 
-fn left_out(List { volumes, machine_paths }: &List, ties: &[Tie]) -> BTreeSet<String> {
+fn left_out(List { volumes }: &List, ties: &[Tie]) -> BTreeSet<String> {
     let declined = volumes.iter().filter(|it| it.state.is_held() && has_declined(it));
-    let declined = declined.map(name).map(|name| {
-        format!("{name} would be lost with the cluster; run `ekiden volume protect {name} --every auto --offsite`")
+    let declined = declined.filter_map(|volume| {
+        let name = name(volume);
+        let cure = format!("run `ekiden volume protect {name} --every auto --offsite`");
+        let Some(path) = &volume.host_path else {
+            return Some(format!("{name} would be lost with the cluster; {cure}"));
+        };
+        let cure = if path.starts_with(ENGINE_VOLUMES) { "back it up yourself" } else { &cure };
+        let what = format!("{path} on {}", volume.host);
+        holds_data(path.as_ref())
+            .then(|| format!("{} would be lost with that machine; {cure}", inert(&what)))
     });
     let copies = ties.iter().filter_map(|it| Some((&it.app, &it.host, it.folder.as_ref()?)));
-    let paths = machine_paths.iter().map(|it| (&it.app, &it.host, &it.path)).chain(copies).map(|(app, host, path)| {
+    let paths = copies.map(|(app, host, path)| {
         let what = format!("{path} on {host}, which {app} has written to,");
         format!("{} would be lost with that machine; back it up yourself, or keep the data in a named volume", inert(&what))
     });
@@ -217,10 +226,14 @@ mod tests {
             json!({"id": app, "name": "data", "persistence_id": app, "app": app, "instance": app, "agent": "S", "host": "h",
                 "size": 1.0, "used": null, "state": "in_use", "copies": {"protection": protection}})
         };
-        let list = json!({
-            "volumes": [volume("/db", json!({})), volume("/cache", json!({"manual_only": true}))],
-            "machine_paths": [{"app": "/shop/web", "host": "node-2", "path": "/srv/shop"}],
-        });
+        let of_machine = |path: &str| {
+            let mut volume = volume("/shop/web", json!({"manual_only": true}));
+            (volume["host"], volume["host_path"]) = ("node-2".into(), path.into());
+            volume
+        };
+        let list = json!({"volumes": [
+            volume("/db", json!({})), volume("/cache", json!({"manual_only": true})), of_machine("/srv/shop"), of_machine("/run/docker.sock"),
+        ]});
         let lines = Vec::from_iter(left_out(&serde_json::from_value(list).unwrap(), &[]));
         assert!(
             matches!(&lines[..], [cache, path] if cache.starts_with("/cache would be lost") && path.starts_with("/srv/shop on node-2")),

@@ -20,9 +20,11 @@ pub(super) fn volumes(all: &[Volume]) -> String {
             it.id.chars().take(ID_CHARS).collect(),
             it.path.as_ref().unwrap_or(&it.name).clone(),
             if it.path.is_some() { it.mounted_by.join(",") } else { it.app.clone() },
-            it.host.clone(),
+            it.host_path
+                .as_ref()
+                .map_or_else(|| it.host.clone(), |path| format!("{}:{path}", it.host)),
             it.used.map(|it| format!("{it:.0}")).unwrap_or_default(),
-            it.size.to_string(),
+            if it.host_path.is_some() { String::new() } else { it.size.to_string() },
             latest.map(|it| time(it.id)).unwrap_or_default(),
             latest.map(places).unwrap_or_default(),
             state(it),

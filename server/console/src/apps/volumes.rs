@@ -59,8 +59,7 @@ impl AppsConsole {
         }
         let (snapshot, _) = self.state()?;
         let volumes = self.listing(&snapshot, Reader::Script).await.within(&within)?;
-        let groups = Vec::from_iter(within.iter().filter_map(|it| PathId::parse(it).ok()));
-        Ok(List { volumes, machine_paths: snapshot.volumes.machine_paths(&groups) })
+        Ok(List { volumes })
     }
 
     pub(super) async fn volume_page(
@@ -162,6 +161,7 @@ impl Listing<'_> {
         Volume {
             name: path.name().to_owned(),
             path: Some(path.to_string()),
+            host_path: volumes.host_volume(path).map(|it| it.folder.path.display().to_string()),
             mounted_by: self.users(&path.into()),
             app: volumes.shown_under(&path.into()).to_string(),
             size: size.into(),
@@ -185,6 +185,7 @@ impl Listing<'_> {
             persistence_id: volume.id.to_string(),
             app: self.snapshot.volumes.shown_under(&set.owner).to_string(),
             path: set.owner.path().map(ToString::to_string),
+            host_path: set.folder.as_ref().map(|it| it.path.display().to_string()),
             mounted_by: if set.is_held() { self.users(&set.owner) } else { Vec::new() },
             instance: set.instance.to_string(),
             agent: set.agent.to_string(),
@@ -197,10 +198,9 @@ impl Listing<'_> {
                 .and_then(|it| self.snapshot.volumes.demand(it))
                 .map(|it| f64::from(it.size))
                 .filter(|it| *it > volume.size.to_f64()),
-            used: self
-                .measured
-                .of(volume)
-                .filter(|_| copies.doubt != Some(wire::volumes::Doubt::Missing)),
+            used: self.measured.of(volume).filter(|_| {
+                set.folder.is_none() && copies.doubt != Some(wire::volumes::Doubt::Missing)
+            }),
             state: self.snapshot.volumes.state_of(set),
             copies: copies.clone(),
         })
@@ -229,7 +229,8 @@ impl Listing<'_> {
             return Vec::new();
         }
         let specs = self.snapshot.apps.values().map(|it| &it.definition.spec);
-        let mut specs: Vec<_> = specs.filter(|it| kept.can_serve(it)).collect();
+        let mut specs: Vec<_> =
+            specs.filter(|it| kept.folder.is_none() && kept.can_serve(it)).collect();
         specs.sort_by_key(|it| Some(it.id()) != kept.owner.app());
         let places = specs.into_iter().flat_map(|spec| {
             let held = self.snapshot.volumes.of(spec.id()).filter(|it| it.is_held());
@@ -240,6 +241,7 @@ impl Listing<'_> {
         let volumes = &self.snapshot.volumes;
         let others =
             volumes.sets.keys().filter(|it| **it != kept.owner && volumes.held_by(*it).is_some());
+        let others = others.filter(|it| kept.folder.is_none() && !volumes.is_host_path(it));
         let names = [&kept.owner].into_iter().chain(others).filter(|it| it.is_name());
         let names = names
             .map(|it| (it.to_string(), volumes.held_by(it).and_then(|it| self.rows(it).next())));
@@ -257,6 +259,7 @@ impl Listed for Volume {
         [&self.name, &self.app, &self.host, &self.id, &self.instance]
             .into_iter()
             .chain(&self.path)
+            .chain(&self.host_path)
             .chain(&self.mounted_by)
             .map(String::as_str)
             .collect()

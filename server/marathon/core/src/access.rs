@@ -360,6 +360,9 @@ impl Scope {
         require(set.is_none_or(|it| it.reason() != Some(Reason::Found)), || {
             Forbidden::OperatorsOnly
         })?;
+        let is_path =
+            set.map_or_else(|| state.volumes.is_host_path(&owner), |it| it.folder.is_some());
+        require(!is_path, || Forbidden::OperatorsOnly)?;
         match change {
             VolumeChange::Give { to, .. }
             | VolumeChange::Copy(CopyChange::Restore(Restore { to: Some(to), .. })) => {

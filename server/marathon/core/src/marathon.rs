@@ -20,6 +20,7 @@ mod instances;
 mod job_gates;
 mod jobs;
 mod kills;
+mod last_agents;
 mod machine_ports;
 mod machines;
 mod mounts;
@@ -90,6 +91,7 @@ pub struct Marathon {
     volumes: Volumes,
     network: network_core::Network,
     machine_ports: machine_ports::MachinePorts,
+    last_agents: last_agents::LastAgents,
     content: content_core::Content,
     jobs: jobs_core::Jobs,
     probes: probing::Probes,
@@ -280,6 +282,7 @@ impl Marathon {
         self.review_volumes(app);
         self.follow_conversion(app);
         self.review_mounts(app);
+        self.review_last_agents(app);
         self.reconcile(app);
         self.prefer_suspended(app);
         // The rest follows from the instances as they are now.
@@ -299,7 +302,9 @@ impl Marathon {
             match timer {
                 Timer::Revive(_) => {} // Handled after every command by `ask_for_offers`.
                 Timer::Backoff(app) => self.refresh_launchable(&app),
-                Timer::MachinePorts(_) => self.subscription.wants_offers = true,
+                Timer::MachinePorts(_) | Timer::DeclinedOffers(_) => {
+                    self.subscription.wants_offers = true
+                }
                 Timer::Kills => self.send_kills(),
                 Timer::Launch(instance) => self.check_launch(&instance),
                 Timer::Unreachable(instance) => self.check_unreachable(&instance),

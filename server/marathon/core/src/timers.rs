@@ -18,6 +18,8 @@ pub(crate) enum Timer {
     Backoff(AppId),
     /// An app that opens ports of its machine may use an offer that it has had to decline.
     MachinePorts(AppId),
+    /// An app has waited long enough for the agents of its `hostPath`.
+    DeclinedOffers(AppId),
     /// Kills may have to be repeated.
     Kills,
     /// The launch of an instance may have timed out.

@@ -117,16 +117,6 @@ components:
       required: [volumes]
       properties:
         volumes: {type: array, items: {$ref: "#/components/schemas/Volume"}}
-        machine_paths:
-          description: The paths of machines to which services have written. No snapshot has them.
-          type: array
-          items:
-            type: object
-            required: [app, host, path]
-            properties:
-              app: {type: string, description: The service.}
-              host: {type: string, description: The host name of the machine.}
-              path: {type: string, description: The path on that machine.}
     Volume:
       type: object
       required: [id, name, persistence_id, app, instance, agent, host, size, used, state, copies]
@@ -139,8 +129,11 @@ components:
         name: {type: string, description: "The volume's `containerPath`, or the last part of its path."}
         path:
           {type: string, description: "The group and the name of a named volume. In requests, the path names its present data."}
+        host_path:
+          description: The volume's folder, if that is a path of its machine. Then `size` and `used` say nothing about its files.
+          type: string
         mounted_by:
-          {type: array, items: {type: string}, description: "The apps, pods and jobs that mount the volume by its name."}
+          {type: array, items: {type: string}, description: "The apps, pods and jobs that mount the volume."}
         persistence_id: {type: string, description: The volume's id in Mesos.}
         app:
           description: >-

@@ -27,6 +27,9 @@ fn main() -> ExitCode {
             (|seed, options| Ok(sim::run_with_borrower(seed, options)?.0), rest)
         }
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
+        ["host-path", rest @ ..] => {
+            (|seed, options| Ok(sim::run_with_host_path(seed, options)?.0), rest)
+        }
         ["operator", rest @ ..] => {
             (|seed, options| Ok(sim::run_with_operator(seed, options)?.0), rest)
         }
@@ -83,7 +86,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | borrower | pods | names | ports | ties | replicas | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | host-path | borrower | pods | names | ports | ties | replicas | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

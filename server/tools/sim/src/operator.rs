@@ -1,5 +1,6 @@
 //! A run in which an operator makes ordinary mistakes with a database, in any order and among crashes. The seed
-//! decides whether each instance has its own volume, or all mount a named one.
+//! decides whether each instance has its own volume, or all mount a named one. A run of its own has them write to a path
+//! of their machine.
 //!
 //! `invariants::data` checks the two rules throughout. In the end all disks are back, and every instance must run, or say
 //! why it waits for a person.
@@ -17,7 +18,7 @@ use volumes_core::VolumeSet;
 use wire::volumes::Doubt;
 
 use crate::event::Event;
-use crate::invariants::data::Data;
+use crate::invariants::data::{Data, HOST_PATH, folder_on};
 use crate::machine::Machine;
 use crate::machine::errands::path_of;
 use crate::node::Node;
@@ -48,7 +49,20 @@ struct Operator {
 /// # Errors
 /// When an invariant is violated.
 pub fn run_with_operator(seed: u64, options: Options) -> Result<(Report, Deeds), Box<Failure>> {
+    run(seed, Operator::new(seed, options))
+}
+
+/// The same with a service that has its data in a path of its machine.
+///
+/// # Errors
+/// When an invariant is violated.
+pub fn run_with_host_path(seed: u64, options: Options) -> Result<(Report, Deeds), Box<Failure>> {
     let mut operator = Operator::new(seed, options);
+    (operator.data().is_named, operator.data().is_on_path) = (true, true);
+    run(seed, operator)
+}
+
+fn run(seed: u64, mut operator: Operator) -> Result<(Report, Deeds), Box<Failure>> {
     for _ in 0..TURNS {
         let pause = operator.random.pick(&[1, 2, 4, 8, 20]).unwrap_or(1);
         operator.wait(pause);
@@ -109,7 +123,9 @@ impl Operator {
     }
 
     fn folder_of(&self, set: &VolumeSet) -> Option<String> {
-        self.folders.get(&set.volumes.first()?.id).cloned()
+        let own = self.folders.get(&set.volumes.first()?.id)?;
+        let machine = (0..MACHINES).find(|it| own.starts_with(&format!("/machine{it}/")))?;
+        Some(if set.folder.is_some() { folder_on(machine, HOST_PATH) } else { own.clone() })
     }
 
     fn act(&mut self) {

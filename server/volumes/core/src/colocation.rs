@@ -5,12 +5,12 @@ use std::path::Path;
 
 use run_spec::service::SOCKET;
 
-use crate::ties::Sharer;
+use crate::affinity::Service;
 
 /// The members of `group` that belong on one machine, directly or through others. Writers come first in each set.
 ///
 /// Each member is looked up under its paths and names, so the cost grows with the size of the group, not with its square.
-pub(crate) fn colocated(group: &[Sharer]) -> Vec<Vec<&Sharer>> {
+pub(crate) fn colocated(group: &[Service]) -> Vec<Vec<&Service>> {
     let mut sets = DisjointSets::new(group.len());
     let (mut namespaces, mut volumes, mut writers) =
         (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
@@ -20,7 +20,7 @@ pub(crate) fn colocated(group: &[Sharer]) -> Vec<Vec<&Sharer>> {
         for mount in member.spec().mounts() {
             sets.join(at, *volumes.entry(&mount.name).or_insert(at));
         }
-        for path in &member.tying {
+        for path in &member.written {
             sets.join(at, *writers.entry(path.as_path()).or_insert(at));
         }
         for path in &member.mounted {
@@ -32,7 +32,7 @@ pub(crate) fn colocated(group: &[Sharer]) -> Vec<Vec<&Sharer>> {
         for path in around.chain(member.is_watched().then_some(Path::new(SOCKET))) {
             writers.get(path).into_iter().for_each(|writer| sets.join(at, *writer));
         }
-        for path in member.tying.iter().flat_map(|path| path.ancestors()) {
+        for path in member.written.iter().flat_map(|path| path.ancestors()) {
             if let Some(others) = mounters.get_mut(path) {
                 others.iter().for_each(|other| sets.join(at, *other));
                 // They are one set now, so one of them stands for all.
@@ -46,7 +46,7 @@ pub(crate) fn colocated(group: &[Sharer]) -> Vec<Vec<&Sharer>> {
     }
     let mut all = Vec::from_iter(all.into_values());
     for set in &mut all {
-        set.sort_by_key(|member| (member.tying.is_empty(), member.spec().id().clone()));
+        set.sort_by_key(|member| (member.written.is_empty(), member.spec().id().clone()));
     }
     all
 }
@@ -97,8 +97,8 @@ mod tests {
             let definition = Arc::new(VersionedRunSpec::new(spec, Timestamp::default()));
             Neighbour { definition, is_job: false, seat: None }
         };
-        let group = Inventory::default().sharers(('a'..).zip(services).map(service).collect());
-        let names = |set: Vec<&Sharer>| {
+        let group = Inventory::default().services(('a'..).zip(services).map(service).collect());
+        let names = |set: Vec<&Service>| {
             String::from_iter(set.iter().filter_map(|it| it.spec().id().name()))
         };
         let mut all = Vec::from_iter(colocated(&group).into_iter().map(names));

@@ -10,7 +10,7 @@ use model::{AgentId, FrameworkId, InstanceId, Role, Timestamp, VolumeId};
 use serde::{Deserialize, Serialize};
 use wire::volumes::{Doubt, Protection, Reason};
 
-use crate::{Lifecycle, Owner, VolumeSet};
+use crate::{HostFolder, Lifecycle, Owner, VolumeSet};
 
 /// The sets that have taken each other's place, by a move, a restore or a gift, are one line. The highest generation of a
 /// line is the one to run on.
@@ -96,6 +96,8 @@ pub(crate) struct Description {
     /// The name of its repositories.
     pub(crate) repository: Option<String>,
     pub(crate) protection: Protection,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) folder: Option<HostFolder>,
 }
 
 impl VolumeSet {

@@ -11,7 +11,8 @@ use run_spec::RunSpec;
 use wire::volumes::{NEVER_MS, Protection, State};
 
 use crate::copies::Observation;
-use crate::{Attachment, Berth, Lifecycle, NewVolume, Owner, Tie, User, VolumeSet};
+use crate::host_paths::HostVolumes;
+use crate::{Affinity, Attachment, Lifecycle, NewVolume, Owner, User, VolumeSet};
 
 /// All volumes. A copy is cheap, because the maps are shared.
 #[derive(Debug, Clone, Default)]
@@ -30,14 +31,13 @@ pub struct Inventory {
     pub requested: OrdMap<VolumePath, NewVolume>,
     /// The apps for which `volume:APP/NAME` means the named volume NAME.
     pub(crate) aliases: OrdSet<AppId>,
-    /// By the group and the service, which may have been destroyed.
-    pub(crate) ties: OrdMap<PathId, OrdMap<AppId, Arc<Tie>>>,
     /// From here on, all is kept in memory only.
     pub users: OrdMap<AppId, Arc<User>>,
     /// For each app whose instances have volumes of their own, a user for each instance, by its number.
     pub(crate) instance_users: OrdMap<AppId, OrdMap<u32, Arc<User>>>,
+    pub(crate) host_volumes: HostVolumes,
     /// Of the services that cannot run on any machine.
-    pub(crate) berths: OrdMap<AppId, Berth>,
+    pub(crate) affinities: OrdMap<AppId, Affinity>,
     /// The users with a mount of each name, whichever app it names besides.
     pub(crate) by_name: OrdMap<VolumePath, OrdSet<AppId>>,
     /// The apps whose upgrade waits for room beside their data: what the agent has, and why that will not do.
@@ -84,7 +84,6 @@ impl Inventory {
             protections: select(&self.protections, |it| shows(it.place())),
             requested: select(&self.requested, |it| shows(it.group())),
             by_name: select(&self.by_name, |it| shows(it.group())),
-            ties: select(&self.ties, &shows),
             users: select(&self.users, &shows),
             instance_users: select(&self.instance_users, &shows),
             ..self.clone()

@@ -9,7 +9,7 @@
 //! | attachment | the instance or the users that have a set mounted, or wait to |
 //! | snapshot | the content of a set at one moment, in a restic repository |
 //! | transfer | a move, a restore or an import; it fills a new set. Those of linked volumes form a *convoy* |
-//! | tie | the machine on which a service has written to a path; with those that have to be there too, it forms a *party* |
+//! | host volume | a named volume whose folder is a path of its machine; its users are the services that mount that path |
 //! | line | the sets that have taken each other's place; each has a higher *generation* than the one before |
 //!
 //! The core runs inside Marathon's and writes into the same log entries. It knows nothing of Marathon: it is told of
@@ -18,11 +18,13 @@
 #![forbid(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+mod affinity;
 mod attachment;
 mod colocation;
 pub mod copies;
 mod disk;
 mod effect;
+mod host_paths;
 mod inventory;
 pub mod left_behind;
 mod own;
@@ -32,13 +34,14 @@ mod request;
 mod reservation;
 mod rules;
 mod set;
-mod ties;
 mod users;
 mod volumes;
 
+pub use affinity::{Affinity, Neighbour, Site};
 pub use attachment::{Attachment, Presence};
 pub use disk::{Descent, Disk, Dissent, Fault};
 pub use effect::Effect;
+pub use host_paths::{HostFolder, HostVolume};
 pub use inventory::{Export, Inventory};
 pub use matching::LocalVolume;
 pub use own::{FIRST_SIZE, Own, Replica, Replicas};
@@ -49,6 +52,5 @@ pub use request::{
 };
 pub use reservation::{ROLE, is_role, role_within};
 pub use set::{Lifecycle, VolumeSet, has_disk_without};
-pub use ties::{Berth, Neighbour, Site, Tie};
 pub use users::User;
 pub use volumes::{Prepared, Rename, Seat, Settings, Volumes};

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
 
 use crate::copies::Discard;
-use crate::{NewVolume, Owner, Tie, VolumeSet};
+use crate::{NewVolume, Owner, VolumeSet};
 
 /// The folder of these records.
 pub const PREFIX: &str = "/marathon/volumes";
@@ -32,7 +32,6 @@ pub(crate) enum Path {
     Protection(Owner),
     Request(VolumePath),
     Alias(AppId),
-    Tie(AppId),
     DefaultProtection,
     /// The era in which the agents have last been heard.
     Era,
@@ -49,7 +48,6 @@ impl Path {
             ["protections", path] => Self::Protection(Owner::Name(decode(path)?)),
             ["requests", path] => Self::Request(decode(path)?),
             ["aliases", id] => Self::Alias(app(id)?),
-            ["ties", id] => Self::Tie(app(id)?),
             ["default-protection"] => Self::DefaultProtection,
             ["era"] => Self::Era,
             ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
@@ -78,7 +76,6 @@ impl fmt::Display for Path {
             }
             Self::Request(path) => write!(f, "{PREFIX}/requests/{}", encode(path)),
             Self::Alias(app) => write!(f, "{PREFIX}/aliases/{}", app.safe_path()),
-            Self::Tie(app) => write!(f, "{PREFIX}/ties/{}", app.safe_path()),
             Self::DefaultProtection => write!(f, "{PREFIX}/default-protection"),
             Self::Era => write!(f, "{PREFIX}/era"),
             Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
@@ -109,10 +106,6 @@ pub(crate) fn put_alias(app: &AppId) -> RecordWrite {
     Path::Alias(app.clone()).put(&Mark {})
 }
 
-pub(crate) fn put_tie(app: &AppId, tie: &Tie) -> RecordWrite {
-    Path::Tie(app.clone()).put(tie)
-}
-
 pub(crate) fn put_protection(owner: &Owner, protection: &Protection) -> RecordWrite {
     Path::Protection(owner.clone()).put(protection)
 }
@@ -136,7 +129,6 @@ pub struct Records {
     pub(crate) protections: OrdMap<Owner, Protection>,
     pub(crate) requested: OrdMap<VolumePath, NewVolume>,
     pub(crate) aliases: OrdSet<AppId>,
-    pub(crate) ties: Vec<(AppId, Tie)>,
     pub(crate) default_protection: Protection,
     pub(crate) era: u64,
     /// The agents of a restored backup that have not answered, with their host names.
@@ -179,7 +171,6 @@ impl Records {
             Some(Path::Protection(of)) => drop(self.protections.insert(of, from_record(value)?)),
             Some(Path::Request(path)) => drop(self.requested.insert(path, from_record(value)?)),
             Some(Path::Alias(app)) => drop(self.aliases.insert(app)),
-            Some(Path::Tie(app)) => self.ties.push((app, from_record(value)?)),
             Some(Path::Discard(agent, name)) => {
                 self.discards.push((agent, name, from_record(value)?));
             }
@@ -195,7 +186,7 @@ impl Records {
 pub fn without_machines(path: &str, value: &[u8]) -> Option<RecordWrite> {
     let path = Path::parse(path)?;
     let Path::Set(_) = path else {
-        return matches!(path, Path::Discard(..) | Path::Tie(_)).then(|| path.delete());
+        return matches!(path, Path::Discard(..)).then(|| path.delete());
     };
     let mut set: VolumeSet = from_record(value).ok()?;
     let copies = Arc::make_mut(&mut set.copies);

@@ -4,7 +4,7 @@ use model::{AppId, Role, VolumePath};
 use serde::{Deserialize, Serialize};
 use wire::volumes::Protection;
 
-use crate::Owner;
+use crate::{HostFolder, Owner};
 
 /// A named volume as a person wants it. It is stored as JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,12 +18,15 @@ pub struct NewVolume {
     /// The uuid under which that agent has reported a folder, if the volume is to be that folder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adopts: Option<String>,
+    /// Where its files are, if that is a path of the machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<HostFolder>,
 }
 
 impl NewVolume {
     /// An empty one, or the growth of one.
     pub const fn new(size: u32, host: Option<String>, role: Role) -> Self {
-        Self { size, host, role, adopts: None }
+        Self { size, host, role, adopts: None, folder: None }
     }
 }
 
@@ -155,6 +158,9 @@ pub enum VolumeRefusal {
     #[error("nothing in '{0}' is tied to a machine by a path of its own group; check the id")]
     NotTied(AppId),
     /// HTTP 422.
+    #[error("the volume {0} is a path of its machine, so {1}")]
+    HostPath(VolumePath, &'static str),
+    /// HTTP 422.
     #[error("no agent named `{0}` takes tasks; `ekiden agents list` shows those that do")]
     NoMachine(String),
     /// HTTP 409.
@@ -232,6 +238,16 @@ pub enum CopyRefusal {
         "the volume is that of the instance on {0}, which would start empty without it; wait for that machine, or restore the snapshot under another name with `--to`"
     )]
     OfItsMachine(String),
+    #[error(
+        "a task mounts both this volume and a path of its machine; to take both along, an operator runs `ekiden volume move {0}`"
+    )]
+    WithHostPath(Owner),
+    #[error("{} belongs to the system of its machine, and has no data to copy", .0.display())]
+    NoData(std::path::PathBuf),
+    #[error(
+        "this is a volume of the Docker Engine, which Ekiden does not copy; make a named volume of it with `ekiden volume import --docker`"
+    )]
+    OfEngine,
     #[error("the volume has no snapshot")]
     NoSnapshots,
     #[error("the volume belongs to no instance any more; give it to an app first")]

@@ -46,8 +46,8 @@ impl Inventory {
             if new.has_mounts() && old.is_none_or(|old| !old.mounts().eq(new.mounts())) {
                 self.check_mounts(new, &created, after)?;
             }
-            if old.is_none_or(|old| self.check_tie(old).is_ok()) {
-                self.check_tie(new)?;
+            if old.is_none_or(|old| self.check_host_paths(old).is_ok()) {
+                self.check_host_paths(new)?;
             }
             if new.is_resident() && new.instances() > 1 {
                 self.check_unshared(new, after)?;
@@ -128,6 +128,12 @@ impl Inventory {
                 self.owner_of(user, mount)
             };
             match &owner {
+                Some(Owner::Name(path)) if self.host_volume(path).is_some() => {
+                    Err(VolumeRefusal::HostPath(
+                        path.clone(),
+                        "it is mounted by that path, and not by its name",
+                    ))?
+                }
                 Some(Owner::Name(path))
                     if self.held_by(path).is_none()
                         && !self.requested.contains_key(path)

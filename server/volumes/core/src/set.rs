@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use wire::volumes::Reason;
 
 use crate::copies::Copies;
-use crate::{Descent, Disk, Owner, ROLE};
+use crate::{Descent, Disk, HostFolder, Owner, ROLE};
 
 /// In the label of a part of a set that has been split, this stands between the label of the whole and a number.
 pub(crate) const PART: char = '~';
@@ -73,6 +73,9 @@ pub struct VolumeSet {
     /// False for a set from before 0.33.0, whose size meant little, until that has been raised to what it uses.
     #[serde(default)]
     pub has_firm_size: bool,
+    /// Where its files are, if that is a path of the machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<HostFolder>,
 }
 
 /// Whether a set belongs to its app.
@@ -113,6 +116,7 @@ impl VolumeSet {
             disk: Disk::default(),
             is_given_up: false,
             has_firm_size: true,
+            folder: None,
         }
     }
 

@@ -24,17 +24,23 @@ pub struct User {
     pub replicas: Replicas,
     /// Only this core sets it.
     pub own: Option<Own>,
+    /// The volumes that it uses through paths of its machine. Only this core sets them.
+    pub host_paths: Vec<Mount>,
 }
 
 impl User {
     pub(crate) fn mounts(&self) -> impl Iterator<Item = &Mount> {
+        self.mounts_by_name().chain(&self.host_paths)
+    }
+
+    fn mounts_by_name(&self) -> impl Iterator<Item = &Mount> {
         let named = self.specs().filter(|_| self.own.is_none()).flat_map(RunSpec::mounts);
         named.chain(self.own.iter().flat_map(|it| &it.mounts))
     }
 
-    /// For an app, whether it has volumes that all its instances share.
+    /// For an app, whether it names volumes that all its instances share.
     pub fn has_mounts(&self) -> bool {
-        self.mounts().next().is_some()
+        self.mounts_by_name().next().is_some()
     }
 
     pub(crate) fn tasks_on(&self, agent: &AgentId) -> impl Iterator<Item = Presence> {
@@ -129,6 +135,8 @@ impl Inventory {
             let mut writable = spec.volumes().filter(|it| it.is_writable).map(|it| &it.storage);
             let writes = writable
                 .any(|it| matches!(it, run_spec::Storage::Named(it) if it.name == path.name()));
+            let writes = writes
+                || self.host_volume(path).is_some_and(|it| it.folder.writers.contains(spec.id()));
             (!spec.mounts_by_name(path.name()), !writes)
         };
         let users = self.users_of(owner).into_iter();
@@ -145,7 +153,7 @@ impl Inventory {
         while let Some(next) = open.pop() {
             for (id, user) in self.users_of(&next) {
                 // The instances of an app run together if they share any volume.
-                let whole = self.users.get(id).filter(|it| it.has_mounts());
+                let whole = self.users.get(id).filter(|it| it.mounts().next().is_some());
                 let mounted = match whole {
                     _ if !seen.insert((id, user.number().filter(|_| whole.is_none()))) => continue,
                     Some(_) => self.used_by(id),
@@ -202,8 +210,10 @@ impl Inventory {
                 || (it.owner.place() == group
                     && !matches!(it.lifecycle, Lifecycle::Deleting { .. }))
         });
-        let made = sets.filter_map(|it| it.owner.path());
-        made.chain(self.unplaced().map(|(it, _)| it)).cloned().collect()
+        let made = sets.filter(|it| it.folder.is_none()).filter_map(|it| it.owner.path());
+        let unplaced =
+            self.unplaced().map(|(it, _)| it).filter(|it| self.host_volume(it).is_none());
+        made.chain(unplaced).cloned().collect()
     }
 
     /// Whether a volume has to outlast the projects within `group`: something else mounts it, or they call it external.

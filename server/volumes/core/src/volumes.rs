@@ -1,11 +1,13 @@
 //! The state machine: its state, and the commands that tell it about its surroundings.
 
 mod adoption;
+mod affinities;
 mod conversion;
 mod copying;
 mod creation;
 mod findings;
 mod hearing;
+mod host_paths;
 mod inspections;
 mod instances;
 mod launches;
@@ -17,7 +19,6 @@ mod room;
 mod sizing;
 mod spreading;
 mod succession;
-mod tying;
 mod unwritten;
 mod upkeep;
 
@@ -71,8 +72,8 @@ enum Timer {
     Hearing,
     /// A named volume may make do with agents that it has declined.
     Placing(VolumePath),
-    /// A service may make do with a machine on which not all of its party fits.
-    Tying,
+    /// A service may make do with a machine on which not all of its co-location group fits.
+    Colocation,
 }
 
 /// The state machine. Its public methods are its commands.
@@ -98,7 +99,7 @@ pub struct Volumes {
     /// The owners that may not hold the newest of their sets.
     unsettled: BTreeSet<Owner>,
     creation: creation::Creation,
-    tying: tying::Tying,
+    affinities: affinities::Affinities,
     /// The tasks without an instance that are alive, with their agents.
     strays: BTreeMap<TaskId, AgentId>,
     /// The users that have been destroyed, and whose tasks are still ending.
@@ -143,7 +144,7 @@ impl Volumes {
             inspections: inspections::Inspections::default(),
             unsettled: BTreeSet::new(),
             creation: creation::Creation::default(),
-            tying: tying::Tying::default(),
+            affinities: affinities::Affinities::default(),
             strays: BTreeMap::new(),
             destroyed_users: BTreeSet::new(),
             fresh_offers: BTreeMap::new(),
@@ -176,11 +177,11 @@ impl Volumes {
         for (agent, name, discard) in records.discards {
             self.restore_discard(&agent, name, discard);
         }
-        records.ties.into_iter().for_each(|(app, tie)| self.index_tie(&app, Some(tie)));
         self.inventory.protections = records.protections;
         self.inventory.default_protection = records.default_protection;
         self.creation.due.extend(records.requested.keys().cloned());
         (self.inventory.requested, self.inventory.aliases) = (records.requested, records.aliases);
+        self.inventory.requested.clone().keys().for_each(|it| self.index_host_volume(it));
         (self.heard_era, self.awaited_agents) = (records.era, records.awaited);
     }
 
@@ -242,7 +243,7 @@ impl Volumes {
                 Timer::Inspection(agent) => self.inspect_again(&agent),
                 Timer::Hearing => self.review_hearing(),
                 Timer::Placing(path) => self.widen_search(path),
-                Timer::Tying => self.effects.push(Effect::WantOffers),
+                Timer::Colocation => self.effects.push(Effect::WantOffers),
             }
         }
     }

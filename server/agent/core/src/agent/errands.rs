@@ -191,7 +191,8 @@ impl Agent {
         self.errands.cloned.retain(|id, _| !is_cloned || !job.volumes.contains(id));
         self.errands.last_id += 1;
         let (id, framework) = (ErrandId(self.errands.last_id), Some(framework.clone()));
-        let errand = Arc::new(Errand { id, job: job.clone(), folders, is_cloned });
+        let errand =
+            Arc::new(Errand { id, job: job.clone(), folders, is_cloned, path_writers: Vec::new() });
         let tracked = Tracked {
             errand,
             framework,
@@ -215,7 +216,7 @@ impl Agent {
                 | Order::Import
                 | Order::Fill { .. }
                 | Order::Send { after: Some(_), .. } => is_idle,
-                Order::Take { .. } | Order::Export { .. } => self.are_all_running(&errand.folders),
+                Order::Take { .. } | Order::Export { .. } => self.are_all_running(&errand),
                 Order::Hold
                 | Order::Discard
                 | Order::Fingerprint
@@ -227,11 +228,20 @@ impl Agent {
             if !is_ready || self.errands.all.values().any(|it| it.is_in_the_way_of(&errand)) {
                 continue;
             }
-            if errand.job.order == Order::AwaitIdle {
-                effects.extend(self.errand_news(now, errand.id, News::Ended(Ok(Outcome::Done))));
+            let writers = Vec::from_iter(self.path_writers(&errand.job));
+            let path_writers = Vec::from_iter(writers.iter().map(|it| it.container.clone()));
+            // The tasks that move with a path have ended by now, and nobody is going to stop this one.
+            let is_final = matches!(errand.job.order, Order::Send { after: Some(_), .. });
+            let problem = writers.first().filter(|_| is_final).map(|it| {
+                format!("the task {} writes to this path too, and would not move with it; stop that first", it.id)
+            });
+            if errand.job.order == Order::AwaitIdle || problem.is_some() {
+                let result = problem.map_or(Ok(Outcome::Done), Err);
+                effects.extend(self.errand_news(now, errand.id, News::Ended(result)));
             } else if let Some(tracked) = self.errands.all.get_mut(&errand.id) {
+                tracked.errand = Arc::new(Errand { path_writers, ..Errand::clone(&errand) });
                 tracked.is_running = true;
-                effects.push(Effect::RunErrand(errand));
+                effects.push(Effect::RunErrand(Arc::clone(&tracked.errand)));
             }
         }
         effects
@@ -245,8 +255,10 @@ impl Agent {
             _ if matches!(it.status, Status::Ended(_)) => {}
             _ if it.is_disturbed => it.is_disturbed = it.is_running,
             News::Progress(percent) => it.status = Status::Running(Some(percent)),
-            News::Pausing if self.are_all_running(&it.errand.folders) => {
-                let users: Vec<_> = self.users_of(&it.errand.folders).cloned().collect();
+            News::Pausing
+                if self.are_all_running(&it.errand) && self.knows_path_writers(&it.errand) =>
+            {
+                let users: Vec<_> = self.to_be_paused(&it.errand).cloned().collect();
                 self.checks.excuse(&users);
                 (it.status, it.expects_users) = (Status::Pausing, !users.is_empty());
             }
@@ -281,14 +293,25 @@ impl Agent {
     }
 
     /// Interrupts the snapshots that a new container could spoil, since it would not be paused.
-    pub(super) fn disturb(&mut self, folders: &[Folder]) -> Vec<Effect> {
-        let pausing = self.errands.all.values_mut().filter(|it| it.status == Status::Pausing);
-        pausing.filter(|it| it.has_any(folders)).map(Tracked::disturb).collect()
+    pub(super) fn disturb(&mut self, name: &ContainerName, folders: &[Folder]) -> Vec<Effect> {
+        let spoilt = Vec::from_iter(self.pausing(name, folders).map(|it| it.errand.id));
+        spoilt.iter().filter_map(|id| Some(self.errands.all.get_mut(id)?.disturb())).collect()
     }
 
     pub(super) fn is_paused(&self, name: &ContainerName) -> bool {
-        let mut pausing = self.errands.all.values().filter(|it| it.status == Status::Pausing);
-        self.holdings.mounts.get(name).is_some_and(|folders| pausing.any(|it| it.has_any(folders)))
+        self.pausing(name, self.holdings.mounts.get(name).map_or(&[], Vec::as_slice))
+            .next()
+            .is_some()
+    }
+
+    /// The errands that are pausing the users of anything that the container `name`, which has `folders`, can write to.
+    fn pausing<'a>(
+        &'a self,
+        name: &'a ContainerName,
+        folders: &'a [Folder],
+    ) -> impl Iterator<Item = &'a Tracked> {
+        let pausing = self.errands.all.values().filter(|it| it.status == Status::Pausing);
+        pausing.filter(|it| it.has_any(folders) || self.writes_to_paths(name, &it.errand.job))
     }
 
     /// The containers that may be using one of the folders.
@@ -305,8 +328,17 @@ impl Agent {
         self.live(name).is_some_and(|it| it.phase == Phase::Running && !it.is_recovering)
     }
 
-    fn are_all_running(&self, folders: &[Folder]) -> bool {
-        self.users_of(folders).all(|name| self.is_running(name))
+    fn to_be_paused<'a>(&'a self, errand: &'a Errand) -> impl Iterator<Item = &'a ContainerName> {
+        self.users_of(&errand.folders).chain(self.path_writers(&errand.job).map(|it| &it.name))
+    }
+
+    fn are_all_running(&self, errand: &Errand) -> bool {
+        self.to_be_paused(errand).all(|name| self.is_running(name))
+    }
+
+    /// The driver finds the writers of a path by their containers, so it would miss one that has started since.
+    fn knows_path_writers(&self, errand: &Errand) -> bool {
+        self.path_writers(&errand.job).all(|it| errand.path_writers.contains(&it.container))
     }
 
     /// Tells every framework how its leases are.

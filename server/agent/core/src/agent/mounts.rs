@@ -73,7 +73,7 @@ impl Agent {
             )
             .into());
         }
-        let mut effects = self.disturb(&folders);
+        let mut effects = self.disturb(name, &folders);
         effects.extend((!folders.is_empty()).then(|| self.set_mounts(name.clone(), folders)));
         Ok(effects)
     }

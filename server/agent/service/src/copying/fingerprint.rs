@@ -33,7 +33,7 @@ impl Work<'_> {
 fn fingerprint(volume: &Path, cancel: &CancellationToken) -> Result<Fingerprint> {
     crate::volumes::require(volume)?;
     let mut sum = Fingerprint::default();
-    for entry in WalkDir::new(volume).min_depth(1) {
+    for entry in WalkDir::new(volume).min_depth(volume.is_dir().into()) {
         ensure!(!cancel.is_cancelled(), "cancelled");
         let (facts, entry) = match entry.and_then(|it| Ok((it.metadata()?, it))) {
             Ok(found) => found,

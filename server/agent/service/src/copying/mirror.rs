@@ -323,7 +323,7 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 }
 
 /// Copies owner, extended attributes, mode and times. The times come last, so an unfinished clone never looks whole.
-fn describe(source: &File, facts: &Metadata, clone: &Path) -> Result<()> {
+pub(super) fn describe(source: &File, facts: &Metadata, clone: &Path) -> Result<()> {
     lchown(clone, Some(facts.uid()), Some(facts.gid()))?;
     if facts.is_file() || facts.is_dir() {
         let (source, mut value) = (path_of(source), Vec::new());

@@ -66,6 +66,7 @@ impl Copier {
             order: Order::Hold,
             known_parts: None,
             automatic_bytes: None,
+            host_paths: Default::default(),
             keys,
         };
         (SnapshotConfig { offsite: None, ..self.config.clone() }, job)

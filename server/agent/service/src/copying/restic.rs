@@ -464,6 +464,7 @@ mod tests {
             order: Order::Hold,
             known_parts: None,
             automatic_bytes: None,
+            host_paths: Default::default(),
             keys: Keys { password: "sesame".to_owned(), ..Keys::default() },
         };
         let (warden, cancel) =

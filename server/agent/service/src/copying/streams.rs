@@ -81,10 +81,12 @@ impl Work<'_> {
         filled
     }
 
-    async fn fill_from(&self, body: Body) -> Result<()> {
-        let workshop = self.workshops.first().context("no volume")?;
+    async fn fill_from(&mut self, body: Body) -> Result<()> {
+        let workshop = self.workshops.first_mut().context("no volume")?;
+        workshop.prepare_incoming().await?;
+        let host_path = workshop.host_path.clone();
         let (incoming, volume) = (workshop.incoming(), workshop.volume.clone());
-        let (folder, disk) = (incoming.join(&workshop.name), volume.clone());
+        let (folder, disk) = (incoming.join(&workshop.name), incoming.clone());
         let (incoming, volume, folder) = blocking(move || {
             ensure!(!has_content(&volume)?, "the volume has been filled meanwhile; wipe it first");
             remove_all(incoming.clone())?;
@@ -103,7 +105,7 @@ impl Work<'_> {
             .take_until(self.cancel.clone().cancelled_owned());
         bridge::read_by(pieces, move |it| archive::unpack(it, &folder)).await?;
         ensure!(!self.cancel.is_cancelled(), "cancelled");
-        blocking(move || settle(&incoming, Some(&volume))).await
+        blocking(move || settle(&incoming, Some(&volume), host_path.as_ref())).await
     }
 
     pub(super) async fn export(&mut self, max_pause: u32) -> Result<()> {
@@ -113,8 +115,11 @@ impl Work<'_> {
             workshop.exports().join(format!("{:032x}", rand::random::<u128>())),
             Arc::clone(&workshop.memory.exports),
         );
-        tokio::fs::create_dir_all(workshop.exports()).await?;
-        tokio::fs::rename(workshop.clones().join(&workshop.name), &folder).await?;
+        // A path of the machine may be a single file, which the archive then has under its name.
+        let file = workshop.volume.file_name().filter(|_| workshop.volume.is_file());
+        let target = file.map_or_else(|| folder.clone(), |name| folder.join(name));
+        tokio::fs::create_dir_all(target.parent().context("no folder")?).await?;
+        tokio::fs::rename(workshop.clones().join(&workshop.name), &target).await?;
         workshop.sweep().await;
         let exchange = self.copier.repositories.streams.expect(&self.errand.job);
         let offer = async move {

@@ -86,7 +86,9 @@ impl Work<'_> {
         let is_automatic = self.errand.job.automatic_bytes.is_some();
         self.tell(News::Pausing).await;
         let began = Instant::now();
-        let names = self.workshops.iter().map(|it| it.name.clone()).collect();
+        // Every container mounts its sandbox, whose folder is named after it.
+        let sandboxes = self.errand.path_writers.iter().map(ToString::to_string);
+        let names = self.workshops.iter().map(|it| it.name.clone()).chain(sandboxes).collect();
         let pause =
             self.copier.warden.pause(names, limit).await.context("could not pause the instance")?;
         let pause = pause.ok_or_else(|| too_long(limit, is_automatic))?;
@@ -193,14 +195,18 @@ fn prepare(
 ) -> Result<FileTime> {
     crate::volumes::require(volume)?;
     let began = mirror::time_in(workshop)?;
-    mirror::each_file(&File::open(volume)?, 0, &|file, facts| {
+    let visit = |file: &Path, facts: &fs::Metadata| {
         if is_live {
             File::open(file)?.sync_data()?;
         } else if since.is_some_and(|it| mirror::changed_at(facts) >= it) {
             fs::set_permissions(file, facts.permissions())?;
         }
         Ok(())
-    })?;
+    };
+    match volume.metadata()? {
+        facts if facts.is_dir() => mirror::each_file(&File::open(volume)?, 0, &visit)?,
+        facts => visit(volume, &facts)?,
+    }
     Ok(began)
 }
 

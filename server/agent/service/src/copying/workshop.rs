@@ -8,14 +8,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use agent_core::Snapshot;
+use agent_core::errand::Errand;
 use agent_core::holdings::Folder;
-use model::copying::Room;
+use model::copying::{HostPath, Room};
 use tokio::sync::{OwnedMutexGuard, watch};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::mirror::{FileTime, Mirror};
-use super::{blocking, remove_all};
+use super::{blocking, host_paths, remove_all};
 use crate::room::Disks;
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
@@ -40,6 +41,8 @@ pub(super) struct Memory {
     pub(super) fetched: Option<String>,
     /// Until when the clone or `incoming` is worth its space.
     pub(super) needed_until: Option<Instant>,
+    /// Where `incoming` is, if that is beside a path of the machine.
+    host_incoming: Option<PathBuf>,
     is_swept: bool,
 }
 
@@ -47,7 +50,10 @@ pub(super) struct Memory {
 pub(super) struct Workshop {
     /// The name of the volume's folder. The clone and every snapshot have a single entry with this name.
     pub(super) name: String,
+    /// What the errand reads or fills.
     pub(super) volume: PathBuf,
+    /// Where the files go, if the volume's own folder only marks that they have arrived.
+    pub(super) host_path: Option<HostPath>,
     pub(super) path: PathBuf,
     pub(super) memory: OwnedMutexGuard<Memory>,
 }
@@ -58,7 +64,16 @@ impl Workshop {
     }
 
     pub(super) fn incoming(&self) -> PathBuf {
-        self.path.join("incoming")
+        self.memory.host_incoming.clone().unwrap_or_else(|| self.path.join("incoming"))
+    }
+
+    /// Runs before anything is fetched. It refuses a path of the machine that has files.
+    pub(super) async fn prepare_incoming(&mut self) -> anyhow::Result<()> {
+        let Some(target) = self.host_path.clone() else { return Ok(()) };
+        let name = self.name.clone();
+        let folder = blocking(move || host_paths::staging_folder(&target, &name)).await?;
+        self.memory.host_incoming.get_or_insert(folder);
+        Ok(())
     }
 
     pub(super) fn repository(&self) -> PathBuf {
@@ -77,9 +92,9 @@ impl Workshop {
     pub(super) async fn sweep(&mut self) {
         let (sent, exports) = (self.memory.sent.take(), std::mem::take(&mut self.memory.exports));
         let is_swept = Arc::strong_count(&exports) == 1;
-        *self.memory = Memory { sent, exports, is_swept, ..Memory::default() };
         let folders =
             [self.clones(), self.incoming()].into_iter().chain(is_swept.then(|| self.exports()));
+        *self.memory = Memory { sent, exports, is_swept, ..Memory::default() };
         if let Err(error) = blocking(|| folders.into_iter().try_for_each(remove_all)).await {
             warn!("{error:#}");
         }
@@ -91,12 +106,15 @@ impl Workshops {
         Arc::new(Self { work_dir, memories: Mutex::default() })
     }
 
-    pub(super) async fn enter(&self, folders: &[Folder]) -> Vec<Workshop> {
+    pub(super) async fn enter(&self, errand: &Errand) -> Vec<Workshop> {
         let mut all = Vec::new();
-        for folder in folders {
+        for folder in &errand.folders {
             let mut memory = self.memory_of(folder).lock_owned().await;
             memory.is_swept = false;
-            all.push(self.workshop(folder, memory));
+            all.push(Workshop {
+                host_path: errand.host_path(folder).cloned(),
+                ..self.workshop(folder, memory)
+            });
         }
         all
     }
@@ -106,6 +124,7 @@ impl Workshops {
         let workshop = self.workshop(folder, self.memory_of(folder).lock_owned().await);
         let folders = [
             folder.descriptions(&self.work_dir).into(),
+            workshop.incoming(),
             workshop.path.clone(),
             workshop.volume.clone(),
         ];
@@ -131,10 +150,15 @@ impl Workshops {
             for folder in folders {
                 let Ok(memory) = self.memory_of(folder).try_lock_owned() else { continue };
                 let mut workshop = self.workshop(folder, memory);
-                let Memory { is_swept, needed_until, mirror, .. } = &*workshop.memory;
+                let Memory { is_swept, needed_until, mirror, host_incoming, .. } =
+                    &*workshop.memory;
+                let is_given_up = host_incoming.is_some() && holdings.kept.contains_key(folder);
                 let is_in_the_way = mirror.sparing.is_some()
                     && disks.of(&workshop.path).is_ok_and(|it| it.room() != Room::Ample);
-                if !is_swept && (is_in_the_way || needed_until.is_none_or(|it| it < Instant::now()))
+                if !is_swept
+                    && (is_in_the_way
+                        || is_given_up
+                        || needed_until.is_none_or(|it| it < Instant::now()))
                 {
                     workshop.sweep().await;
                 }
@@ -150,6 +174,6 @@ impl Workshops {
     fn workshop(&self, folder: &Folder, memory: OwnedMutexGuard<Memory>) -> Workshop {
         let (volume, path) =
             (folder.path(&self.work_dir).into(), folder.workshop(&self.work_dir).into());
-        Workshop { name: folder.name().to_owned(), volume, path, memory }
+        Workshop { name: folder.name().to_owned(), volume, host_path: None, path, memory }
     }
 }

@@ -120,6 +120,11 @@ impl RunSpec {
         self.volumes().filter_map(path_of).collect()
     }
 
+    /// Whether it goes where its paths are.
+    pub fn follows_paths(&self) -> bool {
+        self.stays() && self.volumes().any(|it| path_of(it).is_some())
+    }
+
     /// Those of them that keep it on its machine.
     pub fn tying_paths(&self) -> BTreeSet<PathBuf> {
         let all = self.volumes().filter(|_| self.stays());
@@ -149,6 +154,11 @@ pub fn machine_path(path: &str) -> Option<PathBuf> {
 /// Whether a mount of this [`machine_path`] ties. A socket takes commands even if it is mounted read-only.
 pub fn is_tying(path: &Path, is_writable: bool) -> bool {
     is_writable || path == Path::new(SOCKET) || path == Path::new("/run")
+}
+
+/// Whether a [`machine_path`] may have files that would be of use on another machine.
+pub fn holds_data(path: &Path) -> bool {
+    path != Path::new("/") && !path.starts_with("/run") && !path.starts_with("/dev")
 }
 
 /// Whether one of two paths is the other, or lies within it.

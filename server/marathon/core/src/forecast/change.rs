@@ -128,8 +128,8 @@ impl Change {
             Some(original) => original.updated(spec.clone(), version),
             None => VersionedRunSpec::new(spec.clone(), version),
         });
-        if let Some(tie) = state.volumes.tie_for(spec) {
-            let there = state.roster.agents.iter().filter(|(_, it)| it.host == tie.site.host);
+        if let Some(anchor) = state.volumes.anchor_of(spec) {
+            let there = state.roster.agents.iter().filter(|(_, it)| it.host == anchor.host);
             there.for_each(|(agent, _)| trial.pin(app, agent));
         }
         state.volumes.sets_named_in(spec).iter().for_each(|it| trial.pin(app, &it.agent));

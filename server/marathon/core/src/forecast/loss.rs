@@ -90,7 +90,7 @@ fn play(
         let staying = all.iter().filter(|it| !leaves(it) && it.is_ready()).count();
         let waits_for_return = definition.spec.has_mounts()
             || there.iter().any(|it| state.has_own_data(app, it.number()))
-            || state.volumes.berth_of(app).is_some()
+            || state.volumes.affinity_of(app).is_some()
             || (leaving == Leaving::Lost || definition.spec.is_resident())
                 && definition.spec.unreachable_strategy() == UnreachableStrategy::Disabled;
         for (definition, count) in replacements(state, definition, &all, &there) {

@@ -49,8 +49,8 @@ impl Marathon {
         let (held, id) = (self.held_ports(spec.id()), self.entropy.next_u64());
         self.machine_ports.survey.begin(spec, held, (self.now, id));
         let volumes = &self.state.volumes;
-        let berth = volumes.berth_of(spec.id()).and_then(|it| it.host()).map(str::to_owned);
-        let home = volumes.sets_named_in(spec).first().map(|it| it.host.to_string()).or(berth);
+        let affinity = volumes.affinity_of(spec.id()).and_then(|it| it.host()).map(str::to_owned);
+        let home = volumes.sets_named_in(spec).first().map(|it| it.host.to_string()).or(affinity);
         let is_bound = home.is_some()
             || spec.is_resident()
             || spec.is_on_every_agent()

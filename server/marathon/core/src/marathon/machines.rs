@@ -1,4 +1,4 @@
-//! Keeps services on the machines that the core of volumes has tied them to, and in the network namespaces of others.
+//! Keeps services on the machines that the core of volumes has chosen for them, and in the network namespaces of others.
 //!
 //! **Invariant:** a task that uses the network of another app is launched only beside a running task of that, and is killed
 //! once that has ended.
@@ -26,9 +26,7 @@ impl Marathon {
     /// where it has run.
     pub(super) fn review_machine(&mut self, id: &AppId) {
         let Some(group) = id.parent() else { return };
-        let has_needs = |it: &RunSpec| {
-            it.guest_of().is_some() || (it.stays() && !it.machine_paths().is_empty())
-        };
+        let has_needs = |it: &RunSpec| it.guest_of().is_some() || it.follows_paths();
         if !self.volumes.follows_group(&group)
             && !self.state.present_spec(id).is_some_and(has_needs)
         {
@@ -85,9 +83,11 @@ impl Marathon {
         })
     }
 
-    /// Ends the tasks of `app` that are on another machine than its berth, unless its volumes keep it from that.
+    /// Ends the tasks of `app` that are on another machine than its affinity, unless its volumes keep it from that.
     fn gather(&mut self, app: &AppId) {
-        let Some(host) = self.state.volumes.berth_of(app).and_then(|it| it.host()) else { return };
+        let Some(host) = self.state.volumes.affinity_of(app).and_then(|it| it.host()) else {
+            return;
+        };
         if self.state.volumes.data_of(app).iter().all(|it| &*it.host == host) {
             let host = host.to_owned();
             self.end_tasks(app, |_, it| it.host() != Some(&*host));
@@ -136,19 +136,19 @@ impl Marathon {
 
     /// Whether the instance is on the only machine that its app can have, and so waits out a drain.
     pub(super) fn is_bound(&self, instance: &Instance) -> bool {
-        let berth = self.state.volumes.berth_of(&instance.app);
-        berth.and_then(|it| it.host()).is_some_and(|it| instance.host() == Some(it))
+        let affinity = self.state.volumes.affinity_of(&instance.app);
+        affinity.and_then(|it| it.host()).is_some_and(|it| instance.host() == Some(it))
     }
 
     /// Gives machines to the services that wait for their first.
-    pub(super) fn tie_waiting(&mut self, offers: &[Offer]) {
+    pub(super) fn place_waiting(&mut self, offers: &[Offer]) {
         if !self.volumes.follows_any_group() {
             return;
         }
         let jobs = self.jobs.waiting().map(|it| it.id().clone());
         let waiting = Vec::from_iter(self.launches.apps().cloned().chain(jobs));
         let usable = self.usable_sites();
-        self.with_volumes(|it| it.tie_waiting(waiting, offers, &usable));
+        self.with_volumes(|it| it.place_waiting(waiting, offers, &usable));
     }
 
     /// Lists the machines that take tasks, when it is called.
@@ -167,8 +167,9 @@ impl Marathon {
 
     /// What a task of `spec` would have on the agent of `offer`, but for its number; `None` if it may not start there.
     pub(super) fn standing_on(&self, spec: &RunSpec, offer: &Offer) -> Option<Standing> {
-        if let Some(berth) = self.state.volumes.berth_of(spec.id())
-            && (berth.host() != Some(&*offer.host)
+        if let Some(affinity) = self.state.volumes.affinity_of(spec.id())
+            && (affinity.host() != Some(&*offer.host)
+                || !self.volumes.has_paths_on(spec.id(), &offer.agent)
                 || self.volumes.has_stray(spec.id(), &offer.agent))
         {
             return None;
@@ -193,9 +194,9 @@ impl Marathon {
         offers: &[Offer],
     ) -> BTreeMap<JobId, BTreeMap<AgentId, Standing>> {
         self.survey_ports(offers);
-        self.tie_waiting(offers);
+        self.place_waiting(offers);
         let bound = self.jobs.waiting().filter(|it| {
-            self.state.volumes.berth_of(it.id()).is_some()
+            self.state.volumes.affinity_of(it.id()).is_some()
                 || it.definition.spec().guest_of().is_some()
         });
         let standings = |spec: &RunSpec| {
@@ -217,7 +218,7 @@ impl Marathon {
         let Agent { host, attributes, .. } =
             self.state.roster.agents.get(agent).ok_or_else(unknown)?;
         let site = Site { host: Arc::clone(host), attributes: Arc::clone(attributes) };
-        self.with_volumes(|it| it.bind(id, site, path));
+        self.with_volumes(|it| it.bind(id, &site, path));
         Ok(())
     }
 
@@ -234,7 +235,8 @@ impl Marathon {
         }
         let (usable, before) = (self.usable_sites()(), self.state.volumes.clone());
         self.with_volumes(|it| it.release(id, to, &usable))?;
-        let has_left = |app: &&AppId| before.berth_of(app) != self.state.volumes.berth_of(app);
+        let has_left =
+            |app: &&AppId| before.affinity_of(app) != self.state.volumes.affinity_of(app);
         for app in Vec::from_iter(self.state.instances.keys().filter(has_left).cloned()) {
             self.end_tasks(&app, |_, it| it.condition.is_unreachable());
         }

@@ -23,10 +23,9 @@ impl Marathon {
         let original =
             self.state.deployment_of(id).and_then(|it| it.plan.intent_of(id)?.original.as_ref());
         if !self.state.volumes.users.contains_key(id)
-            && !definition
-                .into_iter()
-                .chain(original)
-                .any(|it| it.spec.has_mounts() || it.spec.has_own_copies())
+            && !definition.into_iter().chain(original).any(|it| {
+                it.spec.has_mounts() || it.spec.has_own_copies() || it.spec.follows_paths()
+            })
         {
             return;
         }
@@ -96,6 +95,7 @@ impl Marathon {
             self.state.tree.get(&it.app).is_some_and(|it| {
                 it.spec.has_mounts()
                     || it.spec.has_own_copies()
+                    || it.spec.follows_paths()
                     || it.spec.with_named_volumes().is_some()
             })
         });

@@ -52,9 +52,20 @@ impl Queue for Launching<'_> {
 
     fn place(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
         self.core.launches.waiting(app).next()?;
-        if self.core.machine_ports.withholds(app, &offer.agent) {
+        if self.core.machine_ports.withholds(app, &offer.agent)
+            || self.core.awaits_last_agent(app, &offer.agent)
+        {
             return None;
         }
+        let outcome = self.try_offer(app, offer, left);
+        self.core.subscription.wants_offers |=
+            self.core.last_agents.tried(app, &offer.agent, matches!(outcome, Some(Ok(_))));
+        outcome
+    }
+}
+
+impl Launching<'_> {
+    fn try_offer(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
         let mut reasons = vec![RejectReason::NoCorrespondingReservationFound];
         let own = self
             .core
@@ -85,7 +96,7 @@ impl Queue for Launching<'_> {
             return Some(Err(reasons));
         }
         let standing = core.standing_on(&definition.spec, offer);
-        let is_bound = core.state.volumes.berth_of(app).is_some_and(|it| it.host().is_some());
+        let is_bound = core.state.volumes.affinity_of(app).is_some_and(|it| it.host().is_some());
         let Some(standing) = standing else {
             // A machine is chosen only if the service fits there, and that is the reason to show.
             let misfit = || {
@@ -252,7 +263,7 @@ impl Marathon {
         self.stop_vacating_offered(&offers);
         self.catch_up();
         self.survey_ports(&offers);
-        self.tie_waiting(&offers);
+        self.place_waiting(&offers);
         self.start_moves(&offers);
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
         offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));

@@ -97,7 +97,7 @@ impl Marathon {
         if spec.has_exclusive_data()
             || spec.is_on_every_agent()
             || spec.guest_of().is_some()
-            || self.state.volumes.berth_of(spec.id()).is_some()
+            || self.state.volumes.affinity_of(spec.id()).is_some()
             || instances.len() != spec.instances() as usize
             || !all().all(|it| self.is_steady(it))
         {

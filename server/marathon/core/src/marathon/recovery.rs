@@ -145,6 +145,7 @@ impl Marathon {
             content,
             network,
             machine_ports: Default::default(),
+            last_agents: Default::default(),
             jobs: Jobs::new(
                 Default::default(),
                 start.seed.swap_bytes(),

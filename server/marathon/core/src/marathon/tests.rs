@@ -25,6 +25,7 @@ mod forcing;
 mod forecasting;
 mod grouping;
 mod histories;
+mod host_paths;
 mod job_gates;
 mod keeping;
 mod large;

@@ -97,12 +97,19 @@ impl Snapshot {
     pub(crate) fn names_within(&self, group: &PathId) -> BTreeSet<VolumePath> {
         let held = self.volumes.all().filter(|it| it.is_held()).filter_map(|it| it.owner.path());
         let all = held.chain(self.volumes.requested.keys());
-        all.filter(|it| it.group().is_within(group)).cloned().collect()
+        // As under Compose, the paths of machines outlast a project.
+        all.filter(|it| it.group().is_within(group) && self.volumes.host_volume(it).is_none())
+            .cloned()
+            .collect()
     }
 }
 
 fn has_data(state: &Snapshot, group: &PathId) -> bool {
     let mut specs = state.present_specs().filter(|it| it.id().is_within(group));
-    state.volumes.all().any(|it| it.owner.place().is_within(group))
+    let mut sets = state
+        .volumes
+        .all()
+        .filter(|it| it.folder.as_ref().is_none_or(|folder| folder.holds_data()));
+    sets.any(|it| it.owner.place().is_within(group))
         || specs.any(|it| it.has_mounts() || it.external_volumes().next().is_some())
 }

@@ -210,6 +210,7 @@ impl From<effect::Refusal> for ApiError {
             | R::Volume(
                 V::NotOwn(..)
                 | V::NotTied(_)
+                | V::HostPath(..)
                 | V::NoMachine(_)
                 | V::Unsuitable(..)
                 | V::Strategy(..),

@@ -58,5 +58,5 @@ fn origin<'a>(state: &'a Snapshot, id: &PathId) -> Option<Origin<'a>> {
             (job.definition.spec(), last.map(|it| &*it.host))
         }
     };
-    Some(Origin { spec, host: state.volumes.berth_of(id).map_or(latest, |it| it.host()) })
+    Some(Origin { spec, host: state.volumes.affinity_of(id).map_or(latest, |it| it.host()) })
 }

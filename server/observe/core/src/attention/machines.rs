@@ -33,7 +33,9 @@ pub(super) fn shortage(
     let run = |command| vec![Fix::Run { command }];
     let is_open = snapshot.roster.agents.values().any(|it| &*it.host == host && !it.is_deactivated);
     let own = offers.iter().copied().filter(|it| is_open && &*it.offer.host == host);
-    let apart = snapshot.volumes.sets_named_in(spec).into_iter().find(|it| &*it.host != host);
+    let mut sets =
+        snapshot.volumes.sets_named_in(spec).into_iter().chain(snapshot.volumes.host_sets_of(id));
+    let apart = sets.find(|it| &*it.host != host);
     let (why, fixes) = match (apart, among(spec, own)) {
         (Some(set), _) => (
             Shortage::NoVolume { app: set.owner.to_string() },

@@ -10,6 +10,14 @@ use model::identity::{app_of, instance_of};
 
 use crate::world::World;
 
+/// The one path of the machines that a database may have its data in.
+pub(crate) const HOST_PATH: &str = "/srv/db";
+
+/// The name of the folder that `source` means on `machine`. Those of agents differ between machines anyway.
+pub(crate) fn folder_on(machine: usize, source: &str) -> String {
+    if source == HOST_PATH { format!("/machine{machine}{source}") } else { source.to_owned() }
+}
+
 /// Never empty. The first run names the data, in whichever folder it is.
 type Content = BTreeSet<usize>;
 
@@ -26,6 +34,8 @@ pub(crate) struct Data {
     pub(crate) may_start_empty: BTreeMap<AppId, u32>,
     /// Whether all apps mount one named volume. That number then stands under the root group.
     pub(crate) is_named: bool,
+    /// Whether they mount [`HOST_PATH`] in place of that.
+    pub(crate) is_on_path: bool,
     /// The folders that a person has chosen, directly or by asking for a snapshot.
     pub(crate) chosen: BTreeSet<String>,
     /// The folders that a person has destroyed or wiped.
@@ -48,6 +58,10 @@ impl Data {
             .extend(self.folders.get(folder).map(|it| (part.to_owned(), (it.clone(), is_move))));
     }
 
+    pub(crate) fn has_files(&self, folder: &str) -> bool {
+        self.folders.contains_key(folder)
+    }
+
     pub(crate) fn filled(&mut self, folder: &str, part: &str) {
         let Some((content, is_move)) = self.parts.get(part).cloned() else {
             return self.chosen.extend([folder.to_owned()]);
@@ -66,7 +80,7 @@ impl World {
         let Some((data, container)) = self.check.data.as_mut().zip(running) else { return };
         let app = instance_of(&container.task()).and_then(|(it, _)| app_of(&it));
         let Some((app, volume)) = app.zip(container.data().next()) else { return };
-        let (folder, run) = (volume.source.clone(), data.runs.len());
+        let (folder, run) = (folder_on(machine, &volume.source), data.runs.len());
         let is_chosen = data.chosen.remove(&folder);
         let content = data.folders.entry(folder.clone()).or_default();
         let missed = data
@@ -85,10 +99,9 @@ impl World {
             return;
         };
         // Nothing in reach knows of the successor of a disk that was replaced while it was away.
-        let is_untold = self.machines[machine]
-            .disk
-            .note(&folder)
-            .is_some_and(|it| it.content.contains(r#""given_up":null"#));
+        let mut notes = self.machines[machine].disk.notes_of((!data.is_on_path).then_some(&folder));
+        let is_untold = notes.any(|it| it.content.contains(r#""given_up":null"#));
+        drop(notes);
         if is_untold && data.unheard.iter().any(|it| newer.starts_with(&format!("/machine{it}/"))) {
             data.chosen.insert(newer);
         } else {

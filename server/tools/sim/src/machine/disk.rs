@@ -35,8 +35,10 @@ impl Disk {
         self.entry(path).is_some_and(|it| it.is_hidden)
     }
 
-    pub(crate) fn note(&self, path: &str) -> Option<&Note> {
-        self.entry(path)?.note.as_ref()
+    /// That of the folder at `path`, or without one, all.
+    pub(crate) fn notes_of(&self, path: Option<&String>) -> impl Iterator<Item = &Note> {
+        let all = self.0.iter().filter(move |(name, _)| path.is_none_or(|it| it.ends_with(*name)));
+        all.filter_map(|(_, it)| it.note.as_ref())
     }
 
     fn entry(&self, path: &str) -> Option<&Entry> {

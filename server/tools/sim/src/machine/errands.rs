@@ -12,6 +12,7 @@ use model::copying::{Listed, Order, Outcome, Place, Stored};
 
 use crate::bug::Bug;
 use crate::event::{AgentEvent, Event};
+use crate::invariants::data::folder_on;
 use crate::world::World;
 
 /// How often the guard looks at the clock.
@@ -33,13 +34,19 @@ impl World {
 
     /// An errand does all its work at its end. A cancelled one too, as a real one may have by then.
     pub(super) fn end_errand(&mut self, machine: usize, errand: &Errand) {
-        let folder = errand.folders.first().map(|it| path_of(machine, it)).unwrap_or_default();
+        let own = errand.folders.first().map(|it| path_of(machine, it)).unwrap_or_default();
+        let host_path = errand.job.host_paths.values().next();
+        let folder =
+            host_path.map_or(own.clone(), |it| folder_on(machine, &it.path.to_string_lossy()));
+        let is_taken =
+            host_path.is_some() && self.check.data.iter().any(|it| it.has_files(&folder));
         let had_users = self.users_of(machine, &folder).next().is_some();
         let result = match &errand.job.order {
             _ if !self.faults.is_over && self.random.percent(3) => {
                 Err("the disk is full".to_owned())
             }
-            _ if self.machines[machine].disk.hides(&folder) => Err("no such folder".to_owned()),
+            _ if self.machines[machine].disk.hides(&own) => Err("no such folder".to_owned()),
+            Order::Fill { .. } if is_taken => Err("the path has files".to_owned()),
             Order::List { at, .. } => Ok(self.list(&errand.job.repository, at)),
             Order::Import | Order::Export { .. } => Err("this agent has no streams".to_owned()),
             Order::Fingerprint => {
@@ -175,7 +182,9 @@ impl World {
         let running =
             self.machines[machine].engine.containers.iter().filter(|(_, it)| it.is_running());
         running
-            .filter(move |(_, it)| it.spec.volumes.iter().any(|it| it.source == folder))
+            .filter(move |(_, it)| {
+                it.spec.volumes.iter().any(|it| folder_on(machine, &it.source) == folder)
+            })
             .map(|(name, _)| name)
     }
 }

@@ -8,7 +8,8 @@ use serde_json::json;
 use volumes_core::VolumeSet;
 use wire::volumes::{Doubt, Protection};
 
-use super::Operator;
+use super::{MACHINES, Operator};
+use crate::invariants::data::{HOST_PATH, folder_on};
 
 /// No client waits for this id, so the replies are dropped.
 const REQUEST: RequestId = RequestId(u64::MAX);
@@ -40,6 +41,12 @@ impl Operator {
                 changes.extend((draw < 20).then(|| self.creation(other)).flatten());
                 self.change_apps(changes, if draw < 20 { "rename" } else { "destroy" })
             }
+            25..37 if set.folder.is_some() => self.release(app, &set),
+            70.. if set.folder.is_some() && set.copies.series.is_none() => self.change_volume(
+                &set,
+                VolumeChange::Copy(CopyChange::Snapshot { user: None }),
+                "take a snapshot",
+            ),
             25..29 => {
                 self.give_up(&set);
                 *self.data().empty_starts(&app) += 1;
@@ -81,17 +88,30 @@ impl Operator {
         }
     }
 
+    /// The service goes on with whatever another machine has at its path.
+    fn release(&mut self, id: AppId, set: &VolumeSet) -> Option<&'static str> {
+        let machine = self.random.index(MACHINES);
+        let agent = self.world.machines[machine].agent.as_ref()?.driver.pipeline.core().snapshot();
+        let host = Some(agent.settings.description.info.hostname.clone())
+            .filter(|it| **it != *set.host)?;
+        self.data().chosen.insert(folder_on(machine, HOST_PATH));
+        self.send(Command::ReleaseMachine { request: REQUEST, id, host: Some(host) }, "release")
+    }
+
     fn creation(&mut self, id: &str) -> Option<AppChange> {
         let (data, mut volume) =
             (self.data(), json!({"containerPath": "data", "persistent": {"size": 10}}));
-        if data.is_named {
+        if data.is_on_path {
+            volume = json!({"containerPath": "/data", "hostPath": HOST_PATH, "mode": "RW"});
+        } else if data.is_named {
             (volume["containerPath"], volume["hostPath"], volume["mode"]) =
                 (json!("/data"), json!("volume:data"), json!("RW"));
         }
         if !data.is_named || data.may_start_empty.is_empty() {
             *data.empty_starts(&AppId::parse(id).ok()?) += 1;
         }
-        let posted = json!({"id": id, "cpus": 0.2, "mem": 32, "maxLaunchDelaySeconds": 5,
+        let service = data.is_on_path.then(|| json!({"machine": {"stays": true}}));
+        let posted = json!({"id": id, "service": service, "cpus": 0.2, "mem": 32, "maxLaunchDelaySeconds": 5,
             "container": {"docker": {"image": "db"}, "volumes": [volume]}});
         Some(AppChange::Create(RunSpec::parse(serde_json::from_value(posted).ok()?).ok()?))
     }

@@ -122,6 +122,15 @@ fn a_breach_of_each_rule_for_data_is_detected() {
 }
 
 #[test]
+fn a_start_on_the_older_files_of_a_machine_is_detected() {
+    let options = Options { bug: Some(Bug::NotesNotWritten), ..Options::default() };
+    let violates = |seed| {
+        sim::run_with_host_path(seed, options).is_err_and(|it| it.violation.invariant == "own data")
+    };
+    assert!((0..SEEDS).any(violates));
+}
+
+#[test]
 fn a_replica_that_loses_its_data_is_detected() {
     for (bug, rule) in [(Bug::WriteUnseenInUse, "own data"), (Bug::WriteUnseen, "only copy")] {
         let options = Options { bug: Some(bug), ..Options::default() };

@@ -60,6 +60,18 @@ fn both_rules_for_data_hold_whatever_an_operator_does() {
     assert_data_survives(0..4);
 }
 
+#[test]
+fn both_rules_for_data_hold_for_a_path_of_a_machine() {
+    let run = |seed| match sim::run_with_host_path(seed, Options::default()) {
+        Ok((_, deeds)) => deeds.into_keys(),
+        Err(failure) => panic!("{failure} (cargo xtask sim host-path --seed {seed})"),
+    };
+    let done = Vec::from_iter((0..3).flat_map(run));
+    for deed in ["restore a backup", "empty a work directory", "rename", "release", "move"] {
+        assert!(done.contains(&deed), "no run has `{deed}`");
+    }
+}
+
 fn assert_content_survives(seeds: Range<u64>) {
     let run = |seed| match run_with_content(seed, Options::default()) {
         Ok((_, it)) => [it.deploys, it.rollbacks, it.releases, it.losses],

@@ -58,7 +58,7 @@ impl Volumes {
                 let (host, adopts) = (Some(host.to_owned()), Some(uuid.clone()));
                 self.store_request(
                     &path,
-                    Some(NewVolume { size: FIRST_SIZE, host, role: role.clone(), adopts }),
+                    Some(NewVolume { adopts, ..NewVolume::new(FIRST_SIZE, host, role.clone()) }),
                 );
             }
         }

@@ -30,6 +30,7 @@ use crate::{Attachment, Effect, Owner, VolumeSet, Volumes};
 
 /// A job fails once its agent has been silent for so long.
 const JOB_PATIENCE: Duration = Duration::from_secs(30);
+const FITNESS_POLL: Duration = Duration::from_millis(500);
 const MAX_PROBLEM_CHARS: usize = 1_000;
 
 /// What the core knows of copies beside the records.
@@ -134,6 +135,7 @@ impl Volumes {
     pub fn tend_next(&mut self) -> bool {
         self.copying.due.pop_first().inspect(|label| self.tend(label)).is_some()
             || self.creation.due.pop_first().inspect(|path| self.review_name(path)).is_some()
+            || self.review_due_groups()
     }
 
     /// Whether an instance may have been paused for a snapshot after `time`.
@@ -248,15 +250,17 @@ impl Volumes {
         (agent, host): (&AgentId, &str),
         job: Job,
     ) -> Option<Result<Outcome, String>> {
+        let job = Job { host_paths: self.host_paths_for(label, &job), ..job };
+        if !job.host_paths.is_empty() && self.inspections.fitness(agent).is_none() {
+            return self.await_fitness(label, (agent, host));
+        }
         let (now, status) = (self.now, self.copying.talks.status(agent, &job.id));
         let is_at_work = matches!(status, Some(Status::Running(Some(_)) | Status::Pausing));
         let ended = match status {
             Some(Status::Ended(result)) => {
                 Some(result.clone().map_err(|problem| format!("{host}: {problem}")))
             }
-            _ if self.silence_of(agent) >= JOB_PATIENCE => {
-                Some(Err(format!("the agent {host} does not answer; see whether it runs")))
-            }
+            _ if self.silence_of(agent) >= JOB_PATIENCE => Some(Err(silent(host))),
             Some(Status::Running(_) | Status::Pausing) | None => None,
         };
         let case = self.copying.case(label);
@@ -267,6 +271,25 @@ impl Volumes {
         case.agents.insert(agent.clone());
         case.job = Some((agent.clone(), job));
         ended
+    }
+
+    /// An agent of 0.32.0 would copy the empty folder of a volume in place of its path, so each is asked first.
+    fn await_fitness(
+        &mut self,
+        label: &InstanceId,
+        (agent, host): (&AgentId, &str),
+    ) -> Option<Result<Outcome, String>> {
+        if self.inspections.has_answered(agent) {
+            return Some(Err(format!(
+                "the agent {host} cannot copy a path of its machine; upgrade it"
+            )));
+        } else if self.silence_of(agent) >= JOB_PATIENCE {
+            return Some(Err(silent(host)));
+        }
+        self.inspect(agent, None);
+        self.copying.case(label).agents.insert(agent.clone());
+        self.timers.arm_by(self.now + FITNESS_POLL, Timer::Copies(label.clone()));
+        None
     }
 
     /// For how long an agent has worked on the job that [`Self::pursue`] has just seen end.
@@ -357,6 +380,10 @@ impl Volumes {
     }
 }
 
+fn silent(host: &str) -> String {
+    format!("the agent {host} does not answer; see whether it runs")
+}
+
 /// A job on all volumes of `set`, in the order of their names.
 fn job(id: String, repository: &str, set: Option<&VolumeSet>, order: Order) -> Job {
     let mut volumes: Vec<_> = set.iter().flat_map(|it| &it.volumes).collect();
@@ -369,6 +396,7 @@ fn job(id: String, repository: &str, set: Option<&VolumeSet>, order: Order) -> J
         order,
         known_parts: None,
         automatic_bytes: None,
+        host_paths: Default::default(),
         keys: Keys::default(),
     }
 }

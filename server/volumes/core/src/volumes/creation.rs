@@ -22,7 +22,8 @@ use super::spreading::Siblings;
 use crate::records::{self, Path};
 use crate::reservation::Reserved;
 use crate::{
-    Effect, LocalVolume, NewVolume, Owner, User, VolumeRefusal, VolumeSet, Volumes, role_within,
+    Affinity, Effect, LocalVolume, NewVolume, Owner, User, VolumeRefusal, VolumeSet, Volumes,
+    role_within,
 };
 
 /// How long a new volume waits for an offer of the agents that have the others of its group.
@@ -79,6 +80,7 @@ impl Volumes {
         } else if self.inventory.requested.remove(path).is_some() {
             self.persist(Path::Request(path.clone()).delete());
         }
+        self.index_host_volume(path);
         self.creation.searches.remove(path);
         self.creation.due.insert(path.clone());
     }
@@ -179,9 +181,12 @@ impl Volumes {
                 it.agent == *agent && without_disks(it, std::slice::from_ref(&demand)).is_ok()
             });
         }
-        let berth = self.berth_of_volume(&owner).filter(|_| host.is_none() && anchors.is_empty());
-        let host = match &berth {
-            Some(berth) => Some(berth.host()?),
+        // After a release, the paths are ahead of the linked volumes.
+        let affinity = self.affinity_of_volume(&owner).filter(|it| {
+            host.is_none() && (anchors.is_empty() || matches!(it, Affinity::Paths(_)))
+        });
+        let host = match &affinity {
+            Some(affinity) => Some(affinity.host()?),
             None => host,
         };
         if host.is_some() || !anchors.is_empty() {
@@ -270,17 +275,21 @@ impl Volumes {
         demand: &Persistent,
         offer: &mut Offer,
     ) -> Option<Vec<Operation>> {
-        let adopted = self.inventory.requested.get(path).and_then(|it| it.adopts.clone());
-        let incarnation = adopted.is_some().into();
+        let wanted = self.inventory.requested.get(path);
+        let (adopted, folder) =
+            wanted.map(|it| (it.adopts.clone(), it.folder.clone())).unwrap_or_default();
+        let incarnation = (adopted.is_some() || folder.is_some()).into();
         let (set, operations) = self.reserve_name(path, demand, adopted, offer)?;
         tracing::info!("making the volume {path} on {}", set.host);
         self.protect_by_default(&set.owner);
-        // Restored masters then know what has taken the place of a volume that went without anybody's word.
-        let given_up =
-            self.inventory.of(path).filter(|it| it.is_given_up && path.instance().is_some());
-        let last = given_up.max_by_key(|it| it.descent.generation);
+        // Restored masters then know what has taken the place of a volume whose disk may never have been told.
+        let earlier = self.inventory.of(path).filter(|it| {
+            (it.is_given_up && path.instance().is_some())
+                || (it.folder.is_some() && folder.is_some())
+        });
+        let last = earlier.max_by_key(|it| it.descent.generation);
         let descent = last.map(|it| self.successor_of(it)).unwrap_or_default();
-        self.store(VolumeSet { incarnation, descent, ..set });
+        self.store(VolumeSet { incarnation, descent, folder, ..set });
         Some(operations)
     }
 

@@ -43,7 +43,7 @@ impl Volumes {
 
     /// Makes a record for a set that has none. The next inspection fills it in.
     fn discover(&mut self, agent: &AgentId, description: Description, found: &Found<'_>) {
-        let Description { label, owner, role, volumes, created_at, .. } = description;
+        let Description { label, owner, role, volumes, created_at, folder, .. } = description;
         let volume = |(id, name): (VolumeId, String)| {
             let disk = found.get(&id);
             let size = disk.map_or(Scalar::ZERO, |it| it.size);
@@ -74,6 +74,7 @@ impl Volumes {
             disk: Disk { is_unheard: true, ..Disk::default() },
             is_given_up: false,
             has_firm_size: false,
+            folder,
         });
         self.survey();
     }
@@ -133,6 +134,7 @@ impl Volumes {
             given_up,
             repository,
             protection,
+            folder,
             ..
         } = description;
         // The restored definitions use the earlier name, so the restore takes a rename back as a rollback does.
@@ -156,6 +158,7 @@ impl Volumes {
         }
         // A set that an offer has shown first bears that time, and its age decides which instance goes on.
         set.created_at = created_at;
+        set.folder = folder;
         set.incarnation = set.incarnation.max(incarnation);
         Arc::make_mut(&mut set.copies).lease = Lease::Unsure;
         if set.is_held() {

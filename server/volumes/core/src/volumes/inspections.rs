@@ -205,6 +205,7 @@ impl Volumes {
             given_up: set.reason(),
             repository: set.copies.series.as_ref().map(|it| it.id.clone()),
             protection: self.inventory.protection_of(&set.owner),
+            folder: set.folder.clone(),
         }
     }
 

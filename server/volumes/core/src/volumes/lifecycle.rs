@@ -103,6 +103,7 @@ impl Volumes {
         self.turn = self.turn.max(set.turn);
         let of_app = self.inventory.sets.entry(set.owner.clone()).or_default();
         of_app.insert(set.instance.clone(), Arc::clone(&set));
+        set.owner.path().into_iter().for_each(|it| self.index_host_volume(it));
         self.by_label.insert(label, set);
     }
 
@@ -150,6 +151,7 @@ impl Volumes {
         self.decommission(&set.instance);
         self.copying.note(label, None);
         self.inventory.exports.remove(label);
+        set.owner.path().into_iter().for_each(|it| self.index_host_volume(it));
         self.announce(&set.owner);
         if set.owner.path().is_some_and(|it| !self.inventory.has_name(it)) {
             self.forget_owner(&set.owner);

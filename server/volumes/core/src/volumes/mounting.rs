@@ -16,6 +16,7 @@ use crate::{Effect, LocalVolume, Presence, User, VolumeSet, Volumes, own};
 impl Volumes {
     /// An app or a job is like this now. It may have no mounts any more.
     pub fn note_user(&mut self, id: &AppId, user: User) {
+        let user = User { host_paths: self.affinities.host_paths_of(id), ..user };
         let old = self.inventory.users.get(id).cloned().unwrap_or_default();
         let is_redefined = (&old.definition, &old.earlier, &old.synced)
             != (&user.definition, &user.earlier, &user.synced);
@@ -41,8 +42,9 @@ impl Volumes {
         let owners = BTreeSet::from_iter(mounts.filter_map(|it| self.inventory.owner_of(id, it)));
         let sets = owners.iter().filter_map(|it| self.inventory.held_by(it).cloned());
         let sets = Vec::from_iter(sets.map(|it| (self.has_task(&it), it)));
-        let is_new_wait =
-            user.waiting > old.waiting || (user.waiting > 0 && user.definition != old.definition);
+        let is_new_wait = user.waiting > old.waiting
+            || (user.waiting > 0
+                && (&user.definition, &user.host_paths) != (&old.definition, &old.host_paths));
         let has_lost_task = user.tasks.len() < old.tasks.len();
         if has_lost_task && self.has_renamed_volume(id, old) {
             self.effects.push(Effect::WantOffers);
@@ -99,7 +101,7 @@ impl Volumes {
         } else {
             self.destroyed_users.remove(id);
         }
-        if new.has_mounts() || new.specs().any(RunSpec::has_own_copies) {
+        if new.has_mounts() || new.specs().any(|it| it.has_own_copies() || it.follows_paths()) {
             self.inventory.users.insert(id.clone(), Arc::new(new));
         } else {
             self.inventory.users.remove(id);
@@ -139,6 +141,7 @@ impl Volumes {
             let set = self.inventory.held_by(self.inventory.owner_of(spec.id(), mount)?)?;
             let path = set.owner.path();
             let is_usable = set.agent == *agent
+                && set.folder.is_none()
                 && set.is_mountable()
                 && self.is_ready(set)
                 && !self.has_predecessor(spec, set);

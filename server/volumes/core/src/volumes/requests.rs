@@ -23,6 +23,9 @@ impl Volumes {
         let Some(set) = self.inventory.with_uuid(uuid).cloned() else {
             return self.change_unplaced(&path.ok_or_else(unknown)?, change);
         };
+        if let Some(name) = set.owner.path().filter(|_| set.is_held()) {
+            self.check_host_change(name, &change)?;
+        }
         match (change, set.lifecycle) {
             (_, Lifecycle::Incoming) => Err(unknown())?,
             (VolumeChange::Create(wanted), _) => {
@@ -70,6 +73,7 @@ impl Volumes {
     }
 
     fn change_unplaced(&mut self, path: &VolumePath, change: VolumeChange) -> Result<(), Refusal> {
+        self.check_host_change(path, &change)?;
         match change {
             VolumeChange::Create(wanted) => self.request(path, wanted)?,
             _ if !self.inventory.has_name(path) => Err(VolumeRefusal::Unknown(path.to_string()))?,
@@ -145,6 +149,16 @@ impl Volumes {
         owner: Owner,
         replace: Option<String>,
     ) -> Result<(), Refusal> {
+        let is_return = kept.folder.is_some() && owner == kept.owner;
+        let of_path = kept
+            .folder
+            .as_ref()
+            .and(kept.owner.path())
+            .or(owner.path().filter(|_| self.inventory.is_host_path(&owner)));
+        if let Some(name) = of_path.filter(|_| !is_return) {
+            let why = "only an earlier volume of that name can take its place; for a named volume with its data, restore a snapshot with `--to`";
+            return Err(VolumeRefusal::HostPath(name.clone(), why).into());
+        }
         let volumes = match &owner {
             Owner::App(app) => renamed(
                 &kept,

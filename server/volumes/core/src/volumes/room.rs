@@ -7,7 +7,7 @@ use std::sync::Arc;
 use matching::offer::Offer;
 use matching::{Home, RejectReason, Spread};
 use model::{AgentId, AppId, InstanceId, OfferId, Resources};
-use run_spec::VersionedRunSpec;
+use run_spec::{RunSpec, VersionedRunSpec};
 
 use crate::reservation::SET_LABEL;
 use crate::{Effect, Lifecycle, Owner, User, Volumes};
@@ -52,7 +52,7 @@ impl Volumes {
             .collect()
     }
 
-    /// Keeps the new volumes and ties of these apps off these agents, for the offers that come next.
+    /// Keeps the new volumes of these apps off these agents, for the offers that come next.
     pub fn withhold(&mut self, agents: BTreeMap<AppId, BTreeSet<AgentId>>) {
         self.withheld = agents;
     }
@@ -73,11 +73,15 @@ impl Volumes {
     ) -> Result<(), Vec<RejectReason>> {
         let (own, mut others) = (self.users_of_all(owners.iter()), self.users_on(&offer.agent));
         others.retain(|id, _| need == Need::All && !own.contains_key(id));
+        let has_paths = owners.iter().any(|it| self.inventory.is_host_path(it));
         let mut left = left.filter(|it| it.label(SET_LABEL).is_none());
         for (key @ (id, number), user) in others.iter().chain(&own) {
             // An app with volumes that all its instances share stands for those.
+            let shares = |spec: &RunSpec| {
+                spec.has_mounts() || !(user.host_paths.is_empty() || spec.has_own_copies())
+            };
             let Some(definition) =
-                user.definition.as_ref().filter(|it| it.spec.has_mounts() == number.is_none())
+                user.definition.as_ref().filter(|it| shares(&it.spec) == number.is_none())
             else {
                 continue;
             };
@@ -85,7 +89,7 @@ impl Volumes {
             let spread = spread.filter(|_| is_own && number.is_some()).unwrap_or(&alone);
             if is_own
                 && !(matching::belongs_on(&definition.spec, &offer.host, &offer.attributes)
-                    && self.may_follow(id, &offer.host))
+                    && (has_paths || self.may_follow(id, &offer.host)))
             {
                 return Err(vec![RejectReason::UnfulfilledConstraint]);
             }

@@ -24,11 +24,10 @@ impl Volumes {
         has_looked: impl Fn(&AgentId) -> bool,
         has_room: impl Fn(&AgentId, &[&RunSpec]) -> bool,
     ) -> Vec<Arc<VolumeSet>> {
-        let Some(first) = self
-            .inventory
-            .used_by(user)
-            .into_iter()
-            .find_map(|it| self.inventory.held_by(it).cloned())
+        let Some(first) =
+            self.inventory.used_by(user).into_iter().find_map(|it| {
+                self.inventory.held_by(it).filter(|set| set.folder.is_none()).cloned()
+            })
         else {
             return Vec::new();
         };
@@ -38,6 +37,8 @@ impl Volumes {
             return Vec::new();
         }
         let mut sets = self.inventory.linked_sets(&first.owner);
+        // `has_room` knows where the paths of its users are.
+        sets.retain(|it| it.folder.is_none());
         sets.push(Arc::clone(&first));
         let is_dispensable = |set: &Arc<VolumeSet>| {
             set.owner.is_name()

@@ -62,6 +62,12 @@ impl Harness {
     }
 
     fn order(&mut self, order: Order) -> Vec<Effect> {
+        self.order_on(None, order)
+    }
+
+    /// `path` is where the volume has its files on the machine.
+    fn order_on(&mut self, path: Option<&str>, order: Order) -> Vec<Effect> {
+        let host_path = path.map(|it| copying::HostPath { path: it.into(), nested: Vec::new() });
         let job = Job {
             id: format!("{order:?}"),
             repository: "r".to_owned(),
@@ -69,6 +75,7 @@ impl Harness {
             order,
             known_parts: None,
             automatic_bytes: None,
+            host_paths: volumes().into_iter().zip(host_path).collect(),
             keys: Keys::default(),
         };
         self.request(&Request { jobs: vec![job], ..Request::default() })
@@ -87,6 +94,17 @@ impl Harness {
 
     fn start_resident(&mut self) -> ContainerName {
         let name = launch(&self.launch_resident()).container;
+        self.apply(Command::ContainerLaunched(name.clone(), inspection()));
+        name
+    }
+
+    fn start_on_path(&mut self, path: &str, mode: v1::volume::Mode) -> ContainerName {
+        let mut task = nginx_task(&format!("t{}", self.journal.len()), 31_000);
+        let (container_path, host_path) = ("/data".to_owned(), Some(path.to_owned()));
+        let volume =
+            v1::Volume { container_path, host_path, mode: mode as i32, ..v1::Volume::default() };
+        task.container.as_mut().unwrap().volumes.push(volume);
+        let name = launch(&self.run_info(task)).container;
         self.apply(Command::ContainerLaunched(name.clone(), inspection()));
         name
     }
@@ -253,4 +271,42 @@ fn a_leased_volume_is_launched_on_only_while_a_guarded_lease_lasts_even_after_a_
     assert!(harness.refusal().contains("lease"));
     assert!(harness.request(&release).contains(&Effect::Unguard(folder)));
     harness.start_resident();
+}
+
+#[test]
+fn a_snapshot_of_a_path_pauses_all_that_can_write_there_and_begins_again_for_a_newcomer() {
+    use v1::volume::Mode::{Ro, Rw};
+    let writers = |effects: &[Effect]| {
+        effects.iter().find_map(|it| {
+            if let Effect::RunErrand(errand) = it { Some(errand.path_writers.len()) } else { None }
+        })
+    };
+    let mut harness = Harness::with_resident();
+    for (path, mode) in [("/srv", Rw), ("/srv/db", Ro), ("/srv/db2", Rw), ("/", Rw)] {
+        harness.start_on_path(path, mode);
+    }
+    let first = harness.order_on(Some("/srv/db"), take());
+    assert_eq!(writers(&first), Some(1));
+    let id = started(&first).unwrap();
+    harness.start_on_path("/srv/db/log", Rw);
+    assert!(
+        harness.apply(Command::ErrandNews(id, News::Pausing)).contains(&Effect::CancelErrand(id))
+    );
+    assert_eq!(
+        writers(&harness.apply(Command::ErrandNews(id, News::Ended(Err("cancelled".to_owned()))))),
+        Some(2)
+    );
+}
+
+#[test]
+fn a_path_does_not_move_away_from_a_task_that_still_writes_there() {
+    let mut harness = Harness::with_resident();
+    harness.start_on_path("/srv/db", v1::volume::Mode::Rw);
+    let effects = harness
+        .order_on(Some("/srv/db"), Order::Send { to: Place::Offsite, after: Some(Vec::new()) });
+    let (_, status) = report(&effects).jobs.remove(0);
+    assert!(
+        matches!(&status, Status::Ended(Err(problem)) if problem.contains("stop that first")),
+        "{status:?}"
+    );
 }

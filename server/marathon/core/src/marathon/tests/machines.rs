@@ -14,7 +14,7 @@ use crate::instance::Condition;
 use crate::run_spec::RunSpec;
 
 /// A mount that ends with `:ro` is read-only, and one that is no path is a named volume.
-fn container(mounts: &[&str]) -> Value {
+pub(super) fn container(mounts: &[&str]) -> Value {
     let volume = |(at, mount): (usize, &&str)| {
         let (path, mode) = mount.strip_suffix(":ro").map_or((*mount, "RW"), |it| (it, "RO"));
         let mut volume = json!({"containerPath": format!("/{at}"), "hostPath": path, "mode": mode});
@@ -28,7 +28,7 @@ fn container(mounts: &[&str]) -> Value {
     json!({"type": "DOCKER", "docker": {"image": "i"}, "volumes": volumes})
 }
 
-fn with(id: &str, mounts: &[&str], mut more: Value) -> RunSpec {
+pub(super) fn with(id: &str, mounts: &[&str], mut more: Value) -> RunSpec {
     more["service"]["machine"]["stays"] = true.into();
     if more.get("container").is_none() {
         more["container"] = container(mounts);
@@ -36,11 +36,11 @@ fn with(id: &str, mounts: &[&str], mut more: Value) -> RunSpec {
     app(id, 1, more)
 }
 
-fn service(id: &str, mounts: &[&str]) -> RunSpec {
+pub(super) fn service(id: &str, mounts: &[&str]) -> RunSpec {
     with(id, mounts, json!({}))
 }
 
-fn on(host: &str, id: &str, mounts: &[&str]) -> RunSpec {
+pub(super) fn on(host: &str, id: &str, mounts: &[&str]) -> RunSpec {
     with(id, mounts, json!({"constraints": [["hostname", "IS", host]]}))
 }
 
@@ -54,13 +54,13 @@ fn agent_of(host: &str) -> String {
 }
 
 impl World {
-    fn bring_up(&mut self, specs: impl IntoIterator<Item = RunSpec>) {
+    pub(super) fn bring_up(&mut self, specs: impl IntoIterator<Item = RunSpec>) {
         let put = |spec| AppChange::Put { spec: Box::new(spec), based_on: None };
         self.change(specs.into_iter().map(put).collect(), true).unwrap();
         self.rest();
     }
 
-    fn running_hosts(&self, app: &str) -> Vec<String> {
+    pub(super) fn running_hosts(&self, app: &str) -> Vec<String> {
         let running =
             self.instances(app).into_iter().filter(|it| it.condition == Condition::Running);
         running.map(|it| it.host().unwrap().to_owned()).collect()
@@ -68,13 +68,13 @@ impl World {
 
     /// Checks that each of these services of the shop runs, and all on one machine.
     #[track_caller]
-    fn machine_of(&self, names: &[&str]) -> String {
+    pub(super) fn machine_of(&self, names: &[&str]) -> String {
         let all = Vec::from_iter(names.iter().map(|it| self.running_hosts(&format!("/shop/{it}"))));
         assert!(all.iter().all(|it| it.len() == 1 && *it == all[0]), "{all:?}");
         all[0][0].clone()
     }
 
-    fn let_go(&mut self, of: &str, host: Option<&str>) -> Reply {
+    pub(super) fn let_go(&mut self, of: &str, host: Option<&str>) -> Reply {
         let (id, host) = (id(of), host.map(str::to_owned));
         let reply = self.send_request(|request| Command::ReleaseMachine { request, id, host });
         self.rest();
@@ -87,9 +87,9 @@ impl World {
     }
 }
 
-const SHOP: [&str; 3] = ["db", "files", "backup"];
+pub(super) const SHOP: [&str; 3] = ["db", "files", "backup"];
 
-fn shop(mark: usize) -> [RunSpec; 3] {
+pub(super) fn shop(mark: usize) -> [RunSpec; 3] {
     let more = || json!({"env": {"MARK": mark.to_string()}});
     [
         with("/shop/db", &["/srv/db"], more()),
@@ -99,7 +99,7 @@ fn shop(mark: usize) -> [RunSpec; 3] {
 }
 
 /// The shop on a machine that no search would choose by itself.
-fn with_shop_on_last_host() -> World {
+pub(super) fn with_shop_on_last_host() -> World {
     let mut world = World::with_disks();
     world.bring_up(shop(0));
     assert_eq!(world.let_go("/shop", Some("host2")), Reply::Done);
@@ -145,7 +145,7 @@ fn a_job_runs_where_its_path_is() {
 }
 
 #[test]
-fn a_service_that_takes_on_the_tie_stays_where_it_has_run() {
+fn a_service_that_begins_to_stay_stays_where_it_has_run() {
     for host in ["host0", "host1", "host2"] {
         let mut world = World::with_disks();
         let former = json!({"container": container(&["/srv/db"]), "constraints": [["hostname", "IS", host]]});
@@ -176,11 +176,11 @@ fn a_lost_or_drained_machine_is_waited_for_until_a_person_lets_go_of_it() {
 }
 
 #[test]
-fn a_tie_holds_when_its_machine_comes_back_with_another_agent_id() {
+fn services_go_on_when_their_machine_comes_back_with_another_agent_id() {
     let mut world = with_shop_on_last_host();
     world.switch_off("S2");
     world.rest();
-    world.rename_agent("S2", "S9");
+    world.rejoin("S2", "S9");
     world.switch_on("S9");
     assert_eq!((world.machine_of(&SHOP), world.running_on()), ("host2".to_owned(), vec!["S9"; 3]));
 }
@@ -197,7 +197,12 @@ fn paths_and_named_volumes_begin_on_one_machine_and_part_only_on_request() {
         on("host1", "/shop/e", &["/d"]),
     ]);
     assert_eq!(world.machine_of(&["a", "b", "c", "d", "e"]), "host1");
-    world.asks("one", VolumeChange::Copy(CopyChange::Move { host: None }));
+    let moved =
+        world.change_volume("/shop/one", VolumeChange::Copy(CopyChange::Move { host: None }));
+    assert!(
+        matches!(&moved, Some(Reply::Refused(it)) if it.to_string().contains("volume move /shop/@a")),
+        "{moved:?}"
+    );
     world.rest();
     assert_eq!(world.machine_of(&["a", "b", "c", "d", "e"]), "host1");
 
@@ -209,9 +214,10 @@ fn paths_and_named_volumes_begin_on_one_machine_and_part_only_on_request() {
 }
 
 #[test]
-fn a_party_begins_on_a_machine_that_holds_all_of_it() {
+fn a_colocation_group_begins_on_a_machine_that_holds_all_of_it() {
     let mut world = World::with_disks();
-    *world.total_of("S1") = model::Resources::parse("cpus:9;mem:900;ports:[31000-31009]").unwrap();
+    *world.total_of("S1") =
+        model::Resources::parse("cpus:9;mem:900;disk:9;ports:[31000-31009]").unwrap();
     world
         .bring_up(["a", "b"].map(|it| with(&format!("/shop/{it}"), &["/srv"], json!({"cpus": 3}))));
     assert_eq!(world.machine_of(&["a", "b"]), "host1");
@@ -221,7 +227,7 @@ fn a_party_begins_on_a_machine_that_holds_all_of_it() {
 }
 
 #[test]
-fn constraints_and_global_services_outrank_a_tie() {
+fn constraints_and_global_services_outrank_the_machine_of_a_path() {
     let mut world = World::with_disks();
     let each = with("/shop/each", &["/data"], json!({"onEveryAgent": true}));
     world.bring_up([on("host1", "/shop/a", &["/data"]), on("host2", "/shop/b", &["/data"]), each]);

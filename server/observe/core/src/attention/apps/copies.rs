@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use marathon_core::snapshot::App;
-use volumes_core::VolumeSet;
+use volumes_core::{HostFolder, VolumeSet};
 use wire::attention::{Cause, Concern, Fix, Severity, Shortage, Subject};
 use wire::volumes::{Activity, Copies, State, Step};
 
@@ -26,7 +26,12 @@ impl Diagnosis<'_> {
     /// The concerns of a named volume that no app mounts. They are shown under its group.
     pub fn unmounted(&self, set: &VolumeSet) -> Vec<Concern> {
         let (volumes, group) = (&self.snapshot.volumes, set.owner.place());
-        if !set.is_held() || !set.owner.is_name() || volumes.shown_under(&set.owner) != group {
+        let has_data = set.folder.as_ref().is_none_or(HostFolder::holds_data);
+        if !set.is_held()
+            || !set.owner.is_name()
+            || !has_data
+            || volumes.shown_under(&set.owner) != group
+        {
             return Vec::new();
         }
         let subject = Subject::App { id: group.to_string(), running: 0, wanted: 0 };
@@ -68,7 +73,8 @@ impl Diagnosis<'_> {
                 && !set.copies.is_moving()
                 && !self.snapshot.is_unwritten_set(set)
         };
-        let spec = &app.definition.spec;
+        // Only a release or a move of its paths lets such a service go, which `holds_drain` says.
+        let spec = Some(&app.definition.spec).filter(|it| volumes.tied_host(it.id()).is_none())?;
         let set = volumes.data_of(spec.id()).into_iter().find(|it| is_in_the_way(it));
         let host = set.filter(|_| spec.has_mounts() || !spec.may_start_empty())?.host.to_string();
         let why =
@@ -134,7 +140,13 @@ fn lost(subject: &Subject, home: &VolumeSet, copies: &Copies) -> Concern {
     let (host, is_restoring) = (home.host.to_string(), copies.transfer.is_some());
     let restorable = home.volumes.first().filter(|_| copies.latest.is_some() && !is_restoring);
     let restore = restorable.map(|it| Fix::Restore { volume: it.uuid().to_owned() });
-    let fixes = restore.into_iter().chain([Fix::SeeVolumes { host: host.clone() }]).collect();
+    let writer = home.folder.as_ref().filter(|_| !is_restoring).and_then(|it| it.writers.first());
+    let release = writer.map(|it| Fix::Run { command: format!("ekiden app release {it}") });
+    let fixes = restore
+        .into_iter()
+        .chain(release)
+        .chain([Fix::SeeVolumes { host: host.clone() }])
+        .collect();
     let cause = Cause::VolumeLost { host, snapshot_ms: taken(copies), is_restoring };
     Concern {
         fixes,

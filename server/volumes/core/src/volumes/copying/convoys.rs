@@ -15,7 +15,7 @@ use super::placing::Reserved;
 use crate::copies::{Phase, Purpose, Transfer};
 use crate::volumes::creation::without_disks;
 use crate::volumes::room::Need;
-use crate::{VolumeSet, Volumes};
+use crate::{HostFolder, VolumeSet, Volumes};
 
 /// A set, and why it is transferred.
 pub(super) type Member = (Arc<VolumeSet>, Purpose);
@@ -121,7 +121,13 @@ impl Volumes {
                 }
             }
         };
-        fit.map(|()| self.reserve_name(path, &demand, None, offer)).transpose()
+        let attributes = Arc::clone(&offer.attributes);
+        // A copy under another name is an ordinary volume.
+        let folder =
+            set.folder.clone().filter(|_| !matches!(transfer.purpose, Purpose::Copy { .. }));
+        let folder = folder.map(|it| HostFolder { attributes, ..it });
+        let reserved = fit.map(|()| self.reserve_name(path, &demand, None, offer)).transpose()?;
+        Some(reserved.map(|(new, operations)| (VolumeSet { folder, ..new }, operations)))
     }
 
     /// The spread for the own volume `path`. An instance that is on its way counts at both ends.

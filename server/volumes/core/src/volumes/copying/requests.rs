@@ -9,7 +9,8 @@ use super::convoys::Member;
 use crate::copies::{Lease, Purpose, Reading, Transfer, Wish};
 use crate::records::{self, Path};
 use crate::{
-    CopyChange, CopyRefusal, Inventory, Owner, Refusal, Restore, VolumeRefusal, VolumeSet, Volumes,
+    CopyChange, CopyRefusal, HostFolder, Inventory, Owner, Refusal, Restore, VolumeRefusal,
+    VolumeSet, Volumes,
 };
 
 impl Volumes {
@@ -58,8 +59,9 @@ impl Volumes {
         if !self.inventory.protections.contains_key(owner)
             && self.inventory.held_by(owner).is_none()
         {
-            let linked = self
-                .protection_of_first_instance(owner)
+            let of_path = Protection { manual_only: true, ..Protection::default() };
+            let linked = (self.inventory.is_host_path(owner).then_some(of_path))
+                .or_else(|| self.protection_of_first_instance(owner))
                 .or_else(|| self.protection_of_linked(owner));
             self.store_protection(owner, linked.unwrap_or(self.inventory.default_protection));
         }
@@ -87,7 +89,10 @@ impl Volumes {
     /// The choice to go without snapshots, or without those off site, is made for each volume alone.
     fn protection_of_linked(&self, owner: &Owner) -> Option<Protection> {
         let linked = self.inventory.linked_sets(owner);
-        let stored = linked.iter().filter_map(|it| self.inventory.protections.get(&it.owner));
+        let stored = linked
+            .iter()
+            .filter(|it| it.folder.is_none())
+            .filter_map(|it| self.inventory.protections.get(&it.owner));
         stored.map(|it| Protection { onsite_only: false, ..*it }).find(|it| !it.manual_only)
     }
 
@@ -247,6 +252,9 @@ impl Inventory {
     /// The linked volumes that go along with a move of `set`.
     pub(super) fn moving_with(&self, set: &VolumeSet) -> Result<Vec<Member>, CopyRefusal> {
         let member = |it: Arc<VolumeSet>| match self.check_usable(&it) {
+            _ if it.folder.is_some() && set.folder.is_none() => {
+                Err(CopyRefusal::WithHostPath(it.owner.clone()))
+            }
             Ok(()) => Ok((it, Purpose::Move)),
             Err(refusal) => Err(CopyRefusal::Linked(it.owner.clone(), refusal.into())),
         };
@@ -263,7 +271,11 @@ impl Inventory {
         let (is_lost, leaves) =
             (self.is_lost(set), restore.host.as_ref().is_some_and(|it| **it != *set.host));
         let mut members = Vec::new();
-        for other in self.neighbours(set) {
+        for other in self
+            .neighbours(set)
+            .into_iter()
+            .filter(|it| it.folder.is_none() || set.folder.is_some())
+        {
             let same = other.copies.snapshot(Some(snapshot)).map(|_| snapshot);
             let wanted = Restore {
                 snapshot: same.filter(|_| restore.together || restore.snapshot.is_some()),
@@ -290,6 +302,9 @@ impl Inventory {
         match &set.copies.transfer {
             _ if !set.is_held() => Err(CopyRefusal::NotHeld),
             _ if !set.is_confirmed => Err(CopyRefusal::NotMade),
+            _ if set.folder.as_ref().is_some_and(HostFolder::is_of_engine) => {
+                Err(CopyRefusal::OfEngine)
+            }
             _ if self.is_lost(set) => Err(CopyRefusal::Lost(set.host.to_string())),
             _ if set.doubt().is_some() => Err(CopyRefusal::Doubted),
             Some(_) => Err(CopyRefusal::Busy),

@@ -72,9 +72,13 @@ impl Volumes {
     /// snapshots have to show the same moment.
     pub(super) fn in_step_with(&self, set: &VolumeSet) -> Vec<Arc<VolumeSet>> {
         let schedule = |it: &VolumeSet| self.inventory.protection_of(&it.owner).schedule();
+        // It does not ask for a copy of a path, and may be that of a deployer.
+        let is_ordinary_request =
+            set.folder.is_none() && self.inventory.protection_of(&set.owner).manual_only;
         let mut all = self.inventory.neighbours(set);
         all.retain(|it| {
             schedule(it) == schedule(set)
+                && !(is_ordinary_request && it.folder.is_some())
                 && self.inventory.check_usable(it).is_ok()
                 && !self.inventory.only_reads(it)
         });

@@ -331,7 +331,7 @@ impl Volumes {
     }
 
     /// Ends a transfer that has not been committed. Its volumes have never been used, so they go at once.
-    pub(super) fn abandon(&mut self, set: &VolumeSet, problem: Option<String>) {
+    pub(in crate::volumes) fn abandon(&mut self, set: &VolumeSet, problem: Option<String>) {
         let Some(transfer) = &set.copies.transfer else { return };
         for (other, its) in self.companions(transfer) {
             self.abandon_one(

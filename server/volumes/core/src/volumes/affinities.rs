@@ -1,0 +1,415 @@
+//! Decides on which machine each service runs that mounts paths or uses the network of another.
+//!
+//! **Invariant:** no task that writes to a path starts, and no named volume of its service is made, before the volume of that
+//! path has been requested. So paths and named volumes never begin on different agents.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use matching::Spread;
+use matching::offer::Offer;
+use model::{AppId, Instant, PathId};
+use run_spec::{Disk, Mount, Persistent};
+
+use super::Timer;
+use super::creation::without_disks;
+use crate::affinity::{Service, meet};
+use crate::colocation::colocated;
+use crate::host_paths::SIZE;
+use crate::{Affinity, Effect, HostVolume, Neighbour, Owner, Site, User, Volumes};
+
+/// How long a co-location group looks for a machine on which all of it fits.
+const ROOMY: Duration = Duration::from_secs(6);
+
+#[derive(Debug, Default)]
+pub(super) struct Affinities {
+    /// The groups in which some service mounts a path or uses the network of another.
+    /// Their members are in the order of their ids.
+    groups: BTreeMap<PathId, Arc<[Service]>>,
+    /// For each service, the members of its group that use its namespaces.
+    guests: BTreeMap<AppId, BTreeSet<AppId>>,
+    /// Since when each undecided writer has been looking for a machine.
+    searches: BTreeMap<AppId, Instant>,
+    /// The volumes that each service uses through its paths.
+    host_paths: BTreeMap<AppId, Vec<Mount>>,
+    /// The groups in which such a volume has changed.
+    due: BTreeSet<PathId>,
+}
+
+impl Affinities {
+    pub(super) fn members(&self, group: &PathId) -> Arc<[Service]> {
+        self.groups.get(group).cloned().unwrap_or_default()
+    }
+
+    pub(super) fn host_paths_of(&self, id: &AppId) -> Vec<Mount> {
+        self.host_paths.get(id).cloned().unwrap_or_default()
+    }
+
+    pub(super) fn touch(&mut self, group: &PathId) {
+        self.due.insert(group.clone());
+    }
+}
+
+impl Volumes {
+    /// Whether the services of `group` were of any interest at the last [`Self::note_group`].
+    pub fn follows_group(&self, group: &PathId) -> bool {
+        self.affinities.groups.contains_key(group)
+    }
+
+    /// Whether those of any group are.
+    pub fn follows_any_group(&self) -> bool {
+        !self.affinities.groups.is_empty()
+    }
+
+    /// Whether the last [`Self::note_group`] has had the service `id` as it is now, or has rightly lacked it.
+    pub fn is_noted(&self, id: &AppId, now: Option<&Neighbour>) -> bool {
+        let Some(members) = id.parent().and_then(|group| self.affinities.groups.get(&group)) else {
+            return false;
+        };
+        let noted = members
+            .binary_search_by(|member| member.spec().id().cmp(id))
+            .ok()
+            .map(|at| &members[at]);
+        noted.map(|member| &member.known) == now
+            && noted
+                .is_none_or(|member| member.volume == self.inventory.site_of_volumes(member.spec()))
+    }
+
+    /// The services that use the namespaces of `id`.
+    pub fn guests_of(&self, id: &AppId) -> Vec<AppId> {
+        self.affinities.guests.get(id).into_iter().flatten().cloned().collect()
+    }
+
+    /// These are all services of `group` now.
+    pub fn note_group(&mut self, group: &PathId, mut neighbours: Vec<Neighbour>) {
+        neighbours.sort_by(|a, b| a.definition.spec.id().cmp(b.definition.spec.id()));
+        let mut new = self.inventory.services(neighbours);
+        if new.iter().all(|it| it.mounted.is_empty() && it.namespace == *it.spec().id()) {
+            new.clear();
+        }
+        let old = self.affinities.members(group);
+        if *old == *new {
+            return;
+        }
+        let present = BTreeSet::from_iter(new.iter().map(|it| it.spec().id()));
+        for gone in old.iter().map(|it| it.spec().id()).filter(|it| !present.contains(it)) {
+            self.set_affinity(gone, None, false);
+            self.set_host_paths(gone, Vec::new());
+        }
+        for host in old.iter().filter_map(|member| member.spec().guest_of()) {
+            self.affinities.guests.remove(&host);
+        }
+        for spec in new.iter().map(Service::spec) {
+            if let Some(host) = spec.guest_of() {
+                self.affinities.guests.entry(host).or_default().insert(spec.id().clone());
+            }
+        }
+        let has_other_paths =
+            !old.iter().map(|it| &it.written).eq(new.iter().map(|it| &it.written));
+        if new.is_empty() {
+            self.affinities.groups.remove(group);
+        } else {
+            self.affinities.groups.insert(group.clone(), new.into());
+        }
+        self.review_group(group);
+        if has_other_paths {
+            self.review_readers();
+        }
+    }
+
+    /// Finds machines among `offers` for those of `waiting` that need one. `usable` are all machines that take tasks.
+    pub fn place_waiting(
+        &mut self,
+        mut waiting: Vec<AppId>,
+        offers: &[Offer],
+        usable: &dyn Fn() -> Vec<Site>,
+    ) {
+        // The agents may be about to report the volumes of these paths.
+        if self.is_hearing() {
+            return;
+        }
+        // An upgrade keeps its old instances until a new volume has been made.
+        for path in self.creation.searches.keys() {
+            waiting
+                .extend(self.inventory.users_of(&path.into()).into_iter().map(|it| it.0.clone()));
+        }
+        let mut by_group = BTreeMap::<_, BTreeSet<_>>::new();
+        for id in waiting.into_iter().filter(|id| self.is_undecided(id)) {
+            by_group.entry(id.parent().unwrap_or_else(PathId::root)).or_default().insert(id);
+        }
+        let usable = if by_group.is_empty() { Vec::new() } else { usable() };
+        for (group, waiting) in by_group {
+            self.refresh_group(&group);
+            while self.place_next(&group, &waiting, offers, &usable) {
+                self.review_group(&group);
+            }
+        }
+    }
+
+    fn is_undecided(&self, id: &AppId) -> bool {
+        self.inventory.affinity_of(id) == Some(&Affinity::Undecided)
+    }
+
+    /// Finds a machine for one writer of each set of `group` in which a service waits. Returns whether it has found any.
+    fn place_next(
+        &mut self,
+        group: &PathId,
+        waiting: &BTreeSet<AppId>,
+        offers: &[Offer],
+        usable: &[Site],
+    ) -> bool {
+        let (members, mut has_chosen) = (self.affinities.members(group), false);
+        for together in colocated(&members) {
+            let undecided =
+                || together.iter().filter(|member| self.is_undecided(member.spec().id()));
+            let waits = |member: &Service| waiting.contains(member.spec().id());
+            let writer = undecided()
+                .filter(|member| !member.written.is_empty())
+                .min_by_key(|member| !waits(member));
+            if let Some(&writer) = writer.filter(|_| undecided().any(|member| waits(member)))
+                && let Some(site) = self.choose_site(writer, &together, offers, usable)
+            {
+                has_chosen |= self.claim_paths(writer, &site);
+            }
+        }
+        has_chosen
+    }
+
+    /// The affinity that all users of `owner` and of its linked volumes leave to a new volume.
+    pub(super) fn affinity_of_volume(&self, owner: &Owner) -> Option<Affinity> {
+        if self.affinities.groups.is_empty() {
+            return None;
+        }
+        let linked = self.inventory.linked(owner);
+        let users = linked.iter().flat_map(|it| self.inventory.users_of(it));
+        let affinities = users.filter_map(|(id, _)| {
+            let running = || self.mates_of(id).find_map(|it| it.known.seat.as_ref());
+            let beside = || running().map(|(site, _)| Affinity::Beside(Arc::clone(&site.host)));
+            self.inventory.affinity_of(id).cloned().or_else(beside)
+        });
+        affinities.min_by_key(|it| (!matches!(it, Affinity::Paths(_)), it.host().is_some()))
+    }
+
+    /// Whether the volumes of `user` may go to `host`. Those of one network namespace follow the first that has left.
+    pub(super) fn may_follow(&self, user: &AppId, host: &str) -> bool {
+        if let Some(tied) = self.inventory.tied_host(user) {
+            return tied == host;
+        }
+        let own = self.inventory.data_of(user);
+        let others = self.mates_of(user).flat_map(|it| self.inventory.sets_named_in(it.spec()));
+        let mut ahead = others.filter_map(|set| {
+            let target = set.copies.transfer.as_ref().and_then(|it| it.target.as_ref());
+            let is_apart = own.iter().all(|it| it.host != set.host) && !self.inventory.is_lost(set);
+            target.map(|(_, host)| host).or(is_apart.then_some(&set.host))
+        });
+        ahead.next().is_none_or(|it| &**it == host)
+    }
+
+    /// The others with the network namespace of `id`.
+    fn mates_of<'a>(&'a self, id: &'a AppId) -> impl Iterator<Item = &'a Service> {
+        let group =
+            id.parent().and_then(|it| self.affinities.groups.get(&it)).map_or(&[][..], |it| &**it);
+        let own = group.iter().find(|it| it.spec().id() == id).map(|it| &it.namespace);
+        group.iter().filter(move |it| Some(&it.namespace) == own && it.spec().id() != id)
+    }
+
+    /// Reviews the groups whose volumes have changed. Returns whether there were any.
+    pub(super) fn review_due_groups(&mut self) -> bool {
+        let due = std::mem::take(&mut self.affinities.due);
+        for group in &due {
+            self.refresh_group(group);
+            self.review_group(group);
+        }
+        if !due.is_empty() {
+            self.review_readers();
+        }
+        !due.is_empty()
+    }
+
+    /// The volumes of its members may have been made or moved since it was noted.
+    fn refresh_group(&mut self, group: &PathId) {
+        let members = self.affinities.groups.get(group).into_iter().flat_map(|it| it.iter());
+        let neighbours = members.map(|it| it.known.clone()).collect();
+        self.note_group(group, neighbours);
+    }
+
+    /// Requests the volumes that need no offer, and gives each member its machine.
+    fn review_group(&mut self, group: &PathId) {
+        let members = self.affinities.members(group);
+        for together in colocated(&members) {
+            let writers = || together.iter().filter(|it| !it.written.is_empty());
+            // What one writer gets can decide for an earlier one.
+            for writer in writers().chain(writers()) {
+                if let Some(site) = self.evident_site(writer, &together) {
+                    self.claim_paths(writer, &site);
+                }
+            }
+            for member in &together {
+                let (spec, affinity) = (member.spec(), self.affinity_in(member, &together));
+                let host = affinity.as_ref().and_then(Affinity::host);
+                let used =
+                    host.into_iter().flat_map(|it| self.inventory.host_volumes.used_by(spec, it));
+                let mounts = used.map(|it| Mount {
+                    name: it.name.name().to_owned(),
+                    app: None,
+                    demand: None,
+                    tree: None,
+                });
+                self.set_host_paths(spec.id(), mounts.collect());
+                self.set_affinity(spec.id(), affinity, !member.known.is_job);
+            }
+        }
+    }
+
+    /// Reviews the groups that may read the paths of others.
+    fn review_readers(&mut self) {
+        let reads = |it: &Service| it.written.is_empty() && !it.mounted.is_empty();
+        let groups = self.affinities.groups.iter().filter(|(_, all)| all.iter().any(reads));
+        for group in Vec::from_iter(groups.map(|(it, _)| it.clone())) {
+            self.review_group(&group);
+        }
+    }
+
+    /// Where `writer` belongs, as far as the volumes and the instances of its co-location group say so.
+    fn evident_site(&self, writer: &Service, together: &[&Service]) -> Option<Site> {
+        let spec = writer.spec();
+        if let Some(anchor) = self.inventory.anchor_of(spec) {
+            return Some(anchor.site());
+        }
+        // A project that takes on the present behaviour has its data where its instances are.
+        let has_written = |it: &&Service| {
+            let (site, running) = it.known.seat.as_ref()?;
+            meet(&running.spec.machine_paths(), &it.written).then(|| site.clone())
+        };
+        let anchors = together.iter().filter_map(|it| self.inventory.anchor_of(it.spec()));
+        let mut all = has_written(&writer).into_iter().chain(anchors.map(|it| it.site()));
+        all.find(|it| {
+            it.suits(spec) && writer.volume.as_ref().is_none_or(|own| own.host == it.host)
+        })
+    }
+
+    fn affinity_in(&self, member: &Service, together: &[&Service]) -> Option<Affinity> {
+        let tied = |volume: &Arc<HostVolume>| Affinity::Paths(Arc::clone(&volume.host));
+        let own = self.inventory.anchor_of(member.spec()).map(tied);
+        if own.is_some() || !member.written.is_empty() {
+            return own.or(Some(Affinity::Undecided));
+        } else if member.spec().is_on_every_agent() {
+            return None;
+        }
+        let mates = || together.iter().filter(|it| it.namespace == member.namespace);
+        let is_followed = |writer: &&&Service| mates().any(|it| it.follows(writer));
+        let leaders = || mates().chain(together.iter().filter(is_followed));
+        let is_live = |app: &AppId| {
+            let group = app.parent().and_then(|it| self.affinities.groups.get(&it));
+            group.is_some_and(|it| {
+                it.iter().any(|it| it.spec().id() == app && !it.written.is_empty())
+            })
+        };
+        let foreign = mates().flat_map(|it| self.inventory.foreign_volumes(it));
+        let foreign = foreign.filter(|it| it.folder.writers.iter().any(is_live));
+        let mut anchors =
+            leaders().filter_map(|it| self.inventory.anchor_of(it.spec())).chain(foreign);
+        // None of these is on a path that it shares within its group, so its named volumes count for more.
+        let volume = mates().find_map(|it| it.volume.as_ref());
+        let is_possible = |it: &&Arc<HostVolume>| {
+            it.suits(member.spec()) && volume.is_none_or(|own| own.host == it.host)
+        };
+        let is_open =
+            |it: &&Service| !it.written.is_empty() && self.inventory.anchor_of(it.spec()).is_none();
+        let beside = volume.filter(|_| member.volume.is_none());
+        (anchors.find(is_possible).map(tied))
+            .or_else(|| (volume.is_none() && leaders().any(is_open)).then_some(Affinity::Undecided))
+            .or_else(|| beside.map(|it| Affinity::Beside(Arc::clone(&it.host))))
+    }
+
+    fn choose_site(
+        &mut self,
+        writer: &Service,
+        together: &[&Service],
+        offers: &[Offer],
+        usable: &[Site],
+    ) -> Option<Site> {
+        let (spec, site) = (writer.spec(), |it: &Offer| Site {
+            host: Arc::clone(&it.host),
+            attributes: Arc::clone(&it.attributes),
+        });
+        let mut open =
+            Vec::from_iter(offers.iter().filter(|it| !self.avoids(it) && site(it).suits(spec)));
+        let volumes = [&writer].into_iter().chain(together).filter_map(|it| it.volume.clone());
+        let foreign = together.iter().flat_map(|it| self.inventory.foreign_volumes(it));
+        let foreign = foreign.filter(|it| usable.iter().any(|own| own.host == it.host));
+        if let Some(anchor) = volumes.chain(foreign.map(|it| it.site())).find(|it| it.suits(spec)) {
+            return open.into_iter().find(|it| it.host == anchor.host).map(site);
+        }
+        // Whoever has put contradicting constraints on two services means each to have a folder of its own.
+        let mut fitting = vec![writer];
+        for &other in together.iter().filter(|it| it.spec().id() != spec.id()) {
+            let mut own = usable.iter().filter(|it| it.suits(other.spec())).peekable();
+            if own.peek().is_none() || own.any(|at| fitting.iter().all(|it| at.suits(it.spec()))) {
+                fitting.push(other);
+            }
+        }
+        open.retain(|offer| fitting.iter().all(|it| site(offer).suits(it.spec())));
+        open.sort_by_cached_key(|it| std::cmp::Reverse(it.resources.unreserved().mem()));
+        let since = *self.affinities.searches.entry(spec.id().clone()).or_insert(self.now);
+        if let Some(roomy) = open.iter().copied().find(|it| self.holds(&fitting, it)) {
+            return Some(site(roomy));
+        } else if self.now < since + ROOMY {
+            self.timers.arm(since + ROOMY, Timer::Colocation);
+            return None;
+        }
+        open.into_iter().find(|it| self.holds(&[writer], it)).map(site)
+    }
+
+    /// Whether the instances of `members`, and the volumes that they have yet to get, fit into `offer`.
+    fn holds(&mut self, members: &[&Service], offer: &Offer) -> bool {
+        if members.iter().any(|it| self.withholds(it.spec().id(), &offer.agent)) {
+            return false;
+        }
+        let owners =
+            BTreeSet::from_iter(members.iter().flat_map(|it| self.inventory.named_in(it.spec())));
+        let paths = BTreeSet::from_iter(members.iter().flat_map(|it| &it.written));
+        let of_path = Persistent { size: SIZE, disk: Disk::Root, constraints: Vec::new() };
+        let demands = owners.iter().filter_map(|it| self.inventory.demand(it.path()?));
+        let demands = demands.chain(std::iter::repeat_n(of_path, paths.len()));
+        let Ok(mut left) = without_disks(offer, &Vec::from_iter(demands)) else { return false };
+        for Service { known: Neighbour { definition, is_job, seat }, .. } in members {
+            let is_there = seat.as_ref().is_some_and(|(it, _)| it.host == offer.host);
+            let count = if *is_job { 1 } else { definition.spec.instances() };
+            for _ in u32::from(is_there)..count {
+                let alone = Spread::new(definition);
+                match matching::place(definition, offer, &left, &alone, &mut self.entropy) {
+                    Ok(placement) => left = placement.left,
+                    Err(_) => return false,
+                }
+            }
+        }
+        true
+    }
+
+    fn set_host_paths(&mut self, id: &AppId, host_paths: Vec<Mount>) {
+        if host_paths.is_empty() {
+            self.affinities.host_paths.remove(id);
+        } else {
+            self.affinities.host_paths.insert(id.clone(), host_paths.clone());
+        }
+        let known = self.inventory.users.get(id).filter(|it| it.host_paths != host_paths);
+        if let Some(old) = known.cloned() {
+            self.change_user(id, &old, User { host_paths, ..User::clone(&old) });
+        }
+    }
+
+    fn set_affinity(&mut self, id: &AppId, affinity: Option<Affinity>, is_app: bool) {
+        if self.inventory.affinity_of(id) == affinity.as_ref() {
+            return;
+        }
+        match affinity {
+            Some(affinity) => self.inventory.affinities.insert(id.clone(), affinity),
+            None => self.inventory.affinities.remove(id),
+        };
+        self.affinities.searches.remove(id);
+        self.effects.push(Effect::WantOffers);
+        self.effects.extend(is_app.then(|| Effect::Changed(id.clone())));
+    }
+}

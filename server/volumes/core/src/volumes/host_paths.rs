@@ -1,0 +1,260 @@
+//! Makes the volumes whose folders are paths of machines, lets go of them, and limits what may be done with them.
+//!
+//! **Invariant:** nothing here deletes a file of a machine. Such a volume is copied, moved or restored only when a request
+//! names it or another of its kind.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use model::copying::{HostPath, Job, Order};
+use model::{AppId, InstanceId, PathId, Role, VolumeId, VolumePath};
+use wire::volumes::Reason;
+
+use crate::affinity::Service;
+use crate::colocation::colocated;
+use crate::host_paths::SIZE;
+use crate::{
+    CopyChange, CopyRefusal, HostFolder, HostVolume, NewVolume, ROLE, Refusal, Site, VolumeChange,
+    VolumeRefusal, VolumeSet, Volumes,
+};
+
+/// Keeps a record small. Further writers find the volume by its path.
+const MAX_WRITERS: usize = 200;
+
+impl Volumes {
+    /// Runs after each change of the sets of a name, or of the request for it.
+    pub(super) fn index_host_volume(&mut self, name: &VolumePath) {
+        let recorded = self.inventory.recorded_host_volume(name);
+        if self.inventory.host_volumes.set(name, recorded) {
+            self.affinities.touch(name.group());
+        }
+    }
+
+    /// Sees to it that all that `writer` writes to on `site` is in a volume. Returns whether it has requested any.
+    pub(super) fn claim_paths(&mut self, writer: &Service, site: &Site) -> bool {
+        let (spec, mut has_requested) = (writer.spec(), false);
+        let Some(group) = spec.id().parent() else { return false };
+        for path in &writer.written {
+            match self.inventory.host_volumes.of_writer(spec, path, &site.host).cloned() {
+                None => has_requested |= self.request_host_volume(spec.id(), site, path.clone()),
+                // One-off jobs come and go, and would each leave their name.
+                Some(volume) if writer.known.is_job || volume.host != site.host => {}
+                Some(volume) => self.note_writer(&volume, spec.id(), true),
+            }
+            // Once its constraints are gone again, the service must stay with its newer data.
+            let all = self.inventory.host_volumes.overlapping(&group, path).into_iter();
+            let left = all.filter(|it| it.folder.writers.contains(spec.id()) && !it.suits(spec));
+            for volume in Vec::from_iter(left.cloned()) {
+                self.note_writer(&volume, spec.id(), false);
+            }
+        }
+        has_requested
+    }
+
+    /// Keeps `id` on the machine on which it has been found to have data at `path`, unless its group has that already.
+    pub fn bind(&mut self, id: &AppId, site: &Site, path: PathBuf) {
+        let known = id.parent().map(|it| self.inventory.host_volumes.overlapping(&it, &path));
+        if !known
+            .unwrap_or_default()
+            .iter()
+            .any(|it| it.host == site.host || it.folder.writers.contains(id))
+        {
+            self.request_host_volume(id, site, path);
+        }
+    }
+
+    fn request_host_volume(&mut self, writer: &AppId, site: &Site, path: PathBuf) -> bool {
+        let group = writer.parent().unwrap_or_else(PathId::root);
+        // A name stays with its path, and so do its line and its protection.
+        let is_free = |name: &VolumePath| {
+            let is_same =
+                |set: &Arc<VolumeSet>| set.folder.as_ref().is_none_or(|it| it.path == path);
+            !self.inventory.has_name(name) && self.inventory.of(name).all(is_same)
+        };
+        let Some(name) = VolumePath::for_host_path(&group, &path).find(is_free) else {
+            return false;
+        };
+        tracing::info!("{writer} stays on {}, because it writes to {}", site.host, path.display());
+        let writers = BTreeSet::from([writer.clone()]);
+        let folder = HostFolder { path, attributes: Arc::clone(&site.attributes), writers };
+        self.store_request(&name, Some(request(&site.host, folder)));
+        true
+    }
+
+    fn note_writer(&mut self, volume: &HostVolume, id: &AppId, writes: bool) {
+        let known = &volume.folder.writers;
+        if known.contains(id) == writes || (writes && known.len() >= MAX_WRITERS) {
+            return;
+        }
+        let folder =
+            HostFolder { writers: known ^ &BTreeSet::from([id.clone()]), ..volume.folder.clone() };
+        match self.inventory.held_by(&volume.name) {
+            Some(set) => self.store(VolumeSet { folder: Some(folder), ..VolumeSet::clone(set) }),
+            None => self.store_request(&volume.name, Some(request(&volume.host, folder))),
+        }
+    }
+
+    /// Whether `user` may start on `agent`, as far as the volumes of its paths say.
+    pub fn has_paths_on(&self, user: &AppId, agent: &model::AgentId) -> bool {
+        self.affinities.host_paths_of(user).iter().all(|mount| {
+            let set = mount.path(user).and_then(|it| self.inventory.held_by(&it));
+            set.is_some_and(|it| it.agent == *agent && it.is_mountable() && self.is_ready(it))
+        })
+    }
+
+    /// Lets go of the paths of the services within `id`, and of those that share them. They begin anew on `to`. Without
+    /// that they go anywhere, but only from a machine that is not `usable`.
+    ///
+    /// # Errors
+    /// If `to` is not usable, or there is no such path.
+    pub fn release(
+        &mut self,
+        id: &PathId,
+        to: Option<&str>,
+        usable: &[Site],
+    ) -> Result<(), VolumeRefusal> {
+        let find = |host: &str| usable.iter().find(|it| &*it.host == host);
+        let to = to.map(|it| find(it).ok_or_else(|| VolumeRefusal::NoMachine(it.to_owned())));
+        let (to, mut all) = (to.transpose()?, self.host_volumes_of(id));
+        let first = all.first().ok_or_else(|| VolumeRefusal::NotTied(id.clone()))?;
+        let in_use = VolumeRefusal::MachineInUse(id.clone(), first.host.to_string());
+        // A machine that was installed anew has the old name, and not the volume.
+        let works = |volume: &HostVolume| {
+            let set = self.inventory.held_by(&volume.name);
+            find(&volume.host).is_some() && !set.is_some_and(|it| self.is_unusable(it))
+        };
+        all.retain(|it| !works(it) || to.is_some_and(|to| to.host != it.host));
+        if all.is_empty() && to.is_none() {
+            return Err(in_use);
+        }
+        all.iter().for_each(|it| self.let_go(it, to));
+        self.review_due_groups();
+        Ok(())
+    }
+
+    fn is_unusable(&self, set: &VolumeSet) -> bool {
+        self.is_out_of_reach(set) || set.disk.fault.is_some()
+    }
+
+    fn let_go(&mut self, volume: &HostVolume, to: Option<&Site>) {
+        tracing::info!("letting go of {} on {}", volume.folder.path.display(), volume.host);
+        let folder = |site: &Site| HostFolder {
+            attributes: Arc::clone(&site.attributes),
+            ..volume.folder.clone()
+        };
+        self.store_request(&volume.name, to.map(|site| request(&site.host, folder(site))));
+        if let Some(set) = self.inventory.held_by(&volume.name).cloned() {
+            self.abandon(&set, None);
+            self.set(&set.label).iter().for_each(|it| self.keep(it, Reason::Replaced));
+        }
+    }
+
+    /// Those within `id`, or those of the service `id` and of the services that have to be on its machine.
+    fn host_volumes_of(&self, id: &PathId) -> Vec<Arc<HostVolume>> {
+        let members = id.parent().map(|it| self.affinities.members(&it)).unwrap_or_default();
+        let groups = colocated(&members);
+        let own = groups.iter().find(|all| all.iter().any(|it| it.spec().id() == id));
+        let others = own.into_iter().flatten().map(|it| it.spec().id());
+        let beside =
+            others.filter(|it| self.inventory.tied_host(it) == self.inventory.tied_host(id));
+        let used = beside.flat_map(|user| {
+            self.affinities.host_paths_of(user).into_iter().filter_map(|it| it.path(user))
+        });
+        let used = BTreeSet::from_iter(used);
+        let is_meant = |it: &&Arc<HostVolume>| {
+            it.name.group().is_within(id)
+                || it.folder.writers.contains(id)
+                || used.contains(&it.name)
+        };
+        self.inventory.host_volumes.all().filter(is_meant).cloned().collect()
+    }
+
+    /// Refuses what cannot be done with a path of a machine.
+    pub(super) fn check_host_change(
+        &self,
+        name: &VolumePath,
+        change: &VolumeChange,
+    ) -> Result<(), Refusal> {
+        let Some(HostVolume { folder, .. }) = self.inventory.host_volume(name).map(|it| &**it)
+        else {
+            return Ok(());
+        };
+        let refuse = |why| Err(VolumeRefusal::HostPath(name.clone(), why).into());
+        match change {
+            VolumeChange::Create(_) => refuse("it has no size"),
+            VolumeChange::Wipe => refuse(
+                "Ekiden deletes none of its files; remove them there, or go on without that machine with `ekiden app release`",
+            ),
+            VolumeChange::Protect(it) if it.move_on_drain || it.restore_on_loss => refuse(
+                "only an operator moves or restores it; leave out `move_on_drain` and `restore_on_loss`",
+            ),
+            VolumeChange::Protect(it) if !it.manual_only => check_files(folder),
+            VolumeChange::Copy(
+                CopyChange::Snapshot { .. }
+                | CopyChange::Renew { .. }
+                | CopyChange::Import(_)
+                | CopyChange::Export(_),
+            ) => check_files(folder),
+            VolumeChange::Protect(_)
+            | VolumeChange::Copy(_)
+            | VolumeChange::Give { .. }
+            | VolumeChange::Accept
+            | VolumeChange::Delete => Ok(()),
+        }
+    }
+
+    /// Where the volumes of a job for the set `label` have their files, as far as those are paths of the machine.
+    pub(super) fn host_paths_for(
+        &self,
+        label: &InstanceId,
+        job: &Job,
+    ) -> BTreeMap<VolumeId, HostPath> {
+        let Some(set) = self.set(label).filter(|_| job.order.opens_volumes()) else {
+            return BTreeMap::new();
+        };
+        let with = if let Order::Take { with, .. } = &job.order { &with[..] } else { &[] };
+        let is_joint = job.volumes.len() + with.len() > set.volumes.len();
+        let mut all = if is_joint { self.inventory.neighbours(&set) } else { Vec::new() };
+        let transfer = set.copies.transfer.as_ref();
+        all.extend(transfer.and_then(|it| self.set(&it.target.as_ref()?.0)));
+        all.push(Arc::clone(&set));
+        let companions = Vec::from_iter(
+            transfer
+                .into_iter()
+                .flat_map(|it| &it.convoy)
+                .filter_map(|it| self.by_label.get(it)?.folder.as_ref()),
+        );
+        let host_path = |set: &Arc<VolumeSet>| {
+            let path = &set.folder.as_ref().filter(|it| it.holds_data())?.path;
+            let id = &set
+                .volumes
+                .first()
+                .filter(|it| job.volumes.contains(&it.id) || with.contains(&it.id))?
+                .id;
+            let nested = companions
+                .iter()
+                .map(|it| &it.path)
+                .filter(|it| *it != path && it.starts_with(path));
+            Some((id.clone(), HostPath { path: path.clone(), nested: nested.cloned().collect() }))
+        };
+        all.iter().filter_map(host_path).collect()
+    }
+}
+
+fn request(host: &str, folder: HostFolder) -> NewVolume {
+    NewVolume {
+        folder: Some(folder),
+        ..NewVolume::new(SIZE, Some(host.to_owned()), Role::from(ROLE))
+    }
+}
+
+fn check_files(folder: &HostFolder) -> Result<(), Refusal> {
+    if folder.is_of_engine() {
+        Err(CopyRefusal::OfEngine.into())
+    } else if folder.holds_data() {
+        Ok(())
+    } else {
+        Err(CopyRefusal::NoData(folder.path.clone()).into())
+    }
+}
