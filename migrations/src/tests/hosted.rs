@@ -62,7 +62,7 @@ fn the_records_of_volumes_load() {
             "known_parts: None",
             r#"known_parts: Some(["part"])"#,
             "/g/db",
-            "era: 3",
+            "generation: 3",
         ],
     );
 }

@@ -226,7 +226,7 @@ impl Marathon {
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
             Command::Resume => {
                 self.with_volumes(Volumes::resume);
-                if self.volumes.is_hearing() {
+                if self.volumes.is_resyncing() {
                     self.skip_unknown_runs();
                 }
             }
@@ -241,7 +241,7 @@ impl Marathon {
         self.fire_timers();
         self.settle();
         self.ask_for_offers();
-        self.with_volumes(Volumes::talk);
+        self.with_volumes(Volumes::send_requests);
         self.update_queue();
         self.update_arriving();
         self.set_alarm();
@@ -266,7 +266,7 @@ impl Marathon {
         loop {
             if let Some(app) = self.pending.next_touched() {
                 self.review(&app);
-            } else if self.with_volumes(Volumes::tend_next) {
+            } else if self.with_volumes(Volumes::reconcile_next) {
                 // Its step may have touched an app, which comes first.
             } else if let Some(deployment) = self.rollouts.next_due() {
                 self.advance(&deployment);

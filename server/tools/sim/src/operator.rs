@@ -136,9 +136,9 @@ impl Operator {
         };
         for set in state.volumes.all() {
             self.world.trace.note(self.world.now, || {
-                let VolumeSet { owner, volumes, host, descent, disk, .. } = &**set;
+                let VolumeSet { owner, volumes, host, lineage, disk, .. } = &**set;
                 format!(
-                    "set: {owner} {} {host} {:?} {descent:?} {disk:?}",
+                    "set: {owner} {} {host} {:?} {lineage:?} {disk:?}",
                     volumes[0].id,
                     state.volumes.state_of(set)
                 )

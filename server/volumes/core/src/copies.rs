@@ -59,7 +59,7 @@ pub struct Series {
     /// The snapshot from which the present data descends.
     pub base: Option<i64>,
     /// The snapshot that is under way.
-    pub wanted: Option<Wish>,
+    pub wanted: Option<SnapshotRequest>,
     /// The id of the last one that was wanted.
     pub last_id: i64,
     /// How many have been thinned out of `taken`, but not out of the repositories.
@@ -70,7 +70,7 @@ pub struct Series {
     /// The run of the instance that had ended before the newest snapshot began.
     pub complete_up_to: Option<u64>,
     /// The snapshot that comes next, whatever the schedule says.
-    pub queued: Option<Wish>,
+    pub queued: Option<SnapshotRequest>,
     /// The places that may have snapshots which `taken` lacks.
     pub unlisted: Vec<Place>,
     /// Whether those places have not even been tried.
@@ -108,7 +108,7 @@ impl Series {
 
     /// Whether the last snapshot that was wanted has arrived nowhere.
     pub(crate) fn has_failed(&self) -> bool {
-        self.taken.last().is_none_or(|it| it.wish.id != self.last_id)
+        self.taken.last().is_none_or(|it| it.request.id != self.last_id)
     }
 
     /// The holders that have a copy of `taken`.
@@ -164,7 +164,7 @@ pub(crate) struct Discard {
 
 /// A snapshot that has been asked for.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wish {
+pub struct SnapshotRequest {
     /// The time of that, in milliseconds.
     pub id: i64,
     pub is_manual: bool,
@@ -182,7 +182,8 @@ pub struct Wish {
 /// A snapshot that exists.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Taken {
-    pub wish: Wish,
+    #[serde(rename = "wish")]
+    pub request: SnapshotRequest,
     pub added_bytes: u64,
     pub pause_ms: u64,
     /// Where it is, with one part for each volume, in the order of their names.
@@ -221,8 +222,8 @@ pub struct Transfer {
     #[serde(rename = "app")]
     pub owner: Owner,
     /// The labels of all sets that are transferred together; empty if this one goes alone.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub convoy: Vec<InstanceId>,
+    #[serde(default, rename = "convoy", skip_serializing_if = "Vec::is_empty")]
+    pub group: Vec<InstanceId>,
     /// The agent that has been asked for.
     pub host: Option<String>,
     /// The label of the new set, and its agent's name.
@@ -262,7 +263,7 @@ pub enum Phase {
     SendRest,
     /// The new agent fills the new volumes.
     Fill,
-    /// All is done, and the rest of the convoy is awaited.
+    /// All is done, and the rest of the transfer group is awaited.
     Ready,
 }
 
@@ -343,7 +344,7 @@ impl Copies {
     /// The same with its series.
     pub(crate) fn find(&self, id: Option<i64>) -> Option<(&Series, &Taken)> {
         self.all_series().find_map(|series| {
-            let base = series.taken.iter().find(|it| Some(it.wish.id) == id.or(series.base));
+            let base = series.taken.iter().find(|it| Some(it.request.id) == id.or(series.base));
             Some((series, base.or(series.taken.last().filter(|_| id.is_none()))?))
         })
     }

@@ -1,4 +1,4 @@
-//! What is stored about the descent of a set and about its disk, and the description that the disk has in return.
+//! What is stored about the lineage of a set and about its disk, and the description that the disk has in return.
 //!
 //! All of this is stored as JSON, so the names of the fields are a format.
 
@@ -15,7 +15,7 @@ use crate::{HostFolder, Lifecycle, Owner, VolumeSet};
 /// The sets that have taken each other's place, by a move, a restore or a gift, are one line. The highest generation of a
 /// line is the one to run on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Descent {
+pub struct Lineage {
     /// The name of the line, unless that is the set's own label.
     pub line: Option<InstanceId>,
     pub generation: Stamp,
@@ -26,7 +26,7 @@ pub struct Descent {
     pub former_owners: BTreeSet<Owner>,
 }
 
-impl Descent {
+impl Lineage {
     pub(crate) fn note_rename(&mut self, from: &Owner, to: &Owner) {
         self.former_owners.remove(to);
         self.former_owners.insert(from.clone());
@@ -42,12 +42,14 @@ pub struct Disk {
     /// The newest revision that the disk is known to have had.
     pub written: Stamp,
     /// Whether the disk may know more than the record.
-    pub is_unheard: bool,
+    #[serde(rename = "is_unheard")]
+    pub is_unverified: bool,
     /// Whether a newer set of its line may be on an agent that has not answered since the masters were restored.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub awaits_agents: bool,
     pub fault: Option<Fault>,
-    pub dissent: Option<Dissent>,
+    #[serde(rename = "dissent")]
+    pub conflict: Option<Conflict>,
     /// Another agent that has these volumes too, with its host name.
     pub twin: Option<(AgentId, Arc<str>)>,
 }
@@ -63,7 +65,7 @@ pub enum Fault {
 
 /// Where the disks contradict the record, and nothing could be done about that yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Dissent {
+pub enum Conflict {
     /// The set is held, but had been given up for this reason. It stays held, so that its app does not start empty.
     Superseded(Reason),
     /// The set is kept, but had belonged to its app.
@@ -73,7 +75,7 @@ pub enum Dissent {
 impl Disk {
     /// Whether the disk's description is evidence, which only a person's decision may overwrite.
     pub(crate) const fn is_frozen(&self) -> bool {
-        self.is_unheard || self.dissent.is_some()
+        self.is_unverified || self.conflict.is_some()
     }
 }
 
@@ -90,7 +92,8 @@ pub(crate) struct Description {
     pub(crate) created_at: Timestamp,
     /// The number of the latest run. It makes a copy of the disk that has missed a run recognisable.
     pub(crate) incarnation: u64,
-    pub(crate) descent: Descent,
+    #[serde(rename = "descent")]
+    pub(crate) lineage: Lineage,
     /// Why the set no longer belongs to its app.
     pub(crate) given_up: Option<Reason>,
     /// The name of its repositories.
@@ -103,7 +106,7 @@ pub(crate) struct Description {
 impl VolumeSet {
     /// The name of its line.
     pub fn line(&self) -> &InstanceId {
-        self.descent.line.as_ref().unwrap_or(&self.label)
+        self.lineage.line.as_ref().unwrap_or(&self.label)
     }
 
     /// Why the set is kept.
@@ -114,12 +117,12 @@ impl VolumeSet {
     /// Why nothing may start on the set, or be copied from it.
     pub fn doubt(&self) -> Option<Doubt> {
         let is_unlisted = self.copies.series.as_ref().is_some_and(|it| it.awaits_listing);
-        match (self.disk.dissent, self.disk.fault) {
+        match (self.disk.conflict, self.disk.fault) {
             (_, Some(Fault::Missing)) => Some(Doubt::Missing),
-            _ if self.disk.is_unheard || is_unlisted => Some(Doubt::Unheard),
-            (Some(Dissent::Superseded(_)), _) => Some(Doubt::Superseded),
+            _ if self.disk.is_unverified || is_unlisted => Some(Doubt::Unheard),
+            (Some(Conflict::Superseded(_)), _) => Some(Doubt::Superseded),
             (_, Some(Fault::Outdated)) => Some(Doubt::Outdated),
-            (Some(Dissent::Claimed) | None, None) => {
+            (Some(Conflict::Claimed) | None, None) => {
                 (self.disk.awaits_agents && self.is_held()).then_some(Doubt::Unheard)
             }
         }

@@ -24,6 +24,6 @@ pub enum Effect {
     Decommission(InstanceId),
     /// The data of the set with this label is no longer leaving its agent.
     MoveEnded(InstanceId),
-    /// The agents have been heard after a restore of the masters, so tasks without a record may be stopped now.
-    Heard,
+    /// The agents have reported their disks after a restore of the masters, so tasks without a record may be stopped now.
+    Resynced,
 }

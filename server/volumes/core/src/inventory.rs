@@ -119,7 +119,7 @@ impl Inventory {
             |it: &VolumeSet| self.attachments.get(&it.instance).is_some_and(|it| it.is_wanted);
         let held = self.of(owner.into()).filter(|it| it.is_held());
         held.min_by_key(|it| {
-            (Reverse(it.owner.path().map(|_| it.descent.generation)), !is_wanted(it), it.order())
+            (Reverse(it.owner.path().map(|_| it.lineage.generation)), !is_wanted(it), it.order())
         })
     }
 

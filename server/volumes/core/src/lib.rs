@@ -8,7 +8,7 @@
 //! | own volume | a named volume whose user is one instance of an app, by its number |
 //! | attachment | the instance or the users that have a set mounted, or wait to |
 //! | snapshot | the content of a set at one moment, in a restic repository |
-//! | transfer | a move, a restore or an import; it fills a new set. Those of linked volumes form a *convoy* |
+//! | transfer | a move, a restore or an import; it fills a new set. Those of linked volumes form a *transfer group* |
 //! | host volume | a named volume whose folder is a path of its machine; its users are the services that mount that path |
 //! | line | the sets that have taken each other's place; each has a higher *generation* than the one before |
 //!
@@ -29,6 +29,7 @@ mod inventory;
 pub mod left_behind;
 mod own;
 mod owner;
+mod parts;
 mod records;
 mod request;
 mod reservation;
@@ -39,7 +40,7 @@ mod volumes;
 
 pub use affinity::{Affinity, Neighbour, Site};
 pub use attachment::{Attachment, Presence};
-pub use disk::{Descent, Disk, Dissent, Fault};
+pub use disk::{Conflict, Disk, Fault, Lineage};
 pub use effect::Effect;
 pub use host_paths::{HostFolder, HostVolume};
 pub use inventory::{Export, Inventory};

@@ -18,8 +18,9 @@ use crate::{NewVolume, Owner, VolumeSet};
 pub const PREFIX: &str = "/marathon/volumes";
 
 #[derive(Serialize, Deserialize)]
-struct Era {
-    era: u64,
+struct Resync {
+    #[serde(rename = "era")]
+    generation: u64,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     awaited: BTreeMap<AgentId, Arc<str>>,
 }
@@ -33,8 +34,8 @@ pub(crate) enum Path {
     Request(VolumePath),
     Alias(AppId),
     DefaultProtection,
-    /// The era in which the agents have last been heard.
-    Era,
+    /// How far the disks have been checked since a restore of the masters.
+    Resync,
     Discard(AgentId, String),
 }
 
@@ -49,7 +50,7 @@ impl Path {
             ["requests", path] => Self::Request(decode(path)?),
             ["aliases", id] => Self::Alias(app(id)?),
             ["default-protection"] => Self::DefaultProtection,
-            ["era"] => Self::Era,
+            ["era"] => Self::Resync,
             ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
             _ => return None,
         })
@@ -77,7 +78,7 @@ impl fmt::Display for Path {
             Self::Request(path) => write!(f, "{PREFIX}/requests/{}", encode(path)),
             Self::Alias(app) => write!(f, "{PREFIX}/aliases/{}", app.safe_path()),
             Self::DefaultProtection => write!(f, "{PREFIX}/default-protection"),
-            Self::Era => write!(f, "{PREFIX}/era"),
+            Self::Resync => write!(f, "{PREFIX}/era"),
             Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
         }
     }
@@ -114,8 +115,8 @@ pub(crate) fn put_default_protection(protection: &Protection) -> RecordWrite {
     Path::DefaultProtection.put(protection)
 }
 
-pub(crate) fn put_era(era: u64, awaited: &BTreeMap<AgentId, Arc<str>>) -> RecordWrite {
-    Path::Era.put(&Era { era, awaited: awaited.clone() })
+pub(crate) fn put_resync(generation: u64, awaited: &BTreeMap<AgentId, Arc<str>>) -> RecordWrite {
+    Path::Resync.put(&Resync { generation, awaited: awaited.clone() })
 }
 
 pub(crate) fn put_discard(agent: &AgentId, repository: &str, discard: &Discard) -> RecordWrite {
@@ -130,7 +131,7 @@ pub struct Records {
     pub(crate) requested: OrdMap<VolumePath, NewVolume>,
     pub(crate) aliases: OrdSet<AppId>,
     pub(crate) default_protection: Protection,
-    pub(crate) era: u64,
+    pub(crate) generation: u64,
     /// The agents of a restored backup that have not answered, with their host names.
     pub(crate) awaited: BTreeMap<AgentId, Arc<str>>,
     pub(crate) discards: Vec<(AgentId, String, Discard)>,
@@ -175,7 +176,9 @@ impl Records {
                 self.discards.push((agent, name, from_record(value)?));
             }
             Some(Path::DefaultProtection) => self.default_protection = from_record(value)?,
-            Some(Path::Era) => Era { era: self.era, awaited: self.awaited } = from_record(value)?,
+            Some(Path::Resync) => {
+                Resync { generation: self.generation, awaited: self.awaited } = from_record(value)?
+            }
             None => {}
         }
         Ok(())

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use wire::volumes::Reason;
 
 use crate::copies::Copies;
-use crate::{Descent, Disk, HostFolder, Owner, ROLE};
+use crate::{Disk, HostFolder, Lineage, Owner, ROLE};
 
 /// In the label of a part of a set that has been split, this stands between the label of the whole and a number.
 pub(crate) const PART: char = '~';
@@ -63,8 +63,8 @@ pub struct VolumeSet {
     pub lifecycle: Lifecycle,
     #[serde(default, skip_serializing_if = "Copies::is_empty")]
     pub copies: Arc<Copies>,
-    #[serde(default)]
-    pub descent: Descent,
+    #[serde(default, rename = "descent")]
+    pub lineage: Lineage,
     #[serde(default)]
     pub disk: Disk,
     /// Whether it is kept because it had no writes, and its name has gone on elsewhere without it.
@@ -112,7 +112,7 @@ impl VolumeSet {
             is_confirmed: false,
             lifecycle: Lifecycle::Held,
             copies: Arc::default(),
-            descent: Descent::default(),
+            lineage: Lineage::default(),
             disk: Disk::default(),
             is_given_up: false,
             has_firm_size: true,

@@ -4,7 +4,7 @@ use console_data::Course;
 use marathon_core::forecast::{self, Leaving, Room};
 use model::copying::Place;
 use serde_json::{Value, json};
-use volumes_core::copies::{Copies, Series, Taken, Wish};
+use volumes_core::copies::{Copies, Series, SnapshotRequest, Taken};
 use volumes_core::{Fault, Lifecycle, VolumeSet};
 use wire::volumes::{Activity, Protection, Reason};
 
@@ -52,9 +52,9 @@ fn console_of(core: &Core, state: Snapshot) -> Router {
 /// Ann took a snapshot ten minutes ago.
 fn add_snapshot(copies: &mut Copies, wall: Timestamp) {
     let (id, user) = (wall.as_millis() - 600_000, Some("ann".to_owned()));
-    let wish = Wish { id, is_manual: true, user, ..Wish::default() };
+    let request = SnapshotRequest { id, is_manual: true, user, ..SnapshotRequest::default() };
     let places = vec![(Place::Offsite, Vec::new())];
-    let taken = vec![Taken { wish, added_bytes: 3 << 20, pause_ms: 5, copies: places }];
+    let taken = vec![Taken { request, added_bytes: 3 << 20, pause_ms: 5, copies: places }];
     copies.series = Some(Series { taken, ..Series::default() });
 }
 

@@ -48,7 +48,7 @@ impl Marathon {
         command: impl FnOnce(&mut Content, &dyn Needs) -> T,
     ) -> T {
         self.content.advance(self.clocks());
-        let needs = Definitions { state: &self.state, is_hearing: self.volumes.is_hearing() };
+        let needs = Definitions { state: &self.state, is_hearing: self.volumes.is_resyncing() };
         let answer = command(&mut self.content, &needs);
         let effects = self.content.settle();
         self.state.content = self.content.snapshot().clone();

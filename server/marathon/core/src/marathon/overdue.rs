@@ -46,7 +46,7 @@ impl Marathon {
         if instance.is_resident() {
             // Its volumes may turn up under a new agent id. The next reconciliation leads here again.
             let time = self.settings.reconciliation_interval;
-            self.with_volumes(|it| it.survey_for(time));
+            self.with_volumes(|it| it.scan_offers_for(time));
         }
         self.age_unreachable(instance);
     }

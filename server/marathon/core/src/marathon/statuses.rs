@@ -77,7 +77,7 @@ impl Marathon {
                 let wall = self.wall();
                 self.publish(events::unknown_instance_terminated(&instance, &app, condition, wall));
             }
-        } else if condition != Condition::Unreachable && !self.volumes.is_hearing() {
+        } else if condition != Condition::Unreachable && !self.volumes.is_resyncing() {
             return self.kill_task(update.task.clone(), update.agent.clone());
         }
         self.forget_kill(&update.task);

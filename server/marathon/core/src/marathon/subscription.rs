@@ -134,17 +134,17 @@ impl Marathon {
             return;
         }
         let has_grown = std::mem::take(&mut self.subscription.wants_offers);
-        let is_surveying = self.volumes.is_surveying();
+        let is_scanning = self.volumes.is_scanning_offers();
         let mut needed: Vec<_> = self.launches.busy_roles().cloned().collect();
         needed.extend(
-            (is_surveying || self.volumes.has_talks()).then(|| Role::from(volumes_core::ROLE)),
+            (is_scanning || self.volumes.has_channels()).then(|| Role::from(volumes_core::ROLE)),
         );
-        needed.extend(self.volumes.roles().iter().filter(|_| is_surveying).cloned());
+        needed.extend(self.volumes.roles().iter().filter(|_| is_scanning).cloned());
         needed.iter().for_each(|role| self.join(role));
         for role in Vec::from_iter(self.subscription.roles.keys().cloned()) {
             // New machines are only discovered through offers, so do not suppress offers while rebalancing is enabled.
             let is_resident = volumes_core::is_role(&role);
-            let is_watched = (is_resident && is_surveying)
+            let is_watched = (is_resident && is_scanning)
                 || (self.moves.is_enabled() && (!is_resident || role == self.settings.role));
             self.demand(&role, is_watched || !self.launches.is_idle(&role), has_grown);
         }
@@ -202,7 +202,7 @@ impl Marathon {
         let definitions = self.state.versions.values().flat_map(|all| all.values());
         let resident = definitions.filter(|it| it.spec.is_resident());
         let roles: BTreeSet<_> = resident.map(|it| role_of(&it.spec)).collect();
-        self.with_volumes(|it| it.survey_roles(roles));
+        self.with_volumes(|it| it.scan_roles(roles));
         let delay = if self.subscription.is_reconciled {
             self.settings.reconciliation_interval
         } else {

@@ -23,13 +23,13 @@ impl Series {
         };
         let newest = self.taken.iter().rfind(|it| it.is_at(place) || is_safe_without(it));
         let last = newest.filter(|it| reach == Reach::Older && !is_safe_without(it));
-        let automatic = self.taken.iter().filter(|it| it.is_at(place) && !it.wish.is_manual);
-        automatic.filter(|it| Some(*it) != last).map(|it| it.wish.id).collect()
+        let automatic = self.taken.iter().filter(|it| it.is_at(place) && !it.request.is_manual);
+        automatic.filter(|it| Some(*it) != last).map(|it| it.request.id).collect()
     }
 
     /// Gives up the copies of these snapshots in `place`.
     pub(crate) fn evict(&mut self, place: &Place, ids: &[i64]) {
-        for taken in self.taken.iter_mut().filter(|it| ids.contains(&it.wish.id)) {
+        for taken in self.taken.iter_mut().filter(|it| ids.contains(&it.request.id)) {
             self.unwanted.add(taken.copies.extract_if(.., |(at, _)| at == place).collect());
         }
         self.taken.retain(|it| !it.copies.is_empty());
@@ -41,7 +41,7 @@ mod tests {
     use model::AgentId;
 
     use super::*;
-    use crate::copies::{Duty, Holder, Wish};
+    use crate::copies::{Duty, Holder, SnapshotRequest};
 
     fn place(host: &str) -> Place {
         if host == "offsite" { Place::Offsite } else { Place::Agent(host.to_owned()) }
@@ -58,7 +58,11 @@ mod tests {
         let taken = |(id, words): (i64, &&str)| {
             let hosts = words.split(' ').filter(|it| *it != "manual");
             Taken {
-                wish: Wish { id, is_manual: words.contains("manual"), ..Wish::default() },
+                request: SnapshotRequest {
+                    id,
+                    is_manual: words.contains("manual"),
+                    ..SnapshotRequest::default()
+                },
                 added_bytes: 0,
                 pause_ms: 0,
                 copies: hosts.map(|it| (place(it), vec![format!("{it}-{id}")])).collect(),
@@ -91,7 +95,7 @@ mod tests {
     fn an_evicted_snapshot_stays_listed_only_if_another_place_has_it() {
         let mut series = series(&["full", "full other", "full"]);
         series.evict(&place("full"), &[0, 1]);
-        let left = Vec::from_iter(series.taken.iter().map(|it| (it.wish.id, it.copies.len())));
+        let left = Vec::from_iter(series.taken.iter().map(|it| (it.request.id, it.copies.len())));
         assert_eq!(left, [(1, 1), (2, 1)]);
         assert_eq!(series.unwanted.take(&[place("full")]), ["full-0", "full-1"]);
     }

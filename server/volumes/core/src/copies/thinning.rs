@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use model::copying::Place;
 use serde::{Deserialize, Serialize};
 
-use super::Wish;
+use super::SnapshotRequest;
 
 const NEWEST: usize = 5;
 const MANUAL: usize = 10;
@@ -42,7 +42,9 @@ impl Unwanted {
 }
 
 /// The ids of those that stay.
-pub(crate) fn survivors<'a>(newest_first: impl Iterator<Item = &'a Wish> + Clone) -> BTreeSet<i64> {
+pub(crate) fn survivors<'a>(
+    newest_first: impl Iterator<Item = &'a SnapshotRequest> + Clone,
+) -> BTreeSet<i64> {
     let ids = newest_first.clone().map(|it| it.id);
     let manual = newest_first.filter(|it| it.is_manual).map(|it| it.id).take(MANUAL);
     let mut kept: BTreeSet<_> = ids.clone().take(NEWEST).chain(manual).collect();
@@ -61,7 +63,14 @@ mod tests {
     fn two_months_of_snapshots_thin_out_to_hours_days_and_weeks() {
         let (mut all, step) = (Vec::new(), HOUR_MS / 4);
         for number in 0..56 * 24 * 4 {
-            all.insert(0, Wish { id: number * step, is_manual: number == 3, ..Wish::default() });
+            all.insert(
+                0,
+                SnapshotRequest {
+                    id: number * step,
+                    is_manual: number == 3,
+                    ..SnapshotRequest::default()
+                },
+            );
             let kept = survivors(all.iter());
             all.retain(|it| kept.contains(&it.id));
         }

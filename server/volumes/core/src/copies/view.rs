@@ -86,7 +86,7 @@ impl Inventory {
             return Some(taken);
         }
         let earlier =
-            series.taken.iter().rev().filter(|it| id.is_none() && it.wish.id < taken.wish.id);
+            series.taken.iter().rev().filter(|it| id.is_none() && it.request.id < taken.request.id);
         let shared = id.is_none().then(|| self.shared_before(set, taken)).flatten();
         shared.into_iter().chain([taken]).chain(earlier).find(|it| series.outlasts(it, &set.host))
     }
@@ -95,16 +95,21 @@ impl Inventory {
     /// database would not start on tables that are newer than its log.
     fn shared_before<'a>(&self, set: &'a VolumeSet, latest: &Taken) -> Option<&'a Taken> {
         let protection = self.protection_of(&set.owner);
-        let before =
-            set.copies.series.as_ref()?.taken.iter().rfind(|it| it.wish.id < latest.wish.id)?;
+        let before = set
+            .copies
+            .series
+            .as_ref()?
+            .taken
+            .iter()
+            .rfind(|it| it.request.id < latest.request.id)?;
         // Automatic snapshots are skipped only while nothing changes, so the one before is recent at any age.
         let is_recent = protection.every_seconds.map_or(protection.is_automatic(), |every| {
-            latest.wish.id - before.wish.id <= 2_000 * i64::from(every) + SLACK_MS
+            latest.request.id - before.request.id <= 2_000 * i64::from(every) + SLACK_MS
         });
         let ends_there = |other: &VolumeSet| {
             let newest = other.copies.series.as_ref().and_then(|it| it.taken.last());
             self.protection_of(&other.owner).schedule() == protection.schedule()
-                && newest.is_some_and(|it| it.wish.id == before.wish.id)
+                && newest.is_some_and(|it| it.request.id == before.request.id)
         };
         (is_recent && self.neighbours(set).iter().any(|it| ends_there(it))).then_some(before)
     }
@@ -119,7 +124,7 @@ impl Inventory {
     fn is_overdue(&self, set: &VolumeSet, now: i64) -> bool {
         let every = self.protection_of(&set.owner).every_seconds.filter(|_| set.is_held());
         let Some((series, every)) = set.copies.series.as_ref().zip(every) else { return false };
-        let newest = series.taken.last().map_or(series.since.as_millis(), |it| it.wish.id);
+        let newest = series.taken.last().map_or(series.since.as_millis(), |it| it.request.id);
         // A schedule that is new, or an instance that is back, gets the time for one attempt.
         let has_just_begun = series.wanted.as_ref().is_some_and(|it| now - it.id < SLACK_MS)
             && !set.copies.problems.contains_key(&Activity::Snapshot);
@@ -146,12 +151,12 @@ impl VolumeSet {
     }
 
     fn show(&self, taken: &Taken) -> volumes::Snapshot {
-        let series = self.copies.find(Some(taken.wish.id)).into_iter();
+        let series = self.copies.find(Some(taken.request.id)).into_iter();
         let holders = series.flat_map(|(it, _)| it.holders_of(taken));
         volumes::Snapshot {
-            id: taken.wish.id,
-            is_manual: taken.wish.is_manual,
-            user: taken.wish.user.clone(),
+            id: taken.request.id,
+            is_manual: taken.request.is_manual,
+            user: taken.request.user.clone(),
             added_bytes: taken.added_bytes,
             pause_ms: taken.pause_ms,
             hosts: holders

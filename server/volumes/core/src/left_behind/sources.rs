@@ -114,7 +114,7 @@ impl<'a> Sources<'a> {
             }
             let held = finder.volumes.all().filter(|set| set.is_held());
             let renamed = held.flat_map(|set| {
-                set.descent.former_owners.iter().map(|former| (former, &set.owner))
+                set.lineage.former_owners.iter().map(|former| (former, &set.owner))
             });
             Past { departed, unused: by_path(unused), by_names, renamed: renamed.collect() }
         })

@@ -38,7 +38,7 @@ impl Volumes {
         let claimed = BTreeSet::from_iter(
             slots.iter().filter_map(|(_, slot)| slot.number).chain(held.iter().copied()),
         );
-        let beyond = self.definitions.get(app).map_or(0, |it| it.spec.instances()) + 1;
+        let beyond = self.apps.get(app).map_or(0, |it| it.spec.instances()) + 1;
         for (host, slot) in slots {
             let known = slot.folders.iter().find_map(|(_, uuid)| adopted.get(uuid).copied());
             // The data of one instance must not pass for that of another.

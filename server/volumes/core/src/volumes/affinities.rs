@@ -12,11 +12,11 @@ use matching::offer::Offer;
 use model::{AppId, Instant, PathId};
 use run_spec::{Disk, Mount, Persistent};
 
-use super::Timer;
 use super::creation::without_disks;
 use crate::affinity::{Service, meet};
 use crate::colocation::colocated;
 use crate::host_paths::SIZE;
+use crate::parts::Timer;
 use crate::{Affinity, Effect, HostVolume, Neighbour, Owner, Site, User, Volumes};
 
 /// How long a co-location group looks for a machine on which all of it fits.
@@ -126,7 +126,7 @@ impl Volumes {
         usable: &dyn Fn() -> Vec<Site>,
     ) {
         // The agents may be about to report the volumes of these paths.
-        if self.is_hearing() {
+        if self.is_resyncing() {
             return;
         }
         // An upgrade keeps its old instances until a new volume has been made.
@@ -352,11 +352,11 @@ impl Volumes {
         }
         open.retain(|offer| fitting.iter().all(|it| site(offer).suits(it.spec())));
         open.sort_by_cached_key(|it| std::cmp::Reverse(it.resources.unreserved().mem()));
-        let since = *self.affinities.searches.entry(spec.id().clone()).or_insert(self.now);
+        let since = *self.affinities.searches.entry(spec.id().clone()).or_insert(self.env.now);
         if let Some(roomy) = open.iter().copied().find(|it| self.holds(&fitting, it)) {
             return Some(site(roomy));
-        } else if self.now < since + ROOMY {
-            self.timers.arm(since + ROOMY, Timer::Colocation);
+        } else if self.env.now < since + ROOMY {
+            self.env.timers.arm(since + ROOMY, Timer::Colocation);
             return None;
         }
         open.into_iter().find(|it| self.holds(&[writer], it)).map(site)
@@ -364,7 +364,7 @@ impl Volumes {
 
     /// Whether the instances of `members`, and the volumes that they have yet to get, fit into `offer`.
     fn holds(&mut self, members: &[&Service], offer: &Offer) -> bool {
-        if members.iter().any(|it| self.withholds(it.spec().id(), &offer.agent)) {
+        if members.iter().any(|it| self.agents.withholds(it.spec().id(), &offer.agent)) {
             return false;
         }
         let owners =
@@ -379,7 +379,7 @@ impl Volumes {
             let count = if *is_job { 1 } else { definition.spec.instances() };
             for _ in u32::from(is_there)..count {
                 let alone = Spread::new(definition);
-                match matching::place(definition, offer, &left, &alone, &mut self.entropy) {
+                match matching::place(definition, offer, &left, &alone, &mut self.env.entropy) {
                     Ok(placement) => left = placement.left,
                     Err(_) => return false,
                 }
@@ -409,7 +409,7 @@ impl Volumes {
             None => self.inventory.affinities.remove(id),
         };
         self.affinities.searches.remove(id);
-        self.effects.push(Effect::WantOffers);
-        self.effects.extend(is_app.then(|| Effect::Changed(id.clone())));
+        self.env.effects.push(Effect::WantOffers);
+        self.env.effects.extend(is_app.then(|| Effect::Changed(id.clone())));
     }
 }

@@ -16,12 +16,12 @@ use crate::{Disk, Effect, Owner, VolumeSet, Volumes};
 
 impl Volumes {
     pub(super) fn announce_convertible(&mut self) {
-        let apps = self.definitions.keys().filter(|it| self.is_convertible(it)).cloned();
-        self.effects.extend(Vec::from_iter(apps.map(Effect::Changed)));
+        let apps = self.apps.ids().filter(|it| self.is_convertible(it)).cloned();
+        self.env.effects.extend(Vec::from_iter(apps.map(Effect::Changed)));
     }
 
     pub(super) fn is_convertible(&self, app: &AppId) -> bool {
-        self.definitions.get(app).is_some_and(|it| it.spec.with_named_volumes().is_some())
+        self.apps.get(app).is_some_and(|it| it.spec.with_named_volumes().is_some())
     }
 
     pub(super) fn store_alias(&mut self, app: &AppId) {
@@ -32,7 +32,7 @@ impl Volumes {
 
     /// Gives the volumes of `app` names, if it is from a compose file and nothing is in the way.
     pub(super) fn convert(&mut self, app: &AppId) {
-        let Some(definition) = self.definitions.get(app).filter(|it| it.spec.is_resident()) else {
+        let Some(definition) = self.apps.get(app).filter(|it| it.spec.is_resident()) else {
             return;
         };
         if definition.spec.with_named_volumes().is_none() {
@@ -51,7 +51,7 @@ impl Volumes {
         drop(paths);
         let is_calm = |it: &Arc<VolumeSet>| {
             it.is_confirmed
-                && !it.disk.is_unheard
+                && !it.disk.is_unverified
                 && it.copies.transfer.is_none()
                 && (it.volumes.len() == 1 || !it.copies.is_busy())
         };
@@ -74,7 +74,7 @@ impl Volumes {
         match self.inventory.held_by(path) {
             // Masters from a backup learn from the disks that they have converted the app before.
             Some(named) => own.is_some_and(|it| {
-                it.disk.dissent.is_some() || named.line().as_str().starts_with(it.line().as_str())
+                it.disk.conflict.is_some() || named.line().as_str().starts_with(it.line().as_str())
             }),
             None => !self.inventory.all().any(is_rival),
         }
@@ -84,7 +84,7 @@ impl Volumes {
     pub(super) fn split(&mut self, whole: &VolumeSet) {
         let protection = self.inventory.protection_of(&whole.owner);
         for mut part in parts_of(whole).into_iter().rev() {
-            if part.label != whole.label && self.by_label.contains_key(&part.label) {
+            if part.label != whole.label && self.sets.get(&part.label).is_some() {
                 continue;
             }
             tracing::info!(
@@ -99,16 +99,20 @@ impl Volumes {
             } else if part.is_held() {
                 self.store_protection(&part.owner, protection);
             }
-            if whole.disk.dissent.is_some() {
-                // The disk knows more than the record, and has to be heard again under the new name.
-                part.disk =
-                    Disk { is_unheard: true, revision: Stamp::ZERO, dissent: None, ..part.disk };
+            if whole.disk.conflict.is_some() {
+                // The disk knows more than the record, and has to be read again under the new name.
+                part.disk = Disk {
+                    is_unverified: true,
+                    revision: Stamp::ZERO,
+                    conflict: None,
+                    ..part.disk
+                };
                 self.store_unrevised(part);
             } else {
                 self.store(part);
             }
         }
-        self.survey();
+        self.scan_offers();
     }
 }
 
@@ -127,7 +131,7 @@ fn parts_of(whole: &VolumeSet) -> Vec<VolumeSet> {
             volumes: vec![volume],
             ..whole.clone()
         };
-        part.descent.line = whole.descent.line.as_ref().map(numbered);
+        part.lineage.line = whole.lineage.line.as_ref().map(numbered);
         if whole.volumes.len() > 1 {
             let inherited = whole.copies.series.clone().map(|it| only_part(it, at));
             part.copies = Arc::new(Copies {

@@ -1,9 +1,9 @@
-//! Looks after the copies of sets. [`Volumes::tend`] is a reconciler: it compares a set's record with what
+//! Looks after the copies of sets. [`Volumes::reconcile_set`] is a reconciler: it compares a set's record with what
 //! agents have reported, takes one step, and says which job is wanted now. So a new leader simply goes on.
 
 mod automatic;
+mod channels;
 mod checks;
-mod convoys;
 mod evicting;
 mod holders;
 mod leases;
@@ -12,7 +12,7 @@ mod placing;
 mod requests;
 mod snapshots;
 mod streams;
-mod talks;
+mod transfer_groups;
 mod transfers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ use model::{AgentId, AppId, InstanceId, Instant};
 use wire::volumes::{Activity, Reason};
 
 use crate::copies::{Copies, Lease, Observation, Purpose};
-use crate::volumes::Timer;
+use crate::parts::Timer;
 use crate::{Attachment, Effect, Owner, VolumeSet, Volumes};
 
 /// A job fails once its agent has been silent for so long.
@@ -36,12 +36,12 @@ const MAX_PROBLEM_CHARS: usize = 1_000;
 /// What the core knows of copies beside the records.
 #[derive(Debug, Default)]
 pub(super) struct Copying {
-    /// The sets that are to be tended.
+    /// The sets that are to be reconciled.
     due: BTreeSet<InstanceId>,
     cases: BTreeMap<InstanceId, Case>,
     /// The source of each transfer, and the owner that it is for.
     transfers: BTreeMap<InstanceId, Owner>,
-    talks: talks::Talks,
+    channels: channels::Channels,
     peers: holders::Peers,
     automatic: automatic::Automatic,
     /// When copies were last evicted from each agent.
@@ -55,7 +55,7 @@ pub(super) struct Copying {
 struct Case {
     /// The job that is wanted, and of whom.
     job: Option<(AgentId, Job)>,
-    /// Those with whom there is something to talk about.
+    /// The agents that get requests about it.
     agents: BTreeSet<AgentId>,
     /// Since when offers are awaited, to find a holder or a new agent.
     searches_since: Option<Instant>,
@@ -109,7 +109,7 @@ impl Volumes {
         self.copying.due.extend(
             mounted
                 .filter(|it| {
-                    self.vacated.contains(&it.agent) || self.copying.cases.contains_key(&it.label)
+                    self.agents.is_vacated(&it.agent) || self.copying.cases.contains_key(&it.label)
                 })
                 .map(|it| it.label.clone()),
         );
@@ -120,7 +120,7 @@ impl Volumes {
         let is_protected = self.inventory.protections.contains_key(owner);
         let is_concerned = |it: &&Arc<VolumeSet>| {
             is_protected
-                || self.vacated.contains(&it.agent)
+                || self.agents.is_vacated(&it.agent)
                 || !it.copies.is_empty()
                 || self.copying.cases.contains_key(&it.label)
         };
@@ -132,8 +132,8 @@ impl Volumes {
     }
 
     /// Takes a step with one set or one name that needs that. Returns whether there was one.
-    pub fn tend_next(&mut self) -> bool {
-        self.copying.due.pop_first().inspect(|label| self.tend(label)).is_some()
+    pub fn reconcile_next(&mut self) -> bool {
+        self.copying.due.pop_first().inspect(|label| self.reconcile_set(label)).is_some()
             || self.creation.due.pop_first().inspect(|path| self.review_name(path)).is_some()
             || self.review_due_groups()
     }
@@ -158,7 +158,7 @@ impl Volumes {
             .collect()
     }
 
-    fn tend(&mut self, label: &InstanceId) {
+    fn reconcile_set(&mut self, label: &InstanceId) {
         let set = self.set(label);
         let case = self.copying.case(label);
         let (job, agents) = (case.job.take(), std::mem::take(&mut case.agents));
@@ -170,7 +170,7 @@ impl Volumes {
         let case = self.copying.case(label);
         case.agents.extend(is_watched.map(|it| it.agent.clone()));
         let (wanted, concerned) = (case.job.clone(), case.agents.clone());
-        self.update_talks(label, &agents, &concerned, job != wanted);
+        self.update_channels(label, &agents, &concerned, job != wanted);
         if job.is_some()
             && job != wanted
             && let Some(set) = &set
@@ -185,7 +185,7 @@ impl Volumes {
         self.review_gate(label);
         let is_moving = set.as_ref().is_some_and(|it| it.copies.is_moving());
         if std::mem::replace(&mut self.copying.case(label).is_moving, is_moving) && !is_moving {
-            self.effects.push(Effect::MoveEnded(label.clone()));
+            self.env.effects.push(Effect::MoveEnded(label.clone()));
         }
         if set.is_none_or(|it| it.copies.is_empty())
             && concerned.is_empty()
@@ -216,15 +216,15 @@ impl Volumes {
         set.copies.lease != Lease::Off
             || set.copies.transfer.is_some()
             // No task may be there to show that the machine is lost.
-            || (set.is_held() && (set.owner.is_name() || set.disk.is_unheard) && self.is_out_of_reach(set))
+            || (set.is_held() && (set.owner.is_name() || set.disk.is_unverified) && self.is_out_of_reach(set))
             || (set.copies.series.is_some()
                 && self.inventory.attachment(set).is_some_and(Attachment::waits_for_launch))
     }
 
     fn observe_copies(&mut self, label: &InstanceId, set: Option<&VolumeSet>) {
-        let (now, job) = (self.now, self.copying.case(label).job.clone());
+        let (now, job) = (self.env.now, self.copying.case(label).job.clone());
         let status =
-            job.and_then(|(agent, job)| self.copying.talks.status(&agent, &job.id).cloned());
+            job.and_then(|(agent, job)| self.copying.channels.status(&agent, &job.id).cloned());
         let case = self.copying.case(label);
         let is_paused = status == Some(Status::Pausing);
         case.paused_until = if is_paused {
@@ -254,7 +254,7 @@ impl Volumes {
         if !job.host_paths.is_empty() && self.inspections.fitness(agent).is_none() {
             return self.await_fitness(label, (agent, host));
         }
-        let (now, status) = (self.now, self.copying.talks.status(agent, &job.id));
+        let (now, status) = (self.env.now, self.copying.channels.status(agent, &job.id));
         let is_at_work = matches!(status, Some(Status::Running(Some(_)) | Status::Pausing));
         let ended = match status {
             Some(Status::Ended(result)) => {
@@ -288,37 +288,37 @@ impl Volumes {
         }
         self.inspect(agent, None);
         self.copying.case(label).agents.insert(agent.clone());
-        self.timers.arm_by(self.now + FITNESS_POLL, Timer::Copies(label.clone()));
+        self.env.timers.arm_by(self.env.now + FITNESS_POLL, Timer::Copies(label.clone()));
         None
     }
 
     /// For how long an agent has worked on the job that [`Self::pursue`] has just seen end.
     fn work_time(&mut self, label: &InstanceId) -> Duration {
         let since = self.copying.case(label).working_since.take();
-        since.map_or(Duration::ZERO, |(_, since)| self.now.duration_since(since))
+        since.map_or(Duration::ZERO, |(_, since)| self.env.now.duration_since(since))
     }
 
     /// Takes offers for `time`, counted from the first call. Returns whether that is over.
     fn has_searched(&mut self, label: &InstanceId, time: Duration) -> bool {
-        let known = self.copying.case(label).searches_since.filter(|_| self.is_connected());
-        let since = known.unwrap_or(self.now);
+        let known = self.copying.case(label).searches_since.filter(|_| self.env.is_connected());
+        let since = known.unwrap_or(self.env.now);
         if known.is_none() {
-            self.survey();
+            self.scan_offers();
         }
         self.copying.case(label).searches_since = Some(since);
-        if since + time > self.now {
-            self.timers.arm_by(since + time, Timer::Copies(label.clone()));
+        if since + time > self.env.now {
+            self.env.timers.arm_by(since + time, Timer::Copies(label.clone()));
         }
-        since + time <= self.now
+        since + time <= self.env.now
     }
 
-    /// Whether the wall clock has passed `since` by `time`. If not, the set is tended then.
+    /// Whether the wall clock has passed `since` by `time`. If not, the set is reconciled then.
     fn has_waited(&mut self, label: &InstanceId, since: i64, time: Duration) -> bool {
         // A time far in the future is from a clock that was wrong.
-        let elapsed = Duration::from_millis(self.wall.as_millis().abs_diff(since));
+        let elapsed = Duration::from_millis(self.env.wall.as_millis().abs_diff(since));
         let left = time.saturating_sub(elapsed);
         if !left.is_zero() {
-            self.timers.arm_by(self.now + left, Timer::Copies(label.clone()));
+            self.env.timers.arm_by(self.env.now + left, Timer::Copies(label.clone()));
         }
         left.is_zero()
     }
@@ -341,7 +341,7 @@ impl Volumes {
         if let Some(problem) = &problem {
             tracing::warn!("the volumes of {} have a problem ({of:?}): {problem}", set.instance);
         }
-        let (wall, case) = (self.wall, self.copying.case(&set.label));
+        let (wall, case) = (self.env.wall, self.copying.case(&set.label));
         (case.searches_since, case.rejections, case.refusal) = Default::default();
         self.change_copies(set, |copies| {
             copies.problems.remove(&of);
@@ -355,14 +355,14 @@ impl Volumes {
         let owner = &owner.into();
         let sources = self.copying.transfers.iter().filter(|(_, it)| *it == owner);
         let mut transfers =
-            sources.filter_map(|(label, _)| self.by_label.get(label)?.copies.transfer.as_ref());
+            sources.filter_map(|(label, _)| self.sets.get(label)?.copies.transfer.as_ref());
         // Until its description has been read, a named volume is known only by its group.
         let mut found = self
             .inventory
             .of(owner)
             .chain(self.inventory.of(owner.place()))
-            .filter(|it| it.disk.is_unheard && it.reason() == Some(Reason::Found));
-        self.is_hearing()
+            .filter(|it| it.disk.is_unverified && it.reason() == Some(Reason::Found));
+        self.is_resyncing()
             || found.any(|it| {
                 it.disk.fault.is_none() && self.inspections.agents.contains_key(&it.agent)
             })
@@ -371,7 +371,7 @@ impl Volumes {
 
     /// The apps whose data is leaving an agent, each with that agent.
     pub fn moving(&self) -> impl Iterator<Item = (&AppId, &AgentId)> {
-        let sources = self.copying.transfers.keys().filter_map(|it| self.by_label.get(it));
+        let sources = self.copying.transfers.keys().filter_map(|it| self.sets.get(it));
         sources.filter(|it| it.copies.is_moving()).flat_map(|set| {
             let users =
                 self.inventory.users_of(&set.owner).into_iter().filter(|(_, it)| !it.is_job);

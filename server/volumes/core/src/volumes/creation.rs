@@ -16,9 +16,9 @@ use model::{
 use proto::mesos::v1::offer::Operation;
 use run_spec::Persistent;
 
-use super::Timer;
 use super::room::Need;
 use super::spreading::Siblings;
+use crate::parts::Timer;
 use crate::records::{self, Path};
 use crate::reservation::Reserved;
 use crate::{
@@ -111,21 +111,22 @@ impl Volumes {
                 .or_else(|| active.map(|it| role_within(it.spec.role()))),
         });
         let Some(role) = role else { return drop(self.creation.searches.remove(path)) };
-        self.effects.push(Effect::WantOffers);
+        self.env.effects.push(Effect::WantOffers);
         if self.creation.searches.get(path).is_none_or(|it| it.role != role) {
-            self.roles.insert(role.clone());
-            self.creation
-                .searches
-                .insert(path.clone(), Search { since: self.now, role, declined: BTreeSet::new() });
-            self.timers.arm(self.now + NEARBY, Timer::Placing(path.clone()));
+            self.scan.add_roles([role.clone()]);
+            self.creation.searches.insert(
+                path.clone(),
+                Search { since: self.env.now, role, declined: BTreeSet::new() },
+            );
+            self.env.timers.arm(self.env.now + NEARBY, Timer::Placing(path.clone()));
         }
     }
 
     pub(super) fn widen_search(&mut self, path: VolumePath) {
         let Some(search) = self.creation.searches.get(&path) else { return };
-        self.effects.push(Effect::WantOffers);
-        if search.since + ROOMY > self.now || self.awaits_data(&path) {
-            self.timers.arm(self.now + NEARBY, Timer::Placing(path));
+        self.env.effects.push(Effect::WantOffers);
+        if search.since + ROOMY > self.env.now || self.awaits_data(&path) {
+            self.env.timers.arm(self.env.now + NEARBY, Timer::Placing(path));
         }
     }
 
@@ -217,7 +218,7 @@ impl Volumes {
                 std::cmp::Reverse(it.resources.unreserved().disk()),
             )
         });
-        let waited = self.now.duration_since(self.creation.searches.get(path)?.since);
+        let waited = self.env.now.duration_since(self.creation.searches.get(path)?.since);
         for need in [Need::All].into_iter().chain((waited >= ROOMY).then_some(Need::Least)) {
             for (at, offer) in &open {
                 let fits = without_disks(offer, &demands)
@@ -251,7 +252,7 @@ impl Volumes {
             };
         }
         let agents =
-            || self.inspections.agents.keys().filter(|agent| !self.vacated.contains(*agent));
+            || self.inspections.agents.keys().filter(|agent| !self.agents.is_vacated(agent));
         let fewest = agents().map(|agent| siblings.get(agent)).min();
         agents().filter(|agent| Some(siblings.get(*agent)) == fewest).cloned().collect()
     }
@@ -287,9 +288,9 @@ impl Volumes {
             (it.is_given_up && path.instance().is_some())
                 || (it.folder.is_some() && folder.is_some())
         });
-        let last = earlier.max_by_key(|it| it.descent.generation);
-        let descent = last.map(|it| self.successor_of(it)).unwrap_or_default();
-        self.store(VolumeSet { incarnation, descent, folder, ..set });
+        let last = earlier.max_by_key(|it| it.lineage.generation);
+        let lineage = last.map(|it| self.successor_of(it)).unwrap_or_default();
+        self.store(VolumeSet { incarnation, lineage, folder, ..set });
         Some(operations)
     }
 
@@ -306,13 +307,13 @@ impl Volumes {
         let id = VolumeId::generate(format_args!(
             "{}#{name}#{}",
             path.group().safe_path(),
-            uuid.unwrap_or_else(|| self.entropy.random_uuid())
+            uuid.unwrap_or_else(|| self.env.entropy.random_uuid())
         ));
         let source = disk.kinds().find_map(|it| it.source().cloned());
         let volumes = vec![LocalVolume { id, name, size: disk.disk(), source }];
         let set = VolumeSet {
             volumes,
-            ..VolumeSet::new(path.into(), self.new_label(&path.into()), offer, self.wall)
+            ..VolumeSet::new(path.into(), self.new_label(&path.into()), offer, self.env.wall)
         };
         let operations = self.add_disk(&set, &disk, offer)?;
         Some((set, operations))

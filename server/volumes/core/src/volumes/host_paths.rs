@@ -222,8 +222,8 @@ impl Volumes {
         let companions = Vec::from_iter(
             transfer
                 .into_iter()
-                .flat_map(|it| &it.convoy)
-                .filter_map(|it| self.by_label.get(it)?.folder.as_ref()),
+                .flat_map(|it| &it.group)
+                .filter_map(|it| self.sets.get(it)?.folder.as_ref()),
         );
         let host_path = |set: &Arc<VolumeSet>| {
             let path = &set.folder.as_ref().filter(|it| it.holds_data())?.path;

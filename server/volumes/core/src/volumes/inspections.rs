@@ -10,9 +10,9 @@ use std::time::Duration;
 use model::copying::{Findings, Fitness, Inspection, Note, NoteWrite, Place, Room, Stamp};
 use model::{AgentId, InstanceId, Instant};
 
-use super::Timer;
-use super::findings::is_new_name;
+use super::disk_reports::is_new_name;
 use crate::disk::Description;
+use crate::parts::Timer;
 use crate::{Attachment, Effect, VolumeSet, Volumes};
 
 /// How often the disks of an agent with volumes or automatic snapshots are looked at.
@@ -32,8 +32,6 @@ pub(super) struct Inspections {
     pub(super) agents: BTreeMap<AgentId, Inspected>,
     /// Whether the master has listed all.
     pub(super) is_complete: bool,
-    /// The labels of the sets that each agent has, or has a twin of.
-    labels: BTreeMap<AgentId, BTreeSet<InstanceId>>,
     /// The sets whose waiting instances may not start yet.
     pub(super) gated: BTreeSet<InstanceId>,
 }
@@ -59,17 +57,6 @@ pub(super) struct Open {
 }
 
 impl Inspections {
-    pub(super) fn index(&mut self, set: &VolumeSet, exists: bool) {
-        for agent in set.disk.twin.iter().map(|(it, _)| it).chain([&set.agent]) {
-            let labels = self.labels.entry(agent.clone()).or_default();
-            if exists {
-                labels.insert(set.label.clone());
-            } else if labels.remove(&set.label) && labels.is_empty() {
-                self.labels.remove(agent);
-            }
-        }
-    }
-
     pub(super) fn has_answered(&self, agent: &AgentId) -> bool {
         self.agents.get(agent).is_some_and(|it| it.has_answered)
     }
@@ -87,42 +74,43 @@ impl Inspections {
 impl Volumes {
     /// The master has listed these agents with their host names, or without one as lost.
     pub fn agents_listed(&mut self, agents: Vec<(AgentId, Option<Arc<str>>)>, is_complete: bool) {
-        let mut unheard = Vec::new();
+        let mut silent = Vec::new();
         for (agent, host) in agents {
             match host {
                 Some(host) => {
                     self.inspections.agents.entry(agent.clone()).or_default().host = host;
-                    self.greet(&agent);
+                    self.inspect_new_agent(&agent);
                 }
                 None => {
                     let known =
                         self.inspections.agents.remove(&agent).filter(|it| !it.has_answered);
-                    unheard.extend(known.map(|it| (agent.clone(), it.host)));
+                    silent.extend(known.map(|it| (agent.clone(), it.host)));
                     self.inventory.addresses.remove(&agent);
                     self.inventory.obstacles.remove(&agent);
-                    for set in self.sets_on(&agent) {
+                    for set in self.sets.on(&agent) {
                         self.copying.wake(set.label.clone());
-                        self.effects
+                        self.env
+                            .effects
                             .extend(set.owner.instance().map(|(app, _)| Effect::Changed(app)));
                     }
                 }
             }
         }
-        if self.is_hearing() && !unheard.is_empty() {
-            self.await_agents(unheard);
+        if self.is_resyncing() && !silent.is_empty() {
+            self.await_agents(silent);
         }
         if !std::mem::replace(&mut self.inspections.is_complete, is_complete) && is_complete {
-            self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+            self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
         }
     }
 
     /// Inspects an agent that has appeared, if it may have anything. A mere change of leader asks only those with volumes.
-    pub(super) fn greet(&mut self, agent: &AgentId) {
-        let may_bring_any = !self.by_label.is_empty() || self.era > 0;
-        if self.is_hearing() || (self.inspections.is_complete && may_bring_any) {
+    pub(super) fn inspect_new_agent(&mut self, agent: &AgentId) {
+        let may_bring_any = self.sets.all().next().is_some() || self.resync.was_ever_restored();
+        if self.is_resyncing() || (self.inspections.is_complete && may_bring_any) {
             self.inspect(agent, None);
         }
-        self.sets_on(agent).iter().for_each(|it| self.inspect(agent, Some(&it.label)));
+        self.sets.on(agent).iter().for_each(|it| self.inspect(agent, Some(&it.label)));
     }
 
     /// Asks for an inspection. For a `waiting` set, one that has been sent already will not do.
@@ -134,7 +122,7 @@ impl Volumes {
             open.sent = None;
             self.copying.wake(label.clone());
         }
-        self.open_talk(agent);
+        self.open_channel(agent);
     }
 
     /// Has `agent` inspected from now on, whether it has volumes or not.
@@ -149,12 +137,13 @@ impl Volumes {
     pub(super) fn inspect_again(&mut self, agent: &AgentId) {
         self.inspect(agent, None);
         let known = self.inspections.agents.get_mut(agent);
-        let Some(known) = known.filter(|it| it.has_answered && it.renewal_due <= self.now) else {
+        let Some(known) = known.filter(|it| it.has_answered && it.renewal_due <= self.env.now)
+        else {
             return;
         };
-        let sets = u32::try_from(self.by_label.len()).unwrap_or(u32::MAX);
-        known.renewal_due = self.now + INTERVAL.max(RENEWAL_PER_SET * sets);
-        for set in self.sets_on(agent) {
+        let sets = u32::try_from(self.sets.labels().len()).unwrap_or(u32::MAX);
+        known.renewal_due = self.env.now + INTERVAL.max(RENEWAL_PER_SET * sets);
+        for set in self.sets.on(agent) {
             let is_in_use = self.inventory.attachment(&set).is_some_and(Attachment::has_task);
             if is_in_use && set.doubt().is_none() && set.disk.twin.is_none() {
                 self.describe_anew(Arc::unwrap_or_clone(set));
@@ -162,21 +151,16 @@ impl Volumes {
         }
     }
 
-    pub(super) fn sets_on(&self, agent: &AgentId) -> Vec<Arc<VolumeSet>> {
-        let labels = self.inspections.labels.get(agent).into_iter().flatten();
-        labels.filter_map(|it| self.set(it)).collect()
-    }
-
     /// The inspection that belongs in the next request to `agent`.
     pub(super) fn inspection_for(&mut self, agent: &AgentId) -> Option<Inspection> {
         if let Some((sent, _)) = &self.inspections.agents.get(agent)?.open.as_ref()?.sent {
             return Some(sent.clone());
         }
-        let mut own = self.sets_on(agent);
+        let mut own = self.sets.on(agent);
         own.retain(|it| it.agent == *agent && it.is_described());
         let writes = own.iter().flat_map(|it| self.writes_for(it)).collect();
-        let inspection = Inspection { id: self.entropy.next_u64(), writes };
-        let made = own.iter().filter(|it| it.is_confirmed || it.disk.is_unheard);
+        let inspection = Inspection { id: self.env.entropy.next_u64(), writes };
+        let made = own.iter().filter(|it| it.is_confirmed || it.disk.is_unverified);
         let sent = (inspection.clone(), made.map(|it| it.label.clone()).collect());
         self.inspections.agents.get_mut(agent)?.open.as_mut()?.sent = Some(sent);
         Some(inspection)
@@ -194,14 +178,14 @@ impl Volumes {
 
     fn describe(&self, set: &VolumeSet) -> Description {
         Description {
-            framework: self.framework.clone(),
+            framework: self.env.framework.clone(),
             label: set.label.clone(),
             owner: set.owner.clone(),
             role: set.role.clone(),
             volumes: set.volumes.iter().map(|it| (it.id.clone(), it.name.clone())).collect(),
             created_at: set.created_at,
             incarnation: set.incarnation,
-            descent: set.descent.clone(),
+            lineage: set.lineage.clone(),
             given_up: set.reason(),
             repository: set.copies.series.as_ref().map(|it| it.id.clone()),
             protection: self.inventory.protection_of(&set.owner),
@@ -211,31 +195,27 @@ impl Volumes {
 
     /// Gives a set that is about to be stored a new revision, if its description changes.
     pub(super) fn revise(&self, set: &mut VolumeSet) {
-        let old = self.by_label.get(&set.label);
+        let old = self.sets.get(&set.label);
         // A caller's copy may be from before the last change.
         set.disk.revision = set.disk.revision.max(old.map_or(Stamp::ZERO, |it| it.disk.revision));
         let is_decision =
             old.is_some_and(|it| (&it.owner, it.reason()) != (&set.owner, set.reason()));
-        set.disk.dissent.take_if(|_| is_decision);
+        set.disk.conflict.take_if(|_| is_decision);
         let has_changed = set.disk.revision == Stamp::ZERO
             || old.is_none_or(|it| {
-                it.disk.dissent.is_some() || self.describe(it) != self.describe(set)
+                it.disk.conflict.is_some() || self.describe(it) != self.describe(set)
             });
         if set.is_described() && (is_decision || (has_changed && !set.disk.is_frozen())) {
-            set.disk.revision = self.next(set.disk.revision);
+            set.disk.revision = self.resync.next(set.disk.revision);
         }
     }
 
     /// Has the description of a set written again.
     pub(super) fn describe_anew(&mut self, mut set: VolumeSet) {
         if !set.disk.is_frozen() {
-            set.disk.revision = self.next(set.disk.revision);
+            set.disk.revision = self.resync.next(set.disk.revision);
         }
         self.store(set);
-    }
-
-    pub(super) fn next(&self, stamp: Stamp) -> Stamp {
-        stamp.next(self.era)
     }
 
     /// Takes the part of a report that concerns inspections.
@@ -253,10 +233,10 @@ impl Volumes {
         if let Place::Agent(address) = &findings.place {
             self.inventory.addresses.insert(agent.clone(), address.clone());
         }
-        self.believe(agent, &asked, findings);
-        self.settle_successions();
-        self.heard_from(agent);
-        let sets = self.sets_on(agent);
+        self.reconcile_disks(agent, &asked, findings);
+        self.promote_newest_sets();
+        self.note_answer(agent);
+        let sets = self.sets.on(agent);
         let is_troubled = sets
             .iter()
             .any(|it| it.is_held() && (it.disk.fault.is_some() || it.disk.twin.is_some()));
@@ -269,7 +249,7 @@ impl Volumes {
             } else {
                 INTERVAL
             };
-            self.timers.arm_by(self.now + interval, Timer::Inspection(agent.clone()));
+            self.env.timers.arm_by(self.env.now + interval, Timer::Inspection(agent.clone()));
         }
         let labels = sets.iter().map(|it| &it.label).chain(&self.inspections.gated);
         labels.for_each(|it| self.copying.wake(it.clone()));
@@ -287,7 +267,7 @@ impl Volumes {
         if let Some(known) = self.inspections.agents.get_mut(agent) {
             let before = std::mem::replace(&mut known.fitness, fitness.cloned());
             if known.is_regular && room > before.unwrap_or_default().room {
-                self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+                self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
             }
         }
         room
@@ -297,8 +277,8 @@ impl Volumes {
     pub(super) fn is_ready(&self, set: &VolumeSet) -> bool {
         let is_awaited = |it: &VolumeSet| self.inspections.is_awaited_by(it);
         let may_answer = |it: &VolumeSet| self.silence_of(&it.agent) < PATIENCE;
-        let replaced = set.descent.replaces.as_ref().and_then(|it| self.by_label.get(it));
-        let waits = self.is_hearing()
+        let replaced = set.lineage.replaces.as_ref().and_then(|it| self.sets.get(it));
+        let waits = self.is_resyncing()
             || (is_awaited(set) && (set.disk.written != Stamp::ZERO || may_answer(set)))
             || replaced.is_some_and(|it| is_awaited(it) && may_answer(it))
             || self.awaits_lease(set)
@@ -311,9 +291,9 @@ impl Volumes {
         let awaited = self.set(label).filter(|it| self.inventory.is_awaited(it));
         if awaited.as_ref().is_some_and(|it| !self.is_ready(it)) {
             self.inspections.gated.insert(label.clone());
-            self.timers.arm_by(self.now + PATIENCE, Timer::Copies(label.clone()));
+            self.env.timers.arm_by(self.env.now + PATIENCE, Timer::Copies(label.clone()));
         } else if self.inspections.gated.remove(label) && awaited.is_some() {
-            self.effects.push(Effect::WantOffers);
+            self.env.effects.push(Effect::WantOffers);
         }
     }
 }

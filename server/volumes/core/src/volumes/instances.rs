@@ -52,7 +52,7 @@ impl Volumes {
 
     /// The numbers of the instances of `app` that wait to start on their volumes on `agent`.
     pub fn numbers_awaited_on(&self, app: &AppId, agent: &AgentId) -> BTreeSet<u32> {
-        let sets = self.sets_on(agent);
+        let sets = self.sets.on(agent);
         let held = sets.iter().filter(|set| set.is_held() && set.agent == *agent);
         let users = held.filter_map(|set| self.inventory.instance_user(set.owner.path()?));
         users
@@ -107,12 +107,12 @@ impl Volumes {
                 self.inventory.sets_named_in(spec).iter().any(|it| it.agent != *agent)
             } else {
                 !takes(spec)
-                    || self.withholds(&app, agent)
+                    || self.agents.withholds(&app, agent)
                     || self.creation.refused.contains(&(app.clone(), number))
             };
             Some(is_stuck && self.inventory.own_sets_of(&app, number).iter().all(|it| is_blank(it)))
         };
-        let mut sets = if idle.is_empty() { Vec::new() } else { self.sets_on(agent) };
+        let mut sets = if idle.is_empty() { Vec::new() } else { self.sets.on(agent) };
         sets.retain(|set| is_blank(set) && is_needless(set) == Some(true));
         sets
     }
@@ -177,6 +177,6 @@ impl Volumes {
             && set.is_confirmed
             && set.copies.transfer.is_none()
             && set.doubt().is_none()
-            && !self.is_hearing()
+            && !self.is_resyncing()
     }
 }

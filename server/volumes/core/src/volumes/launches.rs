@@ -34,6 +34,7 @@ impl Volumes {
     ) -> impl Iterator<Item = &Arc<VolumeSet>> {
         offered.volumes().filter_map(move |(kind, volume)| {
             let set = self
+                .sets
                 .reserved_as(kind.label(SET_LABEL)?)
                 .find(|it| it.volumes.first().is_some_and(|it| it.id == volume.id))?;
             let is_awaited = !set.owner.is_name()
@@ -58,7 +59,7 @@ impl Volumes {
         let Reserved { volumes, rest } = reserved.filter(|it| it.has_all(&set.volumes))?;
         let others = left.checked_sub(&volumes)?.checked_sub(&rest)?;
         let room = others.checked_add(&rest.with_reservation(None)?)?;
-        Some(matching::place_at_home(definition, offer, &room, set.home(), &mut self.entropy))
+        Some(matching::place_at_home(definition, offer, &room, set.home(), &mut self.env.entropy))
     }
 
     /// Stores the set of an instance as `placement` makes it, for the run with the number `incarnation`.
@@ -73,8 +74,8 @@ impl Volumes {
         let before = match self.inventory.of_instance(spec.id(), instance) {
             Some(set) => VolumeSet::clone(set),
             None => VolumeSet {
-                turn: self.turn,
-                ..VolumeSet::new(spec.id().into(), instance.clone(), offer, self.wall)
+                turn: self.sets.turn(),
+                ..VolumeSet::new(spec.id().into(), instance.clone(), offer, self.env.wall)
             },
         };
         let (set, operations, resources) = self.reserve(before, spec, offer, placement)?;
@@ -88,8 +89,13 @@ impl Volumes {
         set: &VolumeSet,
         reserved: &Reserved,
     ) -> Option<Arc<Reservation>> {
-        let new =
-            || Some(reservation(self.framework.as_ref()?, self.settings.principal.clone(), set));
+        let new = || {
+            Some(reservation(
+                self.env.framework.as_ref()?,
+                self.env.settings.principal.clone(),
+                set,
+            ))
+        };
         reserved.reservation().cloned().or_else(new)
     }
 
@@ -106,7 +112,7 @@ impl Volumes {
                 id: VolumeId::generate(format_args!(
                     "{}#{name}#{}",
                     spec.id().safe_path(),
-                    self.entropy.random_uuid()
+                    self.env.entropy.random_uuid()
                 )),
                 name: name.to_owned(),
                 size: Scalar::ZERO,

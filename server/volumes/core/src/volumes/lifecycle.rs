@@ -8,7 +8,8 @@ use std::time::Duration;
 use model::{AppId, InstanceId, Timestamp};
 use wire::volumes::Reason;
 
-use super::{Timer, Volumes};
+use super::Volumes;
+use crate::parts::Timer;
 use crate::records::{self, Path};
 use crate::{Effect, Lifecycle, Owner, Presence, VolumeSet};
 
@@ -19,16 +20,7 @@ const RESPITE: Duration = Duration::from_secs(86_400);
 
 impl Volumes {
     pub(super) fn set(&self, label: &InstanceId) -> Option<Arc<VolumeSet>> {
-        self.by_label.get(label).cloned()
-    }
-
-    /// The sets of the reservation with this label.
-    pub(super) fn reserved_as<'a>(
-        &'a self,
-        label: &str,
-    ) -> impl Iterator<Item = &'a Arc<VolumeSet>> {
-        let later = InstanceId::named(label).into_iter().flat_map(|it| self.by_label.range(it..));
-        later.map(|(_, it)| it).take_while(move |it| it.reserved_as() == label)
+        self.sets.get(label).cloned()
     }
 
     pub(super) fn set_of(&self, instance: &InstanceId) -> Option<Arc<VolumeSet>> {
@@ -38,24 +30,24 @@ impl Volumes {
     /// Adds a set that was read from its record.
     pub(super) fn restore_set(&mut self, mut set: VolumeSet) {
         if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
-            *until = self.wall_after(RESPITE.min(self.settings.keep_volumes_for)).max(*until);
+            *until =
+                self.env.wall_after(RESPITE.min(self.env.settings.keep_volumes_for)).max(*until);
         }
-        self.unsettled.extend(set.owner.is_name().then(|| set.owner.clone()));
+        self.resync.unsettle(set.owner.is_name().then(|| set.owner.clone()));
         self.list(set);
     }
 
     pub(super) fn list(&mut self, set: VolumeSet) {
         let (label, set) = (set.label.clone(), Arc::new(set));
-        self.roles.insert(set.role.clone());
+        self.scan.add_roles([set.role.clone()]);
         if let Some(old) = self.set(&label).filter(|it| it.is_held() && it.agent != set.agent) {
             // Nobody will ever report the end of their tasks.
             self.evict_users(&old);
-            self.effects.extend(old.owner.instance().map(|(app, _)| Effect::Changed(app)));
+            self.env.effects.extend(old.owner.instance().map(|(app, _)| Effect::Changed(app)));
         }
         let old = self.unlist(&label);
-        self.inspections.index(&set, true);
         let outline = |it: &VolumeSet| {
-            (it.agent.clone(), it.disk.revision, it.is_confirmed, it.disk.is_unheard)
+            (it.agent.clone(), it.disk.revision, it.is_confirmed, it.disk.is_unverified)
         };
         if set.is_described() && old.as_deref().map(outline) != Some(outline(&set)) {
             self.inspect(&set.agent, Some(&label));
@@ -69,22 +61,24 @@ impl Volumes {
         }
         self.creation.due.extend(set.owner.path().cloned());
         if let Some(app) = set.owner.app().filter(|it| self.is_convertible(it)) {
-            self.effects.push(Effect::Changed(app.clone()));
+            self.env.effects.push(Effect::Changed(app.clone()));
         }
         if old.is_none_or(|old| old.lifecycle != set.lifecycle) {
             // From here on, a jump of the wall clock deletes nothing early.
             let timer = Timer::Expiry(label.clone());
             match set.lifecycle {
-                Lifecycle::Incoming | Lifecycle::Held => self.timers.disarm(&timer),
-                Lifecycle::Kept { reason, .. } if !reason.expires() => self.timers.disarm(&timer),
+                Lifecycle::Incoming | Lifecycle::Held => self.env.timers.disarm(&timer),
+                Lifecycle::Kept { reason, .. } if !reason.expires() => {
+                    self.env.timers.disarm(&timer)
+                }
                 Lifecycle::Kept { until, .. } | Lifecycle::Deleting { until } => {
                     let left =
-                        u64::try_from(until.as_millis() - self.wall.as_millis()).unwrap_or(0);
-                    self.timers.arm(self.now + Duration::from_millis(left), timer);
+                        u64::try_from(until.as_millis() - self.env.wall.as_millis()).unwrap_or(0);
+                    self.env.timers.arm(self.env.now + Duration::from_millis(left), timer);
                 }
             }
             if let Some(app) = set.owner.app().filter(|_| !set.is_held()) {
-                self.reviewed.remove(app);
+                self.apps.forget_review(app);
             }
             self.announce(&set.owner);
         }
@@ -92,19 +86,13 @@ impl Volumes {
             self.await_reservation(&label);
         }
         self.copying.note(&label, Some(&set));
+        self.sets.insert(Arc::clone(&set));
         if set.lifecycle == Lifecycle::Incoming {
-            self.by_label.insert(label, set);
             return;
         }
-        // No launch shields a new named volume from an offer that is older than its reservation.
-        if !(set.is_confirmed || (set.owner.is_name() && set.is_held())) {
-            self.doubtful.insert(label.clone());
-        }
-        self.turn = self.turn.max(set.turn);
         let of_app = self.inventory.sets.entry(set.owner.clone()).or_default();
         of_app.insert(set.instance.clone(), Arc::clone(&set));
         set.owner.path().into_iter().for_each(|it| self.index_host_volume(it));
-        self.by_label.insert(label, set);
     }
 
     pub(super) fn store(&mut self, mut set: VolumeSet) {
@@ -114,7 +102,7 @@ impl Volumes {
 
     /// For a change that is no decision of ours, and so must not outrank the disk.
     pub(super) fn store_unrevised(&mut self, set: VolumeSet) {
-        if self.by_label.get(&set.label).is_none_or(|old| **old != set) {
+        if self.sets.get(&set.label).is_none_or(|old| **old != set) {
             self.persist(records::put_set(&set));
             self.list(set);
         }
@@ -124,8 +112,8 @@ impl Volumes {
     pub(super) fn kept(&self, reason: Reason) -> Lifecycle {
         Lifecycle::Kept {
             reason,
-            since: self.wall,
-            until: self.wall_after(self.settings.keep_volumes_for),
+            since: self.env.wall,
+            until: self.env.wall_after(self.env.settings.keep_volumes_for),
         }
     }
 
@@ -134,8 +122,8 @@ impl Volumes {
         let mut line =
             self.inventory.of(&set.owner).filter(|it| it.is_held() && it.line() == set.line());
         set.copies.is_away
-            || set.disk.is_unheard
-            || self.is_hearing()
+            || set.disk.is_unverified
+            || self.is_resyncing()
             || line.any(|it| it.doubt().is_some() || self.is_out_of_reach(it))
     }
 
@@ -147,7 +135,7 @@ impl Volumes {
     /// Drops the record of a set that does not exist. Its instance goes too, so that no label is used twice.
     pub(super) fn forget(&mut self, label: &InstanceId) {
         let Some(set) = self.unlist(label) else { return };
-        self.timers.disarm(&Timer::Expiry(label.clone()));
+        self.env.timers.disarm(&Timer::Expiry(label.clone()));
         self.decommission(&set.instance);
         self.copying.note(label, None);
         self.inventory.exports.remove(label);
@@ -160,16 +148,14 @@ impl Volumes {
     }
 
     fn unlist(&mut self, label: &InstanceId) -> Option<Arc<VolumeSet>> {
-        let set = self.by_label.remove(label)?;
-        self.inspections.index(&set, false);
-        self.doubtful.remove(label);
+        let set = self.sets.remove(label)?;
         let Some(of_app) = self.inventory.sets.get_mut(&set.owner) else {
             return Some(set);
         };
         of_app.remove(&set.instance);
         if of_app.is_empty() {
             self.inventory.sets.remove(&set.owner);
-            set.owner.app().map(|it| self.reviewed.remove(it));
+            set.owner.app().into_iter().for_each(|it| self.apps.forget_review(it));
         }
         Some(set)
     }
@@ -181,7 +167,7 @@ impl Volumes {
                 set.is_confirmed && set.is_described() && !self.is_out_of_reach(&set);
             let was_running = is_restarting
                 || self.inventory.attachment(&set).is_some_and(|it| it.task == Presence::Running);
-            self.store(VolumeSet { turn: self.turn, was_running, ..VolumeSet::clone(&set) });
+            self.store(VolumeSet { turn: self.sets.turn(), was_running, ..VolumeSet::clone(&set) });
         }
     }
 
@@ -189,7 +175,7 @@ impl Volumes {
         if self.inventory.attachments.get(instance).is_some_and(|it| it.is_wanted) {
             // The host then finds this noted, and so cannot write the set out of turn.
             self.stopping(instance);
-            self.effects.push(Effect::Decommission(instance.clone()));
+            self.env.effects.push(Effect::Decommission(instance.clone()));
         }
     }
 
@@ -199,35 +185,34 @@ impl Volumes {
     pub fn review(&mut self, app: &AppId, removal: &dyn Fn() -> Option<(Timestamp, Reason)>) {
         self.convert(app);
         let Some(all) = self.inventory.sets.get(&Owner::from(app)).cloned() else { return };
-        let definition = self.definitions.get(app).cloned();
-        let version = definition.as_ref().map(|it| it.version);
-        if self.reviewed.insert(app.clone(), version) == Some(version) {
+        let definition = self.apps.get(app).cloned();
+        if !self.apps.begin_review(app) {
             return;
         }
         for set in all.values() {
             if set.is_held() && !definition.as_ref().is_some_and(|it| set.suits(&it.spec)) {
-                let (since, reason) = removal().unwrap_or((self.wall, Reason::Omitted));
+                let (since, reason) = removal().unwrap_or((self.env.wall, Reason::Omitted));
                 self.keep_since(set, reason, since);
             } else if !set.is_held() && definition.is_some() {
                 self.decommission(&set.instance);
             }
         }
-        if all.values().any(|it| it.disk.dissent.is_some()) {
-            self.unsettled.insert(app.into());
-            self.settle_successions();
+        if all.values().any(|it| it.disk.conflict.is_some()) {
+            self.resync.unsettle([app.into()]);
+            self.promote_newest_sets();
         }
     }
 
     /// Takes a set away from its app.
     pub(super) fn keep(&mut self, set: &VolumeSet, reason: Reason) {
-        self.keep_since(set, reason, self.wall);
+        self.keep_since(set, reason, self.env.wall);
     }
 
     fn keep_since(&mut self, set: &VolumeSet, reason: Reason, since: Timestamp) {
         if set.is_held() {
             self.evict_users(set);
         }
-        let until = self.wall_after(self.settings.keep_volumes_for);
+        let until = self.env.wall_after(self.env.settings.keep_volumes_for);
         let end = if reason.expires() {
             until.to_string()
         } else {
@@ -239,24 +224,24 @@ impl Volumes {
             is_given_up: false,
             ..set.clone()
         });
-        self.survey();
+        self.scan_offers();
     }
 
     pub(super) fn delete(&mut self, set: &VolumeSet) {
         tracing::info!("deleting the volumes of {} on {}", set.instance, set.host);
-        let lifecycle = Lifecycle::Deleting { until: self.wall_after(DELETION_TIMEOUT) };
+        let lifecycle = Lifecycle::Deleting { until: self.env.wall_after(DELETION_TIMEOUT) };
         // A found one was only seen in an offer, which may have shown a volume that its agent never made.
         let is_found = matches!(set.lifecycle, Lifecycle::Kept { reason: Reason::Found, .. });
         let is_confirmed = set.is_confirmed && !is_found;
         let mut set = VolumeSet { lifecycle, is_confirmed, ..set.clone() };
-        set.disk.is_unheard = false;
+        set.disk.is_unverified = false;
         self.discard_snapshots(&mut set);
         self.store(set);
-        self.survey();
+        self.scan_offers();
     }
 
     pub(super) fn expire(&mut self, label: &InstanceId) {
-        let Some(set) = self.by_label.get(label).cloned() else { return };
+        let Some(set) = self.sets.get(label).cloned() else { return };
         match set.lifecycle {
             Lifecycle::Incoming | Lifecycle::Held => {}
             Lifecycle::Kept { reason, .. } if !reason.expires() => {}
@@ -270,7 +255,8 @@ impl Volumes {
     pub(super) fn kept_anew(&self, set: &VolumeSet) -> VolumeSet {
         let mut set = set.clone();
         if let Lifecycle::Kept { until, .. } = &mut set.lifecycle {
-            *until = self.wall_after(self.settings.keep_volumes_for.max(Duration::from_secs(1)));
+            *until =
+                self.env.wall_after(self.env.settings.keep_volumes_for.max(Duration::from_secs(1)));
         }
         set
     }

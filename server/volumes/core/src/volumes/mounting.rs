@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use matching::Mounted;
-use model::identity::{app_of, instance_of};
 use model::{AgentId, AppId, Scalar, TaskId, VolumePath};
 use run_spec::{Mount, RunSpec};
 
+use crate::parts::app_of_task;
 use crate::{Effect, LocalVolume, Presence, User, VolumeSet, Volumes, own};
 
 impl Volumes {
@@ -32,7 +32,7 @@ impl Volumes {
     pub(super) fn change_user(&mut self, id: &AppId, old: &User, user: User) {
         for mount in user.mounts() {
             let is_named_there = |app: &AppId| {
-                self.definitions.get(app).is_some_and(|it| it.spec.mounts_by_name(&mount.name))
+                self.apps.get(app).is_some_and(|it| it.spec.mounts_by_name(&mount.name))
             };
             if let Some(app) = mount.app(id).filter(is_named_there) {
                 self.store_alias(&app);
@@ -47,7 +47,7 @@ impl Volumes {
                 && (&user.definition, &user.host_paths) != (&old.definition, &old.host_paths));
         let has_lost_task = user.tasks.len() < old.tasks.len();
         if has_lost_task && self.has_renamed_volume(id, old) {
-            self.effects.push(Effect::WantOffers);
+            self.env.effects.push(Effect::WantOffers);
         }
         // A new leader hears of every user for the first time, which adds no mount.
         let present = user
@@ -69,11 +69,11 @@ impl Volumes {
                 self.inspect(&set.agent, Some(&set.label));
             }
             if has_lost_task && self.inventory.is_awaited(&set) {
-                self.effects.push(Effect::WantOffers);
+                self.env.effects.push(Effect::WantOffers);
             }
             if has_lost_task && set.owner.is_name() && set.footprint != [Scalar::ZERO; 3] {
                 // What was reserved for the task from before the conversion can be given back.
-                self.survey();
+                self.scan_offers();
             }
             if !had_task && self.has_task(&set) {
                 self.store(VolumeSet {
@@ -96,11 +96,7 @@ impl Volumes {
         for path in new.mounts().filter_map(|it| it.path(id)) {
             by_name.entry(path).or_default().insert(id.clone());
         }
-        if new.definition.is_none() && !new.tasks.is_empty() {
-            self.destroyed_users.insert(id.clone());
-        } else {
-            self.destroyed_users.remove(id);
-        }
+        self.ending.note_user(id, new.definition.is_none() && !new.tasks.is_empty());
         if new.has_mounts() || new.specs().any(|it| it.has_own_copies() || it.follows_paths()) {
             self.inventory.users.insert(id.clone(), Arc::new(new));
         } else {
@@ -111,13 +107,13 @@ impl Volumes {
     /// A task without an instance is alive on `agent`, or no longer. Nobody knows which volumes of its group it has.
     pub fn note_stray(&mut self, task: &TaskId, agent: Option<&AgentId>) {
         if let Some(agent) = agent {
-            self.strays.insert(task.clone(), agent.clone());
+            self.ending.add_stray(task, agent);
         } else if self
-            .strays
-            .remove(task)
+            .ending
+            .remove_stray(task)
             .is_some_and(|it| !self.awaiting(&it).is_empty() || self.is_tied(task))
         {
-            self.effects.push(Effect::WantOffers);
+            self.env.effects.push(Effect::WantOffers);
         }
     }
 
@@ -127,7 +123,7 @@ impl Volumes {
 
     /// Whether a task of `app` that was given up is still ending on `agent`.
     pub fn has_stray(&self, app: &AppId, agent: &AgentId) -> bool {
-        self.strays.iter().any(|(task, at)| at == agent && app_of_task(task).as_ref() == Some(app))
+        self.ending.strays_on(agent).any(|it| it == *app)
     }
 
     /// The volumes that `spec` names, and those of its instance with `number`, if a task may start on them on `agent` now.
@@ -176,21 +172,20 @@ impl Volumes {
                     *id == spec.id() && !user.is_job && alive >= most as usize
                 })
         };
-        let group_of = |task| app_of_task(task)?.parent();
         let had_old_name = |(id, user): (&AppId, &Arc<User>)| {
             self.inventory.instances_of(id).chain([user]).any(|user| {
                 user.tasks_on(&set.agent).any(|task| task != Presence::Unreachable)
                     && self.has_renamed_volume(id, user)
             })
         };
-        let mut destroyed =
-            self.destroyed_users.iter().filter_map(|id| self.inventory.users.get_key_value(id));
+        let mut destroyed = self
+            .ending
+            .destroyed_users()
+            .iter()
+            .filter_map(|id| self.inventory.users.get_key_value(id));
         self.inventory.users_of(&set.owner).iter().any(is_in_the_way)
             || destroyed.any(had_old_name)
-            || self
-                .strays
-                .iter()
-                .any(|(task, agent)| *agent == set.agent && group_of(task) == spec.id().parent())
+            || self.ending.strays_on(&set.agent).any(|app| app.parent() == spec.id().parent())
     }
 
     /// Whether a destroyed user has mounted a name that has no volume any more, since that goes by another name now.
@@ -208,12 +203,8 @@ impl Volumes {
     pub(super) fn evict_users(&mut self, set: &VolumeSet) {
         let users = self.inventory.users_of(&set.owner).into_iter();
         let there = users.filter(|(_, it)| !it.is_job && it.tasks_on(&set.agent).next().is_some());
-        self.effects.extend(
+        self.env.effects.extend(
             there.map(|(id, it)| Effect::Evict(id.clone(), set.agent.clone(), it.number())),
         );
     }
-}
-
-fn app_of_task(task: &TaskId) -> Option<AppId> {
-    app_of(&instance_of(task)?.0)
 }

@@ -42,7 +42,7 @@ impl Volumes {
         for set in held {
             let mut set = Arc::unwrap_or_clone(set);
             (set.owner, set.instance) = (to.clone(), self.new_label(to));
-            set.descent.note_rename(from, to);
+            set.lineage.note_rename(from, to);
             if let Some(path) = to.path() {
                 set.volumes.iter_mut().for_each(|volume| volume.name = path.name().to_owned());
             }

@@ -8,7 +8,7 @@ use run_spec::RunSpec;
 use wire::volumes::{Doubt, Reason};
 
 use crate::{
-    CopyRefusal, Descent, Disk, Effect, Lifecycle, LocalVolume, NewVolume, Owner, Refusal,
+    CopyRefusal, Disk, Effect, Lifecycle, Lineage, LocalVolume, NewVolume, Owner, Refusal,
     VolumeChange, VolumeRefusal, VolumeSet, Volumes, records,
 };
 
@@ -110,7 +110,7 @@ impl Volumes {
         let has_only_twin = set.disk.twin.is_some()
             && (set.disk.fault.is_some() || !self.inspections.agents.contains_key(&set.agent));
         let is_behind = matches!(set.doubt(), Some(Doubt::Outdated | Doubt::Superseded))
-            || (set.disk.awaits_agents && !set.disk.is_unheard);
+            || (set.disk.awaits_agents && !set.disk.is_unverified);
         if !(set.is_held() && (is_behind || has_only_twin)) {
             return Err(VolumeRefusal::NothingToAccept);
         }
@@ -119,27 +119,27 @@ impl Volumes {
             set.instance
         );
         let disk =
-            Disk { written: Stamp::ZERO, dissent: None, awaits_agents: false, ..set.disk.clone() };
-        self.store(VolumeSet { descent: self.successor_of(set), disk, ..set.clone() });
+            Disk { written: Stamp::ZERO, conflict: None, awaits_agents: false, ..set.disk.clone() };
+        self.store(VolumeSet { lineage: self.successor_of(set), disk, ..set.clone() });
         Ok(())
     }
 
     /// A set that comes back to its app goes on in its line. One that is used beside that line begins a new one.
-    fn descent_of_gift(
+    fn lineage_of_gift(
         &self,
         kept: &VolumeSet,
         (owner, instance): (&Owner, &InstanceId),
         replaced: Option<&VolumeSet>,
-    ) -> Descent {
-        let mut descent = self.successor_of(replaced.unwrap_or(kept));
+    ) -> Lineage {
+        let mut lineage = self.successor_of(replaced.unwrap_or(kept));
         // The set's own snapshots must not look like those of a later one.
-        descent.generation = descent.generation.max(self.successor_of(kept).generation);
+        lineage.generation = lineage.generation.max(self.successor_of(kept).generation);
         let goes_on = *owner == kept.owner
             && !self.inventory.of(owner).any(|it| it.is_held() && it.line() == kept.line());
         if replaced.is_none() && !goes_on {
-            descent.line = Some(instance.clone());
+            lineage.line = Some(instance.clone());
         }
-        descent
+        lineage
     }
 
     fn give(
@@ -162,7 +162,7 @@ impl Volumes {
         let volumes = match &owner {
             Owner::App(app) => renamed(
                 &kept,
-                &self.definitions.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec,
+                &self.apps.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec,
             )?,
             Owner::Name(path) => {
                 let chosen = kept.volumes.iter().filter(|it| it.uuid() == uuid);
@@ -199,17 +199,19 @@ impl Volumes {
         let suspended = replaced.as_ref().filter(|it| self.inventory.attachment(it).is_none());
         let VolumeSet { turn, was_running, created_at, .. } = match suspended {
             Some(suspended) => VolumeSet::clone(suspended),
-            None => VolumeSet { turn: self.turn, ..replaced.as_deref().unwrap_or(kept).clone() },
+            None => {
+                VolumeSet { turn: self.sets.turn(), ..replaced.as_deref().unwrap_or(kept).clone() }
+            }
         };
         let instance = self.new_label(&owner);
         tracing::info!("giving the volumes of {} on {} to {instance}", kept.instance, kept.host);
-        let descent = self.descent_of_gift(kept, (&owner, &instance), replaced.as_deref());
+        let lineage = self.lineage_of_gift(kept, (&owner, &instance), replaced.as_deref());
         // In this order, a failover in between cannot leave the app with neither.
         self.store(VolumeSet {
             owner,
             instance,
             volumes,
-            descent,
+            lineage,
             turn,
             was_running,
             created_at,
@@ -243,7 +245,7 @@ impl Volumes {
             let mut held = VolumeSet { lifecycle: Lifecycle::Held, ..VolumeSet::clone(kept) };
             self.revise(&mut held);
             // If the change is then not committed, the next leader finds no app and keeps them again.
-            self.effects.push(Effect::PersistAhead(records::put_set(&held)));
+            self.env.effects.push(Effect::PersistAhead(records::put_set(&held)));
             self.list(held);
         }
     }

@@ -38,7 +38,7 @@ impl Volumes {
         if self.inventory.users.is_empty() {
             return Users::new();
         }
-        let sets = self.sets_on(agent);
+        let sets = self.sets.on(agent);
         let there = sets.iter().filter(|it| {
             it.agent == *agent && matches!(it.lifecycle, Lifecycle::Held | Lifecycle::Incoming)
         });
@@ -54,11 +54,7 @@ impl Volumes {
 
     /// Keeps the new volumes of these apps off these agents, for the offers that come next.
     pub fn withhold(&mut self, agents: BTreeMap<AppId, BTreeSet<AgentId>>) {
-        self.withheld = agents;
-    }
-
-    pub(super) fn withholds(&self, app: &AppId, agent: &AgentId) -> bool {
-        self.withheld.get(app).is_some_and(|it| it.contains(agent))
+        self.agents.withhold(agents);
     }
 
     /// Checks that the users of `owners` fit into `left` of `offer`, after those that are bound to its agent already.
@@ -93,7 +89,7 @@ impl Volumes {
             {
                 return Err(vec![RejectReason::UnfulfilledConstraint]);
             }
-            if self.withholds(id, &offer.agent) && is_own {
+            if self.agents.withholds(id, &offer.agent) && is_own {
                 return Err(vec![RejectReason::InsufficientPorts]);
             }
             let wanted = match need {
@@ -103,7 +99,7 @@ impl Volumes {
                 Need::All | Need::Least => usize::from(user.is_active()),
             };
             for _ in user.tasks_on(&offer.agent).count()..wanted {
-                match matching::place(definition, offer, &left, spread, &mut self.entropy) {
+                match matching::place(definition, offer, &left, spread, &mut self.env.entropy) {
                     Ok(placement) => left = placement.left,
                     Err(reasons) if is_own => return Err(reasons),
                     Err(_) => break,
@@ -117,8 +113,7 @@ impl Volumes {
     /// reviewed again with the next offer of their agent.
     pub fn spare(&mut self, target: &VersionedRunSpec, seats: Vec<Seat>) -> BTreeSet<InstanceId> {
         let app = target.spec.id();
-        let (mut fresh, known) =
-            (self.fresh_offers.remove(app), self.inventory.cramped.remove(app));
+        let (mut fresh, known) = (self.scan.take_for(app), self.inventory.cramped.remove(app));
         let is_unplaced = self
             .inventory
             .named_in(&target.spec)
@@ -135,7 +130,7 @@ impl Volumes {
         }
         if let Some(lack) = self.inventory.cramped.get_mut(app) {
             let known = known.filter(|(it, _)| it.agent == lack.0.agent);
-            self.effects.extend((!has_news || known.is_none()).then_some(Effect::WantOffers));
+            self.env.effects.extend((!has_news || known.is_none()).then_some(Effect::WantOffers));
             if let Some(known) = known.filter(|_| !has_news) {
                 // The last real offer explains more than the seat alone.
                 *lack = known;
@@ -147,7 +142,7 @@ impl Volumes {
     /// The upgrade of `app` waits no longer.
     pub fn stop_sparing(&mut self, app: &AppId) {
         self.inventory.cramped.remove(app);
-        self.fresh_offers.remove(app);
+        self.scan.take_for(app);
     }
 
     /// Takes from `fresh` what the successor needs beyond its seat, or else says what is missing.
@@ -178,7 +173,7 @@ impl Volumes {
             offer,
             &resources,
             Home { ports: &[], ..set.home() },
-            &mut self.entropy,
+            &mut self.env.entropy,
         ) {
             Ok(placement) => offer.resources = placement.left,
             // A seat does not say for which role its resources are reserved.
@@ -203,8 +198,8 @@ impl Volumes {
             .iter()
             .filter(|(_, (it, _))| (&it.agent, &it.role) == (&offer.agent, &offer.role))
         {
-            self.fresh_offers.insert(app.clone(), offer.clone());
-            self.effects.push(Effect::Changed(app.clone()));
+            self.scan.keep_for(app, offer);
+            self.env.effects.push(Effect::Changed(app.clone()));
         }
     }
 }

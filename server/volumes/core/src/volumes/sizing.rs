@@ -2,7 +2,7 @@
 
 use model::AgentId;
 
-use super::findings::Found;
+use super::disk_reports::Found;
 use crate::{NewVolume, VolumeSet, Volumes};
 
 const MIB: u64 = 1 << 20;
@@ -16,7 +16,7 @@ impl Volumes {
                 self.inventory.paused.remove(*id);
             }
         }
-        for set in self.sets_on(agent) {
+        for set in self.sets.on(agent) {
             let is_own = set.owner.instance().is_some();
             let is_open =
                 (is_own || !set.has_firm_size) && set.agent == *agent && set.is_mountable();

@@ -32,8 +32,8 @@ impl Volumes {
             return Vec::new();
         };
         let is_lost = self.is_out_of_reach(&first);
-        let is_vacated = self.vacated.contains(&first.agent) && has_looked(&first.agent);
-        if !(is_lost || is_vacated) || self.is_hearing() {
+        let is_vacated = self.agents.is_vacated(&first.agent) && has_looked(&first.agent);
+        if !(is_lost || is_vacated) || self.is_resyncing() {
             return Vec::new();
         }
         let mut sets = self.inventory.linked_sets(&first.owner);
@@ -85,7 +85,7 @@ impl Volumes {
             is_given_up: true,
             ..set.clone()
         });
-        self.survey();
+        self.scan_offers();
     }
 
     /// The apps and jobs that mount a volume of `agent`.
@@ -96,7 +96,7 @@ impl Volumes {
 
     /// Whether any set is on `agent`.
     pub fn has_sets_on(&self, agent: &AgentId) -> bool {
-        !self.sets_on(agent).is_empty()
+        !self.sets.on(agent).is_empty()
     }
 
     /// Whether `agent` has a set that was given up, and that no task may have any more.
@@ -116,7 +116,7 @@ impl Volumes {
                 self.delete(&set);
             }
         }
-        for set in self.sets_on(agent) {
+        for set in self.sets.on(agent) {
             if set.is_given_up && set.reason() == Some(Reason::Replaced) && has(&set, Writes::Some)
             {
                 tracing::warn!(
@@ -136,13 +136,13 @@ impl Volumes {
                 .iter()
                 .any(|(_, it)| it.tasks_on(agent).next().is_some())
         };
-        let mut sets = self.sets_on(agent);
+        let mut sets = self.sets.on(agent);
         sets.retain(|it| {
             it.is_given_up
                 && it.agent == *agent
                 && it.reason() == Some(Reason::Replaced)
                 && it.copies.transfer.is_none()
-                && !(it.disk.is_unheard || self.is_hearing() || has_task(it))
+                && !(it.disk.is_unverified || self.is_resyncing() || has_task(it))
         });
         sets
     }

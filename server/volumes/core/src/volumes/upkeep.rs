@@ -14,39 +14,35 @@ use model::{Conversion, InstanceId, Kind, OfferId, Role, Scalar};
 use proto::mesos::v1::offer::Operation;
 use wire::volumes::Reason;
 
+use crate::parts::Timer;
 use crate::reservation::{FRAMEWORK_LABEL, Reserved, SET_LABEL};
-use crate::volumes::Timer;
 use crate::{Attachment, Disk, Effect, Lifecycle, Owner, Presence, ROLE, VolumeSet, Volumes};
-
-/// How long offers are taken to see what is reserved. The periodic reconciliation catches what that misses.
-const SURVEY: Duration = Duration::from_secs(20);
 
 impl Volumes {
     /// Asks for offers although no resident may be waiting.
-    pub(super) fn survey(&mut self) {
-        self.survey_for(Duration::ZERO);
+    pub(super) fn scan_offers(&mut self) {
+        self.scan_offers_for(Duration::ZERO);
     }
 
     /// Asks for offers for so much longer than it takes to see them all.
-    pub fn survey_for(&mut self, time: Duration) {
-        let until = (self.now + SURVEY + time).max(self.surveys_until.unwrap_or(self.now));
-        self.surveys_until = Some(until);
-        self.timers.arm(until, Timer::Survey);
-        self.effects.push(Effect::WantOffers);
+    pub fn scan_offers_for(&mut self, time: Duration) {
+        let until = self.scan.extend(self.env.now, time);
+        self.env.timers.arm(until, Timer::Scan);
+        self.env.effects.push(Effect::WantOffers);
     }
 
     /// Whether offers are wanted although no instance may be waiting.
-    pub fn is_surveying(&self) -> bool {
-        self.surveys_until.is_some()
+    pub fn is_scanning_offers(&self) -> bool {
+        self.scan.is_under_way()
             || !self.creation.searches.is_empty()
             || !self.inventory.cramped.is_empty()
     }
 
     /// Looks at the offers of `roles` too, in which there may be reservations without a record.
-    pub fn survey_roles(&mut self, roles: BTreeSet<Role>) {
+    pub fn scan_roles(&mut self, roles: BTreeSet<Role>) {
         if !self.inventory.sets.is_empty() || !roles.is_empty() {
-            self.roles.extend(roles);
-            self.survey();
+            self.scan.add_roles(roles);
+            self.scan_offers();
         }
     }
 
@@ -61,13 +57,15 @@ impl Volumes {
     pub fn task_ended(&mut self, instance: &InstanceId) {
         if let Some(set) = self.set_of(instance).filter(|it| !it.is_confirmed || !it.is_held()) {
             self.await_reservation(&set.label);
-            self.survey();
+            self.scan_offers();
         }
     }
 
     pub(super) fn await_reservation(&mut self, label: &InstanceId) {
-        self.timers
-            .arm(self.now + self.settings.reservation_timeout, Timer::Reservation(label.clone()));
+        self.env.timers.arm(
+            self.env.now + self.env.settings.reservation_timeout,
+            Timer::Reservation(label.clone()),
+        );
     }
 
     /// Gives up a set in which nothing has ever started, and which no offer has shown.
@@ -75,12 +73,12 @@ impl Volumes {
         let is_new = |it: &&Arc<VolumeSet>| {
             !it.is_confirmed && !matches!(it.lifecycle, Lifecycle::Deleting { .. })
         };
-        let Some(set) = self.by_label.get(label).filter(is_new) else {
+        let Some(set) = self.sets.get(label).filter(is_new) else {
             return;
         };
-        if self.is_connected()
+        if self.env.is_connected()
             && (set.owner.is_name() || !self.has_task(set))
-            && !set.disk.is_unheard
+            && !set.disk.is_unverified
         {
             tracing::warn!(
                 "{} has not offered the new volumes of {}; giving them up",
@@ -136,9 +134,11 @@ impl Volumes {
             }
         }
         let agents: BTreeSet<_> = offers.iter().map(|it| (&it.agent, &it.role)).collect();
-        for label in &self.doubtful - &seen {
-            if self.by_label.get(&label).is_some_and(|it| {
-                agents.contains(&(&it.agent, &it.role)) && !self.has_task(it) && !it.disk.is_unheard
+        for label in self.sets.unconfirmed() - &seen {
+            if self.sets.get(&label).is_some_and(|it| {
+                agents.contains(&(&it.agent, &it.role))
+                    && !self.has_task(it)
+                    && !it.disk.is_unverified
             }) {
                 self.forget(&label);
             }
@@ -152,15 +152,17 @@ impl Volumes {
         let has = |set: &&Arc<VolumeSet>| {
             kind.volume().is_none_or(|volume| set.volumes.iter().any(|it| it.id == volume.id))
         };
-        match self.reserved_as(label).find(has) {
+        match self.sets.reserved_as(label).find(has) {
             Some(set) => Some(set.label.clone()),
             // Only its description says which part of a split set it is.
-            None => InstanceId::named(label).filter(|_| self.reserved_as(label).next().is_none()),
+            None => {
+                InstanceId::named(label).filter(|_| self.sets.reserved_as(label).next().is_none())
+            }
         }
     }
 
     fn compare(&mut self, label: &InstanceId, offer: &Offer) -> Vec<Operation> {
-        let Some(mut set) = self.by_label.get(label).map(|it| VolumeSet::clone(it)) else {
+        let Some(mut set) = self.sets.get(label).map(|it| VolumeSet::clone(it)) else {
             return self.adopt(label, offer, &Reserved::within(&offer.resources, label.as_str()));
         };
         let reserved = Reserved::of(&offer.resources, &set);
@@ -194,8 +196,8 @@ impl Volumes {
             // Compat: Apache's agents offer volumes, and never answer.
             let is_mute = set.disk.written == Stamp::ZERO
                 && !self.inspections.is_complete
-                && !self.is_hearing();
-            set.disk.is_unheard &= !is_mute;
+                && !self.is_resyncing();
+            set.disk.is_unverified &= !is_mute;
             if set.copies.is_away {
                 set = self.kept_anew(&set);
                 Arc::make_mut(&mut set.copies).is_away = false;
@@ -219,7 +221,7 @@ impl Volumes {
 
     /// Takes over a reservation without a record, unless it is that of another Marathon.
     fn adopt(&mut self, label: &InstanceId, offer: &Offer, reserved: &Reserved) -> Vec<Operation> {
-        let own = self.framework.as_ref().map(|it| it.as_str());
+        let own = self.env.framework.as_ref().map(|it| it.as_str());
         let is_own = reserved
             .volumes
             .kinds()
@@ -227,8 +229,8 @@ impl Volumes {
             .all(|it| it.label(FRAMEWORK_LABEL) == own);
         let Some(app) = app_of(label).filter(|_| is_own) else { return Vec::new() };
         if !reserved.volumes.is_empty() {
-            let disk = Disk { is_unheard: true, ..Disk::default() };
-            let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, self.wall);
+            let disk = Disk { is_unverified: true, ..Disk::default() };
+            let empty = VolumeSet::new(Owner::App(app), label.clone(), offer, self.env.wall);
             self.keep(
                 &VolumeSet { volumes: reserved.described(), is_confirmed: true, disk, ..empty },
                 Reason::Found,

@@ -13,8 +13,8 @@ use model::{AgentId, InstanceId, Instant, VolumeId, VolumePath};
 use wire::volumes::Activity;
 
 use crate::copies::pacing::{SOON, Urgency};
-use crate::copies::{Series, Wish};
-use crate::volumes::Timer;
+use crate::copies::{Series, SnapshotRequest};
+use crate::parts::Timer;
 use crate::{VolumeSet, Volumes};
 
 #[derive(Debug, Default)]
@@ -75,9 +75,9 @@ impl Volumes {
         let is_wanted =
             !self.inventory.protection_of(path).manual_only && !set.copies.holds_up_sync();
         if is_written && is_wanted && self.can_copy(&set) {
-            self.wish_together(&set, |it| Wish {
+            self.request_snapshots(&set, |it| SnapshotRequest {
                 precedes_sync: it.label == set.label,
-                ..Wish::default()
+                ..SnapshotRequest::default()
             });
         }
     }
@@ -90,10 +90,10 @@ impl Volumes {
 
     /// The size of `set`, if the snapshot that it waits for is an automatic one.
     pub(super) fn automatic_bytes(&self, set: &VolumeSet) -> Option<u64> {
-        let wish = set.copies.series.as_ref()?.wanted.as_ref()?;
+        let request = set.copies.series.as_ref()?.wanted.as_ref()?;
         let is_automatic =
-            !wish.is_manual && self.inventory.protection_of(&set.owner).is_automatic();
-        is_automatic.then(|| wish.fingerprint.unwrap_or_default().bytes)
+            !request.is_manual && self.inventory.protection_of(&set.owner).is_automatic();
+        is_automatic.then(|| request.fingerprint.unwrap_or_default().bytes)
     }
 
     /// Takes a step with a set that nothing else keeps busy. Returns whether it gets automatic snapshots.
@@ -104,7 +104,7 @@ impl Volumes {
         }
         self.watch_holders(set);
         let watches = &mut self.copying.automatic.watches;
-        let watch = *watches.entry(set.label.clone()).or_insert(Watch::New(self.now));
+        let watch = *watches.entry(set.label.clone()).or_insert(Watch::New(self.env.now));
         let due = match watch {
             Watch::Looking(id) => {
                 self.look(set, id);
@@ -116,10 +116,10 @@ impl Volumes {
             }
             Watch::Resting(since, work) => since + self.urgency(set).rest(work),
         };
-        if self.now < due {
-            self.timers.arm_by(due, Timer::Copies(set.label.clone()));
+        if self.env.now < due {
+            self.env.timers.arm_by(due, Timer::Copies(set.label.clone()));
         } else if self.may_look(set) {
-            let id = self.entropy.next_u64();
+            let id = self.env.entropy.next_u64();
             self.copying.automatic.watches.insert(set.label.clone(), Watch::Looking(id));
             self.look(set, id);
         }
@@ -130,7 +130,7 @@ impl Volumes {
         let has_problem = set.copies.problems.contains_key(&Activity::Snapshot);
         let series = set.copies.series.as_ref();
         let failed = Urgency::Failed(series.map_or(Duration::MAX, |it| {
-            let since = it.taken.last().map_or(it.since.as_millis(), |it| it.wish.id);
+            let since = it.taken.last().map_or(it.since.as_millis(), |it| it.request.id);
             Duration::from_millis(it.last_id.abs_diff(since))
         }));
         let Some(latest) = series.and_then(|it| it.taken.last()) else {
@@ -196,7 +196,7 @@ impl Volumes {
             ..super::job(format!("look-{id}"), "none", None, Order::Fingerprint)
         };
         let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else { return };
-        let rest = Watch::Resting(self.now, self.work_time(&set.label));
+        let rest = Watch::Resting(self.env.now, self.work_time(&set.label));
         self.copying.automatic.watches.extend(group.iter().map(|it| (it.label.clone(), rest)));
         // That ends the job, and sets the timer for the next look.
         self.copying.wake(set.label.clone());
@@ -225,7 +225,7 @@ impl Volumes {
                 .try_fold(Fingerprint::default(), |all, it| Some(all + *found.get(&it.id)?))
         };
         let latest =
-            |it: &VolumeSet| Some(it.copies.series.as_ref()?.taken.last()?.wish.fingerprint);
+            |it: &VolumeSet| Some(it.copies.series.as_ref()?.taken.last()?.request.fingerprint);
         let has_data = |it: &Arc<VolumeSet>| {
             let is_empty = fingerprint(it).is_some_and(|it| it.entries == 0);
             latest(it).is_some() || !(is_empty || self.copying.automatic.is_unwritten(it))
@@ -241,7 +241,10 @@ impl Volumes {
                 self.conclude(it, Activity::Snapshot, None, |_| {});
             }
         } else if group.iter().any(is_behind) && self.has_rested(set, group) {
-            self.wish_together(set, |it| Wish { fingerprint: fingerprint(it), ..Wish::default() });
+            self.request_snapshots(set, |it| SnapshotRequest {
+                fingerprint: fingerprint(it),
+                ..SnapshotRequest::default()
+            });
         } else if set.copies.problems.contains_key(&Activity::Thinning) {
             // Without a change, no further snapshot would bring the next attempt.
             self.change_series(set, |it| it.is_pruning = true);

@@ -30,7 +30,7 @@ impl Volumes {
     }
 
     pub(super) fn begin_check(&mut self, set: &VolumeSet, reading: Reading) {
-        let wall = self.wall.as_millis();
+        let wall = self.env.wall.as_millis();
         self.change_series(set, |it| (it.reading, it.checked_at) = (Some(reading), Some(wall)));
     }
 

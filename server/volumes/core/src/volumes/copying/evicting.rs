@@ -69,7 +69,7 @@ impl Volumes {
             own.for_each(|it| it.duty = Duty::Retired);
             self.dismiss_holders(&mut series);
         }
-        self.copying.evicted_at.insert(holder.agent.clone(), self.now);
+        self.copying.evicted_at.insert(holder.agent.clone(), self.env.now);
         if is_last {
             let problem = format!(
                 "its latest snapshot has been deleted, because the disk of {host} is full; free some space there, or add an agent"
@@ -93,7 +93,7 @@ impl Volumes {
         };
         let evicted_at = self.copying.evicted_at.get(&holder.agent);
         (self.is_well_placed(set) || set.copies.problems.contains_key(&Activity::Snapshot))
-            && evicted_at.is_none_or(|at| self.now.duration_since(*at) >= EFFECT)
-            && !self.by_label.values().any(|it| has_more_to_give(it))
+            && evicted_at.is_none_or(|at| self.env.now.duration_since(*at) >= EFFECT)
+            && !self.sets.all().any(|it| has_more_to_give(it))
     }
 }

@@ -52,7 +52,7 @@ impl Volumes {
             let peer = Peer {
                 host: Arc::clone(&offer.host),
                 free_disk: offer.resources.unreserved().disk(),
-                at: self.now,
+                at: self.env.now,
             };
             if self.avoids(offer) {
                 self.copying.peers.offered.remove(&offer.agent);
@@ -73,7 +73,7 @@ impl Volumes {
     /// Whether `agent` is there, is going to stay, and has room.
     pub(super) fn is_good_holder(&self, agent: &AgentId) -> bool {
         self.inspections.agents.contains_key(agent)
-            && !self.vacated.contains(agent)
+            && !self.agents.is_vacated(agent)
             && self.room_of(agent) == Room::Ample
     }
 
@@ -84,7 +84,8 @@ impl Volumes {
     ) -> impl Iterator<Item = &'a Arc<str>> {
         let others = self.inspections.agents.iter().filter(|(_, it)| it.host != set.host);
         let good = others.filter(|(id, _)| {
-            self.is_good_holder(id) && !self.copying.peers.has_failed_within(id, self.now, DISGRACE)
+            self.is_good_holder(id)
+                && !self.copying.peers.has_failed_within(id, self.env.now, DISGRACE)
         });
         good.map(|(_, it)| &it.host)
     }
@@ -105,11 +106,12 @@ impl Volumes {
     /// Takes a step towards the right holders. Returns whether they are as good as they get.
     pub(super) fn has_holders(&mut self, set: &VolumeSet, series: &Series) -> bool {
         let wanted = self.inventory.protection_of(&set.owner).copies as usize;
-        let (mut holders, mut serving, wall) = (series.holders.clone(), 0, self.wall.as_millis());
+        let (mut holders, mut serving, wall) =
+            (series.holders.clone(), 0, self.env.wall.as_millis());
         for holder in holders.iter_mut().filter(|it| it.duty != Duty::Retired) {
             let is_failing = matches!(holder.duty, Duty::Active { failing_since: Some(at) } if wall - at.as_millis() > MAX_FAILURE_MS);
             if is_failing {
-                self.copying.peers.blame(&holder.agent, self.now);
+                self.copying.peers.blame(&holder.agent, self.env.now);
             }
             if is_failing || self.is_outdone(set, series, holder) || serving == wanted {
                 holder.duty = Duty::Retired;
@@ -163,7 +165,7 @@ impl Volumes {
                 tracing::warn!("{host} cannot hold the snapshots of {}: {why}", set.instance);
                 self.copying.case(&set.label).refusal =
                     Some(format!("no agent can hold the snapshot. {why}"));
-                self.copying.peers.blame(&agent, self.now);
+                self.copying.peers.blame(&agent, self.env.now);
                 holders[at].duty = Duty::Retired;
             }
         }
@@ -171,10 +173,10 @@ impl Volumes {
 
     /// The good holder with the most free disk, of those that have not failed lately if there are any.
     fn best_peer(&mut self, set: &VolumeSet, holders: &[Holder]) -> Option<(AgentId, Arc<str>)> {
-        let (now, offered) = (self.now, &mut self.copying.peers.offered);
+        let (now, offered) = (self.env.now, &mut self.copying.peers.offered);
         offered.retain(|_, it| now.duration_since(it.at) < FRESH);
         // An agent whose resources are all booked offers nothing, and may still have room on its disk.
-        for (agent, it) in self.inspections.agents.iter().filter(|it| !self.vacated.contains(it.0))
+        for (agent, it) in self.inspections.agents.iter().filter(|it| !self.agents.is_vacated(it.0))
         {
             let peer = || Peer { host: Arc::clone(&it.host), free_disk: Scalar::ZERO, at: now };
             offered.entry(agent.clone()).or_insert_with(peer);
@@ -213,7 +215,7 @@ impl Volumes {
         let copies = Arc::make_mut(&mut set.copies);
         for series in [copies.series.take(), copies.inherited.take()].into_iter().flatten() {
             // The parts of a split set name the same repositories, and after a restore of the masters so may two of a line.
-            let others = self.by_label.values().filter(|it| it.label != set.label);
+            let others = self.sets.all().filter(|it| it.label != set.label);
             if others.flat_map(|it| it.copies.all_series()).all(|it| it.id != series.id) {
                 series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id, None));
             }

@@ -33,7 +33,7 @@ impl Volumes {
     /// Whether the agent would refuse a launch only because it has restarted, and has not got the lease again yet.
     pub(in crate::volumes) fn awaits_lease(&self, set: &VolumeSet) -> bool {
         let mut statuses =
-            set.volumes.iter().map(|it| self.copying.talks.lease(&set.agent, &it.id, true));
+            set.volumes.iter().map(|it| self.copying.channels.lease(&set.agent, &it.id, true));
         set.copies.lease == Lease::On
             && statuses.any(|it| matches!(it, None | Some(LeaseStatus::Pending)))
     }
@@ -42,7 +42,7 @@ impl Volumes {
     pub(super) fn advance_lease(&mut self, set: &VolumeSet) -> bool {
         let is_wanted = self.wants_lease(set);
         let statuses =
-            set.volumes.iter().map(|it| self.copying.talks.lease(&set.agent, &it.id, is_wanted));
+            set.volumes.iter().map(|it| self.copying.channels.lease(&set.agent, &it.id, is_wanted));
         let are_all = |status: LeaseStatus| statuses.clone().all(|it| it == Some(&status));
         let is_absent = statuses.clone().any(|it| it == Some(&LeaseStatus::Absent));
         let failure = statuses
@@ -61,7 +61,7 @@ impl Volumes {
         let has_changed = lease != set.copies.lease || problem.is_some() != known.is_some();
         if has_changed {
             self.conclude(set, Activity::Lease, problem, |it| it.lease = lease);
-            self.copying.talks.hasten(&set.agent);
+            self.copying.channels.hasten(&set.agent);
         }
         has_changed
     }

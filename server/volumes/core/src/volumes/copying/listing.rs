@@ -8,9 +8,9 @@ use model::AgentId;
 use model::copying::{Findings, Listed, Order, Outcome, Place};
 use wire::volumes::{Activity, Reason};
 
-use crate::copies::{Duty, Holder, Reading, Series, Taken, Wish};
-use crate::volumes::Timer;
-use crate::{Dissent, VolumeSet, Volumes};
+use crate::copies::{Duty, Holder, Reading, Series, SnapshotRequest, Taken};
+use crate::parts::Timer;
+use crate::{Conflict, VolumeSet, Volumes};
 
 /// The wait before a place that has not answered is tried again.
 const RETRY: Duration = Duration::from_secs(60);
@@ -31,7 +31,7 @@ impl Volumes {
 
     /// Remembers who holds which repository, since a holder may have been chosen after the backup.
     pub(in crate::volumes) fn note_repositories(&mut self, agent: &AgentId, findings: &Findings) {
-        for name in findings.repositories.iter().filter(|_| self.era > 0) {
+        for name in findings.repositories.iter().filter(|_| self.resync.was_ever_restored()) {
             let holders = self.copying.found_holders.entry(name.clone()).or_default();
             holders.insert(findings.place.clone(), agent.clone());
         }
@@ -43,7 +43,7 @@ impl Volumes {
         let is_due = series.awaits_listing
             || (!series.unlisted.is_empty()
                 && self.has_waited(&set.label, series.listed_at, RETRY));
-        if !is_due || self.is_hearing() {
+        if !is_due || self.is_resyncing() {
             return is_due;
         }
         for (place, agent) in self.copying.found_holders.get(&series.id).into_iter().flatten() {
@@ -63,7 +63,7 @@ impl Volumes {
         let is_held =
             |place: &Place| series.holders.iter().any(|it| it.place.as_ref() == Some(place));
         series.unlisted.retain(|it| *it == Place::Offsite || is_held(it));
-        (series.reading, series.listed_at) = (Some(Reading::List), self.wall.as_millis());
+        (series.reading, series.listed_at) = (Some(Reading::List), self.env.wall.as_millis());
         self.change_copies(set, |it| it.series = Some(series));
         true
     }
@@ -91,8 +91,8 @@ impl Volumes {
                 }
             }
         }
-        if set.is_held() && series.generation > set.descent.generation {
-            set.disk.dissent.get_or_insert(Dissent::Superseded(Reason::Lost));
+        if set.is_held() && series.generation > set.lineage.generation {
+            set.disk.conflict.get_or_insert(Conflict::Superseded(Reason::Lost));
         }
         self.conclude(&set, Activity::Listing, problem, |it| it.series = Some(series));
     }
@@ -121,23 +121,24 @@ impl Volumes {
                 return Some(Err("no agent answers; start one".to_owned()));
             }
         }
-        self.timers.arm_by(self.now + POLL, Timer::Copies(set.label.clone()));
+        self.env.timers.arm_by(self.env.now + POLL, Timer::Copies(set.label.clone()));
         None
     }
 }
 
 /// Makes `series` say of `place` exactly what has been found there.
 fn adopt(series: &mut Series, place: &Place, listed: Vec<Listed>) {
-    let known = BTreeSet::from_iter(series.taken.iter().map(|it| it.wish.id));
+    let known = BTreeSet::from_iter(series.taken.iter().map(|it| it.request.id));
     series.unlisted.retain(|it| it != place);
     series.unwanted.take(std::slice::from_ref(place));
     series.taken.iter_mut().for_each(|it| it.copies.retain(|(at, _)| at != place));
     for Listed { snapshot: id, tags, parts } in listed {
         if !known.contains(&id) {
-            let wish = Wish { id, is_manual: tags.is_manual, ..Wish::default() };
-            series.taken.push(Taken { wish, added_bytes: 0, pause_ms: 0, copies: Vec::new() });
+            let request =
+                SnapshotRequest { id, is_manual: tags.is_manual, ..SnapshotRequest::default() };
+            series.taken.push(Taken { request, added_bytes: 0, pause_ms: 0, copies: Vec::new() });
         }
-        if let Some(taken) = series.taken.iter_mut().find(|it| it.wish.id == id) {
+        if let Some(taken) = series.taken.iter_mut().find(|it| it.request.id == id) {
             taken.copies.push((place.clone(), parts));
         }
         if Some(&id) > known.last() {
@@ -147,5 +148,5 @@ fn adopt(series: &mut Series, place: &Place, listed: Vec<Listed>) {
         series.last_id = series.last_id.max(id);
     }
     series.taken.retain(|it| !it.copies.is_empty());
-    series.taken.sort_by_key(|it| it.wish.id);
+    series.taken.sort_by_key(|it| it.request.id);
 }

@@ -76,7 +76,7 @@ impl Volumes {
             }
             None => {
                 !is_in_place
-                    && !self.copying.peers.has_failed_within(&offer.agent, self.now, DISGRACE)
+                    && !self.copying.peers.has_failed_within(&offer.agent, self.env.now, DISGRACE)
             }
         };
         let reserved = match &transfer.owner {
@@ -109,16 +109,14 @@ impl Volumes {
         offer: &mut Offer,
         is_in_place: bool,
     ) -> Option<Reserved> {
-        let definition = self
-            .definitions
-            .get(app)
-            .filter(|it| role_within(it.spec.role()) == offer.role)
-            .cloned()?;
+        let definition =
+            self.apps.get(app).filter(|it| role_within(it.spec.role()) == offer.role).cloned()?;
         let placement = match self.fit_transfer(set, transfer, &definition, offer, is_in_place) {
             Ok(placement) => placement,
             Err(reasons) => return Some(Err(reasons)),
         };
-        let empty = VolumeSet::new(app.into(), self.new_label(&transfer.owner), offer, self.wall);
+        let empty =
+            VolumeSet::new(app.into(), self.new_label(&transfer.owner), offer, self.env.wall);
         let (mut target, operations, _) =
             self.reserve(empty, &definition.spec, offer, &placement)?;
         if is_in_place {
@@ -159,11 +157,10 @@ impl Volumes {
             .iter()
             .filter(|(label, app)| **app == transfer.owner && **label != set.label);
         let coming = others.filter_map(|(label, _)| {
-            self.by_label
-                .get(&self.by_label.get(label)?.copies.transfer.as_ref()?.target.as_ref()?.0)
+            self.sets.get(&self.sets.get(label)?.copies.transfer.as_ref()?.target.as_ref()?.0)
         });
         let mut spread = Spread::new(definition);
         staying.chain(coming).for_each(|it| spread.add(definition, &it.host, &it.attributes));
-        matching::place(definition, offer, &offer.resources, &spread, &mut self.entropy)
+        matching::place(definition, offer, &offer.resources, &spread, &mut self.env.entropy)
     }
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use model::{AppId, VolumePath};
 use wire::volumes::Protection;
 
-use super::convoys::Member;
-use crate::copies::{Lease, Purpose, Reading, Transfer, Wish};
+use super::transfer_groups::Member;
+use crate::copies::{Lease, Purpose, Reading, SnapshotRequest, Transfer};
 use crate::records::{self, Path};
 use crate::{
     CopyChange, CopyRefusal, HostFolder, Inventory, Owner, Refusal, Restore, VolumeRefusal,
@@ -24,7 +24,7 @@ impl Volumes {
             self.inventory.default_protection = protection;
             return Ok(());
         }
-        let spec = &self.definitions.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
+        let spec = &self.apps.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
         let mut owners = self.inventory.named_in(spec);
         owners.retain(Owner::is_name);
         owners.extend(self.inventory.own_paths(app).into_iter().map(Owner::Name));
@@ -119,8 +119,9 @@ impl Volumes {
             }
             CopyChange::Snapshot { user } => {
                 self.inventory.check_usable(set)?;
-                let wish = Wish { is_manual: true, user, ..Wish::default() };
-                self.wish_together(set, |_| wish.clone());
+                let request =
+                    SnapshotRequest { is_manual: true, user, ..SnapshotRequest::default() };
+                self.request_snapshots(set, |_| request.clone());
             }
             CopyChange::Renew { user } => {
                 self.inventory.check_usable(set)?;
@@ -130,8 +131,11 @@ impl Volumes {
                 let mut renewed = set.clone();
                 let copies = Arc::make_mut(&mut renewed.copies);
                 copies.former = copies.series.take();
-                let id = self.wall.as_millis();
-                self.wish(&renewed, Wish { id, is_manual: true, user, ..Wish::default() });
+                let id = self.env.wall.as_millis();
+                self.request_snapshot(
+                    &renewed,
+                    SnapshotRequest { id, is_manual: true, user, ..SnapshotRequest::default() },
+                );
             }
             CopyChange::Verify => self.verify(set)?,
             CopyChange::Move { host } => {
@@ -142,7 +146,7 @@ impl Volumes {
                 if host.is_none() && self.inventory.is_of_its_machine(&set.owner) {
                     return Err(CopyRefusal::OfItsMachine(set.host.to_string()).into());
                 }
-                self.begin_convoy(set, Purpose::Move, &self.inventory.moving_with(set)?, host);
+                self.begin_group(set, Purpose::Move, &self.inventory.moving_with(set)?, host);
             }
             CopyChange::Restore(restore) => self.restore_snapshot(set, restore)?,
             CopyChange::Import(stream) => self.import(set, stream)?,
@@ -179,7 +183,7 @@ impl Volumes {
         match &owner {
             _ if self.can_take(&owner, set) => {}
             Owner::Name(_) => Err(CopyRefusal::Several)?,
-            Owner::App(app) if !self.definitions.contains_key(app) => {
+            Owner::App(app) if self.apps.get(app).is_none() => {
                 Err(Refusal::AppUnknown(app.clone()))?
             }
             Owner::App(app) => {
@@ -200,7 +204,7 @@ impl Volumes {
             self.set(label).iter().for_each(|it| self.abandon(it, None));
         }
         if let Some(others) = others {
-            self.begin_convoy(set, purpose, &others, host);
+            self.begin_group(set, purpose, &others, host);
         } else {
             let transfer = Transfer { owner, ..self.new_transfer(set, purpose, host) };
             self.begin_transfer(set, transfer);
@@ -222,7 +226,7 @@ impl Inventory {
         }
         let unknown =
             || restore.snapshot.map_or(CopyRefusal::NoSnapshots, CopyRefusal::SnapshotUnknown);
-        let snapshot = self.restorable(set, restore.snapshot).ok_or_else(unknown)?.wish.id;
+        let snapshot = self.restorable(set, restore.snapshot).ok_or_else(unknown)?.request.id;
         if set
             .copies
             .transfer

@@ -8,8 +8,8 @@ use model::copying::{Job, Order, Outcome, Place, Room, Stored, Tags};
 use wire::volumes::Activity;
 
 use crate::copies::pacing::{RETRY, Urgency};
-use crate::copies::{Duty, Reading, Series, Taken, Wish, thinning};
-use crate::volumes::Timer;
+use crate::copies::{Duty, Reading, Series, SnapshotRequest, Taken, thinning};
+use crate::parts::Timer;
 use crate::{VolumeSet, Volumes};
 
 const SUSPECT: &str = "the last check of its repositories has failed, so this snapshot may not be restorable; run `ekiden volume \
@@ -32,18 +32,19 @@ impl Volumes {
     /// Whether the cluster has an off-site repository, which then gets the snapshots of all volumes.
     pub fn set_offsite(&mut self, has_offsite: bool) {
         if std::mem::replace(&mut self.inventory.has_offsite, has_offsite) != has_offsite {
-            self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+            self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
         }
     }
 
     /// The off-site repository has a new location, which has none of the snapshots so far.
     pub fn offsite_moved(&mut self) {
-        for set in Vec::from_iter(self.by_label.values().cloned()) {
+        for set in Vec::from_iter(self.sets.all().cloned()) {
             let is_concerned = set.is_held() && self.inventory.goes_offsite(&set.owner);
             if is_concerned && set.copies.series.as_ref().is_some_and(|it| it.queued.is_none()) {
-                // A queued wish waits for a transfer or another snapshot, and outlasts a failover.
-                let wish = Wish { id: self.wall.as_millis(), ..Wish::default() };
-                self.change_series(&set, |it| it.queued = Some(wish));
+                // A queued request waits for a transfer or another snapshot, and outlasts a failover.
+                let request =
+                    SnapshotRequest { id: self.env.wall.as_millis(), ..SnapshotRequest::default() };
+                self.change_series(&set, |it| it.queued = Some(request));
             }
         }
     }
@@ -54,7 +55,7 @@ impl Volumes {
             && !self.inventory.is_lost(set)
             && !self.inventory.only_reads(set);
         if let Some(queued) = set.copies.series.as_ref().and_then(|it| it.queued.as_ref()) {
-            return self.wish(set, queued.clone());
+            return self.request_snapshot(set, queued.clone());
         }
         if self.advance_automatic(set) {
             return;
@@ -64,7 +65,7 @@ impl Volumes {
         if last.is_none_or(|it| self.has_waited(&set.label, it, wait))
             && self.in_step_with(set).iter().all(|it| !it.copies.is_busy())
         {
-            self.wish_together(set, |_| Wish::default());
+            self.request_snapshots(set, |_| SnapshotRequest::default());
         }
     }
 
@@ -85,13 +86,17 @@ impl Volumes {
         all
     }
 
-    /// Asks for a snapshot of `set` and of those that are in step with it. The wishes get one id.
-    pub(super) fn wish_together(&mut self, set: &VolumeSet, wish: impl Fn(&VolumeSet) -> Wish) {
+    /// Asks for a snapshot of `set` and of those that are in step with it. The requests get one id.
+    pub(super) fn request_snapshots(
+        &mut self,
+        set: &VolumeSet,
+        request: impl Fn(&VolumeSet) -> SnapshotRequest,
+    ) {
         let others = self.in_step_with(set);
         let all = || others.iter().map(|it| &**it).chain([set]);
         let earliest = all().flat_map(|it| &it.copies.series).map(|it| it.last_id + 1);
-        let id = earliest.fold(self.wall.as_millis(), i64::max);
-        all().for_each(|it| self.wish(it, Wish { id, ..wish(it) }));
+        let id = earliest.fold(self.env.wall.as_millis(), i64::max);
+        all().for_each(|it| self.request_snapshot(it, SnapshotRequest { id, ..request(it) }));
     }
 
     /// How long after the last attempt another is due, if ever.
@@ -117,23 +122,25 @@ impl Volumes {
         }
     }
 
-    pub(super) fn wish(&mut self, set: &VolumeSet, wish: Wish) {
-        let (wall, known) = (self.wall, set.copies.series.clone());
+    pub(super) fn request_snapshot(&mut self, set: &VolumeSet, request: SnapshotRequest) {
+        let (wall, known) = (self.env.wall, set.copies.series.clone());
         let mut series = known.unwrap_or_else(|| Series {
-            id: self.entropy.random_uuid(),
+            id: self.env.entropy.random_uuid(),
             since: wall,
             ..Series::default()
         });
         let after_run = self.inventory.attachment(set).is_none().then_some(set.incarnation);
-        let wish = Wish { id: wish.id.max(series.last_id + 1), after_run, ..wish };
+        let request =
+            SnapshotRequest { id: request.id.max(series.last_id + 1), after_run, ..request };
         if series.wanted.is_some() || series.reading.is_some() {
             // The snapshot under way may lack what was written just before this request.
-            let Wish { is_manual, precedes_sync, .. } = series.queued.take().unwrap_or_default();
+            let SnapshotRequest { is_manual, precedes_sync, .. } =
+                series.queued.take().unwrap_or_default();
             let (is_manual, precedes_sync) =
-                (is_manual || wish.is_manual, precedes_sync || wish.precedes_sync);
-            series.queued = Some(Wish { is_manual, precedes_sync, ..wish });
+                (is_manual || request.is_manual, precedes_sync || request.precedes_sync);
+            series.queued = Some(SnapshotRequest { is_manual, precedes_sync, ..request });
         } else {
-            (series.last_id, series.wanted, series.queued) = (wish.id, Some(wish), None);
+            (series.last_id, series.wanted, series.queued) = (request.id, Some(request), None);
         }
         self.change_copies(set, |it| it.series = Some(series));
     }
@@ -176,7 +183,7 @@ impl Volumes {
                 });
             }
             _ if series.is_pruning => self.prune(set, series),
-            Some(wish) => self.take(set, series, wish),
+            Some(request) => self.take(set, series, request),
             None => self.check(set, series),
         }
     }
@@ -186,7 +193,7 @@ impl Volumes {
     fn unreported_places(&self, set: &VolumeSet, series: &Series) -> Vec<Place> {
         let mut places = self.places(set, series);
         let has_begun =
-            |wish| self.copying.talks.status(&set.agent, &take_id(series, wish)).is_some();
+            |request| self.copying.channels.status(&set.agent, &take_id(series, request)).is_some();
         let is_uploading =
             places.pop() == Some(Place::Offsite) && series.wanted.as_ref().is_some_and(has_begun);
         // Without the same snapshot of a linked volume, this one would part their moments.
@@ -203,21 +210,22 @@ impl Volumes {
         active.filter_map(|it| it.place.clone()).chain(offsite).collect()
     }
 
-    fn take(&mut self, set: &VolumeSet, series: &Series, wish: &Wish) {
-        let id = take_id(series, wish);
-        let has_begun = self.copying.talks.status(&set.agent, &id).is_some();
-        // Linked volumes take turns, the oldest wish first: the end of one pause would end the other too.
-        let (others, turn) = (self.inventory.neighbours(set), (wish.id, &set.label));
-        let wished = |it: &VolumeSet| {
+    fn take(&mut self, set: &VolumeSet, series: &Series, request: &SnapshotRequest) {
+        let id = take_id(series, request);
+        let has_begun = self.copying.channels.status(&set.agent, &id).is_some();
+        // Linked volumes take turns, the oldest request first: the end of one pause would end the other too.
+        let (others, turn) = (self.inventory.neighbours(set), (request.id, &set.label));
+        let requested = |it: &VolumeSet| {
             it.copies
                 .series
                 .as_ref()
                 .map(|it| [&it.wanted, &it.queued].map(|it| Some(it.as_ref()?.id)))
                 .unwrap_or_default()
         };
-        let is_first = |it: &Arc<VolumeSet>| wished(it)[0].is_some_and(|id| (id, &it.label) < turn);
+        let is_first =
+            |it: &Arc<VolumeSet>| requested(it)[0].is_some_and(|id| (id, &it.label) < turn);
         if !has_begun && (!self.has_holders(set, series) || others.iter().any(is_first)) {
-            self.timers.arm_by(self.now + TURN_POLL, Timer::Copies(set.label.clone()));
+            self.env.timers.arm_by(self.env.now + TURN_POLL, Timer::Copies(set.label.clone()));
             return;
         }
         let to = self.places(set, series);
@@ -227,8 +235,9 @@ impl Volumes {
                     .to_owned()
             }))
         } else {
-            let with = others.iter().filter(|it| wished(it).contains(&Some(wish.id)));
-            let job = self.take_job(set, (series, wish), to, &Vec::from_iter(with.map(|it| &**it)));
+            let with = others.iter().filter(|it| requested(it).contains(&Some(request.id)));
+            let job =
+                self.take_job(set, (series, request), to, &Vec::from_iter(with.map(|it| &**it)));
             let Some(result) = self.pursue(&set.label, (&set.agent, &set.host), job) else {
                 return;
             };
@@ -238,8 +247,12 @@ impl Volumes {
         let mut series = Series { wanted: None, work_ms, ..series.clone() };
         let problem = match result {
             Ok(Outcome::Copied { pause_ms, copies }) => {
-                let taken =
-                    Taken { wish: wish.clone(), added_bytes: 0, pause_ms, copies: Vec::new() };
+                let taken = Taken {
+                    request: request.clone(),
+                    added_bytes: 0,
+                    pause_ms,
+                    copies: Vec::new(),
+                };
                 self.record(set, &mut series, taken, copies)
             }
             other => other.err(),
@@ -261,11 +274,11 @@ impl Volumes {
         });
     }
 
-    /// The job that takes the snapshot `wish` of `set`, and clones the sets `with` it.
+    /// The job that takes the snapshot `request` of `set`, and clones the sets `with` it.
     fn take_job(
         &self,
         set: &VolumeSet,
-        (series, wish): (&Series, &Wish),
+        (series, request): (&Series, &SnapshotRequest),
         to: Vec<Place>,
         with: &[&VolumeSet],
     ) -> Job {
@@ -273,7 +286,7 @@ impl Volumes {
         let is_automatic = self.automatic_bytes(set).is_some();
         let order = Order::Take {
             to,
-            snapshot: wish.id,
+            snapshot: request.id,
             max_pause_seconds: if is_automatic {
                 AUTOMATIC_PAUSE_SECONDS
             } else {
@@ -288,15 +301,15 @@ impl Volumes {
             },
             tags: Tags {
                 app: set.owner.to_string(),
-                generation: set.descent.generation,
-                is_manual: wish.is_manual,
+                generation: set.lineage.generation,
+                is_manual: request.is_manual,
             },
             with: with.iter().flat_map(|it| &it.volumes).map(|it| it.id.clone()).collect(),
         };
         let bytes = with.iter().chain([&set]).filter_map(|it| self.automatic_bytes(it)).sum();
         Job {
             automatic_bytes: is_automatic.then_some(bytes),
-            ..super::job(take_id(series, wish), &series.id, Some(set), order)
+            ..super::job(take_id(series, request), &series.id, Some(set), order)
         }
     }
 
@@ -316,7 +329,8 @@ impl Volumes {
         for (place, stored) in copies {
             for holder in series.holders.iter_mut().filter(|it| it.place.as_ref() == Some(&place)) {
                 if let Duty::Active { failing_since } = &mut holder.duty {
-                    *failing_since = stored.is_err().then(|| failing_since.unwrap_or(self.wall));
+                    *failing_since =
+                        stored.is_err().then(|| failing_since.unwrap_or(self.env.wall));
                 }
             }
             match stored {
@@ -336,19 +350,19 @@ impl Volumes {
             }
         }
         if !taken.copies.is_empty() {
-            (series.base, series.complete_up_to) = (Some(taken.wish.id), taken.wish.after_run);
+            (series.base, series.complete_up_to) =
+                (Some(taken.request.id), taken.request.after_run);
             series.taken.retain(|it| !it.copies.is_empty());
             series.taken.push(taken);
-            let mut kept = thinning::survivors(series.taken.iter().rev().map(|it| &it.wish));
+            let mut kept = thinning::survivors(series.taken.iter().rev().map(|it| &it.request));
             // While the other agents are away, the newer snapshots are only on the volume's own machine.
             let elsewhere = series.taken.iter().rfind(|it| series.outlasts(it, &set.host));
-            kept.extend(elsewhere.map(|it| it.wish.id));
+            kept.extend(elsewhere.map(|it| it.request.id));
             // A transfer that waits for this snapshot to end may want an older one.
             let awaited = set.copies.transfer.as_ref().and_then(|it| it.purpose.snapshot());
-            for thinned in series
-                .taken
-                .extract_if(.., |it| !kept.contains(&it.wish.id) && awaited != Some(it.wish.id))
-            {
+            for thinned in series.taken.extract_if(.., |it| {
+                !kept.contains(&it.request.id) && awaited != Some(it.request.id)
+            }) {
                 series.unpruned += 1;
                 series.unwanted.add(thinned.copies);
             }
@@ -387,6 +401,6 @@ impl Volumes {
     }
 }
 
-fn take_id(series: &Series, wish: &Wish) -> String {
-    format!("{}/take-{}", series.id, wish.id)
+fn take_id(series: &Series, request: &SnapshotRequest) -> String {
+    format!("{}/take-{}", series.id, request.id)
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use model::copying::{Order, Outcome};
 use wire::volumes::{Activity, Reason};
 
-use crate::copies::Wish;
+use crate::copies::SnapshotRequest;
 use crate::copies::{Copies, Lease, Phase, Purpose, Series, Transfer};
 use crate::{Effect, Lifecycle, VolumeSet, Volumes};
 
@@ -43,11 +43,11 @@ impl Volumes {
                 idle.filter_map(|it| self.due_rescue(&it).map(|purpose| (it, purpose))).collect()
             })
         };
-        others.filter(|_| is_due).inspect(|it| self.begin_convoy(set, purpose, it, None)).is_some()
+        others.filter(|_| is_due).inspect(|it| self.begin_group(set, purpose, it, None)).is_some()
     }
 
     fn due_rescue(&self, set: &VolumeSet) -> Option<Purpose> {
-        let snapshot = self.inventory.restorable(set, None)?.wish.id;
+        let snapshot = self.inventory.restorable(set, None)?.request.id;
         (self.needs_rescue(set) && self.may_rescue(set, snapshot))
             .then_some(Purpose::Rescue { snapshot })
     }
@@ -57,7 +57,7 @@ impl Volumes {
             self.inventory.attachment(set).is_some_and(|it| it.has_task() && !it.is_unreachable());
         is_there
             && set.is_held()
-            && self.vacated.contains(&set.agent)
+            && self.agents.is_vacated(&set.agent)
             && !self.inventory.is_of_its_machine(&set.owner)
     }
 
@@ -79,7 +79,7 @@ impl Volumes {
     fn may_rescue(&self, set: &VolumeSet, snapshot: i64) -> bool {
         let (protection, silence) =
             (self.inventory.protection_of(&set.owner), self.silence_of(&set.agent));
-        let age = Duration::from_millis(self.wall.as_millis().abs_diff(snapshot));
+        let age = Duration::from_millis(self.env.wall.as_millis().abs_diff(snapshot));
         let seconds = |it: u32| Duration::from_secs(it.into());
         protection.restore_after_seconds.is_none_or(|it| silence >= seconds(it))
             && protection
@@ -96,13 +96,14 @@ impl Volumes {
     ) -> Transfer {
         let taken = purpose.snapshot().and_then(|id| set.copies.snapshot(Some(id)));
         let from = taken.map(|it| it.copies.clone()).unwrap_or_default();
-        let (id, since, phase) = (self.entropy.random_uuid(), self.wall, purpose.first_phase());
+        let (id, since, phase) =
+            (self.env.entropy.random_uuid(), self.env.wall, purpose.first_phase());
         Transfer {
             id,
             since,
             purpose,
             owner: set.owner.clone(),
-            convoy: Vec::new(),
+            group: Vec::new(),
             host,
             target: None,
             phase,
@@ -201,10 +202,10 @@ impl Volumes {
         let result = self.pursue(&set.label, (&of.agent, &of.host), job);
         let is_at_target = of.label == target.label;
         if is_at_target && matches!(result, Some(Err(_))) {
-            self.copying.peers.blame(&target.agent, self.now);
+            self.copying.peers.blame(&target.agent, self.env.now);
         } else if is_at_target
             && !target.is_confirmed
-            && self.copying.talks.status(&of.agent, &id).is_some()
+            && self.copying.channels.status(&of.agent, &id).is_some()
         {
             self.store(VolumeSet { is_confirmed: true, ..target.clone() });
         }
@@ -229,7 +230,7 @@ impl Volumes {
         self.evict_users(set);
         let is_live =
             self.inventory.attachment(set).is_some_and(|it| it.has_task() && !it.is_unreachable());
-        self.effects.extend(is_live.then(|| Effect::Stop(set.instance.clone())));
+        self.env.effects.extend(is_live.then(|| Effect::Stop(set.instance.clone())));
         is_live
     }
 
@@ -252,7 +253,7 @@ impl Volumes {
         }
         self.companions(&transfer).iter().for_each(|(it, _)| self.copying.wake(it.label.clone()));
         let last =
-            (!transfer.convoy.is_empty() && transfer.phase != Phase::Ready).then_some(Phase::Ready);
+            (!transfer.group.is_empty() && transfer.phase != Phase::Ready).then_some(Phase::Ready);
         let Some(phase) = transfer.purpose.phase_after(transfer.phase).or(last) else {
             self.hand_over(set, &transfer, target);
             return self.retire(set, &transfer);
@@ -274,7 +275,7 @@ impl Volumes {
         let held = VolumeSet {
             lifecycle: Lifecycle::Held,
             is_confirmed: true,
-            turn: self.turn,
+            turn: self.sets.turn(),
             ..target.clone()
         };
         if matches!(transfer.purpose, Purpose::Copy { .. }) {
@@ -293,8 +294,8 @@ impl Volumes {
         });
         let suspended = self.inventory.attachment(set).is_none().then_some(set);
         let VolumeSet { turn, was_running, .. } = *suspended.unwrap_or(&held);
-        let (descent, created_at) = (self.successor_of(set), set.created_at);
-        self.store(VolumeSet { copies, descent, turn, was_running, created_at, ..held });
+        let (lineage, created_at) = (self.successor_of(set), set.created_at);
+        self.store(VolumeSet { copies, lineage, turn, was_running, created_at, ..held });
     }
 
     /// Completes a transfer that has been committed.
@@ -326,7 +327,7 @@ impl Volumes {
             && let Some(new) = transfer.target.as_ref().and_then(|(label, _)| self.set(label))
             && new.copies.series.is_some()
         {
-            self.wish_together(&new, |_| Wish::default());
+            self.request_snapshots(&new, |_| SnapshotRequest::default());
         }
     }
 
@@ -354,7 +355,7 @@ impl Volumes {
         }
         self.conclude(&set, transfer.purpose.activity(), problem, |it| it.transfer = None);
         // Offers have been declined while the instance was halted, or while its app awaited the data.
-        self.survey();
+        self.scan_offers();
         self.announce(&set.owner);
     }
 }

@@ -5,27 +5,24 @@ use std::sync::Arc;
 use wire::volumes::Reason;
 
 use crate::copies::{Copies, Series};
-use crate::{Descent, Dissent, Lifecycle, Owner, VolumeSet, Volumes};
+use crate::{Conflict, Lifecycle, Lineage, Owner, VolumeSet, Volumes};
 
 impl Volumes {
-    /// The descent of a set that takes the place of `replaced`.
-    pub(super) fn successor_of(&self, replaced: &VolumeSet) -> Descent {
+    /// The lineage of a set that takes the place of `replaced`.
+    pub(super) fn successor_of(&self, replaced: &VolumeSet) -> Lineage {
         let line = self.inventory.of(&replaced.owner).filter(|it| it.line() == replaced.line());
         let listed = replaced.copies.series.as_ref().map(|it| it.generation);
-        let highest = line.map(|it| it.descent.generation).chain(listed).max().unwrap_or_default();
-        Descent {
+        let highest = line.map(|it| it.lineage.generation).chain(listed).max().unwrap_or_default();
+        Lineage {
             line: Some(replaced.line().clone()),
-            generation: self.next(highest),
+            generation: self.resync.next(highest),
             replaces: Some(replaced.label.clone()),
-            ..Descent::default()
+            ..Lineage::default()
         }
     }
 
-    /// During the hearing, a better successor may still turn up.
-    pub(super) fn settle_successions(&mut self) {
-        while !self.is_hearing()
-            && let Some(owner) = self.unsettled.pop_first()
-        {
+    pub(super) fn promote_newest_sets(&mut self) {
+        while let Some(owner) = self.resync.next_unsettled() {
             while self.follow_line(&owner)
                 || self.settle_claim(&owner)
                 || self.undo_destruction(&owner)
@@ -38,18 +35,18 @@ impl Volumes {
         let all = Vec::from_iter(self.inventory.of(owner).cloned());
         for held in all.iter().filter(|it| it.is_held() && it.copies.transfer.is_none()) {
             let later = all.iter().filter(|it| {
-                it.line() == held.line() && it.descent.generation > held.descent.generation
+                it.line() == held.line() && it.lineage.generation > held.lineage.generation
             });
-            let Some(last) = later.max_by_key(|it| it.descent.generation) else { continue };
+            let Some(last) = later.max_by_key(|it| it.lineage.generation) else { continue };
             if last.is_held() {
                 self.step_down(held, last);
             } else if self.can_serve(last)
                 && (is_claimed(last) || last.reason().is_some_and(Reason::is_removal))
             {
                 self.instate(last, Some(held));
-            } else if held.disk.dissent.is_none() {
+            } else if held.disk.conflict.is_none() {
                 let mut marked = VolumeSet::clone(held);
-                marked.disk.dissent = Some(Dissent::Superseded(Reason::Lost));
+                marked.disk.conflict = Some(Conflict::Superseded(Reason::Lost));
                 self.store(marked);
             } else {
                 continue;
@@ -66,7 +63,7 @@ impl Volumes {
         // An app that was wiped, or destroyed and created again, has gone on in a new line.
         let has_ended = |held: &&Arc<VolumeSet>| {
             let line = all.iter().filter(|it| it.line() == held.line());
-            let last = line.max_by_key(|it| it.descent.generation).and_then(|it| given_up(it));
+            let last = line.max_by_key(|it| it.lineage.generation).and_then(|it| given_up(it));
             held.is_held()
                 && matches!(
                     last,
@@ -77,7 +74,7 @@ impl Volumes {
         for claimed in all.iter().filter(|it| is_claimed(it)) {
             let mut line = all.iter().filter(|it| it.line() == claimed.line());
             let ended = all.iter().find(has_ended);
-            if line.clone().any(|it| it.descent.generation > claimed.descent.generation) {
+            if line.clone().any(|it| it.lineage.generation > claimed.lineage.generation) {
                 self.keep(&without_snapshots(claimed), Reason::Lost);
             } else if self.can_serve(claimed)
                 && !line.any(|it| it.is_held())
@@ -94,31 +91,35 @@ impl Volumes {
 
     /// The restore has brought back an app that was destroyed since, and so it gets its data back as in a rollback.
     fn undo_destruction(&mut self, owner: &Owner) -> bool {
-        let was_removed = |set: &&Arc<VolumeSet>| matches!(set.disk.dissent, Some(Dissent::Superseded(reason)) if reason.is_removal());
+        let was_removed = |set: &&Arc<VolumeSet>| matches!(set.disk.conflict, Some(Conflict::Superseded(reason)) if reason.is_removal());
         let found = self.inventory.of(owner).find(was_removed).cloned();
         let Some(mut set) = found.map(Arc::unwrap_or_clone) else { return false };
         let is_last = self
             .inventory
             .of(owner)
-            .all(|it| it.line() != set.line() || it.descent.generation <= set.descent.generation);
-        set.disk.dissent = (!is_last).then_some(Dissent::Superseded(Reason::Lost));
+            .all(|it| it.line() != set.line() || it.lineage.generation <= set.lineage.generation);
+        set.disk.conflict = (!is_last).then_some(Conflict::Superseded(Reason::Lost));
         self.store(set);
         true
     }
 
     fn can_serve(&self, set: &VolumeSet) -> bool {
-        !set.disk.is_unheard
+        !set.disk.is_unverified
             && set
                 .owner
                 .app()
-                .is_none_or(|app| self.definitions.get(app).is_some_and(|it| set.suits(&it.spec)))
+                .is_none_or(|app| self.apps.get(app).is_some_and(|it| set.suits(&it.spec)))
     }
 
     fn instate(&mut self, kept: &VolumeSet, replaced: Option<&Arc<VolumeSet>>) {
         tracing::info!("{} goes on with the volumes that were found on {}", kept.owner, kept.host);
         let instance = self.new_label(&kept.owner);
-        let mut set =
-            VolumeSet { instance, lifecycle: Lifecycle::Held, turn: self.turn, ..kept.clone() };
+        let mut set = VolumeSet {
+            instance,
+            lifecycle: Lifecycle::Held,
+            turn: self.sets.turn(),
+            ..kept.clone()
+        };
         if let Some(suspended) = replaced.filter(|it| self.inventory.attachment(it).is_none()) {
             (set.turn, set.was_running) = (suspended.turn, suspended.was_running);
         }
@@ -151,11 +152,11 @@ impl Volumes {
 }
 
 fn is_claimed(set: &VolumeSet) -> bool {
-    set.disk.dissent == Some(Dissent::Claimed)
+    set.disk.conflict == Some(Conflict::Claimed)
 }
 
 fn given_up(set: &VolumeSet) -> Option<Reason> {
-    if let Some(Dissent::Superseded(reason)) = set.disk.dissent {
+    if let Some(Conflict::Superseded(reason)) = set.disk.conflict {
         Some(reason)
     } else {
         set.reason()

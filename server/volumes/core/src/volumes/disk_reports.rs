@@ -1,7 +1,7 @@
 //! Corrects the records by what an agent has found on its disks.
 //!
 //! **Invariant:** nothing here takes a set away from its app, since the app would then start empty. A held set that has
-//! been given up is only marked, and `succession` replaces it.
+//! been given up is only marked, and `promotion` replaces it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,19 +12,24 @@ use wire::volumes::{Protection, Reason};
 
 use crate::copies::{Lease, Series};
 use crate::disk::Description;
-use crate::{Attachment, Descent, Disk, Dissent, Effect, Fault, LocalVolume, VolumeSet, Volumes};
+use crate::{Attachment, Conflict, Disk, Effect, Fault, Lineage, LocalVolume, VolumeSet, Volumes};
 
 pub(super) type Found<'a> = BTreeMap<&'a VolumeId, &'a OnDisk>;
 
 impl Volumes {
     /// `asked` has the sets that the agent should have had when the inspection was sent.
-    pub(super) fn believe(&mut self, agent: &AgentId, asked: &[InstanceId], findings: &Findings) {
+    pub(super) fn reconcile_disks(
+        &mut self,
+        agent: &AgentId,
+        asked: &[InstanceId],
+        findings: &Findings,
+    ) {
         let found: Found<'_> = findings.volumes.iter().map(|it| (&it.id, it)).collect();
-        let mut labels = BTreeSet::from_iter(self.sets_on(agent).iter().map(|it| it.label.clone()));
+        let mut labels = BTreeSet::from_iter(self.sets.on(agent).iter().map(|it| it.label.clone()));
         for description in findings.volumes.iter().filter_map(description_of) {
             labels.insert(description.label.clone());
-            let is_own = description.framework == self.framework;
-            if is_own && !self.by_label.contains_key(&description.label) {
+            let is_own = description.framework == self.env.framework;
+            if is_own && self.sets.get(&description.label).is_none() {
                 self.discover(agent, description, &found);
             }
         }
@@ -70,13 +75,13 @@ impl Volumes {
             is_confirmed: true,
             lifecycle: self.kept(Reason::Found),
             copies: Arc::default(),
-            descent: Descent::default(),
-            disk: Disk { is_unheard: true, ..Disk::default() },
+            lineage: Lineage::default(),
+            disk: Disk { is_unverified: true, ..Disk::default() },
             is_given_up: false,
             has_firm_size: false,
             folder,
         });
-        self.survey();
+        self.scan_offers();
     }
 
     fn check_disk(&mut self, before: &VolumeSet, found: &Found<'_>) {
@@ -101,10 +106,10 @@ impl Volumes {
                 set.host
             );
         }
-        // A disk that is not there has not been heard either.
-        set.disk.is_unheard &= set.disk.fault == Some(Fault::Missing) && !is_gone;
-        self.effects.extend(
-            (before.disk != set.disk && before.disk.is_unheard).then_some(Effect::WantOffers),
+        // A disk that is not there cannot be verified either.
+        set.disk.is_unverified &= set.disk.fault == Some(Fault::Missing) && !is_gone;
+        self.env.effects.extend(
+            (before.disk != set.disk && before.disk.is_unverified).then_some(Effect::WantOffers),
         );
         // The disk may know that the set has been split. Its first part then speaks for it.
         let is_own = |it: &OnDisk| description_of(it).is_some_and(|it| it.label == before.label);
@@ -130,7 +135,7 @@ impl Volumes {
             mut volumes,
             created_at,
             incarnation,
-            mut descent,
+            mut lineage,
             given_up,
             repository,
             protection,
@@ -138,19 +143,17 @@ impl Volumes {
             ..
         } = description;
         // The restored definitions use the earlier name, so the restore takes a rename back as a rollback does.
-        let line = descent.line.as_ref().unwrap_or(&set.label);
+        let line = lineage.line.as_ref().unwrap_or(&set.label);
         let earlier = if set.is_held() {
-            descent.former_owners.get(&set.owner).cloned()
+            lineage.former_owners.get(&set.owner).cloned()
         } else {
             // It may have been moved after the rename.
-            let mut held = self
-                .by_label
-                .values()
-                .filter(|it| it.is_held() && it.owner.is_name() && owner.is_name());
+            let mut held =
+                self.sets.all().filter(|it| it.is_held() && it.owner.is_name() && owner.is_name());
             held.find(|it| it.line() == line).map(|it| it.owner.clone()).filter(|it| *it != owner)
         };
         if let Some(earlier) = earlier {
-            descent.note_rename(&owner, &earlier);
+            lineage.note_rename(&owner, &earlier);
             if let Some(path) = earlier.path() {
                 volumes.iter_mut().for_each(|(_, name)| *name = path.name().to_owned());
             }
@@ -163,14 +166,14 @@ impl Volumes {
         Arc::make_mut(&mut set.copies).lease = Lease::Unsure;
         if set.is_held() {
             // A gift may have put it into another line. Two held sets in one line would leave an instance without data.
-            let line = descent.line.as_ref().unwrap_or(&set.label);
+            let line = lineage.line.as_ref().unwrap_or(&set.label);
             let is_taken = self.inventory.of(&owner).any(|it| it.is_held() && it.line() == line);
             let is_same = owner == set.owner && (line == set.line() || !is_taken);
             let reason = if is_same { given_up } else { Some(Reason::Replaced) };
-            set.disk.dissent = reason.map(Dissent::Superseded);
-            set.descent = if is_same { descent } else { set.descent };
+            set.disk.conflict = reason.map(Conflict::Superseded);
+            set.lineage = if is_same { lineage } else { set.lineage };
         } else {
-            set.disk.dissent = given_up.is_none().then_some(Dissent::Claimed);
+            set.disk.conflict = given_up.is_none().then_some(Conflict::Claimed);
             set.lifecycle = self.kept(given_up.unwrap_or(Reason::Found));
             if owner.is_name() && label.as_str().starts_with(set.label.as_str()) {
                 // The other parts of a split set have been discovered under labels of their own.
@@ -188,7 +191,7 @@ impl Volumes {
             if set.owner != owner {
                 set.instance = self.new_label(&owner);
             }
-            (set.owner, set.descent) = (owner.clone(), descent);
+            (set.owner, set.lineage) = (owner.clone(), lineage);
         }
         let is_current = given_up.is_none() && owner == set.owner;
         if is_current && self.inventory.protection_of(&owner) == Protection::default() {
@@ -197,11 +200,12 @@ impl Volumes {
         // A superseded set keeps its snapshots for its successor.
         let is_known = set.copies.series.as_ref().map(|it| &it.id) == repository.as_ref();
         if !is_known && (is_current || !set.is_held()) {
-            let series = repository.map(|id| Series { id, since: self.wall, ..Series::default() });
+            let series =
+                repository.map(|id| Series { id, since: self.env.wall, ..Series::default() });
             Arc::make_mut(&mut set.copies).series = series;
         }
         self.doubt_snapshots(&mut set, protection.offsite);
-        self.unsettled.insert(set.owner.clone());
+        self.resync.unsettle([set.owner.clone()]);
         self.store_unrevised(set);
     }
 
@@ -232,7 +236,7 @@ impl Volumes {
                 // Nobody will ever report the end of the old task.
                 self.decommission(&before.instance);
             }
-            self.survey();
+            self.scan_offers();
         } else if set
             .disk
             .twin
@@ -265,8 +269,8 @@ fn oldest(set: &VolumeSet, found: &Found<'_>) -> Option<Stamp> {
     set.volumes.iter().map(|it| Some(present(it)?.revision())).min().flatten()
 }
 
-/// Whoever has given up a set before it was heard did not know that another app had got it since.
+/// Whoever has given up a set before it was verified did not know that another app had got it since.
 fn is_news(set: &VolumeSet, revision: Stamp, description: &Description) -> bool {
     let is_of_another = description.given_up.is_none() && description.owner != set.owner;
-    revision > set.disk.revision || (set.disk.is_unheard && !set.is_held() && is_of_another)
+    revision > set.disk.revision || (set.disk.is_unverified && !set.is_held() && is_of_another)
 }

@@ -1,6 +1,6 @@
 //! What happens after a restore of the masters, whose records may be days behind the disks.
 //!
-//! **Invariant:** during the hearing no instance with volumes starts. A set stays unheard beyond that until its own agent
+//! **Invariant:** during the resync no instance with volumes starts. A set stays unverified beyond that until its own agent
 //! has answered, and is neither used nor deleted meanwhile. Nothing starts on it until all agents of the backup have answered
 //! or are gone, since any of them may have its successor, unless a person accepts it.
 
@@ -11,42 +11,40 @@ use std::time::Duration;
 use model::AgentId;
 use wire::volumes::Reason;
 
-use super::Timer;
 use crate::copies::Lease;
-use crate::{Effect, Lifecycle, VolumeSet, Volumes, records};
+use crate::parts::Timer;
+use crate::{Effect, Lifecycle, VolumeSet, Volumes};
 
 /// The agents that have joined since the backup are not on the master's list. They try to connect every 2 s.
 const SHORTEST: Duration = Duration::from_secs(5);
 /// By default, the master declares the agents lost that have not come back by then.
 const LONGEST: Duration = Duration::from_secs(65);
 const POLL: Duration = Duration::from_millis(500);
-/// Keeps the record small. With so many absent, an operator is at work anyway.
-const MAX_AWAITED: usize = 1_000;
 
 impl Volumes {
-    /// Takes up the records that have been restored. They are doubted if they are from another era.
+    /// Takes up the records that have been restored. They are doubted if the masters have been restored from a backup.
     pub fn resume(&mut self) {
-        for set in Vec::from_iter(self.by_label.values().cloned()) {
-            if self.is_hearing() {
+        for set in Vec::from_iter(self.sets.all().cloned()) {
+            if self.is_resyncing() {
                 self.doubt_record(Arc::unwrap_or_clone(set));
             } else {
                 self.store(Arc::unwrap_or_clone(set));
             }
         }
-        self.settle_successions();
+        self.promote_newest_sets();
         self.announce_convertible();
     }
 
     /// Begins or ends the time in which the off-site repository may only be read.
     pub fn rehearse(&mut self, is_on: bool) {
         self.inventory.is_rehearsal = is_on;
-        self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
-        self.effects.push(Effect::WantOffers);
+        self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
+        self.env.effects.push(Effect::WantOffers);
     }
 
     /// Whether the masters have been restored, and the agents are still being asked what they have.
-    pub fn is_hearing(&self) -> bool {
-        self.era != self.heard_era
+    pub fn is_resyncing(&self) -> bool {
+        self.resync.is_under_way()
     }
 
     /// Nothing that was under way at the time of the backup goes on: it may have ended long ago, in any way.
@@ -55,7 +53,7 @@ impl Volumes {
             set.lifecycle = self.kept(Reason::Found);
         }
         if set.is_described() {
-            set.disk.is_unheard = true;
+            set.disk.is_unverified = true;
             let copies = Arc::make_mut(&mut set.copies);
             (copies.transfer, copies.lease) = (None, Lease::Unsure);
             copies.series = copies.former.take().or(copies.series.take());
@@ -64,14 +62,12 @@ impl Volumes {
         }
     }
 
-    /// Goes on waiting for those of these agents whose machines have not answered during the hearing.
+    /// Goes on waiting for those of these agents whose machines have not answered during the resync.
     pub(super) fn await_agents(&mut self, agents: Vec<(AgentId, Arc<str>)>) {
         let listed = self.inspections.agents.values();
-        let heard = BTreeSet::from_iter(listed.filter(|it| it.has_answered).map(|it| &it.host));
-        let room = MAX_AWAITED.saturating_sub(self.awaited_agents.len());
-        self.awaited_agents
-            .extend(agents.into_iter().filter(|(_, host)| !heard.contains(host)).take(room));
-        self.persist(records::put_era(self.heard_era, &self.awaited_agents));
+        let answered = BTreeSet::from_iter(listed.filter(|it| it.has_answered).map(|it| &it.host));
+        self.resync.await_agents(agents.into_iter().filter(|(_, host)| !answered.contains(host)));
+        self.persist(self.resync.record());
     }
 
     /// An operator has removed these agents for good.
@@ -80,54 +76,53 @@ impl Volumes {
     }
 
     /// `agent` has answered, and speaks for earlier agents on its machine too.
-    pub(super) fn heard_from(&mut self, agent: &AgentId) {
+    pub(super) fn note_answer(&mut self, agent: &AgentId) {
         let own = self.host_of(agent);
         self.stop_awaiting(|_, host| *host == own);
     }
 
     fn stop_awaiting(&mut self, is_settled: impl Fn(&AgentId, &Arc<str>) -> bool) {
-        let before = self.awaited_agents.len();
-        self.awaited_agents.retain(|agent, host| !is_settled(agent, host));
-        if self.awaited_agents.len() < before {
+        if self.resync.stop_awaiting(is_settled) {
             // In this order, a failover in between leaves no set that waits for nobody.
-            if self.awaited_agents.is_empty() {
+            if !self.resync.awaits_agents() {
                 self.mark_sets(false);
-                self.effects.push(Effect::WantOffers);
+                self.env.effects.push(Effect::WantOffers);
             }
-            self.persist(records::put_era(self.heard_era, &self.awaited_agents));
+            self.persist(self.resync.record());
         }
     }
 
     fn mark_sets(&mut self, awaits_agents: bool) {
         let differs =
             |it: &&Arc<VolumeSet>| it.disk.awaits_agents != (awaits_agents && it.is_held());
-        for set in Vec::from_iter(self.by_label.values().filter(differs).cloned()) {
+        for set in Vec::from_iter(self.sets.all().filter(differs).cloned()) {
             let mut set = Arc::unwrap_or_clone(set);
             set.disk.awaits_agents ^= true;
             self.store(set);
         }
     }
 
-    pub(super) fn review_hearing(&mut self) {
-        if !self.is_hearing() || !self.is_connected() {
+    pub(super) fn review_resync(&mut self) {
+        if !self.is_resyncing() || !self.env.is_connected() {
             return;
         }
         let have_all_answered = self.inspections.is_complete
             && self.inspections.agents.values().all(|it| it.open.is_none());
-        if self.now < self.connected_at + if have_all_answered { SHORTEST } else { LONGEST } {
-            return self.timers.arm(self.now + POLL, Timer::Hearing);
+        if self.env.now < self.env.connected_at + if have_all_answered { SHORTEST } else { LONGEST }
+        {
+            return self.env.timers.arm(self.env.now + POLL, Timer::Resync);
         }
         tracing::info!(
             "the agents have been asked for their volumes; going on with what they have"
         );
-        self.heard_era = self.era;
+        self.resync.finish();
         let listed = self.inspections.agents.iter();
         self.await_agents(listed.map(|(id, it)| (id.clone(), Arc::clone(&it.host))).collect());
-        self.unsettled.extend(self.inventory.sets.keys().cloned());
-        self.settle_successions();
-        self.mark_sets(!self.awaited_agents.is_empty());
-        self.by_label.keys().for_each(|it| self.copying.wake(it.clone()));
+        self.resync.unsettle(self.inventory.sets.keys().cloned());
+        self.promote_newest_sets();
+        self.mark_sets(self.resync.awaits_agents());
+        self.sets.labels().for_each(|it| self.copying.wake(it.clone()));
         self.announce_convertible();
-        self.effects.extend([Effect::Heard, Effect::WantOffers]);
+        self.env.effects.extend([Effect::Resynced, Effect::WantOffers]);
     }
 }

@@ -8,8 +8,8 @@ use model::{AgentId, InstanceId, Instant, Timestamp, VolumeId};
 
 use super::leases::LEASE;
 use crate::copies::{Discard, Lease};
+use crate::parts::Timer;
 use crate::records::{self, Path};
-use crate::volumes::Timer;
 use crate::{Effect, Volumes};
 
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -20,20 +20,20 @@ const LONG_SILENCE: Duration = Duration::from_secs(60);
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(30 * 86_400);
 
 #[derive(Debug, Default)]
-pub(super) struct Talks {
-    all: BTreeMap<AgentId, Talk>,
+pub(super) struct Channels {
+    all: BTreeMap<AgentId, Channel>,
     /// Those who get a request at the end of this command.
     due: BTreeSet<AgentId>,
 }
 
 #[derive(Debug, Default)]
-struct Talk {
+struct Channel {
     /// The sets that it is about.
     labels: BTreeSet<InstanceId>,
     /// The repositories to delete.
     discards: BTreeMap<String, Discard>,
     /// When the agent last reported, or could first have done so. No lease is counted from later than that.
-    heard_at: Instant,
+    reported_at: Instant,
     /// The time in that report.
     moment: Option<Moment>,
     statuses: BTreeMap<String, Status>,
@@ -42,7 +42,7 @@ struct Talk {
     leases: BTreeMap<VolumeId, LeaseStatus>,
 }
 
-impl Talks {
+impl Channels {
     pub(super) fn status(&self, agent: &AgentId, job: &str) -> Option<&Status> {
         self.all.get(agent)?.statuses.get(job)
     }
@@ -54,37 +54,39 @@ impl Talks {
         volume: &VolumeId,
         is_wanted: bool,
     ) -> Option<&LeaseStatus> {
-        let talk = self.all.get(agent)?;
-        talk.leases.get(volume).filter(|_| talk.sent.leased.contains(volume) == is_wanted)
+        let channel = self.all.get(agent)?;
+        channel.leases.get(volume).filter(|_| channel.sent.leased.contains(volume) == is_wanted)
     }
 
     pub(super) fn hasten(&mut self, agent: &AgentId) {
         self.due.insert(agent.clone());
     }
 
-    fn open(&mut self, agent: &AgentId, now: Instant) -> &mut Talk {
+    fn open(&mut self, agent: &AgentId, now: Instant) -> &mut Channel {
         self.hasten(agent);
-        self.all.entry(agent.clone()).or_insert_with(|| Talk { heard_at: now, ..Talk::default() })
+        self.all
+            .entry(agent.clone())
+            .or_insert_with(|| Channel { reported_at: now, ..Channel::default() })
     }
 }
 
 impl Volumes {
     /// Whether messages go to any agent. The master passes them on only for a framework with [`crate::ROLE`].
-    pub fn has_talks(&self) -> bool {
-        !self.copying.talks.all.is_empty()
+    pub fn has_channels(&self) -> bool {
+        !self.copying.channels.all.is_empty()
     }
 
     /// For how long an agent has not answered although it could have.
     pub(in crate::volumes) fn silence_of(&self, agent: &AgentId) -> Duration {
-        let talk = self.copying.talks.all.get(agent).filter(|_| self.is_connected());
-        talk.map_or(Duration::ZERO, |it| self.now.duration_since(it.heard_at))
+        let channel = self.copying.channels.all.get(agent).filter(|_| self.env.is_connected());
+        channel.map_or(Duration::ZERO, |it| self.env.now.duration_since(it.reported_at))
     }
 
-    pub(in crate::volumes) fn open_talk(&mut self, agent: &AgentId) {
-        self.copying.talks.open(agent, self.now);
+    pub(in crate::volumes) fn open_channel(&mut self, agent: &AgentId) {
+        self.copying.channels.open(agent, self.env.now);
     }
 
-    pub(super) fn update_talks(
+    pub(super) fn update_channels(
         &mut self,
         label: &InstanceId,
         before: &BTreeSet<AgentId>,
@@ -95,7 +97,7 @@ impl Volumes {
             .union(after)
             .filter(|it| is_new_job || before.contains(*it) != after.contains(*it))
         {
-            let labels = &mut self.copying.talks.open(agent, self.now).labels;
+            let labels = &mut self.copying.channels.open(agent, self.env.now).labels;
             if after.contains(agent) {
                 labels.insert(label.clone());
             } else {
@@ -105,9 +107,9 @@ impl Volumes {
     }
 
     /// After a new subscription, nobody has been silent yet.
-    pub(in crate::volumes) fn resume_talks(&mut self) {
-        let Talks { all, due } = &mut self.copying.talks;
-        all.values_mut().for_each(|it| it.heard_at = self.now);
+    pub(in crate::volumes) fn resume_channels(&mut self) {
+        let Channels { all, due } = &mut self.copying.channels;
+        all.values_mut().for_each(|it| it.reported_at = self.env.now);
         due.extend(all.keys().cloned());
         for (label, case) in &mut self.copying.cases {
             case.searches_since = None;
@@ -115,25 +117,25 @@ impl Volumes {
         }
     }
 
-    pub(in crate::volumes) fn talk_is_due(&mut self, agent: &AgentId) {
-        let Some(talk) = self.copying.talks.all.get(agent) else { return };
-        self.copying.due.extend(talk.labels.iter().cloned());
-        self.copying.talks.hasten(agent);
+    pub(in crate::volumes) fn channel_is_due(&mut self, agent: &AgentId) {
+        let Some(channel) = self.copying.channels.all.get(agent) else { return };
+        self.copying.due.extend(channel.labels.iter().cloned());
+        self.copying.channels.hasten(agent);
     }
 
     /// An agent reports on its jobs and leases.
     pub fn reported(&mut self, agent: &AgentId, report: Report) {
         let is_back = self.silence_of(agent) > 2 * INTERVAL;
-        let Some(talk) = self.copying.talks.all.get_mut(agent) else { return };
-        let is_new = talk.moment.as_ref().is_none_or(|it| it.process != report.at.process);
-        (talk.heard_at, talk.moment) = (self.now, Some(report.at));
-        talk.statuses = report.jobs.into_iter().collect();
-        if report.serial == talk.sent.serial {
-            talk.leases = report.leases.into_iter().collect();
+        let Some(channel) = self.copying.channels.all.get_mut(agent) else { return };
+        let is_new = channel.moment.as_ref().is_none_or(|it| it.process != report.at.process);
+        (channel.reported_at, channel.moment) = (self.env.now, Some(report.at));
+        channel.statuses = report.jobs.into_iter().collect();
+        if report.serial == channel.sent.serial {
+            channel.leases = report.leases.into_iter().collect();
         }
-        self.copying.due.extend(talk.labels.iter().cloned());
-        if (is_new || is_back) && !talk.sent.leased.is_empty() {
-            self.copying.talks.hasten(agent);
+        self.copying.due.extend(channel.labels.iter().cloned());
+        if (is_new || is_back) && !channel.sent.leased.is_empty() {
+            self.copying.channels.hasten(agent);
         }
         if let Some(findings) = &report.findings {
             self.inspected(agent, findings);
@@ -147,7 +149,7 @@ impl Volumes {
         repository: &str,
         known_parts: Option<Vec<String>>,
     ) {
-        let discard = Discard { until: self.wall_after(DISCARD_TIMEOUT), known_parts };
+        let discard = Discard { until: self.env.wall_after(DISCARD_TIMEOUT), known_parts };
         self.persist(records::put_discard(agent, repository, &discard));
         self.restore_discard(agent, repository.to_owned(), discard);
     }
@@ -158,13 +160,13 @@ impl Volumes {
         repository: String,
         discard: Discard,
     ) {
-        self.copying.talks.open(agent, self.now).discards.insert(repository, discard);
+        self.copying.channels.open(agent, self.env.now).discards.insert(repository, discard);
     }
 
     pub(super) fn forget_discard(&mut self, agent: &AgentId, repository: &str) {
         if self
             .copying
-            .talks
+            .channels
             .all
             .get_mut(agent)
             .and_then(|it| it.discards.remove(repository))
@@ -175,58 +177,63 @@ impl Volumes {
     }
 
     /// Sends the requests that are due. Runs at the end of each of the host's commands.
-    pub fn talk(&mut self) {
-        if !self.is_connected() {
+    pub fn send_requests(&mut self) {
+        if !self.env.is_connected() {
             return;
         }
-        for agent in std::mem::take(&mut self.copying.talks.due) {
+        for agent in std::mem::take(&mut self.copying.channels.due) {
             let interval =
                 if self.silence_of(&agent) < LONG_SILENCE { INTERVAL } else { SLOW_INTERVAL };
             self.end_discards(&agent);
-            let Some(mut talk) = self.copying.talks.all.remove(&agent) else { continue };
-            let mut request = self.request_for(&agent, &talk);
-            if (&request.leased, &request.released) != (&talk.sent.leased, &talk.sent.released) {
-                request.serial = self.entropy.next_u64();
-                talk.leases.clear();
-            }
-            talk.sent = request.clone();
-            request.inspection = self.inspection_for(&agent);
-            if !talk.labels.is_empty() || !talk.discards.is_empty() || request.inspection.is_some()
+            let Some(mut channel) = self.copying.channels.all.remove(&agent) else { continue };
+            let mut request = self.request_for(&agent, &channel);
+            if (&request.leased, &request.released)
+                != (&channel.sent.leased, &channel.sent.released)
             {
-                self.timers.arm(self.now + interval, Timer::Talk(agent.clone()));
-                self.copying.talks.all.insert(agent.clone(), talk);
+                request.serial = self.env.entropy.next_u64();
+                channel.leases.clear();
             }
-            self.effects.push(Effect::Tell(agent, request));
+            channel.sent = request.clone();
+            request.inspection = self.inspection_for(&agent);
+            if !channel.labels.is_empty()
+                || !channel.discards.is_empty()
+                || request.inspection.is_some()
+            {
+                self.env.timers.arm(self.env.now + interval, Timer::Channel(agent.clone()));
+                self.copying.channels.all.insert(agent.clone(), channel);
+            }
+            self.env.effects.push(Effect::Tell(agent, request));
         }
     }
 
     fn end_discards(&mut self, agent: &AgentId) {
-        let Some(talk) = self.copying.talks.all.get(agent) else { return };
+        let Some(channel) = self.copying.channels.all.get(agent) else { return };
         let is_over = |(repository, Discard { until, .. }): &(&String, &Discard)| {
-            let status = talk.statuses.get(&discard_id(repository, *until));
-            *until < self.wall || matches!(status, Some(Status::Ended(_)))
+            let status = channel.statuses.get(&discard_id(repository, *until));
+            *until < self.env.wall || matches!(status, Some(Status::Ended(_)))
         };
-        let over: Vec<_> = talk.discards.iter().filter(is_over).map(|(it, _)| it.clone()).collect();
+        let over: Vec<_> =
+            channel.discards.iter().filter(is_over).map(|(it, _)| it.clone()).collect();
         over.iter().for_each(|repository| self.forget_discard(agent, repository));
     }
 
-    fn request_for(&self, agent: &AgentId, talk: &Talk) -> Request {
+    fn request_for(&self, agent: &AgentId, channel: &Channel) -> Request {
         let discard = |(name, it): (&String, &Discard)| Job {
             known_parts: it.known_parts.clone(),
             ..super::job(discard_id(name, it.until), name, None, Order::Discard)
         };
-        let jobs = talk.labels.iter().filter_map(|it| self.copying.cases.get(it)?.job.as_ref());
+        let jobs = channel.labels.iter().filter_map(|it| self.copying.cases.get(it)?.job.as_ref());
         let jobs = jobs.filter(|(of, _)| of == agent).map(|(_, job)| job.clone());
         let mut request = Request {
-            serial: talk.sent.serial,
-            jobs: jobs.chain(talk.discards.iter().map(discard)).collect(),
-            until: talk.moment.clone().map(|it| Moment {
+            serial: channel.sent.serial,
+            jobs: jobs.chain(channel.discards.iter().map(discard)).collect(),
+            until: channel.moment.clone().map(|it| Moment {
                 millis: (Instant::from_millis(it.millis) + LEASE).as_millis(),
                 ..it
             }),
             ..Request::default()
         };
-        let sets = talk.labels.iter().filter_map(|it| self.by_label.get(it));
+        let sets = channel.labels.iter().filter_map(|it| self.sets.get(it));
         for set in sets.filter(|it| it.agent == *agent && it.copies.lease != Lease::Off) {
             let list =
                 if self.wants_lease(set) { &mut request.leased } else { &mut request.released };

@@ -1,6 +1,6 @@
-//! The transfers of named volumes. Those of linked volumes form a convoy.
+//! The transfers of named volumes. Those of linked volumes form a transfer group.
 //!
-//! **Invariant:** a convoy goes to one agent, stops its users once, and is committed only when all of it is ready. If one
+//! **Invariant:** a transfer group goes to one agent, stops its users once, and is committed only when all of it is ready. If one
 //! of its transfers fails, all are given up.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ pub(super) type Member = (Arc<VolumeSet>, Purpose);
 
 impl Volumes {
     /// Begins the transfer of `set` for its own owner, and those of `others` with it.
-    pub(super) fn begin_convoy(
+    pub(super) fn begin_group(
         &mut self,
         set: &VolumeSet,
         purpose: Purpose,
@@ -34,22 +34,20 @@ impl Volumes {
         let ahead = linked.iter().find(|it| it.agent != set.agent && !self.inventory.is_lost(it));
         let host = host.or_else(|| ahead.map(|it| it.host.to_string()));
         let own = (!others.is_empty()).then_some(&set.label);
-        let convoy = Vec::from_iter(others.iter().map(|(it, _)| &it.label).chain(own).cloned());
+        let group = Vec::from_iter(others.iter().map(|(it, _)| &it.label).chain(own).cloned());
         for (set, purpose) in
             others.iter().map(|(it, purpose)| (&**it, *purpose)).chain([(set, purpose)])
         {
-            let transfer = Transfer {
-                convoy: convoy.clone(),
-                ..self.new_transfer(set, purpose, host.clone())
-            };
+            let transfer =
+                Transfer { group: group.clone(), ..self.new_transfer(set, purpose, host.clone()) };
             self.begin_transfer(set, transfer);
         }
     }
 
-    /// The other sets of a transfer's convoy that are still on their way, with their transfers.
+    /// The other sets of a transfer's group that are still on their way, with their transfers.
     pub(super) fn companions(&self, transfer: &Transfer) -> Vec<(Arc<VolumeSet>, Transfer)> {
-        let sources = transfer.convoy.iter().filter_map(|it| self.set(it));
-        let is_other = |it: &&Transfer| it.convoy == transfer.convoy && it.id != transfer.id;
+        let sources = transfer.group.iter().filter_map(|it| self.set(it));
+        let is_other = |it: &&Transfer| it.group == transfer.group && it.id != transfer.id;
         sources
             .filter_map(|set| {
                 Some((Arc::clone(&set), set.copies.transfer.as_ref().filter(is_other)?.clone()))
@@ -57,12 +55,11 @@ impl Volumes {
             .collect()
     }
 
-    /// Whether a failover has come while a convoy was begun or given up.
+    /// Whether a failover has come while a transfer group was begun or given up.
     pub(super) fn leaves_any_behind(&self, transfer: &Transfer) -> bool {
-        let mut all = transfer.convoy.iter().filter_map(|it| self.by_label.get(it));
+        let mut all = transfer.group.iter().filter_map(|it| self.sets.get(it));
         all.any(|it| {
-            it.is_held()
-                && it.copies.transfer.as_ref().is_none_or(|it| it.convoy != transfer.convoy)
+            it.is_held() && it.copies.transfer.as_ref().is_none_or(|it| it.group != transfer.group)
         })
     }
 
@@ -160,7 +157,7 @@ impl Volumes {
             disk,
             constraints: Vec::new(),
         });
-        // It grows afterwards, so that a wish for more disk than exists prevents no rescue.
+        // It grows afterwards, so that asking for more disk than exists prevents no rescue.
         Persistent { size: set.whole_size(), ..wanted }
     }
 }
