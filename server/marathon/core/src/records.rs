@@ -11,6 +11,7 @@
 //! fields and variants are stored.
 
 mod change;
+mod decoded;
 mod deployment;
 pub(crate) mod exits;
 mod paths;
@@ -34,6 +35,8 @@ pub(crate) use change::{
     ChangePart, MAX_GROUP_BYTES, delete_change, group_bytes, put_change, put_change_head,
     put_group, read_change,
 };
+pub(crate) use decoded::Content;
+pub use decoded::Decoded;
 pub(crate) use deployment::{Head, Part, StoredDeployment, put_head, put_parts};
 pub use network_core::{encryption, isolation};
 pub use paths::PREFIX;
@@ -156,11 +159,7 @@ pub(crate) fn put_document(key: &DocumentKey, document: &Document) -> RecordWrit
         .put(&StoredDocument { key: key.clone(), document: document.clone() })
 }
 
-pub(crate) fn read_version(
-    path: &str,
-    app: &AppId,
-    value: &Bytes,
-) -> Result<VersionedRunSpec, DamagedRecord> {
+fn read_version(path: &str, app: &AppId, value: &Bytes) -> Result<VersionedRunSpec, DamagedRecord> {
     let definition: stored::Definition = read(path, value)?;
     definition.restore(app).map_err(|reason| DamagedRecord::new(path, reason))
 }
@@ -170,11 +169,7 @@ pub(crate) fn read_failure(path: &str, value: &Bytes) -> Result<TaskFailure, Dam
     failure.restore().map_err(|reason| DamagedRecord::new(path, reason))
 }
 
-pub(crate) fn read_instance(
-    path: &str,
-    id: InstanceId,
-    value: &Bytes,
-) -> Result<Instance, DamagedRecord> {
+fn read_instance(path: &str, id: InstanceId, value: &Bytes) -> Result<Instance, DamagedRecord> {
     let instance: stored::StoredInstance<'_> = read(path, value)?;
     instance.restore(id).map_err(|reason| DamagedRecord::new(path, reason))
 }

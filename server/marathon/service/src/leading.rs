@@ -4,7 +4,10 @@
 //! fails, the core is dropped with all its uncommitted state. While the leader lease is not held, the core is kept but
 //! none of its effects are carried out.
 
+use std::num::NonZero;
+use std::panic::resume_unwind;
 use std::sync::Arc;
+use std::thread::available_parallelism;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -27,6 +30,8 @@ use super::scheduler::{self, Scheduler};
 use super::{prober, secrets, webhooks};
 use crate::secrets::former::Former;
 
+/// With more threads than this, the rest of the loading takes most of its time.
+const MAX_DECODERS: usize = 8;
 /// Capacity of the core's command queue. Senders wait while it is full.
 const INBOX: usize = 4_096;
 const POLL: Duration = Duration::from_secs(1);
@@ -72,7 +77,8 @@ impl leader::Candidate for Candidate {
         // The records are loaded in one call for each folder. They cannot change between the calls, because only
         // the leader (this process) writes them.
         let loaded = records::FOLDERS.map(|it| self.session.load(it));
-        let mut core = Marathon::recover(start, loaded.iter().flat_map(|records| records.iter()))?;
+        let stored = Vec::from_iter(loaded.iter().flat_map(|records| records.iter()));
+        let mut core = recover_on_all_processors(start, &stored)?;
         if self.is_rehearsal() {
             core.rehearse(true);
         }
@@ -86,6 +92,25 @@ impl leader::Candidate for Candidate {
         self.replies.cancel_all();
         self.events.end_all();
     }
+}
+
+/// Decoding is about half of the time that a large cluster's leader needs to load its records.
+fn recover_on_all_processors(
+    start: Start,
+    stored: &[(&str, &Bytes)],
+) -> Result<Marathon, records::DamagedRecord> {
+    let threads = available_parallelism().map_or(1, NonZero::get).min(MAX_DECODERS);
+    let decode = |first: usize| {
+        // Records of one kind lie together and differ in cost from others, so each thread takes every nth.
+        let own = stored.iter().skip(first).step_by(threads);
+        Vec::from_iter(own.copied().map(records::Decoded::new)).into_iter()
+    };
+    let mut shares = std::thread::scope(|scope| {
+        let others = Vec::from_iter((1..threads).map(|first| scope.spawn(move || decode(first))));
+        let others = others.into_iter().map(|it| it.join().unwrap_or_else(|it| resume_unwind(it)));
+        Vec::from_iter([decode(0)].into_iter().chain(others))
+    });
+    Marathon::recover_decoded(start, (0..stored.len()).filter_map(|at| shares[at % threads].next()))
 }
 
 impl Candidate {

@@ -17,9 +17,13 @@ pub fn validate(path: &str) -> Result<(), ErrorCode> {
         return Ok(());
     }
     let Some(segments) = path.strip_prefix('/') else { return Err(ErrorCode::BadArguments) };
-    let malformed = segments
-        .split('/')
-        .any(|segment| matches!(segment, "" | "." | "..") || segment.chars().any(is_forbidden));
+    // Nearly all paths are printable ASCII, which needs no decoding.
+    let is_plain = segments.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
+    let malformed = (!is_plain && segments.chars().any(is_forbidden))
+        || segments
+            .as_bytes()
+            .split(|byte| *byte == b'/')
+            .any(|it| matches!(it, b"" | b"." | b".."));
     if malformed { Err(ErrorCode::BadArguments) } else { Ok(()) }
 }
 

@@ -3,6 +3,7 @@
 //! **Invariant:** an exit is stored before the instance that has had it, so that no leader restarts what has ended.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::{AppId, InstanceId};
@@ -57,13 +58,14 @@ impl Marathon {
     /// Gives instances that have been read from their records their exits.
     pub(super) fn restore_exits(
         &mut self,
-        instances: &mut [Instance],
+        instances: &mut [Arc<Instance>],
         mut stored: BTreeMap<InstanceId, Counted>,
     ) {
         for instance in instances {
             let Some(Counted { exits, incarnation: run }) = stored.remove(&instance.id) else {
                 continue;
             };
+            let instance = Arc::make_mut(instance);
             instance.exits = exits;
             if !instance.condition.is_terminal() && (exits.is_final || run == instance.incarnation)
             {

@@ -158,8 +158,7 @@ impl Marathon {
     }
 
     /// Adds an instance that was read from its record, without publishing an event.
-    pub(super) fn restore(&mut self, instance: Instance) {
-        let instance = Arc::new(instance);
+    pub(super) fn restore(&mut self, instance: Arc<Instance>) {
         let instances = self.state.instances.entry(instance.app.clone()).or_default();
         instances.insert(instance.id.clone(), Arc::clone(&instance));
         self.index(&instance.app, None, Some(&instance));

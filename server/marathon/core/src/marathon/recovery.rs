@@ -28,8 +28,8 @@ use crate::health::Checks;
 use crate::identity::DeploymentId;
 use crate::instance::{Condition, Goal, Instance};
 use crate::records::{
-    self, ChangePart, DamagedRecord, Head, Part, Path, Pointer, StoredDeployment, StoredDocument,
-    read,
+    self, ChangePart, DamagedRecord, Decoded, Head, Part, Path, Pointer, StoredDeployment,
+    StoredDocument, read,
 };
 use crate::run_spec::VersionedRunSpec;
 use crate::settings::Settings;
@@ -59,7 +59,7 @@ pub struct Start {
 pub(super) struct Records {
     pub(super) pointers: BTreeMap<AppId, Timestamp>,
     pub(super) failures: BTreeMap<AppId, TaskFailure>,
-    pub(super) instances: Vec<Instance>,
+    pub(super) instances: Vec<Arc<Instance>>,
     /// The stored deployments, oldest first.
     pub(super) deployments: BTreeMap<(Timestamp, DeploymentId), StoredDeployment>,
     groups: BTreeMap<PathId, Group>,
@@ -165,10 +165,29 @@ impl Marathon {
         start: Start,
         stored: impl IntoIterator<Item = (&'a str, &'a Bytes)>,
     ) -> Result<Self, DamagedRecord> {
+        Self::recover_decoded(start, stored.into_iter().map(Decoded::new))
+    }
+
+    /// The same for records that the caller has decoded.
+    ///
+    /// # Errors
+    /// As for [`Self::recover`].
+    pub fn recover_decoded<'a>(
+        start: Start,
+        stored: impl IntoIterator<Item = Result<Decoded<'a>, DamagedRecord>>,
+    ) -> Result<Self, DamagedRecord> {
         let (seed, mut core) = (start.seed.swap_bytes(), Self::new(start));
         let mut records = Records::default();
-        for (path, value) in stored {
-            core.load_record(path, value, &mut records)?;
+        for record in stored {
+            match record?.0 {
+                records::Content::Version(app, version, definition) => {
+                    core.state.versions.entry(app).or_default().insert(version, definition);
+                }
+                records::Content::Instance(instance) => records.instances.push(instance),
+                records::Content::Other { path, parsed, value } => {
+                    core.load_record((path, parsed), value, &mut records)?;
+                }
+            }
         }
         core.assemble_deployments(&mut records)?;
         core.redo(&mut records);
@@ -205,14 +224,14 @@ impl Marathon {
 
     fn load_record(
         &mut self,
-        path: &str,
+        (path, parsed): (&str, Option<Path>),
         value: &Bytes,
         records: &mut Records,
     ) -> Result<(), DamagedRecord> {
         if path.starts_with(jobs_core::records::PREFIX) {
             return records.jobs.load(value).map_err(|error| DamagedRecord::new(path, error));
         }
-        let Some(parsed) = Path::parse(path) else { return records.load_hosted(path, value) };
+        let Some(parsed) = parsed else { return records.load_hosted(path, value) };
         match parsed {
             Path::Framework => {
                 self.state.framework = Some(read::<records::Framework>(path, value)?.id);
@@ -224,11 +243,8 @@ impl Marathon {
             Path::Failure(app) => {
                 records.failures.insert(app, records::read_failure(path, value)?);
             }
-            Path::Version(app, version) => {
-                let definition = Arc::new(records::read_version(path, &app, value)?);
-                self.state.versions.entry(app).or_default().insert(version, definition);
-            }
-            Path::Instance(id) => records.instances.push(records::read_instance(path, id, value)?),
+            // `Decoded` has read these.
+            Path::Version(..) | Path::Instance(_) => {}
             Path::Exits(id) => drop(records.exits.insert(id, read(path, value)?)),
             Path::Deployment(id) => drop(records.heads.insert(id, read(path, value)?)),
             Path::DeploymentPart(id, part) => {
@@ -324,14 +340,15 @@ impl Marathon {
         Ok(())
     }
 
-    fn restore_instance(&mut self, mut instance: Instance) {
-        if let Some(home) = self.state.volumes_of(&instance) {
+    fn restore_instance(&mut self, mut shared: Arc<Instance>) {
+        let instance = Arc::make_mut(&mut shared);
+        if let Some(home) = self.state.volumes_of(instance) {
             instance.volumes.clone_from(&home.volumes);
             instance.data_since = Some(home.created_at);
         }
         let is_ahead = instance.has_timestamp_after(self.wall());
         instance.clamp_timestamps_to(self.wall());
-        if let Some(definition) = self.state.definition_of(&instance) {
+        if let Some(definition) = self.state.definition_of(instance) {
             instance.checks = Checks::of(&definition.spec);
             let is_locked = self.state.locks.contains_key(&instance.app);
             // Treat a running instance as ready if no deployment is waiting for its readiness check.
@@ -341,19 +358,18 @@ impl Marathon {
         }
         let is_leaving = instance.goal == Goal::Decommissioned && instance.condition.is_active();
         let is_being_killed = instance.condition == Condition::Killing;
-        let kill = instance.run.clone().filter(|_| is_leaving || is_being_killed);
         if instance.condition.is_unreachable() {
             self.timers.arm(self.now, Timer::Unreachable(instance.id.clone()));
         }
-        self.restore(instance.clone());
+        self.restore(Arc::clone(&shared));
         if is_ahead {
             // Store the timestamps that were in the future and have been clamped to the present. Otherwise the next
             // leader would clamp them again, which would restart the instance's time-outs.
-            self.put(instance.clone(), Write::Behind);
+            self.put(Instance::clone(&shared), Write::Behind);
         }
-        self.watch_checks(&instance);
-        if let Some(run) = kill {
-            self.kill(&run);
+        self.watch_checks(&shared);
+        if let Some(run) = shared.run.as_ref().filter(|_| is_leaving || is_being_killed) {
+            self.kill(run);
         }
     }
 }
