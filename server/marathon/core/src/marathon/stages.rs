@@ -13,12 +13,12 @@ use super::Marathon;
 use crate::change::{Kind, Outcome};
 use crate::deployment::{Deployment, DeploymentPlan, Intent};
 use crate::edit::{Edit, InheritedUpgrade};
-use crate::effect::Refusal;
+use crate::effect::{Refusal, VolumeRefusal};
 use crate::identity::DeploymentId;
 use crate::instance::{Condition, Goal, Instance};
 use crate::records::{self, Path};
-use crate::run_spec::VersionedRunSpec;
-use crate::strategy::{Phase, StagedUpgrade, Strategy};
+use crate::run_spec::{RunSpec, VersionedRunSpec};
+use crate::strategy::{Phase, Split, StagedUpgrade, Strategy};
 use crate::timers::Timer;
 
 /// When a rollback reason quotes a task's status message, it includes at most this many characters.
@@ -27,7 +27,7 @@ const MAX_MESSAGE: usize = 500;
 impl Marathon {
     pub(super) fn set_strategy(&mut self, app: &AppId, strategy: Strategy) -> Result<(), Refusal> {
         let spec = &self.state.tree.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
-        strategy.check_for(spec)?;
+        check_for(&strategy, spec)?;
         self.store_strategy(app, strategy);
         self.pending.touch(app);
         Ok(())
@@ -79,7 +79,7 @@ impl Marathon {
         // If some live instances already run the target definition, the client is undoing an upgrade by resending the
         // previous definition. Such a request is in effect a rollback, and rollbacks are not done in stages.
         let is_new = new.is_upgrade_from(old) && self.state.matching_instances(intent).is_empty();
-        let is_possible = upgrade.strategy.check_for(new).is_ok() && !old.is_on_every_agent();
+        let is_possible = check_for(&upgrade.strategy, new).is_ok() && !old.is_on_every_agent();
         (is_serving && is_new && is_possible && new.instances() > 0).then_some(upgrade)
     }
 
@@ -268,4 +268,18 @@ impl Marathon {
 
 fn has_become_unhealthy(instance: &Instance) -> bool {
     instance.checks.was_ever_ready && instance.is_unhealthy()
+}
+
+/// Refuses what an app cannot do because of its data.
+fn check_for(strategy: &Strategy, spec: &RunSpec) -> Result<(), Refusal> {
+    if spec.is_on_every_agent() && (strategy.rebalances() || !strategy.stages().is_empty()) {
+        let what =
+            if strategy.rebalances() { "rebalancing" } else { "a canary or blue/green upgrade" };
+        return Err(Refusal::OnEveryAgent(spec.id().clone(), what));
+    }
+    let refuse = |what| Err(VolumeRefusal::Strategy(spec.id().clone(), what).into());
+    if spec.has_exclusive_data() && strategy.stages().iter().any(|it| it.split == Split::Blue) {
+        return refuse("a blue/green upgrade");
+    }
+    if spec.has_exclusive_data() && strategy.rebalances() { refuse("rebalancing") } else { Ok(()) }
 }

@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 21] = [
+const PURE: [&str; 22] = [
     "migrations",
     "server/base/runtime",
     "server/base/model",
@@ -19,6 +19,7 @@ const PURE: [&str; 21] = [
     "server/agent/core",
     "server/marathon/core",
     "server/marathon/health",
+    "server/marathon/strategy",
     "server/marathon/messages",
     "server/definitions/matching",
     "server/definitions/run-spec",
@@ -30,7 +31,7 @@ const PURE: [&str; 21] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 49] = [
+const ALLOWED: [&str; 50] = [
     "agent-core",
     "allocator",
     "console-data",
@@ -39,6 +40,7 @@ const ALLOWED: [&str; 49] = [
     "master-core",
     "marathon-core",
     "marathon-health",
+    "marathon-strategy",
     "matching",
     "model",
     "network-core",

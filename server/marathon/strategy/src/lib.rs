@@ -2,14 +2,13 @@
 //!
 //! A strategy is not part of the definition: changing it restarts nothing, and clients of `/v2` neither see nor
 //! overwrite it.
+#![forbid(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
 
 use std::time::Duration;
 
 use model::Instant;
 use wire::strategy::{self as posted, MAX_SECONDS, MAX_STEPS, Upgrade};
-
-use crate::effect::{Refusal, VolumeRefusal};
-use crate::run_spec::RunSpec;
 
 /// A strategy that has passed validation.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -75,25 +74,13 @@ impl Strategy {
         &self.0
     }
 
-    /// Refuses what an app cannot do because of its data.
-    pub(crate) fn check_for(&self, spec: &RunSpec) -> Result<(), Refusal> {
-        if spec.is_on_every_agent() && (self.rebalances() || !self.stages().is_empty()) {
-            let what =
-                if self.rebalances() { "rebalancing" } else { "a canary or blue/green upgrade" };
-            return Err(Refusal::OnEveryAgent(spec.id().clone(), what));
-        }
-        let refuse = |what| Err(VolumeRefusal::Strategy(spec.id().clone(), what).into());
-        if spec.has_exclusive_data() && self.stages().iter().any(|it| it.split == Split::Blue) {
-            return refuse("a blue/green upgrade");
-        }
-        if spec.has_exclusive_data() && self.rebalances() { refuse("rebalancing") } else { Ok(()) }
-    }
-
-    pub(crate) fn rebalances(&self) -> bool {
+    /// Whether instances are moved to restore their spread.
+    pub fn rebalances(&self) -> bool {
         self.0.rebalance
     }
 
-    pub(crate) fn drain_timeout(&self) -> Duration {
+    /// How long a kill waits for the load balancers.
+    pub fn drain_timeout(&self) -> Duration {
         seconds(self.0.drain_seconds)
     }
 
@@ -149,7 +136,7 @@ pub enum Phase {
 
 impl StagedUpgrade {
     /// Creates the state for the start of stage `index`; `None` if the strategy has no such stage.
-    pub(crate) fn at(strategy: Strategy, index: usize) -> Option<Self> {
+    pub fn at(strategy: Strategy, index: usize) -> Option<Self> {
         let stage = *strategy.stages().get(index)?;
         Some(Self { strategy, index, stage, phase: Phase::Pending })
     }
