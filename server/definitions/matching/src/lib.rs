@@ -9,6 +9,7 @@ mod constraints;
 pub mod disks;
 pub mod entropy;
 mod home;
+pub mod last_agents;
 pub mod launches;
 pub mod numbers;
 pub mod offer;

@@ -91,7 +91,7 @@ pub struct Marathon {
     volumes: Volumes,
     network: network_core::Network,
     machine_ports: machine_ports::MachinePorts,
-    last_agents: last_agents::LastAgents,
+    last_agents: BTreeMap<AppId, matching::last_agents::LastAgents>,
     content: content_core::Content,
     jobs: jobs_core::Jobs,
     probes: probing::Probes,

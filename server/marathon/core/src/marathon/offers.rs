@@ -58,8 +58,10 @@ impl Queue for Launching<'_> {
             return None;
         }
         let outcome = self.try_offer(app, offer, left);
-        self.core.subscription.wants_offers |=
-            self.core.last_agents.tried(app, &offer.agent, matches!(outcome, Some(Ok(_))));
+        if let Some(known) = self.core.last_agents.get_mut(app) {
+            self.core.subscription.wants_offers |=
+                known.tried(&offer.agent, matches!(outcome, Some(Ok(_))));
+        }
         outcome
     }
 }
