@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use end2end::cluster::Cluster;
-use end2end::curl::get;
+use end2end::containers::{docker, make_image_with_volume};
+use end2end::curl::{get, send};
 use end2end::waiting::until;
 use serde_json::{Value, json};
 
@@ -48,6 +49,7 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     fs::create_dir_all(slot.join("data/data"))?;
     fs::write(slot.join("data/data/row"), "kept")?;
     fs::write(slot.join("#number"), "1")?;
+    cluster.set("MESOS_DOCKER_REMOVE_DELAY", "1secs");
     cluster.run().await?;
     let desk = Desk { cluster: &cluster, folder: folder.path() };
     let shop = |name: &str, data: &str| {
@@ -85,6 +87,7 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     replicas_keep_their_own_folders(&desk).await?;
     a_folder_of_an_earlier_release_is_a_volume(&desk).await?;
     Box::pin(a_path_of_a_machine_is_a_volume(&desk)).await?;
+    Box::pin(the_volume_of_a_plain_apps_image_lasts(&desk)).await?;
     a_drain_finds_a_write_that_was_not_reported(&desk).await?;
     cluster.stop().await
 }
@@ -164,6 +167,35 @@ async fn a_path_of_a_machine_is_a_volume(desk: &Desk<'_>) -> Result<()> {
     cluster.manage(&["down", "bank", "--volumes", "--yes"]).await?;
     ensure!(fs::read_to_string(path.join("row"))? == "one\n");
     Ok(())
+}
+
+async fn the_volume_of_a_plain_apps_image_lasts(desk: &Desk<'_>) -> Result<()> {
+    let (cluster, image) = (desk.cluster, "ekiden-test-plain-volume");
+    make_image_with_volume(image).await?;
+    let app = |id: &str| json!({"id": id, "cmd": "trap exit TERM; sleep 1000 & wait", "cpus": 0.1, "container": {"docker": {"image": image}}});
+    for (id, query) in [("/plain/old", ""), ("/plain/form", "?imageVolumes=true")] {
+        send("POST", &cluster.marathon(&format!("/v2/apps{query}")), &app(id))
+            .await?
+            .expect(201)?;
+        cluster.settled(&id[1..], 1).await?;
+        desk.run(id, "echo first > /data/row").await?;
+        cluster.manage(&["app", "restart", id]).await?;
+    }
+    ensure!(desk.run("plain/form", "cat /data/row").await? == "first");
+    ensure!(desk.run("plain/old", "ls /data; echo second > /data/row").await?.is_empty());
+    let keeper = until("the first row is kept", Duration::from_secs(60), async || {
+        let found = docker(&["ps", "--all", "--quiet", "--filter=name=kept-plain_old"]).await?;
+        ensure!(!found.is_empty());
+        Ok(found.trim().to_owned())
+    });
+    let copy = desk.folder.join("kept");
+    docker(&["cp", &format!("{}:/data/row", keeper.await?), &copy.to_string_lossy()]).await?;
+    ensure!(fs::read_to_string(copy)? == "first\n");
+
+    desk.deploy(&app("/plain/old"), &[]).await?;
+    cluster.manage(&["app", "restart", "/plain/old"]).await?;
+    ensure!(desk.run("plain/old", "cat /data/row").await? == "second");
+    cluster.manage(&["app", "destroy", "--yes", "/plain"]).await.map(drop)
 }
 
 async fn a_drain_finds_a_write_that_was_not_reported(desk: &Desk<'_>) -> Result<()> {

@@ -445,6 +445,7 @@ impl Containerizer for Docker {
 
     fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {
         async move {
+            Box::pin(self.keep_written_volumes(name)).await?;
             let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
             let operation = format!("remove container `{name}`");
             let removed = self

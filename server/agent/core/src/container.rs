@@ -16,6 +16,8 @@ pub use model::docker::{HOLDER_IMAGE, HOLDER_PROGRAM};
 
 /// The label with [`ContainerSpec::name`], on a container that has an [`EngineOptions::known_name`].
 pub const NAME_LABEL: &str = "ekiden.name";
+/// The label of a container whose task has asked with `--rm` that nothing of it is kept.
+pub const DISPOSABLE_LABEL: &str = "ekiden.rm";
 
 /// Everything an engine needs to create one container.
 #[derive(Clone, PartialEq, Eq)]

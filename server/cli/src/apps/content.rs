@@ -7,6 +7,7 @@ mod choice;
 pub(crate) mod commands;
 mod docker;
 mod folders;
+mod image_volumes;
 mod images;
 mod names;
 mod policies;

@@ -135,6 +135,12 @@ impl Definition {
         self.json.pointer(&part.pointer).unwrap_or(&Value::Null)
     }
 
+    /// That of an app.
+    pub(super) fn json_mut(&mut self, id: &PathId) -> Option<&mut Value> {
+        let part = self.parts.iter().find(|it| it.id == *id && it.kind == Kind::App)?;
+        self.json.pointer_mut(&part.pointer)
+    }
+
     /// The apps and pods.
     pub(super) fn apps(&self) -> impl Iterator<Item = &Part> {
         self.parts.iter().filter(|it| matches!(it.kind, Kind::App | Kind::Pod))

@@ -71,16 +71,22 @@ async fn run_plain(target: MarathonTarget, source: &Source<'_>, flags: &DeployFl
         wishes.iter_mut().for_each(|it| it.lacks_store = true);
     }
     let images = Box::pin(release.resolve(&wishes, flags.images, flags.dry_run)).await?;
+    let mut built = BTreeMap::new();
     for (wish, image) in wishes.iter().zip(images) {
+        let is_new = wish.before.as_ref().is_none_or(|it| it.name != image.name);
+        built.extend(image.volumes.filter(|_| is_new).map(|it| (wish.id.clone(), it)));
         if let Some(place) = definition.image_mut(&wish.id) {
             *place = image.name.into();
         }
     }
     definition.pin_pushed(&release.listing);
+    Box::pin(release.keep_image_volumes(&mut definition, &built)).await?;
     release.check(&definition)?;
     release.check_policies(&definition, &flags.folders)?;
     Box::pin(carry_out(api, &definition, source, flags, &release)).await?;
-    if !flags.dry_run && !flags.waiting.detach && needs_store {
+    let has_image_volumes =
+        definition.runnables().any(|(_, it)| !compose::image_volumes(it).is_empty());
+    if !flags.dry_run && !flags.waiting.detach && (needs_store || has_image_volumes) {
         Box::pin(release.tell_ties(&definition)).await;
     }
     Ok(())

@@ -153,7 +153,8 @@ pub(crate) fn recorded_check(definition: &Value) -> Option<ImageCheck> {
     Some(label.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default())
 }
 
-pub(crate) fn recorded_volumes(definition: &Value) -> Vec<String> {
+/// The paths of the `VOLUME`s that a deploy has recorded in a definition.
+pub fn recorded_volumes(definition: &Value) -> Vec<String> {
     let label = definition["labels"][IMAGE_VOLUMES_LABEL].as_str();
     label.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default()
 }

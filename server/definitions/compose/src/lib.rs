@@ -44,7 +44,9 @@ use wire::content::Tie;
 use self::context::Context;
 pub use self::deployed::{carried_volumes, has_unkept_volumes, task_of};
 pub use self::folders::{CLUTTER, Form, Mount, Summary, Writable, files_name, folder_name};
-pub use self::image::{Build, BuildSecret, Policy, Resolved, Wanted, image_volumes};
+pub use self::image::{
+    Build, BuildSecret, Policy, Resolved, Wanted, image_volumes, recorded_volumes,
+};
 pub use self::layout::{Layout, Root, Stored, Use};
 pub use self::project::{Member, Project, Published};
 pub use self::remark::{Place, Problem, Remark};

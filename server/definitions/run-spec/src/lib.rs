@@ -68,6 +68,7 @@ pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};
 pub use fetch::Fetch;
 pub use file_permissions::FilePermissions;
 pub use health_check::{CheckPort, HealthCheck, IpProtocol, Probe, Prober, Scheme};
+pub use image_volumes::{EagerUpgrade, keep_image_volumes, plain_image};
 pub use invalid::{InvalidDefinition, Violations};
 pub use limits::MAX_ID;
 pub use message::Message;

@@ -21,7 +21,14 @@ paths:
       operationId: createApp
       x-role: deployer
       summary: Creates an app.
-      parameters: [{$ref: "#/components/parameters/force"}]
+      parameters:
+        - {$ref: "#/components/parameters/force"}
+        - name: imageVolumes
+          in: query
+          description: >-
+            Gives each instance a volume for each `VOLUME` of the image at which nothing is mounted. The answer then waits
+            until an agent has the image.
+          schema: {type: boolean, default: false}
       requestBody:
         required: true
         content:

@@ -123,7 +123,11 @@ impl Change {
     pub fn request(&self, force: bool) -> (&'static str, String, Option<String>) {
         let (method, path, body) = match self {
             Self::Create { definition } => {
-                let path = if is_pod_text(definition.as_bytes()) { "/v2/pods" } else { "/v2/apps" };
+                let path = if is_pod_text(definition.as_bytes()) {
+                    "/v2/pods"
+                } else {
+                    "/v2/apps?imageVolumes=true"
+                };
                 ("POST", path.to_owned(), Some(definition.clone()))
             }
             Self::Scale { app, is_pod: true, instances } => (

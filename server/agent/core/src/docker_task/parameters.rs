@@ -15,6 +15,7 @@ use proto::mesos::v1::{Parameter, TaskInfo};
 pub use self::option_lists::SUPPORTED;
 use self::option_lists::{IGNORED, PARTLY_SUPPORTED, REFUSED};
 use super::{LaunchContext, Unrunnable};
+use crate::container::DISPOSABLE_LABEL;
 use crate::container::{ContainerSpec, Network};
 use crate::engine_options::EngineOptions;
 
@@ -234,9 +235,8 @@ fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Unru
         "publish-all" => options.publishes_all = Some(is_on()?),
         "no-healthcheck" => options.health.is_disabled = is_on()?,
         // The agent removes the container itself: see [`is_auto_removed`].
-        "rm" => {
-            is_on()?;
-        }
+        "rm" if is_on()? => drop(spec.labels.insert(DISPOSABLE_LABEL.to_owned(), String::new())),
+        "rm" => drop(spec.labels.remove(DISPOSABLE_LABEL)),
         _ => return Ok(false),
     }
     Ok(true)

@@ -22,10 +22,10 @@ use crate::progress::Progress;
 
 /// An agent may have to pull the image first.
 const LONGEST: Duration = Duration::from_secs(3_600);
-const AT_ONCE: usize = 4;
+pub(super) const AT_ONCE: usize = 4;
 
 /// What the agents have found, or why they have not.
-type Outcome = std::result::Result<Found, String>;
+pub(super) type Outcome = std::result::Result<Found, String>;
 
 /// One wish on its way.
 struct Case<'a> {
@@ -172,7 +172,7 @@ impl Release<'_> {
         Ok(())
     }
 
-    async fn ask(&self, question: &Lookup) -> Result<Outcome> {
+    pub(super) async fn ask(&self, question: &Lookup) -> Result<Outcome> {
         let request = request(Method::POST, LOOKUP_PATH, serde_json::to_vec(question)?)?;
         let error = match self.api.client.repeat(request, LONGEST).await {
             Ok(response) => return Ok(Ok(serde_json::from_slice(response.body())?)),

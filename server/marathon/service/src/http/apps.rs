@@ -77,12 +77,17 @@ impl Filter {
 }
 
 async fn create(api: &Api, request: Request) -> Result<Response, ApiError> {
-    let force = Query::of(request.uri()).bool("force", false)?;
+    let query = Query::of(request.uri());
+    let (force, keeps_volumes) = (query.bool("force", false)?, query.bool("imageVolumes", false)?);
     let caller = caller(request.extensions(), request.uri());
     let base = base(request.headers(), api);
     let mut posted: PostedApp = body::json(request).await?;
     api.defaults(&*api.snapshot().await?).fill_in(&mut posted);
-    let spec = RunSpec::parse(posted)?;
+    let spec = if keeps_volumes {
+        api.with_image_volumes(RunSpec::parse(posted.clone())?, posted).await?
+    } else {
+        RunSpec::parse(posted)?
+    };
     let deploying = api.deploy(AppChange::Create(spec.clone()), force, caller).await?;
     let app = api.format_app(render::created_app(&spec, &deploying));
     let mut response = (StatusCode::CREATED, Json(app)).into_response();

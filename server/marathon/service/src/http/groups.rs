@@ -78,6 +78,7 @@ async fn change(api: &Api, segments: &[&str], request: Request) -> Result<Respon
     let base = base(request.headers(), api);
     let is_creation = request.method() == Method::POST;
     let (id, mut change) = parse_change(api, segments, request).await?;
+    let transfers = api.transfers(&change).await?;
     if let Some(choice) = super::left_behind::choice(&query)? {
         change = api.with_data(&id, change, choice).await?;
     }
@@ -86,6 +87,12 @@ async fn change(api: &Api, segments: &[&str], request: Request) -> Result<Respon
     if is_dry_run {
         let preview = api.preview(&id, change).await?;
         return Ok(Json(render::dry_run(&preview)).into_response());
+    }
+    // A change that is going to be refused prepares nothing.
+    if !transfers.is_empty()
+        && (api.preview(&id, change.clone()).await?.locked_by.is_empty() || force)
+    {
+        Box::pin(api.prepare(transfers)).await?;
     }
     let mut response =
         deployment_result(&api.change_group(id.clone(), change, force, caller).await?);

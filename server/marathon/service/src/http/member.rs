@@ -249,6 +249,11 @@ async fn update(
         let snapshot = api.snapshot().await?;
         let is_new = !snapshot.apps.contains_key(&id);
         let change = desired.change(&snapshot, &id, partial, existing)?;
+        if let AppChange::Put { spec, .. } = &change
+            && (force || !snapshot.locks.contains_key(&id))
+        {
+            Box::pin(api.prepare(api.transfers_of(vec![spec]).await?)).await?;
+        }
         let outcome = api.change_with_data(change, data, force, caller.clone()).await?;
         let Outcome::Deploying(deploying) = outcome else { continue };
         let mut response = deployment_result(&deploying);

@@ -1,4 +1,4 @@
-//! Has the data in the `VOLUME`s of running containers go into the volumes that a project's deploy gives their successors.
+//! Has the data in the `VOLUME`s of running containers go into the volumes that a deploy gives their successors.
 //!
 //! Invariant: the agents keep the data, and each new volume has its machine, before the deployment begins.
 
@@ -7,10 +7,13 @@ use std::sync::Arc;
 
 use marathon_core::Snapshot;
 use marathon_core::command::{GroupChange, VolumeChange};
+use marathon_core::run_spec::{RunSpec, keep_image_volumes, plain_image};
 use migrations::image_volumes::Transfer;
 use model::VolumePath;
 use model::content::calls::{BEQUEATH, Bequest};
 use volumes_core::{FIRST_SIZE, NewVolume, role_within};
+use wire::content::{Lookup, Pull};
+use wire::marathon::PostedApp;
 
 use super::agents::SHORT_CALL;
 use crate::http::error::ApiError;
@@ -22,15 +25,58 @@ impl Api {
         &self,
         change: &GroupChange,
     ) -> Result<Vec<Transfer>, ApiError> {
-        let GroupChange::Up(project) = change else { return Ok(Vec::new()) };
+        let mut open = match change {
+            GroupChange::Up(project) => vec![&project.group],
+            GroupChange::Update(group) => vec![group],
+            _ => Vec::new(),
+        };
+        let mut apps = Vec::new();
+        while let Some(group) = open.pop() {
+            apps.extend(group.apps.iter().flatten());
+            open.extend(group.groups.iter().flat_map(BTreeMap::values));
+        }
+        self.transfers_of(apps).await
+    }
+
+    /// The same for new definitions of apps.
+    pub(in crate::http) async fn transfers_of(
+        &self,
+        mut apps: Vec<&RunSpec>,
+    ) -> Result<Vec<Transfer>, ApiError> {
+        apps.retain(|it| !it.image_volumes().is_empty());
+        if apps.is_empty() {
+            return Ok(Vec::new());
+        }
         let state = self.unfiltered_snapshot().await?;
-        let apps = project.group.apps.iter().flatten();
-        Ok(apps
-            .filter_map(|new| Transfer::of(&state.apps.get(new.id())?.definition.spec, new))
-            .collect())
+        let transfer =
+            |new: &RunSpec| Transfer::of(&state.apps.get(new.id())?.definition.spec, new);
+        Ok(apps.into_iter().filter_map(transfer).collect())
+    }
+
+    /// Gives a new app volumes for the `VOLUME`s of its image. One whose image is not found gets none, and shows why it
+    /// does not start.
+    pub(in crate::http) async fn with_image_volumes(
+        &self,
+        spec: RunSpec,
+        posted: PostedApp,
+    ) -> Result<RunSpec, ApiError> {
+        let mut app = serde_json::json!(posted);
+        let Some(image) = plain_image(&app).map(str::to_owned) else { return Ok(spec) };
+        let question =
+            Lookup { app: spec.id().to_string(), image, platform: None, pull: Pull::Missing };
+        let Ok(found) = Box::pin(super::images::look_up(self, question)).await else {
+            return Ok(spec);
+        };
+        let refused = |error: String| ApiError::unprocessable(error);
+        keep_image_volumes(spec.id(), &mut app, &found.image.volumes)
+            .map_err(|it| refused(it.to_string()))?;
+        Ok(RunSpec::parse(serde_json::from_value(app).map_err(|it| refused(it.to_string()))?)?)
     }
 
     pub(in crate::http) async fn prepare(&self, transfers: Vec<Transfer>) -> Result<(), ApiError> {
+        if transfers.is_empty() {
+            return Ok(());
+        }
         let (state, mut wanted) = (self.awake().await?, BTreeMap::new());
         for transfer in &transfers {
             let failed =

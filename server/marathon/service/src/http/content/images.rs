@@ -26,12 +26,18 @@ const MAX_ASKED: usize = 5;
 /// `POST /ekiden/v1/images/lookup`.
 pub(super) async fn lookup(api: Api, request: Request) -> Result<Json<Found>, ApiError> {
     require(request.method(), &Method::POST)?;
-    let json::Lookup { app, image, platform, pull } = body::object(request).await?;
+    look_up(&api, body::object(request).await?).await.map(Json)
+}
+
+pub(super) async fn look_up(
+    api: &Api,
+    json::Lookup { app, image, platform, pull }: json::Lookup,
+) -> Result<Found, ApiError> {
     let app = id("app", &app)?;
     api.check_id(&app)?;
     if ImageName::of(&image).is_some() {
         let known = stored(&*api.snapshot().await?, &image)?;
-        return Ok(Json(found(with_check(&api, &image, known).await?)));
+        return Ok(found(with_check(api, &image, known).await?));
     }
     let state = api.awake().await?;
     let engines = engines_for(&state, &app);
@@ -46,7 +52,7 @@ pub(super) async fn lookup(api: Api, request: Request) -> Result<Json<Found>, Ap
         reachable.clear();
         for (agent, answer) in engines.iter().zip(answers) {
             match answer {
-                Ok(it) => return Ok(Json(found(it))),
+                Ok(it) => return Ok(found(it)),
                 Err(error) if error.status() == StatusCode::NOT_FOUND => {
                     reachable.push(agent);
                     failure = error;
@@ -63,7 +69,7 @@ pub(super) async fn lookup(api: Api, request: Request) -> Result<Json<Found>, Ap
     };
     for agent in reachable {
         match api.call(agent, (LOOKUP, LONG_CALL), &question).await {
-            Ok(it) => return Ok(Json(found(it))),
+            Ok(it) => return Ok(found(it)),
             Err(error) if error.status().is_server_error() => failure = error,
             Err(error) => return Err(error),
         }
