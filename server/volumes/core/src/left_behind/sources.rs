@@ -28,7 +28,7 @@ struct Past<'a> {
     departed: BTreeMap<&'a AppId, &'a RunSpec>,
     /// Their places whose data nothing mounts.
     unused: ByPath<'a>,
-    /// The same for named volumes, by the names of the service and of the volume.
+    /// The same for named volumes, by the name of the service and the path in its container.
     by_names: BTreeMap<(String, String), Vec<Place<'a>>>,
     /// The present owner of the data that has had a name.
     renamed: BTreeMap<&'a Owner, &'a Owner>,
@@ -90,9 +90,7 @@ impl<'a> Sources<'a> {
         let is_beside =
             |other: PathId| other.parent() == group.parent() && self.finder.apps.is_vacant(&other);
         let is_same = |place: &&Place<'_>| {
-            place.path == fresh.path
-                && runs_the_same(place.spec, fresh.spec)
-                && place.spec.id().parent().is_some_and(is_beside)
+            runs_the_same(place.spec, fresh.spec) && place.spec.id().parent().is_some_and(is_beside)
         };
         let candidates = names(fresh).and_then(|names| self.past().by_names.get(&names));
         candidates.into_iter().flatten().filter(is_same).cloned().collect()
@@ -130,7 +128,8 @@ fn by_path<'a>(places: impl IntoIterator<Item = Place<'a>>) -> ByPath<'a> {
 }
 
 fn names(place: &Place<'_>) -> Option<(String, String)> {
-    Some((place.spec.id().name()?.to_owned(), place.data.name()?.to_owned()))
+    place.data.name()?;
+    Some((place.spec.id().name()?.to_owned(), place.path.clone()))
 }
 
 fn runs_the_same(old: &RunSpec, new: &RunSpec) -> bool {

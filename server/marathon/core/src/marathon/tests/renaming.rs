@@ -257,6 +257,8 @@ fn a_project_under_a_new_name_finds_the_data_of_the_one_that_was_taken_down() {
     world.rest();
     assert_eq!(world.left_by("/prod", &up([service("/prod/cache", "volume:a")])), json!([]));
     assert_eq!(world.left_by("/prod", &renamed), json!([["/shop/a", "on_request"]]));
+    let with_its_volume = up([service("/prod/db", "volume:b")]);
+    assert_eq!(world.left_by("/prod", &with_its_volume), json!([["/shop/a", "on_request"]]));
 
     let change = world.keeping("/prod", renamed);
     let stranger = Scope::from_iter([id("/prod")]).check_group(
