@@ -151,6 +151,16 @@ fn no_snapshot_succeeds_between_a_check_that_fails_and_one_that_passes() {
 }
 
 #[test]
+fn no_snapshot_succeeds_after_a_restore_has_run_into_damage() {
+    let mut world = World::described(Protection::default());
+    world.does(SNAPSHOT);
+    world.fail_at(|it| matches!(it, Order::Fill { .. } | Order::Check { .. }));
+    world.does(CopyChange::Restore(Restore::default()));
+    world.does(SNAPSHOT);
+    assert!(world.problem(Activity::Snapshot).contains("may not be restorable"));
+}
+
+#[test]
 fn a_resting_volume_goes_off_site_once_that_is_wanted_and_again_for_a_new_location() {
     let protection = Protection { every_seconds: Some(60), ..Protection::default() };
     let mut world = World::described(protection);

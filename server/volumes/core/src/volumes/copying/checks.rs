@@ -1,11 +1,13 @@
 //! Checks repositories, so that damage is found while the volume still exists.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use model::InstanceId;
 use model::copying::{Order, Place};
 use wire::volumes::Activity;
 
-use crate::copies::{Duty, Reading, Series};
+use crate::copies::{Duty, Phase, Reading, Series, Transfer};
 use crate::{VolumeSet, Volumes};
 
 const INTERVAL: Duration = Duration::from_secs(86_400);
@@ -27,6 +29,20 @@ impl Volumes {
             self.begin_check(set, if has_failed { Reading::Verify } else { Reading::Check });
         }
         is_due
+    }
+
+    /// A snapshot that could not be restored may be damaged, and then so is each later one that shares its data. A path of
+    /// a machine is far more likely to have been in the way.
+    pub(super) fn verify_after(&mut self, label: &InstanceId, failed: &Transfer) {
+        let has_read = failed.phase == Phase::Fill && failed.purpose.snapshot().is_some();
+        let is_possible = |set: &Arc<VolumeSet>| {
+            set.folder.is_none()
+                && !set.copies.is_busy()
+                && self.inventory.check_usable(set).is_ok()
+        };
+        if let Some(set) = self.set(label).filter(|it| has_read && is_possible(it)) {
+            self.begin_check(&set, Reading::Verify);
+        }
     }
 
     pub(super) fn begin_check(&mut self, set: &VolumeSet, reading: Reading) {

@@ -138,7 +138,10 @@ impl Volumes {
                 match self.work(set, transfer, &target) {
                     None => {}
                     Some(Ok(outcome)) => self.end_phase(set, transfer.clone(), &target, outcome),
-                    Some(Err(problem)) => self.abandon(set, Some(problem)),
+                    Some(Err(problem)) => {
+                        self.abandon(set, Some(problem));
+                        self.verify_after(&set.label, transfer);
+                    }
                 }
             }
             Some(_) => self
