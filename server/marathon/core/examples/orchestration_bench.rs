@@ -1,4 +1,4 @@
-//! Benchmarks orchestration: one large app, one on every agent, 10,000 apps in one request, and 10,000 apps with five
+//! Benchmarks orchestration: one large app, one on every agent, waiting services with paths, 10,000 apps in one request, and 10,000 apps with five
 //! instances each.
 //!
 //! Usage: `orchestration_bench [APPS] [INSTANCES]`. Everything runs in one thread against a simulated master that
@@ -42,6 +42,8 @@ fn main() -> Outcome<()> {
     }
     println!("one app on every agent");
     [instances, instances * 10].into_iter().try_for_each(on_every_agent)?;
+    println!("services of one project with paths, which fit nowhere");
+    [50, 500].into_iter().try_for_each(waiting_services)?;
     println!("{apps} apps in one request");
     one_large_request(apps)?;
     println!("{apps} apps with 5 instances each on 100 agents");
@@ -69,6 +71,27 @@ fn one_large_request(apps: u32) -> Outcome<()> {
         })?;
     }
     Ok(())
+}
+
+/// Ten times the services may cost at most 12 times as much.
+fn waiting_services(count: u32) -> Outcome<()> {
+    let service = |number: u32| {
+        let volume =
+            json!({"containerPath": "/data", "hostPath": format!("/srv/{number}"), "mode": "RW"});
+        let container = json!({"docker": {"image": "nginx"}, "volumes": [volume]});
+        let more = json!({"cpus": 1_000_000, "container": container, "service": {"machine": {"stays": true}}});
+        app(&format!("/shop/s{number}"), 1, &more).map(AppChange::Create)
+    };
+    let (mut cluster, changes) = (Bench::new(3)?, (0..count).map(service).collect::<Outcome<_>>()?);
+    cluster.timed("PUT, and a minute of offers", count, |cluster| {
+        cluster.change_all(changes);
+        for _ in 0..60 {
+            let offers = cluster.offers(3);
+            cluster.send(Command::Offers(offers));
+            cluster.advance(Duration::from_secs(1));
+        }
+        Ok(())
+    })
 }
 
 /// Creates, upgrades and deletes one app.
