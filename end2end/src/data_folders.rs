@@ -33,6 +33,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 use zookeeper_client::{Acls, Client, CreateMode};
 
+pub use self::projects::host_paths;
 use crate::{
     cluster::Cluster,
     commands,
@@ -176,6 +177,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "content": content::describe(cluster).await?,
         "domains": domains::describe(cluster).await?,
         "folders": folders::describe(cluster).await?,
+        "host_paths": host_paths(cluster).await?,
         "jobs": jobs::describe(cluster).await?,
         "pods": pods::describe(cluster).await?,
         "projects": projects::describe(cluster).await?,

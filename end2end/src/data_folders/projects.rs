@@ -51,6 +51,16 @@ pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
     Ok(json!({"projects": projects, "definitions": definitions, "ended": ended(cluster).await?}))
 }
 
+/// The id of each volume that is a path of the machine, with its name and that path, once it has been made.
+pub async fn host_paths(cluster: &Cluster) -> Result<Value> {
+    let list = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?;
+    let all = list["volumes"].as_array().into_iter().flatten();
+    let made = all.filter(|it| !it["host_path"].is_null() && it["state"] != "waiting");
+    Ok(made
+        .map(|it| json!({"id": it["id"], "path": it["path"], "host_path": it["host_path"]}))
+        .collect())
+}
+
 /// The ids of the apps that have ended.
 async fn ended(cluster: &Cluster) -> Result<Vec<String>> {
     let list = cluster.manage(&["app", "list"]).await?;

@@ -40,9 +40,16 @@ pub(super) async fn create(cluster: &Cluster, role: &str) -> Result<()> {
 
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
     let quota = get_from_leader(&cluster.master("/quota")).await?.expect(200)?;
-    Ok(
-        json!({"quota": quota["configs"], "reserved": agent(cluster).await?["reserved_resources_full"]}),
-    )
+    let mut reserved = agent(cluster).await?["reserved_resources_full"].take();
+    // Earlier builds reserved nothing for the paths of machines.
+    let is_of_path =
+        |it: &Value| it["disk"]["persistence"]["id"].as_str().is_some_and(|id| id.contains("#@"));
+    reserved
+        .get_mut("marathon")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .for_each(|all| all.retain(|it| !is_of_path(it)));
+    Ok(json!({"quota": quota["configs"], "reserved": reserved}))
 }
 
 async fn agent(cluster: &Cluster) -> Result<Value> {

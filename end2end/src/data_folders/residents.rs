@@ -53,8 +53,18 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     cluster.manage(&["volume", "snapshot", &app]).await.map(drop)
 }
 
+/// The list without the paths of machines, which earlier builds did not have there.
+async fn in_own_folders(cluster: &Cluster) -> Result<Value> {
+    let mut list = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?;
+    list["volumes"]
+        .as_array_mut()
+        .into_iter()
+        .for_each(|all| all.retain(|it| it["host_path"].is_null()));
+    Ok(list)
+}
+
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
-    let mut volumes = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?["volumes"].take();
+    let mut volumes = in_own_folders(cluster).await?["volumes"].take();
     for volume in volumes.as_array_mut().into_iter().flatten() {
         volume["used"].take();
         volume.as_object_mut().and_then(|it| it.remove("copies"));
@@ -63,7 +73,7 @@ pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
 }
 
 pub(super) async fn describe_copies(cluster: &Cluster) -> Result<Value> {
-    let all = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?;
+    let all = in_own_folders(cluster).await?;
     // The cluster has been recovered once, so its first start looks for the off-site repository, which is not in the folder.
     // Its daily check is due too.
     let stored = |volume: &Value| {

@@ -104,6 +104,18 @@ async fn sandbox_is_readable(cluster: &Cluster, recorded: &Value) -> Result<()> 
     Ok(())
 }
 
+/// Up to `records`, these were ties.
+async fn paths_are_volumes(cluster: &Cluster, recorded: &Value) -> Result<()> {
+    until("the paths are volumes", TIMEOUT, async || {
+        let found = data_folders::host_paths(cluster).await?;
+        let names = ["in-log", "in-snapshot"].map(|it| format!("/projects/{it}/@var-tmp"));
+        ensure!(found[0]["path"] == names[0] && found[1]["path"] == names[1], "{found}");
+        ensure!(recorded.get("host_paths").is_none_or(|it| *it == found), "{found}");
+        Ok(())
+    })
+    .await
+}
+
 /// Starts a cluster, and checks that it has all that was recorded.
 async fn opens_whole(name: &str) -> Result<(Cluster, Value)> {
     let recorded = data_folders::recorded_state(name)?;
@@ -114,6 +126,9 @@ async fn opens_whole(name: &str) -> Result<(Cluster, Value)> {
     data_folders::accounts::unlock(&cluster, &recorded).await?;
     is_unchanged(&cluster, &recorded).await?;
     sandbox_is_readable(&cluster, &recorded).await?;
+    if recorded.get("projects").is_some() {
+        paths_are_volumes(&cluster, &recorded).await?;
+    }
     Ok((cluster, recorded))
 }
 

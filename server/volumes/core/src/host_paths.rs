@@ -18,6 +18,9 @@ use crate::{Inventory, Owner, Site, VolumeRefusal, VolumeSet};
 /// What is reserved for such a volume, in MiB. Its files are not on the agent's disk for volumes.
 pub(crate) const SIZE: u32 = 1;
 
+/// The system empties these by itself.
+const TEMPORARY: [&str; 2] = ["/tmp", "/var/tmp"];
+
 /// The folder of such a volume. It is stored, also in the volume's description.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostFolder {
@@ -32,6 +35,11 @@ impl HostFolder {
     /// Whether it may have files that would be of use on another machine.
     pub fn holds_data(&self) -> bool {
         holds_data(&self.path)
+    }
+
+    /// Whether its services have to wait if it is gone. The engine would make an empty folder in its place.
+    pub(crate) fn must_exist(&self) -> bool {
+        self.holds_data() && !TEMPORARY.iter().any(|it| self.path.starts_with(it))
     }
 
     /// Whether its path only stands for a volume of the Docker Engine.

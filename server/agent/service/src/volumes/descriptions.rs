@@ -24,6 +24,8 @@ use tracing::{info, warn};
 
 const DESCRIPTION: &str = "volume.json";
 const NOTE: &str = "note.json";
+/// Says that the volume's path of the machine has existed.
+const SEEN: &str = "path.json";
 const KILL_POLL: Duration = Duration::from_millis(100);
 
 /// The descriptions that are known to be on disk.
@@ -104,9 +106,22 @@ pub(crate) fn inspect(order: &Inspect, work_dir: &str) -> Vec<OnDisk> {
         if let Some(new) = new.filter(|it| write(&file, &it.note)) {
             note = Some(new.note.clone());
         }
+        let host_path = order.inspection.host_paths.get(&volume.id).filter(|_| !is_missing);
+        let is_missing = is_missing
+            || host_path.is_some_and(|it| has_vanished(it, &path(folder, work_dir, SEEN)));
         OnDisk { is_missing, note, ..volume.clone() }
     };
     order.volumes.iter().map(look).collect()
+}
+
+/// A path that was never seen is yet to be made by the engine, or is out of this agent's sight.
+fn has_vanished(host_path: &Path, mark: &Path) -> bool {
+    match host_path.try_exists() {
+        Ok(true) if !mark.exists() => _ = write(mark, &host_path),
+        Ok(false) => return mark.exists(),
+        Ok(true) | Err(_) => {}
+    }
+    false
 }
 
 fn exists(folder: &Folder, work_dir: &str) -> bool {
@@ -131,4 +146,22 @@ fn write(file: &Path, content: &impl Serialize) -> bool {
         durable::replace(file, &serde_json::to_vec_pretty(content)?, durable::PRIVATE)
     };
     attempt().inspect_err(|error| warn!("could not write `{}`: {error}", file.display())).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_has_vanished_only_if_it_was_there_before() {
+        let root = tempfile::tempdir().unwrap();
+        let (path, mark) = (root.path().join("db"), root.path().join(SEEN));
+        assert!(!has_vanished(&path, &mark));
+        fs::create_dir(&path).unwrap();
+        assert!(!has_vanished(&path, &mark));
+        fs::remove_dir(&path).unwrap();
+        assert!(has_vanished(&path, &mark));
+        fs::create_dir(&path).unwrap();
+        assert!(!has_vanished(&path, &mark));
+    }
 }

@@ -1,5 +1,8 @@
 //! An inspection: Marathon has notes written beside an agent's volumes, and learns what is really on its disks.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
 use serde::{Deserialize, Serialize};
 
 use super::Place;
@@ -41,6 +44,9 @@ pub struct Inspection {
     pub id: u64,
     /// The notes that have changed.
     pub writes: Vec<NoteWrite>,
+    /// The volumes whose files are at these paths of the machine. One is missing if its path has been there, and is gone.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub host_paths: BTreeMap<VolumeId, PathBuf>,
 }
 
 /// A new note for one volume.

@@ -46,6 +46,21 @@ pub(super) fn shortage(
         {
             return waits_for_network();
         }
+        // No release would help.
+        (None, (Shortage::NoOffer, _))
+            if snapshot
+                .volumes
+                .sets_named_in(spec)
+                .iter()
+                .any(|it| snapshot.volumes.is_lost(it))
+                && snapshot
+                    .volumes
+                    .host_sets_of(id)
+                    .iter()
+                    .all(|it| !snapshot.volumes.is_lost(it)) =>
+        {
+            return None;
+        }
         (None, (Shortage::NoOffer, _)) => {
             (Shortage::NoOffer, run(format!("ekiden app release {id}")))
         }

@@ -239,6 +239,7 @@ impl Volumes {
         let members = self.affinities.members(group);
         for together in colocated(&members) {
             let writers = || together.iter().filter(|it| !it.written.is_empty());
+            writers().for_each(|it| self.inherit_paths(it));
             // What one writer gets can decide for an earlier one.
             for writer in writers().chain(writers()) {
                 if let Some(site) = self.evident_site(writer, &together) {

@@ -4,7 +4,7 @@
 //! names it or another of its kind.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use model::copying::{HostPath, Job, Order};
@@ -15,8 +15,8 @@ use crate::affinity::Service;
 use crate::colocation::colocated;
 use crate::host_paths::SIZE;
 use crate::{
-    CopyChange, CopyRefusal, HostFolder, HostVolume, NewVolume, ROLE, Refusal, Site, VolumeChange,
-    VolumeRefusal, VolumeSet, Volumes,
+    CopyChange, CopyRefusal, HostFolder, HostVolume, NewVolume, Owner, ROLE, Refusal, Rename, Site,
+    VolumeChange, VolumeRefusal, VolumeSet, Volumes,
 };
 
 /// Keeps a record small. Further writers find the volume by its path.
@@ -65,21 +65,66 @@ impl Volumes {
     }
 
     fn request_host_volume(&mut self, writer: &AppId, site: &Site, path: PathBuf) -> bool {
-        let group = writer.parent().unwrap_or_else(PathId::root);
+        let Some(name) = self.free_name(writer, &path) else { return false };
+        tracing::info!("{writer} stays on {}, because it writes to {}", site.host, path.display());
+        let writers = BTreeSet::from([writer.clone()]);
+        let folder = HostFolder { path, attributes: Arc::clone(&site.attributes), writers };
+        self.store_request(&name, Some(request(&site.host, folder)));
+        true
+    }
+
+    fn free_name(&self, writer: &AppId, path: &Path) -> Option<VolumePath> {
         // A name stays with its path, and so do its line and its protection.
         let is_free = |name: &VolumePath| {
             let is_same =
                 |set: &Arc<VolumeSet>| set.folder.as_ref().is_none_or(|it| it.path == path);
             !self.inventory.has_name(name) && self.inventory.of(name).all(is_same)
         };
-        let Some(name) = VolumePath::for_host_path(&group, &path).find(is_free) else {
-            return false;
-        };
-        tracing::info!("{writer} stays on {}, because it writes to {}", site.host, path.display());
-        let writers = BTreeSet::from([writer.clone()]);
-        let folder = HostFolder { path, attributes: Arc::clone(&site.attributes), writers };
-        self.store_request(&name, Some(request(&site.host, folder)));
-        true
+        VolumePath::for_host_path(&writer.parent()?, path).find(is_free)
+    }
+
+    /// A project under a new name takes over the paths that the same service has written to before it was taken down. So it
+    /// waits for that machine too, and has their snapshots.
+    pub(super) fn inherit_paths(&mut self, writer: &Service) {
+        let (spec, id) = (writer.spec(), writer.spec().id());
+        let Some(group) = id.parent() else { return };
+        for path in &writer.written {
+            let own = self.inventory.host_volumes.overlapping(&group, path);
+            if own.iter().any(|it| it.covers(path)) {
+                continue;
+            }
+            let present = self.inventory.anchor_of(spec).map(|it| &it.host);
+            let present = present.or(writer.volume.as_ref().map(|it| &it.host)).or(writer
+                .known
+                .seat
+                .as_ref()
+                .map(|(site, _)| &site.host));
+            let is_left = |volume: &&Arc<HostVolume>| {
+                let writers = &volume.folder.writers;
+                volume.covers(path)
+                    && volume.folder.holds_data()
+                    && volume.suits(spec)
+                    && present.is_none_or(|host| *host == volume.host)
+                    && writers.iter().any(|it| it.name() == id.name())
+                    && writers.iter().all(|it| self.apps.get(it).is_none())
+                    && !self.follows_group(volume.name.group())
+            };
+            let Some(left) = self
+                .inventory
+                .host_volumes
+                .foreign(&group, path)
+                .into_iter()
+                .find(is_left)
+                .cloned()
+            else {
+                continue;
+            };
+            let Some(name) = self.free_name(id, &left.folder.path) else { continue };
+            let rename = Rename { from: (&left.name).into(), to: Owner::Name(name) };
+            if self.inventory.can_rename(&rename) {
+                self.rename(&rename);
+            }
+        }
     }
 
     fn note_writer(&mut self, volume: &HostVolume, id: &AppId, writes: bool) {
@@ -133,6 +178,26 @@ impl Volumes {
         Ok(())
     }
 
+    /// The services of a path that is missing begin anew on its machine, and those of a lost one anywhere.
+    pub(super) fn go_on_without(&mut self, set: &VolumeSet) {
+        let Some(volume) = set.owner.path().and_then(|it| self.inventory.host_volume(it)).cloned()
+        else {
+            return;
+        };
+        if !self.is_out_of_reach(set) {
+            return self.let_go(&volume, Some(&volume.site()));
+        }
+        // After an earlier wipe, another path of these services may have been requested beside this one.
+        let all = self
+            .inventory
+            .host_volumes
+            .all()
+            .filter(|it| it.host == volume.host && it.name.group() == volume.name.group());
+        let unmade =
+            Vec::from_iter(all.filter(|it| self.inventory.held_by(&it.name).is_none()).cloned());
+        unmade.iter().chain([&volume]).for_each(|it| self.let_go(it, None));
+    }
+
     fn is_unusable(&self, set: &VolumeSet) -> bool {
         self.is_out_of_reach(set) || set.disk.fault.is_some()
     }
@@ -183,9 +248,13 @@ impl Volumes {
         let refuse = |why| Err(VolumeRefusal::HostPath(name.clone(), why).into());
         match change {
             VolumeChange::Create(_) => refuse("it has no size"),
-            VolumeChange::Wipe => refuse(
-                "Ekiden deletes none of its files; remove them there, or go on without that machine with `ekiden app release`",
-            ),
+            VolumeChange::Wipe
+                if !self.inventory.held_by(name).is_some_and(|it| self.is_unusable(it)) =>
+            {
+                refuse(
+                    "Ekiden deletes none of its files; remove them there, or go on without that machine with `ekiden app release`",
+                )
+            }
             VolumeChange::Protect(it) if it.move_on_drain || it.restore_on_loss => refuse(
                 "only an operator moves or restores it; leave out `move_on_drain` and `restore_on_loss`",
             ),
@@ -197,6 +266,7 @@ impl Volumes {
                 | CopyChange::Export(_),
             ) => check_files(folder),
             VolumeChange::Protect(_)
+            | VolumeChange::Wipe
             | VolumeChange::Copy(_)
             | VolumeChange::Give { .. }
             | VolumeChange::Accept

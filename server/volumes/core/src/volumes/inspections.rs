@@ -159,7 +159,15 @@ impl Volumes {
         let mut own = self.sets.on(agent);
         own.retain(|it| it.agent == *agent && it.is_described());
         let writes = own.iter().flat_map(|it| self.writes_for(it)).collect();
-        let inspection = Inspection { id: self.env.entropy.next_u64(), writes };
+        let host_paths = own.iter().filter(|it| it.is_held()).filter_map(|set| {
+            let folder = set.folder.as_ref().filter(|it| it.must_exist())?;
+            Some((set.volumes.first()?.id.clone(), folder.path.clone()))
+        });
+        let inspection = Inspection {
+            id: self.env.entropy.next_u64(),
+            writes,
+            host_paths: host_paths.collect(),
+        };
         let made = own.iter().filter(|it| it.is_confirmed || it.disk.is_unverified);
         let sent = (inspection.clone(), made.map(|it| it.label.clone()).collect());
         self.inspections.agents.get_mut(agent)?.open.as_mut()?.sent = Some(sent);

@@ -46,6 +46,11 @@ impl Volumes {
             self.env.effects.extend(old.owner.instance().map(|(app, _)| Effect::Changed(app)));
         }
         let old = self.unlist(&label);
+        if let Some(former) =
+            old.as_ref().filter(|it| it.owner != set.owner).and_then(|it| it.owner.path())
+        {
+            self.index_host_volume(former);
+        }
         let outline = |it: &VolumeSet| {
             (it.agent.clone(), it.disk.revision, it.is_confirmed, it.disk.is_unverified)
         };

@@ -34,6 +34,9 @@ impl Volumes {
             (VolumeChange::Protect(protection), _) => self.protect_owner(&set.owner, protection),
             (VolumeChange::Copy(change), _) => self.change_copy(&set, uuid, change)?,
             (VolumeChange::Accept, _) => self.accept(&set)?,
+            (VolumeChange::Wipe, Lifecycle::Held) if set.folder.is_some() => {
+                self.go_on_without(&set)
+            }
             (VolumeChange::Wipe, Lifecycle::Held) if set.owner.instance().is_some() => {
                 self.keep(&set, Reason::Wiped)
             }

@@ -25,6 +25,8 @@ pub(super) struct Disks {
     pub(super) is_rehearsal: bool,
     notes: BTreeMap<String, BTreeMap<VolumeId, Note>>,
     unmounted: BTreeSet<&'static str>,
+    /// The volumes whose paths of the machine are gone.
+    pub(super) vanished: BTreeSet<VolumeId>,
     /// What every volume takes.
     pub(super) used_bytes: Option<u64>,
     /// Of the agents that lack something.
@@ -51,7 +53,9 @@ impl World {
                 id: it.id.clone(),
                 size,
                 source: None,
-                is_missing,
+                is_missing: is_missing
+                    || (disks.vanished.contains(&it.id)
+                        && inspection.host_paths.contains_key(&it.id)),
                 note,
                 used_bytes,
                 is_paused: false,

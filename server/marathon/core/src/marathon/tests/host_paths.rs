@@ -10,7 +10,7 @@ use wire::volumes::{Doubt, Protection};
 use super::machines::{SHOP, container, on, service, with_shop_on_last_host};
 use super::world::{World, app, id};
 use crate::access::{Forbidden, Scope};
-use crate::command::{CopyChange, Restore, VolumeChange};
+use crate::command::{AppChange, CopyChange, Restore, VolumeChange};
 use crate::effect::{Refusal, Reply};
 use crate::{Command, records};
 
@@ -111,6 +111,62 @@ fn a_path_that_another_machine_has_succeeded_waits_for_that() {
         (world.running_on().len(), world.named("@srv-db").doubt()),
         (0, Some(Doubt::Superseded))
     );
+}
+
+#[test]
+fn a_service_waits_for_a_path_that_has_vanished_until_that_is_wiped() {
+    let mut world = World::with_disks();
+    world
+        .bring_up([on("host1", "/shop/db", &["/mnt/db"]), service("/shop/cache", &["/tmp/cache"])]);
+    world.bring_up([service("/shop/db", &["/mnt/db"])]);
+    world.errands.disks.vanished =
+        ["@mnt-db", "@tmp-cache"].map(|it| world.named(it).volumes[0].id.clone()).into();
+    world.fail_tasks();
+    world.wait(600);
+    assert_eq!(
+        (world.running_on().len(), world.named("@mnt-db").doubt()),
+        (1, Some(Doubt::Missing))
+    );
+    world.asks("@mnt-db", VolumeChange::Wipe);
+    world.wait(10);
+    assert_eq!(world.machine_of(&["db"]), "host1");
+}
+
+#[test]
+fn a_service_leaves_its_lost_machine_once_all_its_paths_are_wiped() {
+    let mut world = with_shop_on_last_host();
+    world.switch_off("S2");
+    world.asks("@srv-db", VolumeChange::Wipe);
+    world.wait(60);
+    assert_eq!(world.running_on(), [""; 0]);
+    world.asks("@srv-files", VolumeChange::Wipe);
+    world.wait(60);
+    assert_ne!(world.machine_of(&SHOP), "host2");
+}
+
+#[test]
+fn a_project_under_a_new_name_waits_for_the_machine_of_its_paths_and_has_their_snapshots() {
+    let mut world = World::with_disks();
+    world.bring_up([on("host1", "/old/db", &["/srv/db"])]);
+    assert_eq!(world.change_volume("/old/@srv-db", SNAPSHOT), Some(Reply::Done));
+    world.wait(25);
+    world.change(vec![AppChange::Delete(id("/old/db"))], false).unwrap();
+    world.rest();
+    let backup = world.records.clone();
+    world.switch_off("S1");
+    world.bring_up([service("/shop/db", &["/srv/db"])]);
+    world.wait(60);
+    assert_eq!((world.running_on().len(), world.named("@srv-db").snapshots().len()), (0, 1));
+    world.switch_on("S1");
+    assert_eq!(
+        (world.machine_of(&["db"]), world.core.state.volumes.all().count()),
+        ("host1".to_owned(), 1)
+    );
+
+    world.restore_masters(&backup);
+    world.wait(100);
+    world.bring_up([service("/old/db", &["/srv/db"])]);
+    assert_eq!(world.running_hosts("/old/db"), ["host1"]);
 }
 
 #[test]
