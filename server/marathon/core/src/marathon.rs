@@ -220,9 +220,7 @@ impl Marathon {
             Command::StatusUpdate(update) => self.status_update(&update),
             Command::Reported(agent, report) => self.with_volumes(|it| it.reported(&agent, report)),
             Command::NetworkReported(agent, report) => self.network_reported(&agent, report),
-            Command::ContentReported(agent, report) => {
-                self.with_content(|it, _| it.reported(&agent, report))
-            }
+            Command::ContentReported(agent, report) => self.store_reported(&agent, report),
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
             Command::Resume => {
                 self.with_volumes(Volumes::resume);

@@ -24,6 +24,8 @@ pub enum Effect {
     Decommission(InstanceId),
     /// The data of the set with this label is no longer leaving its agent.
     MoveEnded(InstanceId),
+    /// A transfer has filled a volume of this agent, so what that has last found in its folders is out of date.
+    Filled(AgentId),
     /// The agents have reported their disks after a restore of the masters, so tasks without a record may be stopped now.
     Resynced,
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use content_core::{Change, Content, Effect, Member, Needs};
 use model::content::Digest;
+use model::content::messages::Report;
 
 use model::copying::ROLE;
 use model::lacks::Lack;
@@ -66,6 +67,11 @@ impl Marathon {
             Effect::ReviewTies(agent) => self.review_ties(&agent),
             Effect::Surveyed(agent) => self.loosen_ties_at(&agent),
         }
+    }
+
+    pub(super) fn store_reported(&mut self, agent: &AgentId, mut report: Report) {
+        self.volumes.drop_outdated(agent, &mut report.volumes, self.content.is_surveying(agent));
+        self.with_content(|it, _| it.reported(agent, report));
     }
 
     pub(super) fn change_content(&mut self, change: Change) -> Result<(), Refusal> {

@@ -41,6 +41,7 @@ impl Marathon {
             Effect::Evict(app, agent, number) => self.evict(&app, &agent, number),
             Effect::Stop(instance) => self.stop_for_transfer(&instance),
             Effect::Decommission(instance) => self.decommission(&instance),
+            Effect::Filled(agent) => self.with_content(|it, _| it.survey(&agent)),
             Effect::Resynced => self.reconcile_tasks(),
             Effect::MoveEnded(label) => {
                 let withheld = self.vacating.withheld.remove(&label).unwrap_or_default();

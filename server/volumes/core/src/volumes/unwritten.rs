@@ -11,7 +11,7 @@ use model::{AgentId, AppId, VolumeId};
 use run_spec::RunSpec;
 use wire::volumes::Reason;
 
-use crate::{NewVolume, Presence, VolumeSet, Volumes};
+use crate::{Lifecycle, NewVolume, Presence, VolumeSet, Volumes};
 
 impl Volumes {
     /// The volumes of `user` that may be given up now: all, if their agent is lost or being vacated and `is_unwritten` accepts all that
@@ -92,6 +92,17 @@ impl Volumes {
     pub fn users_at(&self, agent: &AgentId) -> Vec<AppId> {
         let ids = self.users_on(agent).into_keys().map(|(id, _)| id);
         Vec::from_iter(BTreeSet::from_iter(ids))
+    }
+
+    /// Removes from `reported` what `agent` may have found before a transfer has filled the volume. That would pass for one
+    /// without data. `is_looking` says whether the agent has yet to answer the request to look again.
+    pub fn drop_outdated(&self, agent: &AgentId, reported: &mut Vec<Seeded>, is_looking: bool) {
+        let sets = if reported.is_empty() { Vec::new() } else { self.sets.on(agent) };
+        let filled = sets.iter().filter(|set| {
+            set.lifecycle == Lifecycle::Incoming || (is_looking && set.lineage.replaces.is_some())
+        });
+        let filled = BTreeSet::from_iter(filled.flat_map(|set| &set.volumes).map(|it| &it.id));
+        reported.retain(|it| it.state == Writes::Some || !filled.contains(&it.id));
     }
 
     /// Whether any set is on `agent`.

@@ -453,3 +453,19 @@ fn a_running_task_of_an_earlier_release_gets_the_number_of_its_folder_without_a_
     world.rest();
     assert_eq!(world.in_use(), ["b".to_owned()].into());
 }
+
+#[test]
+fn a_moved_volume_does_not_pass_for_empty_by_a_look_from_before_it_was_filled() {
+    let mut world = World::with_replicas(replicas(1, json!({})), Writes::Some);
+    world.asks("web.1~data", VolumeChange::Copy(MOVE));
+    world.rest();
+    let (before, moved) = (world.data(), world.named("web.1~data"));
+    let volumes = vec![Seeded { id: moved.volumes[0].id.clone(), state: Writes::None }];
+    world.send(crate::Command::ContentReported(
+        moved.agent.clone(),
+        Report { volumes, ..Report::default() },
+    ));
+    world.switch_off(moved.agent.as_str());
+    world.wait(300);
+    assert_eq!(world.named("web.1~data").label, moved.label, "{before:?}");
+}

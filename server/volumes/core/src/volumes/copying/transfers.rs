@@ -272,6 +272,7 @@ impl Volumes {
             target.host,
             set.instance
         );
+        self.env.effects.push(Effect::Filled(target.agent.clone()));
         if !matches!(transfer.purpose, Purpose::Copy { .. }) {
             self.evict_users(set);
         }
