@@ -20,6 +20,11 @@ pub fn fate(lang: Lang, data: &LeftBehind, choice: DataChoice) -> String {
             "{app} goes on at {path} with the data of the deploy that was rolled back, and the data of {from} stays where it is.",
             "{app} 将在 {path} 使用已回滚的那次部署的数据，{from} 的数据仍保留在原处。"
         ),
+        (DataChoice::Empty, DataTransfer::Impossible(Obstacle::HostPath)) => say!(
+            lang,
+            "{app} goes on with whatever it finds at {path}, and the data of {from} stays where it is.",
+            "{app} 将使用 {path} 中现有的内容，{from} 的数据仍保留在原处。"
+        ),
         (DataChoice::Empty, _) => say!(
             lang,
             "{app} starts empty at {path}, and the data of {from} stays where it is.",
@@ -52,6 +57,11 @@ fn reason(lang: Lang, obstacle: Obstacle) -> String {
             lang,
             "This read-only mount would show only the deployed files; leave it writable.",
             "这个只读挂载只会显示部署的文件；请保持可写。"
+        ),
+        Obstacle::HostPath => say!(
+            lang,
+            "A deploy moves no files into or out of a path of a machine; keep the mount and the constraints, or first put the files into the new place.",
+            "部署不会把文件移入或移出机器上的路径；请保留原来的挂载和约束，或先把文件放到新位置。"
         ),
         Obstacle::OtherPath => say!(
             lang,

@@ -75,6 +75,8 @@ pub enum Obstacle {
     OwnCopies,
     /// The new mount shows only deployed files.
     ReadOnly,
+    /// The old or the new place is a path of a machine, whose files no deploy moves.
+    HostPath,
     /// The data was mounted within or around the new place.
     OtherPath,
     /// It could go to several places, or other data could go to this one.

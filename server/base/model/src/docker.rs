@@ -7,3 +7,5 @@ pub const HOLDER_PROGRAM: &str = "/ekiden-executor";
 
 /// A host path that begins so names a volume. `NAME` or `APP/NAME` follows in a definition, and the volume's id in a task.
 pub const VOLUME_PREFIX: &str = "volume:";
+/// Tells a volume with the compose `name` `data` from one that only has that key.
+pub const SHARED_NAME_PREFIX: &str = "name.";

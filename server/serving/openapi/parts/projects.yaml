@@ -183,7 +183,7 @@ components:
         transfer:
           description: Whether the data comes along by itself or with `data=keep`. Any other value says why it cannot.
           type: string
-          enum: [automatic, on_request, own_copies, read_only, other_path, ambiguous, still_mounted, occupied, busy]
+          enum: [automatic, on_request, own_copies, read_only, host_path, other_path, ambiguous, still_mounted, occupied, busy]
     ProjectPlan:
       type: object
       required: [isEmpty, apps, jobs, secrets, runs, volumes, lockedBy, leftBehind, revision]

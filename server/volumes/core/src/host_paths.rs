@@ -3,6 +3,7 @@
 //! Such a volume is a named one of the service's group. Its agent keeps its description beside an empty folder, so it is
 //! found, doubted and succeeded like any other. No definition names it: a service uses those that overlap its paths.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,6 +21,11 @@ pub(crate) const SIZE: u32 = 1;
 
 /// The system empties these by itself.
 const TEMPORARY: [&str; 2] = ["/tmp", "/var/tmp"];
+
+/// Whether a program can count on finding at `path` what it has written there.
+pub(crate) fn has_lasting_files(path: &Path) -> bool {
+    holds_data(path) && !TEMPORARY.iter().any(|it| path.starts_with(it))
+}
 
 /// The folder of such a volume. It is stored, also in the volume's description.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,7 +45,7 @@ impl HostFolder {
 
     /// Whether its services have to wait if it is gone. The engine would make an empty folder in its place.
     pub(crate) fn must_exist(&self) -> bool {
-        self.holds_data() && !TEMPORARY.iter().any(|it| self.path.starts_with(it))
+        has_lasting_files(&self.path)
     }
 
     /// Whether its path only stands for a volume of the Docker Engine.
@@ -138,6 +144,12 @@ impl HostVolumes {
         let mut all = spec.id().parent().map(|it| self.overlapping(&it, path)).unwrap_or_default();
         all.retain(|it| it.suits(spec));
         all
+    }
+
+    /// The volume in which `spec` would find the files of `path`.
+    pub(crate) fn with_files_of(&self, spec: &RunSpec, path: &Path) -> Option<&Arc<HostVolume>> {
+        let all = self.candidates(spec, path).into_iter().filter(|it| it.covers(path));
+        all.min_by_key(|it| (!it.folder.writers.contains(spec.id()), Reverse(&it.folder.path)))
     }
 
     /// The volume that has what `spec` writes to `path`, if that runs on `host`. It is elsewhere only if `spec` must not

@@ -1,21 +1,22 @@
 //! Finds the places at which a change would start a program empty, although the data that it has had still exists.
 //!
-//! Data is found by its name, so this happens when a service, a project, a volume or a folder gets another. What stays the
-//! same in each of these cases is the path in the container.
+//! Data is found by its name, so this happens when a service, a project, a volume or a folder gets another, and when
+//! constraints rule out the machine of a path. What stays the same in each of these cases is the path in the container.
 
+mod places;
 mod sources;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::path::Path;
 
 use model::content::Digest;
 use model::{AgentId, AppId, PathId, VolumeId, VolumePath};
-use run_spec::{RunSpec, Storage};
+use run_spec::RunSpec;
 use wire::volumes::{self as json, DataTransfer, Obstacle};
 
+use self::places::{Data, Place};
 use self::sources::Sources;
-use crate::{Inventory, Owner, Rename, VolumeRefusal, VolumeSet};
+use crate::{Inventory, Owner, Rename, VolumeRefusal};
 
 /// What the host knows of the apps, their past and their folders.
 pub trait Apps {
@@ -69,62 +70,9 @@ impl LeftBehind {
     }
 }
 
-/// The name under which the cluster finds some data.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Data {
-    Volume(VolumePath),
-    /// The own volumes with this name of all instances of an app.
-    Copies(AppId, String),
-    /// The persistent volumes of an app's instances.
-    Persistent(AppId),
-    /// The deployed files that an app has at this path. They may replace data, but never are any.
-    Files(AppId, String),
-}
-
-/// Where a definition has some data.
-#[derive(Debug, Clone)]
-struct Place<'a> {
-    spec: &'a RunSpec,
-    path: String,
-    data: Data,
-    /// Whether a deploy fills it with the user's files.
-    is_folder: bool,
-}
-
-impl Data {
-    /// What definitions call it.
-    fn name(&self) -> Option<&str> {
-        match self {
-            Self::Volume(path) => Some(path.name()),
-            Self::Copies(_, name) => Some(name),
-            Self::Persistent(_) | Self::Files(..) => None,
-        }
-    }
-
-    fn owner(&self) -> Owner {
-        match self {
-            Self::Volume(path) => path.into(),
-            Self::Copies(app, _) | Self::Persistent(app) | Self::Files(app, _) => app.into(),
-        }
-    }
-}
-
-impl Place<'_> {
-    /// Whether the name of its volume only follows from that of its service, so that nobody has chosen it.
-    fn is_of_image(&self) -> bool {
-        let own = format!("{}.", self.spec.id().name().unwrap_or_default());
-        self.data.name().is_some_and(|name| name.starts_with(&own))
-    }
-
-    fn overlaps(&self, other: &Self) -> bool {
-        let (own, other) = (Path::new(&self.path), Path::new(&other.path));
-        own.starts_with(other) || other.starts_with(own)
-    }
-}
-
 impl Finder<'_> {
-    /// The renames that go with `changes`. Without a choice, data only returns to a name that it has had: a rollback, or an
-    /// earlier version through `/v2`, would otherwise start empty.
+    /// The renames that go with `changes`. Without a choice, data only returns to a name that it has had, or goes back with a
+    /// rollback: that, or an earlier version through `/v2`, would otherwise start empty.
     ///
     /// # Errors
     /// If a `chosen` rename, or one that a rollback needs, cannot be made now.
@@ -142,19 +90,20 @@ impl Finder<'_> {
         }
         let mut targets = changes.iter().filter_map(|(_, new)| *new);
         if !targets.any(|new| new.has_mounts() || new.has_own_copies() || new.is_resident())
-            || self.apps.renames().is_empty()
+            || (self.apps.renames().is_empty() && !is_rollback)
         {
             return Ok(Vec::new());
         }
         let mut returns = BTreeSet::new();
-        for data in
-            self.left_behind(changes).into_iter().filter(|data| self.was_renamed(&data.rename.to))
-        {
+        for data in self.left_behind(changes) {
+            // A change that has found no data has renamed none, and the data has come since.
+            let was_renamed = self.was_renamed(&data.rename.to);
             if !matches!(data.transfer, DataTransfer::Impossible(_))
                 && is_within_one_group(&data.rename)
+                && (was_renamed || is_rollback)
             {
                 returns.insert(data.rename);
-            } else if is_rollback {
+            } else if was_renamed && is_rollback {
                 return Err(refusal(&data.rename));
             }
         }
@@ -174,7 +123,11 @@ impl Finder<'_> {
                 }
             }
         }
-        found.retain(|(source, fresh)| self.has_data(&source.data) && self.matters(source, fresh));
+        found.retain(|(source, fresh)| {
+            self.has_data(&source.data)
+                && self.matters(source, fresh)
+                && !self.is_same_folder(source, fresh)
+        });
         if found.is_empty() { Vec::new() } else { self.judge(&found, changes) }
     }
 
@@ -203,6 +156,7 @@ impl Finder<'_> {
                 matches!(&source.data, Data::Copies(app, _) if self.apps.awaits_adoption(app));
             let obstacle = [
                 (matches!(fresh.data, Data::Files(..)), Obstacle::ReadOnly),
+                (source.data.is_of_machine() || fresh.data.is_of_machine(), Obstacle::HostPath),
                 (is_adopting, Obstacle::Busy),
                 (!is_possible, Obstacle::OwnCopies),
                 (source.path != fresh.path, Obstacle::OtherPath),
@@ -287,54 +241,9 @@ impl Finder<'_> {
         }
     }
 
-    fn is_written(&self, set: &VolumeSet) -> bool {
-        set.incarnation > 0
-            && !set.volumes.iter().all(|volume| self.apps.is_unwritten(&set.agent, &volume.id))
-    }
-
     /// Whether some change that can still be rolled back has given the data of `owner` another name.
     fn was_renamed(&self, owner: &Owner) -> bool {
         self.apps.renames().iter().any(|rename| rename.from == *owner)
-    }
-
-    fn places<'a>(&self, spec: &'a RunSpec) -> Vec<Place<'a>> {
-        let id = spec.id();
-        let mounted = spec.volumes().filter_map(|volume| {
-            let (data, tree) = match &volume.storage {
-                Storage::Named(mount) => {
-                    (Data::Volume(self.volumes.owner_of(id, mount)?.path()?.clone()), mount.tree)
-                }
-                Storage::Copy(copy) => (Data::Copies(id.clone(), copy.name.clone()), copy.tree),
-                Storage::Files(_) => (Data::Files(id.clone(), volume.container_path.clone()), None),
-                Storage::Host(_) | Storage::Persistent(_) | Storage::External(_) => return None,
-            };
-            Some(Place {
-                spec,
-                path: volume.container_path.clone(),
-                data,
-                is_folder: tree.is_some(),
-            })
-        });
-        // The persistent volumes of an instance go only together, and only to an app with the same names for them.
-        let names = BTreeSet::from_iter(spec.persistent_volumes().map(|(name, _)| name));
-        let persistent = (!names.is_empty()).then(|| Place {
-            spec,
-            path: Vec::from_iter(names).join(", "),
-            data: Data::Persistent(id.clone()),
-            is_folder: false,
-        });
-        mounted.chain(persistent).collect()
-    }
-
-    /// Whether a program would start empty on it. A volume that a person has created is meant to be as it is.
-    fn is_new(&self, data: &Data) -> bool {
-        match data {
-            Data::Volume(path) => {
-                self.volumes.held_by(path).is_none() && !self.volumes.requested.contains_key(path)
-            }
-            Data::Persistent(app) => self.volumes.held_by(app).is_none(),
-            Data::Copies(..) | Data::Files(..) => true,
-        }
     }
 
     /// Whether a rollback has last taken its app away from this data. That has taken back the choice of it too.
@@ -344,35 +253,11 @@ impl Finder<'_> {
             .is_some_and(|old| has(&self.places(old), &place.data))
     }
 
-    fn has_data(&self, data: &Data) -> bool {
-        match data {
-            Data::Volume(_) | Data::Persistent(_) => {
-                self.volumes.of(data.owner()).any(|set| set.is_held() && set.incarnation > 0)
-            }
-            Data::Copies(app, name) => {
-                self.apps.awaits_adoption(app)
-                    || self
-                        .volumes
-                        .own_sets_named(app, name)
-                        .iter()
-                        .any(|(_, set)| self.is_written(set))
-            }
-            Data::Files(..) => false,
-        }
-    }
-
     /// A folder without known writes may have got its first since its agent's last report. So it comes along to another
     /// folder of its project, where it follows the new files if it has none.
     fn matters(&self, source: &Place<'_>, fresh: &Place<'_>) -> bool {
         !self.is_unwritten(&source.data)
             || (fresh.is_folder && group_of(&source.data.owner()) == group_of(&fresh.data.owner()))
-    }
-
-    fn is_unwritten(&self, data: &Data) -> bool {
-        let Data::Volume(path) = data else { return false };
-        self.volumes.held_by(path).is_some_and(|set| {
-            set.volumes.iter().all(|volume| self.apps.is_unwritten(&set.agent, &volume.id))
-        })
     }
 }
 

@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use model::docker::SHARED_NAME_PREFIX;
 use model::{AppId, PathId};
 use run_spec::RunSpec;
 
@@ -62,14 +63,16 @@ impl<'a> Sources<'a> {
         if let Some(removed) = self.removed.get(&key).filter(|_| old.is_none()) {
             return removed.clone();
         }
-        if found.is_empty() && earlier.is_none() {
+        // An app may return under a name that it has had before its data got another.
+        let is_first = earlier.is_none() || (old.is_none() && !self.finder.has_data(&fresh.data));
+        if found.is_empty() && is_first {
             let unused = self.past().unused.get(&key).into_iter().flatten();
             found.extend(unused.filter(|place| runs_the_same(place.spec, fresh.spec)).cloned());
         }
-        if found.is_empty() {
+        if found.is_empty() && !fresh.data.is_of_machine() {
             found.extend(self.in_another_group(fresh));
         }
-        if found.is_empty() && earlier.is_none() { self.in_removed_projects(fresh) } else { found }
+        if found.is_empty() && is_first { self.in_removed_projects(fresh) } else { found }
     }
 
     /// The volume that has had the name of `fresh`, as before a project was renamed.
@@ -90,7 +93,11 @@ impl<'a> Sources<'a> {
         let is_beside =
             |other: PathId| other.parent() == group.parent() && self.finder.apps.is_vacant(&other);
         let is_same = |place: &&Place<'_>| {
-            runs_the_same(place.spec, fresh.spec) && place.spec.id().parent().is_some_and(is_beside)
+            // A volume that its file gives a name is found by that, whatever its project is called.
+            let is_shared = place.data.name().is_some_and(|it| it.starts_with(SHARED_NAME_PREFIX));
+            runs_the_same(place.spec, fresh.spec)
+                && place.spec.id().parent().is_some_and(is_beside)
+                && (!is_shared || place.data.name() == fresh.data.name())
         };
         let candidates = names(fresh).and_then(|names| self.past().by_names.get(&names));
         candidates.into_iter().flatten().filter(is_same).cloned().collect()

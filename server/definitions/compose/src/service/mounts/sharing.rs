@@ -7,6 +7,7 @@
 
 use std::path::Path;
 
+use model::docker::SHARED_NAME_PREFIX;
 use model::{PathId, VolumePath};
 use run_spec::service::ENGINE_VOLUMES;
 use serde_json::Value;
@@ -16,9 +17,6 @@ use crate::context::Context;
 use crate::node::Node;
 use crate::service::{Reader, slug};
 use crate::{Form, Mount, Problem, Result, project, task_of};
-
-/// Tells a volume with the `name` `data` from one that only has that key.
-const NAMED: &str = "name.";
 
 impl Reader<'_, '_> {
     /// Mounts a volume without a driver that has a `name` or is `external`. Returns `false` if the name plays no part, or
@@ -64,7 +62,7 @@ impl Reader<'_, '_> {
             (None, _) if is_external => return Ok(false),
             (None, Some(name)) => self.own(item, volume, name, name)?,
             (None, None) => {
-                let name = format!("{NAMED}{flat}");
+                let name = format!("{SHARED_NAME_PREFIX}{flat}");
                 self.own(item, volume, &name, &name)?;
             }
         }
@@ -74,7 +72,7 @@ impl Reader<'_, '_> {
 
 fn is_called(path: &VolumePath, flat: &str) -> bool {
     let project = flat.strip_suffix(path.name()).and_then(|it| it.strip_suffix('_'));
-    path.name().strip_prefix(NAMED) == Some(flat)
+    path.name().strip_prefix(SHARED_NAME_PREFIX) == Some(flat)
         || project.is_some_and(|it| path.group().name() == Some(slug(it).as_str()))
 }
 

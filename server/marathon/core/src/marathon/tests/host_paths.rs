@@ -8,9 +8,10 @@ use serde_json::json;
 use wire::volumes::{Doubt, Protection};
 
 use super::machines::{SHOP, container, on, service, with_shop_on_last_host};
+use super::renaming::up;
 use super::world::{World, app, id};
 use crate::access::{Forbidden, Scope};
-use crate::command::{AppChange, CopyChange, Restore, VolumeChange};
+use crate::command::{AppChange, CopyChange, GroupChange, Restore, VolumeChange};
 use crate::effect::{Refusal, Reply};
 use crate::{Command, records};
 
@@ -310,4 +311,38 @@ fn a_plain_app_comes_back_to_its_host_path_unless_that_machine_is_full_or_lost()
         world.wait(600);
         assert_ne!(world.machine_of(&["db"]), format!("host{other}"));
     }
+}
+
+#[test]
+fn a_deploy_that_takes_a_service_off_its_path_or_its_machine_leaves_data_behind() {
+    let left = |from| json!([[from, "host_path"]]);
+    for (before, after, wanted) in [
+        ("/srv/db", service("/shop/db", &["/srv/other"]), left("/shop/@srv-db")),
+        ("/srv/db", service("/shop/db", &["data"]), left("/shop/@srv-db")),
+        ("/srv/db", service("/shop/pg", &["/srv/pg"]), left("/shop/@srv-db")),
+        ("/srv/db", on("host1", "/shop/db", &["/srv/db"]), left("/shop/@srv-db")),
+        ("data", service("/shop/db", &["/srv/db"]), left("/shop/data")),
+        ("/srv/db", service("/shop/db", &["/srv/db"]), json!([])),
+        ("/srv/db", service("/shop/db", &["/srv/db:ro"]), json!([])),
+        ("/srv/db", service("/shop/pg", &["/srv/db"]), json!([])),
+        ("/tmp/db", service("/shop/db", &["/tmp/other"]), json!([])),
+    ] {
+        let (mut world, change) =
+            (World::with_project([on("host2", "/shop/db", &[before])]), up([after]));
+        assert_eq!(world.left_by("/shop", &change), wanted, "{change:?}");
+        world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+        world.rest();
+        assert_eq!(world.left_by("/shop", &change), wanted, "after `down`: {change:?}");
+        assert_eq!(world.left_by("/prod", &up([service("/prod/db", &["/srv/db"])])), json!([]));
+    }
+}
+
+#[test]
+fn a_constraint_does_not_take_a_service_back_to_its_older_files_unasked() {
+    let mut world = World::with_project([on("host2", "/shop/db", &["/srv/db"])]);
+    world.group("/shop", up([on("host1", "/shop/db", &["/srv/db"])])).unwrap();
+    world.rest();
+    assert_eq!(world.left_by("/shop", &up([service("/shop/db", &["/srv/db"])])), json!([]));
+    let back = world.left_by("/shop", &up([on("host2", "/shop/db", &["/srv/db"])]));
+    assert_eq!(back[0][1], "host_path", "{back}");
 }

@@ -311,3 +311,44 @@ fn services_of_one_image_with_volumes_of_their_own_are_spread() {
     agents.sort_unstable();
     assert_eq!(agents, ["S0", "S0", "S1", "S1", "S2", "S2"]);
 }
+
+#[test]
+fn a_volume_that_its_file_has_named_is_not_taken_for_the_data_of_a_renamed_project() {
+    let mut world = World::with_project([service("/shop/db", "volume:name.shared")]);
+    world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+    world.rest();
+    assert_eq!(world.left_by("/blog", &up([service("/blog/db", "volume:data")])), json!([]));
+}
+
+#[test]
+fn a_service_that_returns_under_its_first_name_after_down_finds_its_data() {
+    for (kind, last) in [("volume", "/shop/pg.data"), ("copy", "/shop/pg.1~pg.data")] {
+        let named = |name: &str| service(&format!("/shop/{name}"), &format!("{kind}:{name}.data"));
+        let mut world = World::with_project([named("db")]);
+        for change in
+            [world.keeping("/shop", up([named("pg")])), GroupChange::Down { with_volumes: false }]
+        {
+            world.group("/shop", change).unwrap();
+            world.rest();
+        }
+        assert_eq!(world.left_by("/shop", &up([named("db")])), json!([[last, "automatic"]]));
+    }
+}
+
+#[test]
+fn a_rollback_takes_along_the_data_that_has_come_only_after_the_rename() {
+    let idle = app(
+        "/shop/db",
+        0,
+        json!({"container": {"docker": {"image": "db"}, "volumes": [
+        {"containerPath": "/data", "hostPath": "copy:db.data", "mode": "RW"}]}}),
+    );
+    let mut world = World::with_project([idle]);
+    world.group("/shop", up([service("/shop/pg", "copy:pg.data")])).unwrap();
+    world.rest();
+    let written = world.named("pg.1~pg.data").label.clone();
+    let last = world.core.state.changes.values().next_back().unwrap().version;
+    world.group("/shop", GroupChange::Rollback(Moment::Before(last))).unwrap();
+    world.rest();
+    assert_eq!(world.named("db.1~db.data").label, written);
+}
