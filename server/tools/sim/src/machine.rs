@@ -293,6 +293,7 @@ impl World {
 
     /// There are no sandboxes, and nothing to fetch.
     fn prepare(&mut self, machine: usize, launch: &agent_core::Launch) {
+        self.machines[machine].store.link(&launch.content);
         let name = launch.name.clone();
         let command = if launch.volumes.iter().any(|it| self.machines[machine].disk.hides(it)) {
             Command::LaunchFailed(

@@ -9,7 +9,7 @@
 
 use std::process::ExitCode;
 
-use sim::{Bug, Failure, Options, Report};
+use sim::{Bug, Failure, Mounting, Options, Report, run_with_mounting};
 
 type Simulation = fn(u64, Options) -> Result<Report, Box<Failure>>;
 
@@ -28,7 +28,13 @@ fn main() -> ExitCode {
         }
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
         ["host-path", rest @ ..] => {
-            (|seed, options| Ok(sim::run_with_host_path(seed, options)?.0), rest)
+            (|seed, options| Ok(run_with_mounting(Mounting::HostPath, seed, options)?.0), rest)
+        }
+        ["own-volumes", rest @ ..] => {
+            (|seed, options| Ok(run_with_mounting(Mounting::OwnVolumes, seed, options)?.0), rest)
+        }
+        ["folder", rest @ ..] => {
+            (|seed, options| Ok(run_with_mounting(Mounting::Folder, seed, options)?.0), rest)
         }
         ["operator", rest @ ..] => {
             (|seed, options| Ok(sim::run_with_operator(seed, options)?.0), rest)
@@ -86,7 +92,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | host-path | borrower | pods | names | ports | ties | replicas | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | host-path | own-volumes | folder | borrower | pods | names | ports | ties | replicas | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

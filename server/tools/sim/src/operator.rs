@@ -1,10 +1,10 @@
-//! A run in which an operator makes ordinary mistakes with a database, in any order and among crashes. The seed
-//! decides whether each instance has its own volume, or all mount a named one. A run of its own has them write to a path
-//! of their machine.
+//! A run in which an operator makes ordinary mistakes with a database, in any order and among crashes, for one
+//! [`Mounting`] of its data.
 //!
 //! `invariants::data` checks the two rules throughout. In the end all disks are back, and every instance must run, or say
 //! why it waits for a person.
 
+mod deploys;
 mod machines;
 mod requests;
 
@@ -18,7 +18,7 @@ use volumes_core::VolumeSet;
 use wire::volumes::Doubt;
 
 use crate::event::Event;
-use crate::invariants::data::{Data, HOST_PATH, folder_on};
+use crate::invariants::data::{Data, HOST_PATH, Mounting, folder_on};
 use crate::machine::Machine;
 use crate::machine::errands::path_of;
 use crate::node::Node;
@@ -48,21 +48,13 @@ struct Operator {
 ///
 /// # Errors
 /// When an invariant is violated.
-pub fn run_with_operator(seed: u64, options: Options) -> Result<(Report, Deeds), Box<Failure>> {
-    run(seed, Operator::new(seed, options))
-}
-
-/// The same with a service that has its data in a path of its machine.
-///
-/// # Errors
-/// When an invariant is violated.
-pub fn run_with_host_path(seed: u64, options: Options) -> Result<(Report, Deeds), Box<Failure>> {
+pub fn run_with_mounting(
+    mounting: Mounting,
+    seed: u64,
+    options: Options,
+) -> Result<(Report, Deeds), Box<Failure>> {
     let mut operator = Operator::new(seed, options);
-    (operator.data().is_named, operator.data().is_on_path) = (true, true);
-    run(seed, operator)
-}
-
-fn run(seed: u64, mut operator: Operator) -> Result<(Report, Deeds), Box<Failure>> {
+    operator.data().mounting = mounting;
     for _ in 0..TURNS {
         let pause = operator.random.pick(&[1, 2, 4, 8, 20]).unwrap_or(1);
         operator.wait(pause);
@@ -78,10 +70,21 @@ fn run(seed: u64, mut operator: Operator) -> Result<(Report, Deeds), Box<Failure
     }
 }
 
+/// The same with persistent volumes or a named one, by the seed.
+///
+/// # Errors
+/// When an invariant is violated.
+pub fn run_with_operator(seed: u64, options: Options) -> Result<(Report, Deeds), Box<Failure>> {
+    run_with_mounting(
+        if seed % 4 >= 2 { Mounting::Named } else { Mounting::Persistent },
+        seed,
+        options,
+    )
+}
+
 impl Operator {
     fn new(seed: u64, options: Options) -> Self {
         let mut world = World::unplanned(Random::new(seed), 1, options);
-        world.check.data.insert(Data::default()).is_named = seed % 4 >= 2;
         world.nodes.push(Node::default());
         world
             .machines
@@ -111,6 +114,7 @@ impl Operator {
     fn wait(&mut self, seconds: u64) {
         for _ in 0..seconds {
             self.note_absent_machines();
+            let reported = self.report_writes();
             self.world.run_until(self.world.now + Duration::from_secs(1));
             for (at, machine) in self.world.machines.iter().enumerate() {
                 let all = machine
@@ -119,6 +123,39 @@ impl Operator {
                     .flat_map(|it| it.driver.pipeline.core().snapshot().holdings.folders);
                 self.folders.extend(all.map(|((_, id), folder)| (id, path_of(at, &folder))));
             }
+            self.note_heard(&reported);
+        }
+    }
+
+    /// Has some agents look at their volumes, and returns the folders whose first writes they have just reported.
+    fn report_writes(&mut self) -> Vec<String> {
+        let mut reported = Vec::new();
+        for machine in 0..MACHINES {
+            if self.data().mounting.follows_writes() && self.random.percent(30) {
+                self.world.report_store(machine);
+                let own = self
+                    .data()
+                    .unreported
+                    .keys()
+                    .filter(|it| it.starts_with(&format!("/machine{machine}/")));
+                reported.extend(own.cloned());
+            }
+        }
+        reported
+    }
+
+    /// From now on, nothing excuses an empty start in place of those of `reported` that the leader shows as written.
+    fn note_heard(&mut self, reported: &[String]) {
+        let Some((_, state)) = self.world.marathon_leader().filter(|_| !reported.is_empty()) else {
+            return;
+        };
+        let is_heard = |set: &VolumeSet| {
+            set.is_held() && !state.is_unwritten_set(set) && !state.volumes.is_lost(set)
+        };
+        let heard =
+            state.volumes.all().filter(|it| is_heard(it)).filter_map(|it| self.folder_of(it));
+        for folder in Vec::from_iter(heard.filter(|it| reported.contains(it))) {
+            self.data().unreported.remove(&folder);
         }
     }
 
@@ -187,16 +224,13 @@ impl Operator {
         let needs_person =
             |set: &VolumeSet| set.doubt() == Some(Doubt::Superseded) || is_deleted(set);
         let mut all = state.instances.values().flat_map(|it| it.values());
-        let named = state.volumes.all().find(|it| it.is_held() && it.owner.is_name());
+        let named =
+            Vec::from_iter(state.volumes.all().filter(|it| it.is_held() && it.owner.is_name()));
+        let sets_of =
+            |instance| state.volumes_of(instance).map_or_else(|| named.clone(), |it| vec![it]);
         let stuck = all.find(|it| {
-            it.condition != Condition::Running
-                && !state.volumes_of(it).or(named).is_some_and(|it| needs_person(it))
+            it.condition != Condition::Running && !sets_of(it).iter().any(|it| needs_person(it))
         })?;
-        Some(format!(
-            "{} is {:?} with {:?}",
-            stuck.id,
-            stuck.condition,
-            state.volumes_of(stuck).or(named)
-        ))
+        Some(format!("{} is {:?} with {:?}", stuck.id, stuck.condition, sets_of(stuck)))
     }
 }

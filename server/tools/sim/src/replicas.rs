@@ -64,18 +64,22 @@ impl World {
         (app["cpus"], app["mem"]) = (json!(0.01), json!(1));
     }
 
-    /// What the agent of `machine` says of the volumes of instances.
+    /// What the agent of `machine` says of the writes in its volumes.
     pub(crate) fn own_writes(&self, machine: usize) -> Vec<Seeded> {
-        let agent = self.machines[machine].agent.as_ref().filter(|_| self.check.replicas.is_some());
+        let agent = self.machines[machine].agent.as_ref().filter(|_| {
+            self.check.replicas.is_some()
+                || self.check.data.iter().any(|it| it.mounting.follows_writes())
+        });
         let Some(holdings) = agent.map(|it| it.driver.pipeline.core().snapshot().holdings) else {
             return Vec::new();
+        };
+        let is_written = |path: &str| {
+            self.check.data.as_ref().map_or(!path.contains(BLANK), |it| it.has_files(path))
         };
         let seeded = holdings.folders.values().map(|folder| {
             let state = match self.options.bug {
                 Some(Bug::WriteUnseenInUse) => Writes::NoneSoFar,
-                bug if bug != Some(Bug::WriteUnseen)
-                    && !path_of(machine, folder).contains(BLANK) =>
-                {
+                bug if bug != Some(Bug::WriteUnseen) && is_written(&path_of(machine, folder)) => {
                     Writes::Some
                 }
                 _ if holdings.is_mounted(folder) => Writes::NoneSoFar,

@@ -18,8 +18,39 @@ pub(crate) fn folder_on(machine: usize, source: &str) -> String {
     if source == HOST_PATH { format!("/machine{machine}{source}") } else { source.to_owned() }
 }
 
-/// Never empty. The first run names the data, in whichever folder it is.
+/// How the database has its data.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Mounting {
+    /// Each instance has a persistent volume of Marathon's.
+    #[default]
+    Persistent,
+    /// All instances mount one named volume.
+    Named,
+    /// They write to a path of their machine.
+    HostPath,
+    /// Each has a volume of its own, as for the `VOLUME` of an image.
+    OwnVolumes,
+    /// They share a writable folder, which a deploy has filled.
+    Folder,
+}
+
+impl Mounting {
+    /// Whether such a volume is replaced or deleted unasked while it has no writes.
+    pub(crate) fn follows_writes(self) -> bool {
+        matches!(self, Self::OwnVolumes | Self::Folder)
+    }
+}
+
+/// The first run names the data, in whichever folder it is.
 type Content = BTreeSet<usize>;
+
+/// Whose data a folder is. Only persistent volumes do not outlast a new name of their app.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Writer {
+    App(AppId),
+    Instance(u32),
+    All,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Data {
@@ -30,12 +61,11 @@ pub(crate) struct Data {
     parts: BTreeMap<String, (Content, bool)>,
     /// For each first run, the latest that has gone on from it.
     latest: BTreeMap<usize, usize>,
-    /// On how many empty volumes a person has let each app start.
-    pub(crate) may_start_empty: BTreeMap<AppId, u32>,
-    /// Whether all apps mount one named volume. That number then stands under the root group.
-    pub(crate) is_named: bool,
-    /// Whether they mount [`HOST_PATH`] in place of that.
-    pub(crate) is_on_path: bool,
+    /// On how many empty volumes a person has let each start.
+    pub(crate) may_start_empty: BTreeMap<Writer, u32>,
+    pub(crate) mounting: Mounting,
+    /// The folders whose first write the masters may not have heard of, with whose data they are.
+    pub(crate) unreported: BTreeMap<String, Writer>,
     /// The folders that a person has chosen, directly or by asking for a snapshot.
     pub(crate) chosen: BTreeSet<String>,
     /// The folders that a person has destroyed or wiped.
@@ -47,10 +77,25 @@ pub(crate) struct Data {
 }
 
 impl Data {
-    pub(crate) fn empty_starts(&mut self, app: &AppId) -> &mut u32 {
-        self.may_start_empty
-            .entry(if self.is_named { AppId::root() } else { app.clone() })
-            .or_default()
+    pub(crate) fn writer(&self, app: &AppId, number: Option<u32>) -> Writer {
+        match (self.mounting, number) {
+            (Mounting::Persistent, _) => Writer::App(app.clone()),
+            (Mounting::OwnVolumes, Some(number)) => Writer::Instance(number),
+            _ => Writer::All,
+        }
+    }
+
+    pub(crate) fn empty_starts(&mut self, writer: Writer) -> &mut u32 {
+        self.may_start_empty.entry(writer).or_default()
+    }
+
+    /// Whether `writer` may start empty. A write that the masters have not heard of allows that once, and rule 2 keeps it.
+    fn allows_empty_start(&mut self, writer: Writer, writes: bool) -> bool {
+        if self.unreported.extract_if(.., |_, it| *it == writer).next().is_some() {
+            *self.empty_starts(writer.clone()) += 1;
+        }
+        let allowed = self.empty_starts(writer);
+        std::mem::replace(allowed, allowed.saturating_sub(writes.into())) > 0
     }
 
     pub(crate) fn stored(&mut self, folder: &str, part: &str, is_move: bool) {
@@ -81,25 +126,37 @@ impl World {
         let app = instance_of(&container.task()).and_then(|(it, _)| app_of(&it));
         let Some((app, volume)) = app.zip(container.data().next()) else { return };
         let (folder, run) = (folder_on(machine, &volume.source), data.runs.len());
-        let is_chosen = data.chosen.remove(&folder);
+        let number =
+            container.spec.hostname.as_ref().and_then(|it| it.rsplit('-').next()?.parse().ok());
+        let (writer, is_empty) = (data.writer(&app, number), !data.has_files(&folder));
+        // Some runs only read, so that volumes stay unwritten for a while.
+        let writes = !(is_empty && data.mounting.follows_writes() && self.random.percent(50));
+        let is_chosen =
+            if writes { data.chosen.remove(&folder) } else { data.chosen.contains(&folder) };
+        if is_empty && !is_chosen && !data.allows_empty_start(writer.clone(), writes) {
+            return self.fail("own data", format!("{app} starts on the empty {folder}"));
+        }
+        if !writes {
+            return self.trace.note(self.now, || format!("data: {app} only reads {folder}"));
+        }
+        if is_empty && data.mounting.follows_writes() {
+            data.unreported.insert(folder.clone(), writer);
+        }
         let content = data.folders.entry(folder.clone()).or_default();
         let missed = data
             .latest
             .insert(content.first().copied().unwrap_or(run), run)
             .filter(|it| !content.contains(it));
-        let is_empty = content.is_empty();
         content.insert(run);
         data.runs.push(folder.clone());
         self.trace.note(self.now, || format!("data: {app} runs on {folder} with {content:?}"));
-        let allowed = data.empty_starts(&app);
-        if is_empty && !is_chosen && std::mem::replace(allowed, allowed.saturating_sub(1)) == 0 {
-            return self.fail("own data", format!("{app} starts on the empty {folder}"));
-        }
         let Some(newer) = missed.filter(|_| !is_chosen).map(|it| data.runs[it].clone()) else {
             return;
         };
         // Nothing in reach knows of the successor of a disk that was replaced while it was away.
-        let mut notes = self.machines[machine].disk.notes_of((!data.is_on_path).then_some(&folder));
+        let mut notes = self.machines[machine]
+            .disk
+            .notes_of((data.mounting != Mounting::HostPath).then_some(&folder));
         let is_untold = notes.any(|it| it.content.contains(r#""given_up":null"#));
         drop(notes);
         if is_untold && data.unheard.iter().any(|it| newer.starts_with(&format!("/machine{it}/"))) {

@@ -204,7 +204,8 @@ impl World {
         })
     }
 
-    fn create(&mut self, machine: usize, spec: ContainerSpec) {
+    fn create(&mut self, machine: usize, mut spec: ContainerSpec) {
+        self.machines[machine].store.follow_links(&mut spec);
         let containers = &mut self.machines[machine].engine.containers;
         if containers.contains_key(&spec.name) {
             return; // An existing container counts as created.

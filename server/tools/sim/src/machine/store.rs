@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use agent_core::Command;
+use agent_core::container::ContainerSpec;
+use agent_core::content::{ContentMount, Source};
 use model::content::Digest;
 use model::content::messages::{Job, Order, Report, Request, Status};
 use model::{FrameworkId, copying};
@@ -17,6 +19,26 @@ pub(crate) struct Store {
     pub(crate) held: BTreeSet<Digest>,
     /// Uploads that no order has made held yet.
     pub(crate) cached: BTreeSet<Digest>,
+    /// The folder of the volume that each path of a writable folder leads to.
+    links: BTreeMap<String, String>,
+}
+
+impl Store {
+    pub(super) fn link(&mut self, mounts: &[ContentMount]) {
+        for ContentMount { path, source, .. } in mounts {
+            if let Source::Volume(folder, _) = source {
+                self.links.insert(path.clone(), folder.clone());
+            }
+        }
+    }
+
+    pub(super) fn follow_links(&self, spec: &mut ContainerSpec) {
+        for volume in &mut spec.volumes {
+            if let Some(folder) = self.links.get(&volume.source) {
+                volume.source.clone_from(folder);
+            }
+        }
+    }
 }
 
 /// The latest request that an agent's process has got.

@@ -6,11 +6,12 @@ use std::time::Duration;
 use coordination::Election;
 use marathon_core::Snapshot;
 use master_core::Switch;
-use model::{AppId, RequestId};
+use model::RequestId;
 
 use super::{MACHINES, Operator};
 use crate::event::ProcessId;
 use crate::faults::Fault;
+use crate::invariants::data::Writer;
 
 const RESTART: Duration = Duration::from_millis(500);
 /// Long enough for a machine to be declared lost, and its volumes rescued.
@@ -22,7 +23,7 @@ const HEARING: Duration = Duration::from_secs(90);
 pub(super) struct Backup {
     file: Vec<u8>,
     generation: u64,
-    may_start_empty: BTreeMap<AppId, u32>,
+    may_start_empty: BTreeMap<Writer, u32>,
 }
 
 impl Operator {
@@ -99,8 +100,8 @@ impl Operator {
         self.world.crash_node(0, RESTART);
         self.generation += 1;
         self.world.masters.restore(0, &backup.file, self.generation - backup.generation);
-        for (app, count) in backup.may_start_empty {
-            *self.data().may_start_empty.entry(app).or_default() += count;
+        for (writer, count) in backup.may_start_empty {
+            *self.data().empty_starts(writer) += count;
         }
         self.data().unheard.clear();
         self.hearing_until = self.world.now + HEARING;

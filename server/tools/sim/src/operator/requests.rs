@@ -1,34 +1,33 @@
 //! What the operator asks of Marathon, and which choices that makes.
 
 use marathon_core::command::{AppChange, ChangeApps, CopyChange, Restore, VolumeChange};
-use marathon_core::run_spec::RunSpec;
 use marathon_core::{Command, Snapshot};
 use model::{AppId, RequestId};
-use serde_json::json;
 use volumes_core::VolumeSet;
 use wire::volumes::{Doubt, Protection};
 
+use super::deploys::DB;
 use super::{MACHINES, Operator};
-use crate::invariants::data::{HOST_PATH, folder_on};
+use crate::invariants::data::{HOST_PATH, Mounting, folder_on};
 
 /// No client waits for this id, so the replies are dropped.
-const REQUEST: RequestId = RequestId(u64::MAX);
+pub(super) const REQUEST: RequestId = RequestId(u64::MAX);
 
 impl Operator {
     /// Returns what was asked for.
     pub(super) fn request(&mut self, state: &Snapshot) -> Option<&'static str> {
         let Some(app) = state.apps.keys().next().cloned() else {
-            let create = self.creation("/db")?;
-            return self.change_apps(vec![create], "deploy");
+            return self.deploy(state, DB, "deploy");
         };
-        let is_named = self.data().is_named;
+        let is_named = self.data().mounting != Mounting::Persistent;
         let is_own = |it: &VolumeSet| it.is_held() && (is_named || it.owner.app() == Some(&app));
         let held = Vec::from_iter(state.volumes.all().filter(|it| is_own(it)).cloned());
         let draw = self.random.below(100);
         if let 0..15 = draw {
             let instances = self.random.pick(&[0, 1, 1, 2])?;
             let new = if is_named { 0 } else { (instances as usize).saturating_sub(held.len()) };
-            *self.data().empty_starts(&app) += u32::try_from(new).ok()?;
+            let writer = self.data().writer(&app, None);
+            *self.data().empty_starts(writer) += u32::try_from(new).ok()?;
             return self.change_apps(vec![AppChange::Scale { app, instances }], "scale");
         }
         let set = self.random.pick(&held)?;
@@ -36,11 +35,14 @@ impl Operator {
             _ if held.iter().any(|it| it.copies.transfer.is_some()) => None,
             15..25 => {
                 held.iter().filter(|_| !is_named).for_each(|it| self.give_up(it));
-                let other = if app.as_str() == "/db" { "/pg" } else { "/db" };
-                let mut changes = vec![AppChange::Delete(app)];
-                changes.extend((draw < 20).then(|| self.creation(other)).flatten());
-                self.change_apps(changes, if draw < 20 { "rename" } else { "destroy" })
+                if draw < 20 {
+                    self.rename(state, &app)
+                } else {
+                    self.change_apps(vec![AppChange::Delete(app)], "destroy")
+                }
             }
+            84..94 if self.data().mounting.follows_writes() => self.rename(state, &app),
+            94.. if self.data().mounting.follows_writes() => self.roll_back(state, &app),
             25..37 if set.folder.is_some() => self.release(app, &set),
             70.. if set.folder.is_some() && set.copies.series.is_none() => self.change_volume(
                 &set,
@@ -49,7 +51,7 @@ impl Operator {
             ),
             25..29 => {
                 self.give_up(&set);
-                *self.data().empty_starts(&app) += 1;
+                self.allow_empty_start(&app, &set);
                 self.change_volume(&set, VolumeChange::Wipe, "wipe")
             }
             // With two instances, both might get copies of the same data, and the check could not tell whose is whose.
@@ -58,6 +60,12 @@ impl Operator {
                     state.volumes.all().filter(|it| it.reason().is_some()),
                 ))?;
                 self.choose(kept);
+                // A move that was cut off leaves an empty volume, and another such one may take its place.
+                if self.data().mounting.follows_writes()
+                    && self.folder_of(kept).is_none_or(|it| !self.data().has_files(&it))
+                {
+                    self.allow_empty_start(&app, &set);
+                }
                 let replace = Some(set.volumes[0].uuid().to_owned());
                 self.change_volume(
                     kept,
@@ -98,22 +106,9 @@ impl Operator {
         self.send(Command::ReleaseMachine { request: REQUEST, id, host: Some(host) }, "release")
     }
 
-    fn creation(&mut self, id: &str) -> Option<AppChange> {
-        let (data, mut volume) =
-            (self.data(), json!({"containerPath": "data", "persistent": {"size": 10}}));
-        if data.is_on_path {
-            volume = json!({"containerPath": "/data", "hostPath": HOST_PATH, "mode": "RW"});
-        } else if data.is_named {
-            (volume["containerPath"], volume["hostPath"], volume["mode"]) =
-                (json!("/data"), json!("volume:data"), json!("RW"));
-        }
-        if !data.is_named || data.may_start_empty.is_empty() {
-            *data.empty_starts(&AppId::parse(id).ok()?) += 1;
-        }
-        let service = data.is_on_path.then(|| json!({"machine": {"stays": true}}));
-        let posted = json!({"id": id, "service": service, "cpus": 0.2, "mem": 32, "maxLaunchDelaySeconds": 5,
-            "container": {"docker": {"image": "db"}, "volumes": [volume]}});
-        Some(AppChange::Create(RunSpec::parse(serde_json::from_value(posted).ok()?).ok()?))
+    fn allow_empty_start(&mut self, app: &AppId, set: &VolumeSet) {
+        let writer = self.data().writer(app, set.owner.instance().map(|(_, number)| number));
+        *self.data().empty_starts(writer) += 1;
     }
 
     fn give_up(&mut self, set: &VolumeSet) {
@@ -126,7 +121,11 @@ impl Operator {
         self.data().chosen.extend(folder);
     }
 
-    fn change_apps(&mut self, changes: Vec<AppChange>, deed: &'static str) -> Option<&'static str> {
+    pub(super) fn change_apps(
+        &mut self,
+        changes: Vec<AppChange>,
+        deed: &'static str,
+    ) -> Option<&'static str> {
         self.send(
             Command::ChangeApps(ChangeApps {
                 request: REQUEST,
@@ -149,7 +148,7 @@ impl Operator {
         self.send(Command::ChangeVolume { request: REQUEST, volume, change }, deed)
     }
 
-    fn send(&mut self, command: Command, deed: &'static str) -> Option<&'static str> {
+    pub(super) fn send(&mut self, command: Command, deed: &'static str) -> Option<&'static str> {
         let (node, _) = self.world.marathon_leader()?;
         self.world.enqueue_for_marathon(node, command);
         Some(deed)

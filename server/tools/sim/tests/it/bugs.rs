@@ -3,7 +3,7 @@
 //!
 //! That seed must pass without the injected bug, so that the bug is the cause of the violation.
 
-use sim::{Bug, Options, run, run_with_content, run_with_copies, run_with_operator};
+use sim::{Bug, Mounting, Options, run, run_with_content, run_with_copies, run_with_operator};
 
 /// Number of seeds within which a bug must be found.
 const SEEDS: u64 = 200;
@@ -125,9 +125,24 @@ fn a_breach_of_each_rule_for_data_is_detected() {
 fn a_start_on_the_older_files_of_a_machine_is_detected() {
     let options = Options { bug: Some(Bug::NotesNotWritten), ..Options::default() };
     let violates = |seed| {
-        sim::run_with_host_path(seed, options).is_err_and(|it| it.violation.invariant == "own data")
+        sim::run_with_mounting(Mounting::HostPath, seed, options)
+            .is_err_and(|it| it.violation.invariant == "own data")
     };
     assert!((0..SEEDS).any(violates));
+}
+
+#[test]
+fn a_breach_of_each_rule_is_detected_in_a_folder_and_in_the_volume_of_an_instance() {
+    for mounting in [Mounting::Folder, Mounting::OwnVolumes] {
+        for (bug, rule) in [(Bug::NotesNotWritten, "own data"), (Bug::WriteUnseen, "only copy")] {
+            let options = Options { bug: Some(bug), ..Options::default() };
+            let violates = |seed| {
+                sim::run_with_mounting(mounting, seed, options)
+                    .is_err_and(|it| it.violation.invariant == rule)
+            };
+            assert!((0..SEEDS).any(violates), "{bug:?} with {mounting:?}");
+        }
+    }
 }
 
 #[test]

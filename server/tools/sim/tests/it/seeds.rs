@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Tally, run_mixed, run_on_every_agent, run_with_borrower, run_with_content,
+    Mounting, Options, Tally, run_mixed, run_on_every_agent, run_with_borrower, run_with_content,
     run_with_copies, run_with_drains, run_with_operator, run_with_volumes,
 };
 
@@ -60,16 +60,40 @@ fn both_rules_for_data_hold_whatever_an_operator_does() {
     assert_data_survives(0..4);
 }
 
-#[test]
-fn both_rules_for_data_hold_for_a_path_of_a_machine() {
-    let run = |seed| match sim::run_with_host_path(seed, Options::default()) {
+/// `word` is what `cargo xtask sim` calls the run.
+fn assert_both_rules_hold(mounting: Mounting, word: &str, seeds: Range<u64>) {
+    let run = |seed| match sim::run_with_mounting(mounting, seed, Options::default()) {
         Ok((_, deeds)) => deeds.into_keys(),
-        Err(failure) => panic!("{failure} (cargo xtask sim host-path --seed {seed})"),
+        Err(failure) => panic!("{failure} (cargo xtask sim {word} --seed {seed})"),
     };
-    let done = Vec::from_iter((0..3).flat_map(run));
-    for deed in ["restore a backup", "empty a work directory", "rename", "release", "move"] {
+    let done = Vec::from_iter(seeds.flat_map(run));
+    let own = if mounting == Mounting::HostPath { "release" } else { "scale" };
+    for deed in [
+        "restore a backup",
+        "empty a work directory",
+        "switch a machine off",
+        "cause a fault",
+        "rename",
+        "move",
+        own,
+    ] {
         assert!(done.contains(&deed), "no run has `{deed}`");
     }
+}
+
+#[test]
+fn both_rules_for_data_hold_for_a_path_of_a_machine() {
+    assert_both_rules_hold(Mounting::HostPath, "host-path", 0..3);
+}
+
+#[test]
+fn both_rules_for_data_hold_for_the_volumes_of_instances() {
+    assert_both_rules_hold(Mounting::OwnVolumes, "own-volumes", 0..3);
+}
+
+#[test]
+fn both_rules_for_data_hold_for_a_writable_folder() {
+    assert_both_rules_hold(Mounting::Folder, "folder", 0..3);
 }
 
 fn assert_content_survives(seeds: Range<u64>) {
@@ -107,6 +131,13 @@ mod heavy {
     #[test]
     fn both_rules_for_data_hold_for_seeds_4_to_99() {
         super::assert_data_survives(4..100);
+    }
+
+    #[test]
+    fn both_rules_for_data_hold_for_seeds_3_to_39_of_each_other_mounting() {
+        super::assert_both_rules_hold(sim::Mounting::HostPath, "host-path", 3..40);
+        super::assert_both_rules_hold(sim::Mounting::OwnVolumes, "own-volumes", 3..40);
+        super::assert_both_rules_hold(sim::Mounting::Folder, "folder", 3..40);
     }
 
     #[test]
