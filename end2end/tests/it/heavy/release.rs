@@ -20,7 +20,7 @@ services:
     <<: *all
     build: {context: app, target: plain}
     volumes: ["./site:/site:ro", "./drafts:/drafts"]
-    deploy: {replicas: 2}
+    deploy: {replicas: 2, labels: {EKIDEN_MAY_START_EMPTY: "true"}}
     x-ekiden: {constraints: ["hostname:UNIQUE"]}
 secrets: {key: {file: key.pem}}
 "#;
