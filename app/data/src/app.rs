@@ -129,6 +129,9 @@ pub struct InstanceRow {
     /// Whether it is a further container of the instance in the row before.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows: bool,
+    /// The number of a replica, which its host name and its own volumes go by.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub number: Option<u32>,
     /// Host name of the agent.
     pub host: String,
     /// Id of the agent.

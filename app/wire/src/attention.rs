@@ -307,6 +307,9 @@ pub enum Cause {
         snapshot_ms: Option<u64>,
         /// Whether a restore is under way.
         is_restoring: bool,
+        /// Whether another agent answers under that host name, as after the machine was installed anew.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        has_new_agent: bool,
     },
     /// A snapshot, a move or the like has failed, and has not succeeded since.
     CopyFailed {

@@ -179,6 +179,11 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
                 "的卷 {volume} 已使用 {used_percent}%"
             )
         }
+        Cause::VolumeLost { host, has_new_agent: true, .. } => say!(
+            lang,
+            "has its data on an earlier installation of {host}",
+            "的数据位于 {host} 重装之前的系统上"
+        ),
         Cause::VolumeLost { host, .. } => {
             say!(
                 lang,
@@ -314,6 +319,9 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
         Cause::VolumeNearlyFull { host, size, .. } => volumes::nearly_full(lang, host, *size),
         Cause::VolumeLost { is_restoring: true, .. } => {
             say!(lang, "A snapshot is being restored.", "正在恢复快照。")
+        }
+        Cause::VolumeLost { snapshot_ms, has_new_agent: true, .. } => {
+            volumes::after_reinstallation(lang, *snapshot_ms, now_ms)
         }
         Cause::VolumeLost { snapshot_ms, .. } => volumes::after_loss(lang, *snapshot_ms, now_ms),
         Cause::VolumeDoubted { doubt, .. } => volumes::doubted(lang, *doubt),

@@ -83,7 +83,7 @@ fn opener((kind, text): Action, class: &'static str, id: String) -> AnyView {
 }
 
 /// The agent, whether it answers, and where the data is going.
-pub(super) fn agent(volume @ Volume { agent, host, copies, .. }: &Volume) -> AnyView {
+pub(super) fn agent(volume @ Volume { agent, host, host_path, copies, .. }: &Volume) -> AnyView {
     let (boot, words) = (Boot::here(), CopyWords::here());
     let href = Link::to(&boot, ConsoleKind::Cluster, &format!("/agents/{}", escape(agent))).href;
     let note = match copies {
@@ -96,7 +96,10 @@ pub(super) fn agent(volume @ Volume { agent, host, copies, .. }: &Volume) -> Any
     let transfer = copies.transfer.as_ref();
     let to = transfer.and_then(|it| it.host.as_ref()).filter(|it| *it != host);
     let progress = transfer.map(|it| view! { <span class="sub is-warn" data-testid="transfer"><Icon name="half"/>" "{say::progress(boot.lang, it, volume)}</span> });
-    view! { <div><a href=href rel="external">{host.clone()}</a>{to.map(|it| format!(" → {it}"))}{note}{progress}</div> }.into_any()
+    let path = host_path
+        .clone()
+        .map(|it| view! { <span class="sub mono" data-testid="host-path">{it}</span> });
+    view! { <div><a href=href rel="external">{host.clone()}</a>{to.map(|it| format!(" → {it}"))}{path}{note}{progress}</div> }.into_any()
 }
 
 fn age(copies: &Copies) -> AnyView {

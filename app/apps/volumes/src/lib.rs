@@ -202,8 +202,8 @@ fn users(Volume { app, path, mounted_by, instance, state, .. }: &Volume) -> AnyV
 }
 
 fn gauge(&Volume { used, size, wanted_size, ref host_path, .. }: &Volume) -> AnyView {
-    if let Some(path) = host_path {
-        return view! { <span class="sub mono" title=path.clone() data-testid="host-path">{path.clone()}</span> }.into_any();
+    if host_path.is_some() {
+        return view! { <span class="muted">"–"</span> }.into_any();
     }
     let wanted =
         wanted_size.map(|it| format!(" ({} {})", VolumeWords::here().awaited, mebibytes(it)));

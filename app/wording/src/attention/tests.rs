@@ -53,6 +53,10 @@ fn each_cause_is_one_sentence_with_its_evidence() {
             "has its data on n4, which does not answer | The latest snapshot is 10 min old. Bring the agent back, or restore that snapshot elsewhere and lose what was written since.",
         ),
         (
+            json!({"kind": "volume_lost", "host": "n4", "snapshot_ms": null, "is_restoring": false, "has_new_agent": true}),
+            "has its data on an earlier installation of n4 | There is no snapshot. Put the agent's earlier folder `volumes` back and restart it, or wipe the volume to go on without this data.",
+        ),
+        (
             json!({"kind": "at_maximum", "needed": 12}),
             "is held at its maximum | Its load needs 12 instances.",
         ),

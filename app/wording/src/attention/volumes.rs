@@ -78,6 +78,23 @@ pub fn after_loss(lang: Lang, snapshot_ms: Option<u64>, now_ms: u64) -> String {
     }
 }
 
+/// The same, once the machine has joined again without its volumes.
+pub fn after_reinstallation(lang: Lang, snapshot_ms: Option<u64>, now_ms: u64) -> String {
+    let latest = latest(lang, snapshot_ms, now_ms);
+    match snapshot_ms {
+        Some(_) => say!(
+            lang,
+            "{latest} Put the agent's earlier folder `volumes` back and restart it, or restore that snapshot and lose what was written since.",
+            "{latest}请放回该节点原来的 `volumes` 目录并重启节点，或恢复快照，但此后写入的数据会丢失。"
+        ),
+        None => say!(
+            lang,
+            "{latest} Put the agent's earlier folder `volumes` back and restart it, or wipe the volume to go on without this data.",
+            "{latest}请放回该节点原来的 `volumes` 目录并重启节点，或弃用此卷，放弃这些数据继续运行。"
+        ),
+    }
+}
+
 /// Why no instance may start on a volume, with the cures.
 pub fn doubted(lang: Lang, doubt: Doubt) -> String {
     match doubt {

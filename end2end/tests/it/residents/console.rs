@@ -101,7 +101,7 @@ async fn protect_restore_and_move(
     browser.text(&row(&id), |text| text.contains("Every hour")).await?;
     browser.find(&format!("#volume-{id}:focus")).await?;
     // A schedule begins with a snapshot, and only one is taken at a time.
-    browser.text(&hook("table-snapshots"), |text| text.contains("Schedule")).await?;
+    browser.text(&hook("table-snapshots"), |text| text.contains("Automatic")).await?;
     browser.click(&hook("snapshot-volume")).await?;
     browser.text(&hook("table-snapshots"), |text| text.contains("By hand")).await?;
     fs::write(folder.join("later"), "")?;

@@ -103,12 +103,13 @@ pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
             ),
             plain(&it.version),
             plain(it.started_ms.map(|at| ago(En, now_ms, at)).unwrap_or_default()),
+            plain(it.number.map(|number| number.to_string()).unwrap_or_default()),
         ]
     };
     if !detail.instances.is_empty() {
         text += "\n";
         text += &styled(
-            ["INSTANCE", "STATE", "HEALTH", "ADDRESS", "VERSION", "STARTED"],
+            ["INSTANCE", "STATE", "HEALTH", "ADDRESS", "VERSION", "STARTED", "NUMBER"],
             detail.instances.iter().map(instance),
         );
     }

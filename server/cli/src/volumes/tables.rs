@@ -66,7 +66,7 @@ pub(super) fn problems(volume: &Volume) -> String {
 
 pub(super) fn snapshots(all: &[Snapshot]) -> String {
     let row = |it: &Snapshot| {
-        let by = it.user.as_deref().unwrap_or(if it.is_manual { "hand" } else { "schedule" });
+        let by = it.user.as_deref().unwrap_or(if it.is_manual { "hand" } else { "automatic" });
         let added = format!("{:.1}", it.added_bytes as f64 / f64::from(1 << 20));
         [it.id.to_string(), time(it.id), by.to_owned(), added, it.pause_ms.to_string(), places(it)]
     };

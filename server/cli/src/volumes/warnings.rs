@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use host::text::inert;
+use marathon_core::run_spec::MAY_START_EMPTY_LABEL;
 use model::content::Digest;
 use model::docker::VOLUME_PREFIX;
 use model::{PathId, Timestamp, VolumePath};
@@ -105,6 +106,33 @@ fn is_new(all: &[Volume], path: &VolumePath) -> bool {
 pub(crate) async fn before_scaling(client: &Client, app: &PathId, instances: u32) {
     let all = super::list(client, Some(app.as_str())).await.unwrap_or_default();
     of_scaling(&all, app, instances.into()).iter().for_each(|it| warn(it));
+    tell(
+        "These volumes stay for their instances if those have written to them",
+        beyond(&all, app, instances),
+    );
+}
+
+/// The own volumes of the running instances of `app` whose numbers are above `instances`.
+fn beyond(all: &[Volume], app: &PathId, instances: u32) -> BTreeSet<String> {
+    let is_beyond = |path: &&String| {
+        let path = VolumePath::parse(path).ok();
+        path.as_ref()
+            .and_then(VolumePath::instance)
+            .is_some_and(|(owner, number, _)| owner == *app && number > instances)
+    };
+    let used = all.iter().filter(|it| it.state == State::InUse).flat_map(|it| &it.path);
+    used.filter(is_beyond).cloned().collect()
+}
+
+/// An instance cannot leave a volume that it shares, whatever its label says.
+fn of_needless_label(app: &PathId, definition: &Value) -> Option<String> {
+    let shared = mounts_in(definition)
+        .next()
+        .filter(|_| definition["labels"][MAY_START_EMPTY_LABEL] == "true")?;
+    Some(format!(
+        "the label {MAY_START_EMPTY_LABEL} of {app} has no effect, since it waits for the machine of the named volume `{}`",
+        Digest::split(shared).0
+    ))
 }
 
 fn of_scaling(all: &[Volume], app: &PathId, instances: u64) -> Option<String> {
@@ -127,6 +155,7 @@ fn of_deploy(
         let instances =
             definition["instances"].as_u64().or(definition["scaling"]["instances"].as_u64());
         warnings.extend(of_scaling(all, app, instances.unwrap_or(1)));
+        warnings.extend(of_needless_label(app, definition));
         let (names, is_own) = (names_in(definition), |it: &Volume| it.app == app.as_str());
         if names.is_empty() || all.iter().any(|it| is_own(it) && it.state.is_held()) {
             continue;
@@ -258,6 +287,35 @@ mod tests {
             warnings("kept", "volume:data")
                 .ends_with("give 5d2a1787 /shop/data --replace /shop/data`")
         );
+    }
+
+    #[test]
+    fn a_scaling_names_the_volumes_of_the_instances_that_it_ends() {
+        let volume = |(path, state): (&str, &str)| {
+            let volume = json!({"id": "", "name": "", "path": path, "persistence_id": "", "app": "", "instance": "", "agent": "S",
+                "host": "h", "size": 1.0, "used": null, "state": state});
+            serde_json::from_value(volume).unwrap()
+        };
+        let all = [
+            ("/mq.1~data", "in_use"),
+            ("/mq.2~data", "in_use"),
+            ("/mq.3~data", "suspended"),
+            ("/db.2~data", "in_use"),
+        ];
+        assert_eq!(
+            beyond(&all.map(volume), &PathId::parse("/mq").unwrap(), 1),
+            ["/mq.2~data".to_owned()].into()
+        );
+    }
+
+    #[test]
+    fn the_label_that_lets_an_instance_leave_is_not_ignored_in_silence() {
+        let warning = |mount: &str| {
+            let definition = json!({"labels": {MAY_START_EMPTY_LABEL: "true"}, "container": {"volumes": [{"hostPath": mount}]}});
+            of_deploy(&[], None, &[(&PathId::parse("/mq").unwrap(), &definition)]).concat()
+        };
+        assert!(warning("volume:data").ends_with("the named volume `data`"));
+        assert_eq!(warning("copy:data"), "");
     }
 
     #[test]

@@ -106,6 +106,7 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
     Some(InstanceRow {
         task: run.lead().to_string(),
         follows: false,
+        number: instance.number(),
         host: run.host.to_string(),
         agent: run.agent.to_string(),
         ports: if instance.condition.is_active() { run.host_ports().collect() } else { Vec::new() },

@@ -194,7 +194,12 @@ impl Planner<'_> {
         let Project { group, members, secrets, .. } = project;
         let mut ids = self.state.apps.keys().chain(self.state.jobs.jobs.keys());
         let is_alone = !group.is_root() && !ids.any(|it| it.is_within(group));
-        let Some(source) = source.filter(|_| is_alone) else { return };
+        let Some(source) = source.filter(|_| is_alone) else {
+            let place = Place { key: "x-ekiden.snapshots".into(), ..Place::default() };
+            let ignored =
+                (!project.snapshots.is_empty()).then(|| self.remark(&place, &Problem::NoEffect));
+            return self.plan.warnings.extend(ignored);
+        };
         let (jobs, apps): (Vec<_>, Vec<_>) = members.iter().partition(|it| it.kind.is_job());
         let [jobs, apps] =
             [jobs, apps].map(|all| Vec::from_iter(all.iter().map(|it| it.definition.clone())));

@@ -5,7 +5,7 @@ use model::content::{COPY_PREFIX, Digest, FILES_PREFIX, ImageName};
 use crate::{Body, Fetch, RunSpec, Storage};
 
 /// With this label set to `true`, an instance leaves its own volumes behind when their machine is lost or drained.
-pub(crate) const MAY_START_EMPTY_LABEL: &str = "EKIDEN_MAY_START_EMPTY";
+pub const MAY_START_EMPTY_LABEL: &str = "EKIDEN_MAY_START_EMPTY";
 
 /// A file or a folder in the store.
 #[derive(Debug, Clone, PartialEq, Eq)]

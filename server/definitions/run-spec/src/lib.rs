@@ -61,7 +61,7 @@ pub use container::{
     Container, ContainerNetwork, Containerizer, Docker, Ipc, Linux, Networking, Parameter,
     PortDefinition, PortMapping, Protocol, Seccomp,
 };
-pub use content::{OwnCopy, Root, Tree};
+pub use content::{MAY_START_EMPTY_LABEL, OwnCopy, Root, Tree};
 pub use default_network::{name_networks, name_pod_networks};
 pub use domains::VirtualHost;
 pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};

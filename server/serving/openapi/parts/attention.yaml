@@ -131,6 +131,7 @@ components:
           description: "`volume_lost`, `volume_left_over`, `snapshot_overdue`: when the snapshot in question was taken."
           type: [integer, "null"]
         is_restoring: {type: boolean, description: "`volume_lost`: whether a restore is under way."}
+        has_new_agent: {type: boolean, description: "`volume_lost`: whether another agent answers under that host name."}
         of:
           description: "`copy_failed`: what has failed."
           type: string

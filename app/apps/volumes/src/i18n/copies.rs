@@ -100,7 +100,7 @@ pub fn taken_by(lang: Lang, snapshot: &Snapshot) -> String {
     match &snapshot.user {
         Some(user) => user.clone(),
         None if snapshot.is_manual => say!(lang, "By hand", "手动"),
-        None => say!(lang, "Schedule", "定时计划"),
+        None => say!(lang, "Automatic", "自动"),
     }
 }
 

@@ -8,6 +8,7 @@ use compose::{Form, Mount};
 use http::{Method, StatusCode};
 use model::{PathId, VolumePath};
 use wire::content::{COMPARE_PATH, Compare, Comparison, Comparisons, FolderPolicy, Tie};
+use wire::volumes::{List, PATH, Volume};
 
 use super::{Release, listing, policies, trees_in};
 use crate::apps::definition::Definition;
@@ -40,7 +41,7 @@ impl Release<'_> {
 
     /// Says which apps cannot leave their machines, and why. The deployment is over, so nothing here can fail it.
     pub(in crate::apps) async fn tell_ties(&self, definition: &Definition) {
-        let mut lines = BTreeSet::new();
+        let (mut lines, mut volumes) = (BTreeSet::new(), None);
         for (id, mount) in self.folders(definition) {
             let Comparisons { policy, written } = self.compare(id, mount).await.unwrap_or_default();
             // The first write may have come between the comparison and the launch, or a rollback has left the folder.
@@ -51,7 +52,10 @@ impl Release<'_> {
                 ));
                 note(&policies::choices(&path));
             }
-            let hosts = hosts(written.iter().map(|it| &*it.host));
+            let volumes = self.volumes(&mut volumes).await;
+            let hosts = hosts(
+                written.iter().map(|it| &*it.host).filter(|host| mounts_on(volumes, id, host)),
+            );
             lines.extend(hosts.map(|it| {
                 format!("{id} is tied to {it}, since {} has been written to there.", mount.name)
             }));
@@ -60,13 +64,28 @@ impl Release<'_> {
         for (id, json) in definition.runnables() {
             let of_image = compose::image_volumes(json);
             if !of_image.is_empty() && ties.is_none() {
-                ties = Some(listing(self.api).await.unwrap_or_default().ties);
+                let (mut all, volumes) = (
+                    listing(self.api).await.unwrap_or_default().ties,
+                    self.volumes(&mut volumes).await,
+                );
+                all.retain(|it| {
+                    PathId::parse(&it.app).is_ok_and(|app| mounts_on(volumes, &app, &it.host))
+                });
+                ties = Some(all);
             }
             let ties = ties.as_deref().unwrap_or_default();
             lines
                 .extend(of_image.into_iter().map(|(path, mount)| of_volume(id, path, mount, ties)));
         }
         lines.iter().for_each(|it| note(&inert_lines(it)));
+    }
+
+    /// Asks for the cluster's volumes unless they are `known`.
+    async fn volumes<'v>(&self, known: &'v mut Option<Vec<Volume>>) -> &'v [Volume] {
+        if known.is_none() {
+            *known = self.api.get::<List>(PATH).await.ok().map(|it| it.volumes);
+        }
+        known.as_deref().unwrap_or_default()
     }
 
     /// The writable folders that come from this machine.
@@ -106,6 +125,11 @@ impl Release<'_> {
             response.with_context(|| format!("cannot compare {} of {id}", mount.name))?;
         Ok(serde_json::from_slice(response.body())?)
     }
+}
+
+/// The volumes of instances that were scaled away have writes too, but keep nothing on their machines.
+fn mounts_on(all: &[Volume], app: &PathId, host: &str) -> bool {
+    all.iter().any(|it| it.host == host && it.mounted_by.iter().any(|user| user == app.as_str()))
 }
 
 fn hosts<'a>(all: impl Iterator<Item = &'a str>) -> Option<String> {

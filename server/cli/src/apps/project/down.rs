@@ -1,7 +1,11 @@
 //! `ekiden down`, and what it and `ekiden app destroy` leave.
 
+use std::path::Path;
+
 use anyhow::{Context as _, Result};
+use host::text::inert;
 use http::Method;
+use marathon_core::run_spec::service::holds_data;
 use model::PathId;
 use model::protocol::OwnLabel;
 use serde_json::Value;
@@ -63,10 +67,13 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
             );
         }
     }
-    if *volumes {
-        let all = api.get::<volumes::List>(volumes::PATH).await?.volumes;
-        earlier_data(id, &all).iter().for_each(|it| note(it));
-    }
+    let all =
+        api.get::<volumes::List>(volumes::PATH).await.map(|it| it.volumes).unwrap_or_default();
+    earlier_data(id, &all)
+        .iter()
+        .filter(|_| *volumes)
+        .chain(&host_paths(id, &all))
+        .for_each(|it| note(it));
     find(api, id).await?.iter().flat_map(|it| leftovers(id, it, *volumes)).for_each(|it| note(&it));
     Ok(())
 }
@@ -85,8 +92,7 @@ async fn warn_of_unkept_volumes(api: &Api, id: &PathId) {
 /// Names the data that a restore or a move has replaced. It is in no plan, because no app mounts it.
 fn earlier_data(id: &PathId, all: &[Volume]) -> Option<String> {
     let is_earlier = |it: &&Volume| {
-        let is_within = it.path.as_ref().is_some_and(|path| path.starts_with(&format!("{id}/")));
-        is_within && matches!(it.state, State::Kept { reason, .. } if !reason.is_removal())
+        is_within(it, id) && matches!(it.state, State::Kept { reason, .. } if !reason.is_removal())
     };
     let ids = Vec::from_iter(all.iter().filter(is_earlier).map(|it| format!("{:.8}", it.id)));
     (!ids.is_empty()).then(|| {
@@ -95,6 +101,24 @@ fn earlier_data(id: &PathId, all: &[Volume]) -> Option<String> {
             clipped(&ids.join(", "), MAX_LISTED)
         )
     })
+}
+
+/// Names the paths of machines that the services have written to. Nothing deletes their files.
+fn host_paths(id: &PathId, all: &[Volume]) -> Option<String> {
+    let own = all.iter().filter(|it| it.state.is_held() && is_within(it, id));
+    let paths = own.filter_map(|it| Some((&it.host, it.host_path.as_ref()?)));
+    let with_files = paths.filter(|(_, path)| holds_data(Path::new(path)));
+    let places = Vec::from_iter(with_files.map(|(host, path)| format!("{host}:{path}")));
+    (!places.is_empty()).then(|| {
+        format!(
+            "These paths stay on their machines: {}",
+            inert(&clipped(&places.join(", "), MAX_LISTED))
+        )
+    })
+}
+
+fn is_within(volume: &Volume, group: &PathId) -> bool {
+    volume.path.as_ref().is_some_and(|path| path.starts_with(&format!("{group}/")))
 }
 
 fn describe(plan: &Plan) -> String {
@@ -134,6 +158,23 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_paths_that_have_files_are_named() {
+        let volume = |(path, host_path): (&str, Option<&str>)| {
+            let json = json!({"id": "", "name": "", "path": path, "host_path": host_path, "persistence_id": "", "app": "", "instance": "",
+                "agent": "S", "host": "h", "size": 1.0, "used": null, "state": "suspended"});
+            serde_json::from_value::<Volume>(json).unwrap()
+        };
+        let all = [
+            ("/shop/@a", Some("/srv/db")),
+            ("/shop/@b", Some("/run/docker.sock")),
+            ("/shop/data", None),
+            ("/blog/@a", Some("/srv/blog")),
+        ];
+        let said = host_paths(&PathId::parse("/shop").unwrap(), &all.map(volume));
+        assert_eq!(said.unwrap(), "These paths stay on their machines: h:/srv/db");
+    }
 
     #[test]
     fn data_that_a_restore_has_replaced_is_named() {

@@ -92,6 +92,22 @@ async fn a_pasted_project_is_one_change_with_its_file_unless_its_group_has_other
 }
 
 #[tokio::test]
+async fn a_choice_of_snapshots_that_cannot_be_sent_is_named() {
+    let core = Core::new();
+    core.create(&command("/bank/other"), 1);
+    let text = "{services: {a: {image: i, volumes: ['cache:/cache']}}, volumes: {cache: }, x-ekiden: {snapshots: {cache: never}}}";
+    for (group, is_named) in [("/shop", false), ("/bank", true)] {
+        let Plan { warnings, .. } =
+            ask(&core.router(), json!({"text": text, "group": group})).await;
+        assert_eq!(
+            warnings.iter().any(|it| it.key == "x-ekiden.snapshots"),
+            is_named,
+            "{warnings:?}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_file_goes_into_the_viewed_group_unless_it_has_another_name() {
     let router = Core::new().router();
     for (name, group) in

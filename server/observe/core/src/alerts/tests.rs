@@ -157,7 +157,12 @@ fn lost_agent(apps: &[&str]) -> Concern {
 }
 
 fn lost_volume(id: &str) -> Concern {
-    let cause = Cause::VolumeLost { host: "n2".to_owned(), snapshot_ms: None, is_restoring: false };
+    let cause = Cause::VolumeLost {
+        host: "n2".to_owned(),
+        snapshot_ms: None,
+        is_restoring: false,
+        has_new_agent: false,
+    };
     app(id, Severity::Critical, cause)
 }
 

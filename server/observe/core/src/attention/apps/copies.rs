@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use marathon_core::Snapshot;
 use marathon_core::snapshot::App;
 use volumes_core::{HostFolder, VolumeSet};
 use wire::attention::{Cause, Concern, Fix, Severity, Shortage, Subject};
@@ -36,10 +37,10 @@ impl Diagnosis<'_> {
         }
         let subject = Subject::App { id: group.to_string(), running: 0, wanted: 0 };
         let homes = [(set, volumes.copies_of(set, self.snapshot.wall(self.now)))];
-        let mut lost = homes[0]
-            .1
-            .is_lost
-            .then(|| Concern { severity: Severity::Warning, ..lost(&subject, set, &homes[0].1) });
+        let mut lost = homes[0].1.is_lost.then(|| Concern {
+            severity: Severity::Warning,
+            ..lost(self.snapshot, &subject, set, &homes[0].1)
+        });
         if let Some(lost) = lost.as_mut().filter(|_| volumes.is_of_its_machine(&set.owner)) {
             lost.fixes.retain(|it| !matches!(it, Fix::Restore { .. }));
         }
@@ -60,7 +61,7 @@ impl Diagnosis<'_> {
         let Some((home, copies)) = all.min_by_key(|(_, copies)| copies.transfer.is_some()) else {
             return self.doubted_volume(app);
         };
-        Some(lost(&subject(app), home, &copies))
+        Some(lost(self.snapshot, &subject(app), home, &copies))
     }
 
     /// The Mesos master sees by itself which tasks have persistent volumes, but not which mount named ones.
@@ -136,7 +137,7 @@ impl Diagnosis<'_> {
     }
 }
 
-fn lost(subject: &Subject, home: &VolumeSet, copies: &Copies) -> Concern {
+fn lost(snapshot: &Snapshot, subject: &Subject, home: &VolumeSet, copies: &Copies) -> Concern {
     let (host, is_restoring) = (home.host.to_string(), copies.transfer.is_some());
     let restorable = home.volumes.first().filter(|_| copies.latest.is_some() && !is_restoring);
     let restore = restorable.map(|it| Fix::Restore { volume: it.uuid().to_owned() });
@@ -147,7 +148,10 @@ fn lost(subject: &Subject, home: &VolumeSet, copies: &Copies) -> Concern {
         .chain(release)
         .chain([Fix::SeeVolumes { host: host.clone() }])
         .collect();
-    let cause = Cause::VolumeLost { host, snapshot_ms: taken(copies), is_restoring };
+    let has_new_agent = snapshot.roster.agents.iter().any(|(id, agent)| {
+        *id != home.agent && agent.host == home.host && !snapshot.roster.absent.contains_key(id)
+    });
+    let cause = Cause::VolumeLost { host, snapshot_ms: taken(copies), is_restoring, has_new_agent };
     Concern {
         fixes,
         raw: home.owner.path().map(ToString::to_string),
