@@ -11,6 +11,7 @@ use model::content::Digest;
 use model::docker::VOLUME_PREFIX;
 use model::identity::{app_of, instance_of};
 use model::protocol::OwnLabel;
+use model::standing::Standing;
 use model::v1::resources_from_v1;
 use model::{Instant, TaskId, TaskState, VolumeId};
 use proto::mesos::v1::task_status::Reason;
@@ -107,7 +108,11 @@ impl Agent {
         let app = |name| {
             app_of(&instance_of(&TaskId::named(&self.own_task(name)?.info.task_id.value)?)?.0)
         };
-        (folder.is_of_instance() || labels.any(|it| it.key == OwnLabel::SoleWriter.key()))
+        // A folder keeps its name when the volume of an instance becomes one that all instances share.
+        let number = |name| Standing::of(&self.own_task(name)?.info)?.number;
+        let is_same_instance = number(name).zip(number(other)).is_none_or(|(own, it)| own == it);
+        ((folder.is_of_instance() && is_same_instance)
+            || labels.any(|it| it.key == OwnLabel::SoleWriter.key()))
             && app(other).is_none_or(|it| Some(it) == app(name))
     }
 

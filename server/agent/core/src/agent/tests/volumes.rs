@@ -1,6 +1,7 @@
 //! Reservations and volumes: what is stored, what is mounted, and when data is deleted.
 
 use model::protocol::OwnLabel;
+use model::standing::Standing;
 use model::v1::operations::{self as op, as_volume};
 use model::v1::resources_to_v1;
 use model::{Resources, TaskState};
@@ -183,6 +184,35 @@ fn the_only_instance_of_an_app_shares_a_named_volume_with_others_but_not_with_it
         } else {
             assert_eq!(launch(&effects).spec.volumes[0].target, "/srv", "{instance}");
         }
+    }
+}
+
+#[test]
+fn only_instances_with_one_number_are_rivals_for_a_volume_that_was_made_for_an_instance() {
+    let (mut settings, id) = (settings(), "shop#web.1~data#1");
+    settings.description.info.resources = resources_to_v1(&Resources::parse(DISK).unwrap(), None);
+    let mut harness = Harness::with(settings);
+    let mut disk = op::reserved(&Resources::parse(DISK).unwrap(), model::copying::ROLE, None);
+    harness.operate(op::reserve(disk.clone()));
+    harness.operate(op::create(vec![as_volume(disk.remove(0), id, "data")]));
+    for (instance, number, is_refused) in [(1, 1, false), (2, 2, false), (3, 1, true)] {
+        let mut task = nginx_task(&format!("web.instance-{instance}._app.1"), 31_000 + instance);
+        let host_path = Some(format!("volume:{id}"));
+        let mut mount =
+            v1::Volume { container_path: "/srv".into(), host_path, ..Default::default() };
+        mount.set_mode(v1::volume::Mode::Rw);
+        task.container.as_mut().unwrap().volumes.push(mount);
+        let value = Standing { number: Some(number), ..Standing::default() }.label();
+        task.labels = Some(v1::Labels {
+            labels: vec![v1::Label { key: OwnLabel::Standing.key().into(), value }],
+        });
+        let effects = harness.run_info(task);
+        let said = String::from_iter(updates(&effects).iter().map(|it| it.status.message()));
+        assert_eq!(
+            [said.contains("has not ended"), !said.is_empty()],
+            [is_refused; 2],
+            "{instance}: {said}"
+        );
     }
 }
 
