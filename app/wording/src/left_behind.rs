@@ -60,8 +60,8 @@ fn reason(lang: Lang, obstacle: Obstacle) -> String {
         ),
         Obstacle::HostPath => say!(
             lang,
-            "A deploy moves no files into or out of a path of a machine; keep the mount and the constraints, or first put the files into the new place.",
-            "部署不会把文件移入或移出机器上的路径；请保留原来的挂载和约束，或先把文件放到新位置。"
+            "A deploy moves no files into or out of a path of a machine; keep the mount and the constraints, and use `ekiden volume move` for another machine. If you have copied the files to the new place yourself, starting empty goes on with them.",
+            "部署不会把文件移入或移出机器上的路径；请保留原来的挂载和约束，要换机器请用 `ekiden volume move`。如果你已自行把文件复制到新位置，选择从空目录开始即会使用这些文件。"
         ),
         Obstacle::OtherPath => say!(
             lang,

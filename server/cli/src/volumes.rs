@@ -186,6 +186,10 @@ async fn remove(client: &Client, which: &str, is_confirmed: bool) -> Result<Stri
     let kept = list(client, None).await?.into_iter().find(|it| it.id == volume.id);
     Ok(match (volume.path.filter(|_| volume.state.is_held()), kept) {
         (Some(path), _) if volume.id.is_empty() => format!("{path} is deleted. It had no data.\n"),
+        (Some(path), _) if volume.host_path.is_some() => format!(
+            "{path} is no longer a volume. Its files stay on {} until you delete them there.\n",
+            inert(&volume.host)
+        ),
         (Some(path), Some(it)) => format!(
             "{path} is deleted, and its data is {}.\n`ekiden volume give {id:.8} {path}` brings it back, and `ekiden volume remove {id:.8}` frees its disk now.\n",
             tables::state(&it),

@@ -71,6 +71,9 @@ fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<A
         MOVE => (copy.move_title, copy_fields::move_(choice)),
         PROTECT => (copy.protect_title, copy_fields::protection(volume)),
         CREATE => (words.grow_title, copy_fields::creation(Some(volume))),
+        REMOVE if volume.host_path.is_some() => {
+            (words.delete_title, help(&say::forget_help(lang, &volume.host)))
+        }
         REMOVE => (words.delete_title, help(&say::end_help(lang, false, keep_ms))),
         _ if volume.path.is_some() => (words.wipe_title, help(&say::end_help(lang, true, keep_ms))),
         _ => (words.wipe_title, help(&say::wipe_help(lang, keep_ms))),

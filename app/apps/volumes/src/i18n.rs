@@ -159,6 +159,15 @@ pub fn end_help(lang: Lang, is_wipe: bool, keep_ms: u64) -> String {
         )
 }
 
+/// What deleting a path of a machine does.
+pub fn forget_help(lang: Lang, host: &str) -> String {
+    say!(
+        lang,
+        "The path is no longer a volume. Its files stay on {host} until you delete them there.",
+        "该路径将不再是卷。其中的文件会留在 {host} 上，直到你在那里删除它们。"
+    )
+}
+
 /// What destroying apps does to their volumes.
 pub fn after_destroy(lang: Lang, volumes: u64, keep_ms: u64) -> String {
     let (count, time) = (format::count(volumes), roughly(lang, keep_ms));

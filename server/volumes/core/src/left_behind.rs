@@ -89,8 +89,9 @@ impl Finder<'_> {
             return outdated.map_or_else(|| Ok(chosen.to_vec()), |rename| Err(refusal(rename)));
         }
         let mut targets = changes.iter().filter_map(|(_, new)| *new);
-        if !targets.any(|new| new.has_mounts() || new.has_own_copies() || new.is_resident())
-            || (self.apps.renames().is_empty() && !is_rollback)
+        if !targets.any(|new| {
+            new.has_mounts() || new.has_own_copies() || new.is_resident() || new.follows_paths()
+        }) || (self.apps.renames().is_empty() && !is_rollback)
         {
             return Ok(Vec::new());
         }
@@ -105,9 +106,18 @@ impl Finder<'_> {
                 returns.insert(data.rename);
             } else if was_renamed && is_rollback {
                 return Err(refusal(&data.rename));
+            } else if is_rollback && self.leaves_path_for_nothing(&data) {
+                return Err(VolumeRefusal::RollbackLeavesPath(data.app, data.rename.from));
             }
         }
         Ok(Vec::from_iter(returns))
+    }
+
+    /// A rollback may return to the data that its app had before, but not start it on a place that has none, as after a move.
+    fn leaves_path_for_nothing(&self, data: &LeftBehind) -> bool {
+        data.transfer == DataTransfer::Impossible(Obstacle::HostPath)
+            && self.volumes.held_by(&data.rename.to).is_none()
+            && self.volumes.own_sets(&data.app).is_empty()
     }
 
     /// What these changes would leave behind, if they were made together.
@@ -120,6 +130,12 @@ impl Finder<'_> {
                 if self.is_new(&fresh.data) || self.was_rolled_back(fresh) {
                     let all = sources.of(fresh, old, &after);
                     found.extend(all.into_iter().map(|source| (source, fresh.clone())));
+                } else {
+                    // No volume that exists has got what was written to a path of the machine.
+                    let paths =
+                        before.iter().filter(|it| it.data.is_of_machine() && it.overlaps(fresh));
+                    let dropped = paths.filter(|it| !has(&after, &it.data));
+                    found.extend(dropped.map(|source| (source.clone(), fresh.clone())));
                 }
             }
         }

@@ -132,6 +132,10 @@ pub enum VolumeRefusal {
         "the data of {0} cannot become that of {1} now, since it is mounted elsewhere too, or is being moved or restored; change all that mounts it together, or wait"
     )]
     NotRenamed(Owner, Owner),
+    #[error(
+        "this rollback would take {0} off the data of {1}, since the earlier definition has another path or rules out its machine; roll back to another version, or deploy that definition with --start-empty"
+    )]
+    RollbackLeavesPath(AppId, Owner),
     /// HTTP 422.
     #[error("app '{0}' must have persistent volumes that match the kept ones: {1}")]
     Unsuitable(AppId, String),

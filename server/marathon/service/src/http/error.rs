@@ -176,6 +176,7 @@ impl From<effect::Refusal> for ApiError {
                 | V::Unplaced(_)
                 | V::Named(_)
                 | V::NotRenamed(..)
+                | V::RollbackLeavesPath(..)
                 | V::MachineInUse(..)
                 | V::MachinesUnknown
                 | V::Stopping

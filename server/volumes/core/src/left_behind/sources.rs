@@ -29,7 +29,7 @@ struct Past<'a> {
     departed: BTreeMap<&'a AppId, &'a RunSpec>,
     /// Their places whose data nothing mounts.
     unused: ByPath<'a>,
-    /// The same for named volumes, by the name of the service and the path in its container.
+    /// The same for named volumes and paths of machines, by the name of the service and the path in its container.
     by_names: BTreeMap<(String, String), Vec<Place<'a>>>,
     /// The present owner of the data that has had a name.
     renamed: BTreeMap<&'a Owner, &'a Owner>,
@@ -64,7 +64,7 @@ impl<'a> Sources<'a> {
             return removed.clone();
         }
         // An app may return under a name that it has had before its data got another.
-        let is_first = earlier.is_none() || (old.is_none() && !self.finder.has_data(&fresh.data));
+        let is_first = earlier.is_none() || (old.is_none() && !self.has_first(&fresh.data));
         if found.is_empty() && is_first {
             let unused = self.past().unused.get(&key).into_iter().flatten();
             found.extend(unused.filter(|place| runs_the_same(place.spec, fresh.spec)).cloned());
@@ -73,6 +73,15 @@ impl<'a> Sources<'a> {
             found.extend(self.in_another_group(fresh));
         }
         if found.is_empty() && is_first { self.in_removed_projects(fresh) } else { found }
+    }
+
+    /// Whether the data exists, and that of the first instance among it. Only that goes along when replicas become one.
+    fn has_first(&self, data: &Data) -> bool {
+        let lacks_first = |app, name| {
+            self.finder.volumes.own_sets_named(app, name).iter().all(|(number, _)| *number != 1)
+        };
+        self.finder.has_data(data)
+            && !matches!(data, Data::Copies(app, name) if lacks_first(app, name))
     }
 
     /// The volume that has had the name of `fresh`, as before a project was renamed.
@@ -135,8 +144,8 @@ fn by_path<'a>(places: impl IntoIterator<Item = Place<'a>>) -> ByPath<'a> {
 }
 
 fn names(place: &Place<'_>) -> Option<(String, String)> {
-    place.data.name()?;
-    Some((place.spec.id().name()?.to_owned(), place.path.clone()))
+    let is_found_by_name = place.data.name().is_some() || place.data.is_of_machine();
+    Some((place.spec.id().name().filter(|_| is_found_by_name)?.to_owned(), place.path.clone()))
 }
 
 fn runs_the_same(old: &RunSpec, new: &RunSpec) -> bool {

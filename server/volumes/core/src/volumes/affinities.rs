@@ -4,18 +4,19 @@
 //! path has been requested. So paths and named volumes never begin on different agents.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use matching::Spread;
 use matching::offer::Offer;
 use model::{AppId, Instant, PathId};
-use run_spec::{Disk, Mount, Persistent};
+use run_spec::{Disk, Mount, Persistent, RunSpec};
 
 use super::creation::without_disks;
 use crate::affinity::{Service, meet};
 use crate::colocation::colocated;
-use crate::host_paths::SIZE;
+use crate::host_paths::{SIZE, has_lasting_files};
 use crate::parts::Timer;
 use crate::{Affinity, Effect, HostVolume, Neighbour, Owner, Site, User, Volumes};
 
@@ -340,7 +341,11 @@ impl Volumes {
         let volumes = [&writer].into_iter().chain(together).filter_map(|it| it.volume.clone());
         let foreign = together.iter().flat_map(|it| self.inventory.foreign_volumes(it));
         let foreign = foreign.filter(|it| usable.iter().any(|own| own.host == it.host));
-        if let Some(anchor) = volumes.chain(foreign.map(|it| it.site())).find(|it| it.suits(spec)) {
+        let earlier =
+            self.earlier_sites(writer).filter(|it| usable.iter().any(|own| own.host == it.host));
+        let anchor =
+            volumes.chain(foreign.map(|it| it.site())).chain(earlier).find(|it| it.suits(spec));
+        if let Some(anchor) = anchor {
             return open.into_iter().find(|it| it.host == anchor.host).map(site);
         }
         // Whoever has put contradicting constraints on two services means each to have a folder of its own.
@@ -361,6 +366,25 @@ impl Volumes {
             return None;
         }
         open.into_iter().find(|it| self.holds(&[writer], it)).map(site)
+    }
+
+    /// The machines on which `writer` has had data in other places. Its owner has put the files into its new path there, if anywhere.
+    fn earlier_sites<'a>(&'a self, writer: &'a Service) -> impl Iterator<Item = Site> + use<'a> {
+        let id = writer.spec().id();
+        let has_data = |spec: &RunSpec| {
+            spec.has_mounts() || spec.tying_paths().iter().any(|it| has_lasting_files(it))
+        };
+        let seat = writer.known.seat.iter().filter(move |(_, running)| {
+            has_data(&running.spec) && running.spec.tying_paths() != writer.written
+        });
+        let own = id
+            .parent()
+            .map(|group| self.inventory.host_volumes.overlapping(&group, Path::new("/")));
+        let written = own
+            .into_iter()
+            .flatten()
+            .filter(move |it| it.folder.must_exist() && it.folder.writers.contains(id));
+        seat.map(|(site, _)| site.clone()).chain(written.map(|it| it.site()))
     }
 
     /// Whether the instances of `members`, and the volumes that they have yet to get, fit into `offer`.

@@ -11,8 +11,9 @@ use super::machines::{SHOP, container, on, service, with_shop_on_last_host};
 use super::renaming::up;
 use super::world::{World, app, id};
 use crate::access::{Forbidden, Scope};
+use crate::change::Moment;
 use crate::command::{AppChange, CopyChange, GroupChange, Restore, VolumeChange};
-use crate::effect::{Refusal, Reply};
+use crate::effect::{Refusal, Reply, VolumeRefusal};
 use crate::{Command, records};
 
 const SNAPSHOT: VolumeChange = VolumeChange::Copy(CopyChange::Snapshot { user: None });
@@ -333,7 +334,6 @@ fn a_deploy_that_takes_a_service_off_its_path_or_its_machine_leaves_data_behind(
         world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
         world.rest();
         assert_eq!(world.left_by("/shop", &change), wanted, "after `down`: {change:?}");
-        assert_eq!(world.left_by("/prod", &up([service("/prod/db", &["/srv/db"])])), json!([]));
     }
 }
 
@@ -345,4 +345,59 @@ fn a_constraint_does_not_take_a_service_back_to_its_older_files_unasked() {
     assert_eq!(world.left_by("/shop", &up([service("/shop/db", &["/srv/db"])])), json!([]));
     let back = world.left_by("/shop", &up([on("host2", "/shop/db", &["/srv/db"])]));
     assert_eq!(back[0][1], "host_path", "{back}");
+}
+
+#[test]
+fn a_project_under_a_new_name_leaves_its_path_only_on_request() {
+    let mut world = World::with_project([on("host2", "/shop/db", &["/srv/db"])]);
+    world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+    world.rest();
+    assert_eq!(world.left_by("/prod", &up([service("/prod/db", &["/srv/db"])])), json!([]));
+    for spec in [on("host1", "/prod/db", &["/srv/db"]), service("/prod/db", &["/srv/prod"])] {
+        assert_eq!(world.left_by("/prod", &up([spec])), json!([["/shop/@srv-db", "host_path"]]));
+    }
+}
+
+#[test]
+fn a_volume_that_exists_does_not_take_the_place_of_a_path_unasked() {
+    let with = |mount| up([on("host2", "/shop/db", &[mount])]);
+    let mut world = World::with_project([on("host2", "/shop/db", &["data"])]);
+    world.group("/shop", with("/srv/db")).unwrap();
+    world.rest();
+    assert_eq!(world.left_by("/shop", &with("data")), json!([["/shop/@srv-db", "host_path"]]));
+}
+
+#[test]
+fn a_new_path_is_on_the_machine_on_which_its_service_has_had_its_data() {
+    for (host, before, is_down) in [
+        ("host1", "/srv/db", false),
+        ("host2", "/srv/db", true),
+        ("host1", "data", false),
+        ("host2", "data", false),
+    ] {
+        let mut world = World::with_project([on(host, "/shop/db", &[before])]);
+        if is_down {
+            world.group("/shop", GroupChange::Down { with_volumes: false }).unwrap();
+            world.rest();
+        }
+        world.group("/shop", up([service("/shop/db", &["/srv/new"])])).unwrap();
+        world.rest();
+        assert_eq!(world.machine_of(&["db"]), host, "{before} {is_down}");
+    }
+}
+
+#[test]
+fn a_rollback_does_not_take_a_service_to_the_machine_that_its_path_has_left() {
+    let mut world = World::with_project([on("host2", "/shop/db", &["/srv/db"])]);
+    world.group("/shop", up([service("/shop/db", &["/srv/db"])])).unwrap();
+    world.rest();
+    let last = world.core.state.changes.values().next_back().unwrap().version;
+    world.asks("@srv-db", move_to("host1"));
+    world.rest();
+    let refusal = world.group("/shop", GroupChange::Rollback(Moment::Before(last))).unwrap_err();
+    assert!(
+        matches!(refusal, Refusal::Volume(VolumeRefusal::RollbackLeavesPath(..))),
+        "{refusal:?}"
+    );
+    assert_eq!(world.machine_of(&["db"]), "host1");
 }

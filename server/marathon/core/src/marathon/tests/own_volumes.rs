@@ -469,3 +469,19 @@ fn a_moved_volume_does_not_pass_for_empty_by_a_look_from_before_it_was_filled() 
     world.wait(300);
     assert_eq!(world.named("web.1~data").label, moved.label, "{before:?}");
 }
+
+#[test]
+fn the_first_replica_gets_its_data_back_from_the_only_instance_of_a_renamed_service_after_down() {
+    let container = json!({"docker": {"image": "mq"}, "volumes": [
+        {"containerPath": "/data", "hostPath": "volume:one", "mode": "RW", "persistent": {"size": 10}}]});
+    let mut world = World::with_project([replicas(2, json!({}))]);
+    let renamed = world.keeping("/shop", up([app("/shop/mq", 1, json!({"container": container}))]));
+    for change in [renamed, GroupChange::Down { with_volumes: false }] {
+        world.group("/shop", change).unwrap();
+        world.rest();
+    }
+    assert_eq!(
+        world.left_by("/shop", &up([replicas(2, json!({}))])),
+        json!([["/shop/one", "automatic"]])
+    );
+}
