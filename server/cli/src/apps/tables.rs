@@ -103,13 +103,23 @@ pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
             ),
             plain(&it.version),
             plain(it.started_ms.map(|at| ago(En, now_ms, at)).unwrap_or_default()),
-            plain(it.number.map(|number| number.to_string()).unwrap_or_default()),
         ]
     };
-    if !detail.instances.is_empty() {
+    let numbered = |it: &InstanceRow| {
+        let [task, state, health, address, version, started] = instance(it);
+        let number = plain(it.number.map(|number| number.to_string()).unwrap_or_default());
+        [task, state, health, address, version, started, number]
+    };
+    if detail.instances.iter().any(|it| it.number.is_some_and(|number| number > 1)) {
         text += "\n";
         text += &styled(
             ["INSTANCE", "STATE", "HEALTH", "ADDRESS", "VERSION", "STARTED", "NUMBER"],
+            detail.instances.iter().map(numbered),
+        );
+    } else if !detail.instances.is_empty() {
+        text += "\n";
+        text += &styled(
+            ["INSTANCE", "STATE", "HEALTH", "ADDRESS", "VERSION", "STARTED"],
             detail.instances.iter().map(instance),
         );
     }
