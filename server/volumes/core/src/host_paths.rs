@@ -139,16 +139,32 @@ impl HostVolumes {
         all.filter(|it| is_specific(&it.folder.path)).collect()
     }
 
-    /// Those of the group of `spec` that overlap `path`, and that its constraints allow.
+    /// The one with what `spec` has written to `path`, although its constraints rule that out. Only a change of the
+    /// definition lets go of it, and restored masters may have the constraints from before a move.
+    pub(crate) fn ruled_out(&self, spec: &RunSpec, path: &Path) -> Option<&Arc<HostVolume>> {
+        let mut all = self.overlapping(&spec.id().parent()?, path).into_iter();
+        all.find(|it| {
+            it.folder.writers.contains(spec.id())
+                && it.folder.must_exist()
+                && it.covers(path)
+                && !it.suits(spec)
+        })
+    }
+
+    /// Those of the group of `spec` that overlap `path`, and that its constraints allow or that have its files.
     fn candidates(&self, spec: &RunSpec, path: &Path) -> Vec<&Arc<HostVolume>> {
         let mut all = spec.id().parent().map(|it| self.overlapping(&it, path)).unwrap_or_default();
         all.retain(|it| it.suits(spec));
+        if !all.iter().any(|it| it.covers(path)) {
+            all.extend(self.ruled_out(spec, path));
+        }
         all
     }
 
     /// The volume in which `spec` would find the files of `path`.
     pub(crate) fn with_files_of(&self, spec: &RunSpec, path: &Path) -> Option<&Arc<HostVolume>> {
-        let all = self.candidates(spec, path).into_iter().filter(|it| it.covers(path));
+        let all =
+            self.candidates(spec, path).into_iter().filter(|it| it.covers(path) && it.suits(spec));
         all.min_by_key(|it| (!it.folder.writers.contains(spec.id()), Reverse(&it.folder.path)))
     }
 
@@ -200,7 +216,7 @@ impl Inventory {
         Some(HostVolume { name: name.clone(), host, folder })
     }
 
-    /// The volume of its group that decides on which machine `spec` runs. Constraints outrank it.
+    /// The volume of its group that decides on which machine `spec` runs. A change of its constraints outranks it.
     pub fn anchor_of(&self, spec: &RunSpec) -> Option<&Arc<HostVolume>> {
         let mounted = spec.stays().then(|| spec.machine_paths())?;
         let (id, written) = (spec.id(), spec.tying_paths());
@@ -235,7 +251,7 @@ impl Inventory {
 
     /// Checks that all volumes of `spec` are on the machine of its paths.
     pub(crate) fn check_host_paths(&self, spec: &RunSpec) -> Result<(), VolumeRefusal> {
-        let Some(anchor) = self.anchor_of(spec) else { return Ok(()) };
+        let Some(anchor) = self.anchor_of(spec).filter(|it| it.suits(spec)) else { return Ok(()) };
         let named = self.sets_named_in(spec).into_iter().map(|it| (it.owner.to_string(), &it.host));
         let paths = self.host_volumes.used_by(spec, &anchor.host).into_iter();
         let mut all = named.chain(paths.map(|it| (it.name.to_string(), &it.host)));

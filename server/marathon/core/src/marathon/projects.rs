@@ -13,6 +13,7 @@ use volumes_core::VolumeChange;
 use super::Marathon;
 use crate::change::{Change, Outcome};
 use crate::deployment::{Deployment, Intent};
+use crate::left_behind::pairs;
 use crate::records::Path;
 use crate::run_spec::VersionedRunSpec;
 
@@ -20,6 +21,7 @@ impl Marathon {
     /// Runs after the writes that commit `change` have been queued.
     pub(super) fn apply_project(&mut self, change: &Change) {
         let Change { project, version, .. } = change;
+        self.leave_ruled_out_paths(change);
         if project.is_empty() {
             return;
         }
@@ -40,6 +42,20 @@ impl Marathon {
         for id in project.jobs.keys() {
             self.copy_dependencies(id);
             self.review_mounts(id);
+        }
+    }
+
+    /// If a crash comes before these writes, the services wait for their earlier machines until somebody releases them.
+    fn leave_ruled_out_paths(&mut self, change: &Change) {
+        let spec =
+            |id, version: Option<Timestamp>| Some(&self.state.version_of(id, version?)?.spec);
+        let apps = change.apps.iter().map(|(id, it)| (spec(id, it.before), spec(id, it.after)));
+        let pinned = apps.chain(pairs(&[], &change.project)).filter_map(|(old, new)| {
+            let new = new.filter(|it| it.follows_paths() && !it.constraints().is_empty())?;
+            Some((old.cloned(), new.clone()))
+        });
+        for (old, new) in Vec::from_iter(pinned) {
+            self.with_volumes(|it| it.leave_ruled_out(old.as_ref(), &new));
         }
     }
 

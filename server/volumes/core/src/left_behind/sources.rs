@@ -59,6 +59,13 @@ impl<'a> Sources<'a> {
         if matches!(fresh.data, Data::Files(..)) {
             return found;
         }
+        // Restored masters know such a path from its disk, without any definition that has had it.
+        if let Data::NewHostPath(_, path) = &fresh.data
+            && found.is_empty()
+            && let Some(written) = self.finder.volumes.host_volumes.ruled_out(fresh.spec, path)
+        {
+            return vec![Place { data: Data::HostPath(written.name.clone()), ..fresh.clone() }];
+        }
         let key = (fresh.spec.id().parent(), fresh.path.clone());
         if let Some(removed) = self.removed.get(&key).filter(|_| old.is_none()) {
             return removed.clone();

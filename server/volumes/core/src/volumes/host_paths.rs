@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use model::copying::{HostPath, Job, Order};
 use model::{AppId, InstanceId, PathId, Role, VolumeId, VolumePath};
+use run_spec::RunSpec;
 use wire::volumes::Reason;
 
 use crate::affinity::Service;
@@ -34,7 +35,6 @@ impl Volumes {
     /// Sees to it that all that `writer` writes to on `site` is in a volume. Returns whether it has requested any.
     pub(super) fn claim_paths(&mut self, writer: &Service, site: &Site) -> bool {
         let (spec, mut has_requested) = (writer.spec(), false);
-        let Some(group) = spec.id().parent() else { return false };
         for path in &writer.written {
             match self.inventory.host_volumes.of_writer(spec, path, &site.host).cloned() {
                 None => has_requested |= self.request_host_volume(spec.id(), site, path.clone()),
@@ -42,14 +42,23 @@ impl Volumes {
                 Some(volume) if writer.known.is_job || volume.host != site.host => {}
                 Some(volume) => self.note_writer(&volume, spec.id(), true),
             }
-            // Once its constraints are gone again, the service must stay with its newer data.
-            let all = self.inventory.host_volumes.overlapping(&group, path).into_iter();
-            let left = all.filter(|it| it.folder.writers.contains(spec.id()) && !it.suits(spec));
-            for volume in Vec::from_iter(left.cloned()) {
-                self.note_writer(&volume, spec.id(), false);
-            }
         }
         has_requested
+    }
+
+    /// A change has given `new` constraints that rule out machines on which it has written. Once they are gone again, it
+    /// must stay with its newer data.
+    pub fn leave_ruled_out(&mut self, old: Option<&RunSpec>, new: &RunSpec) {
+        let Some(group) = new.id().parent().filter(|_| !new.constraints().is_empty()) else {
+            return;
+        };
+        for path in new.tying_paths() {
+            let all = self.inventory.host_volumes.overlapping(&group, &path).into_iter();
+            let left = all.filter(|it| !it.suits(new) && old.is_none_or(|old| it.suits(old)));
+            for volume in Vec::from_iter(left.cloned()) {
+                self.note_writer(&volume, new.id(), false);
+            }
+        }
     }
 
     /// Keeps `id` on the machine on which it has been found to have data at `path`, unless its group has that already.

@@ -401,3 +401,32 @@ fn a_rollback_does_not_take_a_service_to_the_machine_that_its_path_has_left() {
     );
     assert_eq!(world.machine_of(&["db"]), "host1");
 }
+
+#[test]
+fn restored_constraints_do_not_take_a_service_to_the_machine_that_its_path_has_left() {
+    let (pinned, free) = (
+        || up([on("host2", "/shop/db", &["/srv/db"])]),
+        || up([service("/shop/db", &["/srv/db"])]),
+    );
+    for is_in_backup in [true, false] {
+        let mut world = World::with_disks();
+        let earlier = world.records.clone();
+        world.group("/shop", pinned()).unwrap();
+        world.rest();
+        let backup = if is_in_backup { world.records.clone() } else { earlier };
+        world.group("/shop", free()).unwrap();
+        world.rest();
+        world.asks("@srv-db", move_to("host1"));
+        world.wait(60);
+        world.restore_masters(&backup);
+        world.wait(100);
+        if is_in_backup {
+            assert!(!world.running_hosts("/shop/db").contains(&"host2".to_owned()));
+        } else {
+            assert_eq!(world.left_by("/shop", &pinned()), json!([["/shop/@srv-db", "host_path"]]));
+        }
+        world.group("/shop", free()).unwrap();
+        world.wait(60);
+        assert_eq!(world.machine_of(&["db"]), "host1", "{is_in_backup}");
+    }
+}
