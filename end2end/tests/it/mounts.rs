@@ -173,6 +173,10 @@ async fn the_volume_of_a_plain_apps_image_lasts(desk: &Desk<'_>) -> Result<()> {
     let (cluster, image) = (desk.cluster, "ekiden-test-plain-volume");
     make_image_with_volume(image).await?;
     let app = |id: &str| json!({"id": id, "cmd": "trap exit TERM; sleep 1000 & wait", "cpus": 0.1, "container": {"docker": {"image": image}}});
+    let keepers =
+        async || docker(&["ps", "--all", "--quiet", "--filter=name=kept-plain_old"]).await;
+    // They outlast their cluster, and so an earlier run of this test.
+    let earlier = keepers().await?;
     for (id, query) in [("/plain/old", ""), ("/plain/form", "?imageVolumes=true")] {
         send("POST", &cluster.marathon(&format!("/v2/apps{query}")), &app(id))
             .await?
@@ -184,9 +188,10 @@ async fn the_volume_of_a_plain_apps_image_lasts(desk: &Desk<'_>) -> Result<()> {
     ensure!(desk.run("plain/form", "cat /data/row").await? == "first");
     ensure!(desk.run("plain/old", "ls /data; echo second > /data/row").await?.is_empty());
     let keeper = until("the first row is kept", Duration::from_secs(60), async || {
-        let found = docker(&["ps", "--all", "--quiet", "--filter=name=kept-plain_old"]).await?;
-        ensure!(!found.is_empty());
-        Ok(found.trim().to_owned())
+        let all = keepers().await?;
+        let found = Vec::from_iter(all.lines().filter(|it| !earlier.contains(it)));
+        ensure!(found.len() == 1, "{found:?}");
+        Ok(found[0].to_owned())
     });
     let copy = desk.folder.join("kept");
     docker(&["cp", &format!("{}:/data/row", keeper.await?), &copy.to_string_lossy()]).await?;
