@@ -67,8 +67,7 @@ pub(crate) async fn run(api: &Api, flags: &DownFlags) -> Result<()> {
             );
         }
     }
-    let all =
-        api.get::<volumes::List>(volumes::PATH).await.map(|it| it.volumes).unwrap_or_default();
+    let all = api.get::<volumes::List>(volumes::PATH).await?.volumes;
     earlier_data(id, &all)
         .iter()
         .filter(|_| *volumes)
