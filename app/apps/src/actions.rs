@@ -116,16 +116,20 @@ fn ActionDialog(
     let refused = RwSignal::new(None::<FailedChange>);
     let is_busy = RwSignal::new(false);
     let (is_rollback, is_scale) = (action.is_rollback(), matches!(action, Action::Scale(_)));
+    let leaves_data = RwSignal::new(false);
     let change = {
         let (action, subject) = (action.clone(), subject.clone());
         Memo::new(move |_| {
-            let change = typed.with(|typed| {
+            let mut change = typed.with(|typed| {
                 let number = typed.trim().parse().ok();
                 let ruled =
                     draft.and_then(|it| scaling::change(&subject, number, &|name| it.get(name)));
                 ruled.or_else(|| action.change(&subject, is_pod, typed))
             });
-            change.filter(|_| !is_rollback || allows(preview))
+            if let Some(Change::Restore { leaves_data: chosen, .. }) = &mut change {
+                *chosen = leaves_data.get();
+            }
+            change.filter(|_| !is_rollback || allows(preview, leaves_data.get()))
         })
     };
     let is_locked = Memo::new(move |_| {
@@ -212,7 +216,7 @@ fn ActionDialog(
                     <p>{action.question(lang, &subject)}</p>
                     {(is_scale && is_on_every_agent).then(|| view! { <p>{FormWords::of(lang).scale_per_agent}</p> })}
                     {(action == Action::Destroy).then(|| view! { <DataOfDestroyed within=vec![subject.clone()]/> })}
-                    {is_rollback.then(|| view! { <Preview preview=preview/> })}
+                    {is_rollback.then(|| view! { <Preview preview=preview leaves_data=leaves_data/> })}
                     <ActionInput action=action.clone() subject=subject.clone() typed=typed/>
                     {draft.map(autoscale::fields)}
                     {is_scale.then(|| view! { <WhereItFits changes=Signal::derive(move || change.get().into_iter().collect())/> })}

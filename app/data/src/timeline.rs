@@ -274,6 +274,8 @@ pub struct RollbackPreview {
     pub unlisted: u32,
     /// Running deployments that would have to be stopped.
     pub locked_by: Vec<String>,
+    /// The data that would not go back with its app.
+    pub left_behind: Vec<wire::volumes::LeftBehind>,
     /// Why the rollback would be refused.
     pub refusal: Option<String>,
 }

@@ -8,6 +8,7 @@ use serde_json::Value;
 pub use self::failure::{Failure, FailureKind};
 use crate::marathon::DeploymentStep;
 use crate::projects::Item;
+use crate::volumes::LeftBehind;
 
 /// Response of `GET /ekiden/v1/changes`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -146,6 +147,9 @@ pub struct Preview {
     pub steps: Vec<DeploymentStep>,
     /// Running deployments that block the rollback unless it is requested with `force=true`.
     pub locked_by: Vec<String>,
+    /// The data that would not go back with its app. The rollback then needs `data=empty`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_behind: Vec<LeftBehind>,
 }
 
 /// What a rollback would do to one app.

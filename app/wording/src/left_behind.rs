@@ -17,8 +17,8 @@ pub fn fate(lang: Lang, data: &LeftBehind, choice: DataChoice) -> String {
         }
         (DataChoice::Empty, DataTransfer::Impossible(Obstacle::Occupied)) => say!(
             lang,
-            "{app} goes on at {path} with the data of the deploy that was rolled back, and the data of {from} stays where it is.",
-            "{app} 将在 {path} 使用已回滚的那次部署的数据，{from} 的数据仍保留在原处。"
+            "{app} goes on at {path} with the data of an earlier deploy, and the data of {from} stays where it is.",
+            "{app} 将在 {path} 使用较早一次部署的数据，{from} 的数据仍保留在原处。"
         ),
         (DataChoice::Empty, DataTransfer::Impossible(Obstacle::HostPath)) => say!(
             lang,
@@ -80,8 +80,8 @@ fn reason(lang: Lang, obstacle: Obstacle) -> String {
         ),
         Obstacle::Occupied => say!(
             lang,
-            "The new name has other data, from a deploy that was rolled back; delete that volume to take this data along.",
-            "新名称下已有其他数据，来自已回滚的部署；删除那个卷之后才能带上这些数据。"
+            "The volume that it would mount has older data, from an earlier deploy; delete that volume to take this data along.",
+            "将要挂载的卷中有较早一次部署留下的旧数据；删除那个卷之后才能带上这些数据。"
         ),
         Obstacle::Busy => say!(
             lang,
@@ -103,6 +103,14 @@ pub fn refusal(all: &[LeftBehind], choice: DataChoice, [keep, empty]: [&str; 2])
     };
     let lines = String::from_iter(open.iter().map(|data| fate(Lang::En, data, choice) + "\n"));
     (!open.is_empty()).then(|| lines + &cure)
+}
+
+/// The same for a rollback. That has taken along all that it can, so one choice is left.
+pub fn of_rollback(all: &[LeftBehind], choice: DataChoice, empty: &str) -> Option<String> {
+    let lines =
+        String::from_iter(all.iter().map(|data| fate(Lang::En, data, DataChoice::Refuse) + "\n"));
+    (!all.is_empty() && choice != DataChoice::Empty)
+        .then(|| format!("{lines}Roll back with {empty} to leave that data where it is."))
 }
 
 #[cfg(test)]

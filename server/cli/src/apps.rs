@@ -69,7 +69,9 @@ pub(crate) async fn run(api: &Api, command: AppCommand) -> Result<()> {
         AppCommand::History(it) => reads::history(api, &it.of.id, it.format).await,
         AppCommand::Scale { change, flags } => changes::scale(api, &change, &flags).await,
         AppCommand::Restart(change) => changes::restart(api, &change).await,
-        AppCommand::Rollback { change, to } => changes::roll_back(api, &change, to).await,
+        AppCommand::Rollback { change, to, start_empty } => {
+            changes::roll_back(api, &change, to, start_empty).await
+        }
         AppCommand::Promote(it) => {
             changes::steer(api, &it.of.id, "promote", Some(it.waiting)).await
         }

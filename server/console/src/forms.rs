@@ -156,7 +156,12 @@ impl Fields {
         let text = self.get("version");
         let version = Timestamp::parse(text)
             .map_err(|_| refused(format!("`{text}` is not the version of a change")))?;
-        Ok(Change::Restore { scope, version: version.to_rfc3339_millis(), side })
+        Ok(Change::Restore {
+            scope,
+            version: version.to_rfc3339_millis(),
+            side,
+            leaves_data: false,
+        })
     }
 
     fn control(&self, control: Control) -> Result<Change, ConsoleError> {

@@ -152,8 +152,14 @@ impl Action {
                     .then_some(Change::Destroy { app, is_pod })
             }
             Self::Rollback { .. } => Some(Change::Rollback { deployment: app }),
-            Self::Restore(side, version) => timeline::confirms_restore(subject, typed)
-                .then(|| Change::Restore { scope: app, version: version.clone(), side: *side }),
+            Self::Restore(side, version) => {
+                timeline::confirms_restore(subject, typed).then(|| Change::Restore {
+                    scope: app,
+                    version: version.clone(),
+                    side: *side,
+                    leaves_data: false,
+                })
+            }
             Self::Kill { tasks, scales_to } => {
                 Some(Change::Kill { app, tasks: tasks.clone(), scales: scales_to.is_some() })
             }

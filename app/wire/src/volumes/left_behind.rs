@@ -82,7 +82,7 @@ pub enum Obstacle {
     /// It could go to several places, or other data could go to this one.
     Ambiguous,
     StillMounted,
-    /// The new name has data from a deploy that was rolled back.
+    /// The new name has older data, from an earlier deploy.
     Occupied,
     /// It is being moved or restored, or may not be the newest.
     Busy,

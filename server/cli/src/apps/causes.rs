@@ -63,7 +63,9 @@ fn decision(cause: &Cause, app: &str) -> Option<String> {
             )
         }
         Cause::VolumeLeftOver { volume: Some(id), .. } => {
-            format!("ekiden volume give {id:.8} APP, or ekiden volume remove {id:.8}")
+            format!(
+                "ekiden volume give {id:.8} with the name of a volume or an app, or ekiden volume remove {id:.8}"
+            )
         }
         Cause::VolumeLeftOver { volume: None, .. } => {
             format!(

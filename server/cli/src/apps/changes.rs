@@ -6,12 +6,15 @@ use http::Method;
 use model::{PathId, Timestamp};
 use serde_json::json;
 use wire::changes::{self, Change, Outcome, Preview};
+use wire::volumes::DataChoice;
+use wording::Lang;
+use wording::left_behind::{fate, of_rollback};
 
 use super::order::Order;
 use super::wait::Wait;
 use super::{Api, Kind, diff, scaling};
 use crate::flags::{Changing, ScaleFlags, Waiting};
-use crate::output::{confirm, note};
+use crate::output::{confirm, inert_lines, note};
 
 /// How many apps the question before a group's destruction names.
 const MAX_LISTED: usize = 20;
@@ -76,6 +79,7 @@ pub(super) async fn roll_back(
     api: &Api,
     Changing { of, waiting, force }: &Changing,
     to: Option<Timestamp>,
+    start_empty: bool,
 ) -> Result<()> {
     let (id, all) = (&of.id, api.changes(&of.id).await?);
     if all.is_empty() {
@@ -95,13 +99,18 @@ pub(super) async fn roll_back(
         }
     };
     let path = format!("/ekiden/v1/changes/{version}/rollback?scope={id}&to={side}");
-    let Preview { apps, locked_by, jobs, secrets, .. } = api.get(&path).await?;
+    let Preview { apps, locked_by, jobs, secrets, left_behind, .. } = api.get(&path).await?;
     apps.iter().for_each(|it| note(&diff::render(&it.id, it.kind, &it.diff)));
     for (what, it) in
         jobs.iter().map(|it| ("job", it)).chain(secrets.iter().map(|it| ("secret", it)))
     {
         note(&diff::render(&format!("{what} {}", it.id), it.kind, &[]));
     }
+    let choice = if start_empty { DataChoice::Empty } else { DataChoice::Refuse };
+    if let Some(why) = of_rollback(&left_behind, choice, "--start-empty") {
+        bail!("nothing is rolled back.\n{}", inert_lines(&why));
+    }
+    left_behind.iter().for_each(|data| note(&inert_lines(&fate(Lang::En, data, choice))));
     let is_down = |it: &&Change| {
         it.kind == changes::Kind::Delete
             && it.version >= version
@@ -116,7 +125,8 @@ pub(super) async fn roll_back(
     let force = *force || matches!(&locked_by[..], [only] if Some(only) == undone);
     let mut wait = Wait::new(api, id, *waiting);
     wait.apps.extend(apps.into_iter().map(|it| it.id));
-    wait.carry_out(&Order::new(Method::POST, format!("{path}&force={force}"))).await
+    let data = super::data::parameter(api, choice);
+    wait.carry_out(&Order::new(Method::POST, format!("{path}&force={force}{data}"))).await
 }
 
 /// The newest change of a definition that is still in effect. A cancelled deployment and its rollback undo each other.

@@ -186,6 +186,9 @@ pub enum AppCommand {
         /// Returns to this version of `ekiden app history` instead.
         #[arg(long, value_name = "VERSION", value_parser = Timestamp::parse)]
         to: Option<Timestamp>,
+        /// Goes back even where an app would get older data, or none. Its present data stays where it is.
+        #[arg(long, alias = "start_empty")]
+        start_empty: bool,
     },
     /// Lets go of the machine that a service or a project is tied to by its paths.
     Release {

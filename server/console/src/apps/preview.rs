@@ -52,6 +52,7 @@ pub(super) fn describe(query: String, dry_run: Result<Preview, Refusal>) -> Roll
         groups: groups.iter().take(MAX_NAMED).map(|(id, group)| changed_group(id, group)).collect(),
         unlisted: count(unlisted.iter().sum::<usize>()),
         locked_by: locked_by.iter().map(ToString::to_string).collect(),
+        left_behind: Vec::new(),
         refusal: None,
     }
 }

@@ -56,7 +56,12 @@ pub(super) fn changes(
             Side::After => Moment::After(version),
         };
         let dry_run = snapshot.preview(&parse_scope(id)?, GroupChange::Rollback(moment));
-        list.preview = Some(preview::describe(query.to_query(), dry_run));
+        let left_behind = dry_run.iter().flat_map(|it| snapshot.left_behind_by_rollback(it));
+        let left_behind = left_behind.map(|data| data.json()).collect();
+        list.preview = Some(console_data::RollbackPreview {
+            left_behind,
+            ..preview::describe(query.to_query(), dry_run)
+        });
     }
     Ok(list)
 }

@@ -7,7 +7,6 @@ use volumes_core::Rename;
 pub use volumes_core::left_behind::LeftBehind;
 use volumes_core::left_behind::{Apps, Finder, Pair};
 
-use crate::change::Kind;
 use crate::deployment::Intent;
 use crate::project::ProjectChange;
 use crate::run_spec::RunSpec;
@@ -42,10 +41,9 @@ impl Apps for Snapshot {
             .collect()
     }
 
-    fn rolled_back(&self, app: &AppId) -> Option<&RunSpec> {
-        let last = self.changes.values().rfind(|change| change.apps.contains_key(app))?;
-        let version = last.apps[app].before.filter(|_| last.kind == Kind::Rollback)?;
-        Some(&self.version_of(app, version)?.spec)
+    fn versions(&self, app: &AppId) -> Vec<&RunSpec> {
+        let stored = self.versions.get(app).into_iter().flat_map(|all| all.values());
+        stored.map(|it| &it.spec).collect()
     }
 
     fn renames(&self) -> Vec<&Rename> {

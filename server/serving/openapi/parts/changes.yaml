@@ -58,7 +58,8 @@ paths:
       operationId: rollBack
       x-role: deployer
       summary: Returns an app or a group to its state after or before a change.
-      parameters: [{$ref: "#/components/parameters/force"}]
+      description: A rollback whose preview has `left_behind` is refused without `data=empty`.
+      parameters: [{$ref: "#/components/parameters/force"}, {$ref: "#/components/parameters/data"}]
       responses:
         "200": {$ref: "#/components/responses/Deploying"}
   /ekiden/v1/history/versions:
@@ -215,6 +216,10 @@ components:
           description: The running deployments that stand in the way, unless the rollback has `force=true`.
           type: array
           items: {type: string}
+        left_behind:
+          description: The data that would not go back with its app.
+          type: array
+          items: {$ref: "#/components/schemas/LeftBehind"}
     AppPreview:
       description: What a change would do to one app.
       type: object

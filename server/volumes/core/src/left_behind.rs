@@ -1,4 +1,4 @@
-//! Finds the places at which a change would start a program empty, although the data that it has had still exists.
+//! Finds the places at which a change would start a program empty or on older data, although its own still exists.
 //!
 //! Data is found by its name, so this happens when a service, a project, a volume or a folder gets another, and when
 //! constraints rule out the machine of a path. What stays the same in each of these cases is the path in the container.
@@ -24,8 +24,8 @@ pub trait Apps {
     fn is_vacant(&self, group: &PathId) -> bool;
     /// The last definitions of the apps that are gone.
     fn departed(&self) -> BTreeMap<&AppId, &RunSpec>;
-    /// The definition that the last change of `app` has replaced, if that was a rollback.
-    fn rolled_back(&self, app: &AppId) -> Option<&RunSpec>;
+    /// The stored definitions of `app`, also those from before it was taken down.
+    fn versions(&self, app: &AppId) -> Vec<&RunSpec>;
     /// Those of the changes that can still be rolled back.
     fn renames(&self) -> Vec<&Rename>;
     /// Whether agents have folders of its instances that have yet to become volumes.
@@ -104,6 +104,8 @@ impl Finder<'_> {
                 && (was_renamed || is_rollback)
             {
                 returns.insert(data.rename);
+            } else if data.transfer == DataTransfer::Impossible(Obstacle::Occupied) {
+                // A failed deployment must get back to the data that it has left. A person's rollback asks first.
             } else if was_renamed && is_rollback {
                 return Err(refusal(&data.rename));
             } else if is_rollback && self.leaves_path_for_nothing(&data) {
@@ -123,11 +125,13 @@ impl Finder<'_> {
     /// What these changes would leave behind, if they were made together.
     pub fn left_behind(&self, changes: &[Pair<'_>]) -> Vec<LeftBehind> {
         let (sources, mut found) = (Sources::new(self, changes), Vec::new());
+        let mut all = Vec::new();
         for (old, new) in changes.iter().filter_map(|&(old, new)| Some((old, new?))) {
             let (before, after) =
                 (old.map(|old| self.places(old)).unwrap_or_default(), self.places(new));
+            all.extend(old.into_iter().flat_map(|old| self.left_in_containers(old, new, &after)));
             for fresh in after.iter().filter(|place| !has(&before, &place.data)) {
-                if self.is_new(&fresh.data) || self.was_rolled_back(fresh) {
+                if self.is_new(&fresh.data) || self.was_mounted(fresh) {
                     let all = sources.of(fresh, old, &after);
                     found.extend(all.into_iter().map(|source| (source, fresh.clone())));
                 } else {
@@ -144,7 +148,30 @@ impl Finder<'_> {
                 && self.matters(source, fresh)
                 && !self.is_same_folder(source, fresh)
         });
-        if found.is_empty() { Vec::new() } else { self.judge(&found, changes) }
+        if !found.is_empty() {
+            all.extend(self.judge(&found, changes));
+        }
+        all
+    }
+
+    /// `/v2` can take an app off the volumes for its image's `VOLUME`s. Its containers have newer data from then on.
+    fn left_in_containers(
+        &self,
+        old: &RunSpec,
+        new: &RunSpec,
+        places: &[Place<'_>],
+    ) -> Vec<LeftBehind> {
+        let returning = new.image_volumes_since(old);
+        let is_older = |place: &&Place<'_>| {
+            returning.iter().any(|it| it.container_path == place.path) && self.has_data(&place.data)
+        };
+        let left = |place: &Place<'_>| LeftBehind {
+            app: new.id().clone(),
+            path: place.path.clone(),
+            rename: Rename { from: old.id().into(), to: place.data.owner() },
+            transfer: DataTransfer::Impossible(Obstacle::Occupied),
+        };
+        places.iter().filter(is_older).map(left).collect()
     }
 
     /// Decides which of the data in `found` can go to its new place.
@@ -262,11 +289,10 @@ impl Finder<'_> {
         self.apps.renames().iter().any(|rename| rename.from == *owner)
     }
 
-    /// Whether a rollback has last taken its app away from this data. That has taken back the choice of it too.
-    fn was_rolled_back(&self, place: &Place<'_>) -> bool {
-        self.apps
-            .rolled_back(place.spec.id())
-            .is_some_and(|old| has(&self.places(old), &place.data))
+    /// Whether its app has had this data earlier, so that it is older than what the app has had since.
+    fn was_mounted(&self, place: &Place<'_>) -> bool {
+        let mut earlier = self.apps.versions(place.spec.id()).into_iter().rev();
+        earlier.any(|old| has(&self.places(old), &place.data))
     }
 
     /// A folder without known writes may have got its first since its agent's last report. So it comes along to another

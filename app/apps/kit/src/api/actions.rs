@@ -93,7 +93,7 @@ pub enum Change {
         deployment: String,
     },
     /// Restores an app, a group or all apps to their state just before or after the change identified by `version`.
-    Restore { scope: String, version: String, side: Side },
+    Restore { scope: String, version: String, side: Side, leaves_data: bool },
     /// Sets a secret, and optionally restarts the apps that use it.
     SetSecret { path: String, value: SecretValue, restarts: bool },
     /// Deletes a secret.
@@ -168,8 +168,9 @@ impl Change {
             Self::Rollback { deployment } => {
                 ("DELETE", format!("/v2/deployments/{deployment}"), None)
             }
-            Self::Restore { scope, version, side } => {
-                let query = format!("scope={}&to={}", escape(scope), side.name());
+            Self::Restore { scope, version, side, leaves_data } => {
+                let data = if *leaves_data { "&data=empty" } else { "" };
+                let query = format!("scope={}&to={}{data}", escape(scope), side.name());
                 ("POST", format!("/ekiden/v1/changes/{}/rollback?{query}", escape(version)), None)
             }
             Self::Control { deployment, control } => {

@@ -68,6 +68,13 @@ impl Snapshot {
         self.data_finder().left_behind(&pairs(&preview.plan.intents, &preview.project))
     }
 
+    /// The same for a rollback, which takes renamed data back by itself.
+    pub fn left_behind_by_rollback(&self, preview: &Preview) -> Vec<LeftBehind> {
+        let mut all = self.left_behind_by(preview);
+        all.retain(|data| !preview.project.renames.contains(&data.rename));
+        all
+    }
+
     /// What rolling back a running deployment would do.
     ///
     /// # Errors

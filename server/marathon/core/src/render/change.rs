@@ -51,6 +51,7 @@ pub fn change(snapshot: &Snapshot, change: &Change, scope: &PathId) -> json::Cha
 /// The preview of a rollback.
 pub fn preview(preview: &Preview) -> json::Preview {
     json::Preview {
+        left_behind: Vec::new(),
         apps: preview.apps.iter().map(app_preview).collect(),
         groups: preview.groups.iter().map(|(id, group)| group_change(id, group)).collect(),
         jobs: super::project::jobs(&preview.project),

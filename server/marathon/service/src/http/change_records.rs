@@ -3,13 +3,14 @@
 
 use axum::Json;
 use axum::extract::{Path, Request};
-use axum::http::{Method, Uri};
+use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::change::Moment;
 use marathon_core::command::GroupChange;
 use marathon_core::effect::Refusal;
 use marathon_core::render;
 use model::PathId;
+use wire::volumes::DATA_PARAMETER;
 
 use super::change::{caller, deployment_result};
 use super::error::ApiError;
@@ -51,7 +52,7 @@ pub(super) async fn rollback(
     if !matches!(*request.method(), Method::GET | Method::HEAD | Method::POST) {
         return Err(ApiError::method_not_allowed());
     }
-    let query = strict_query(request.uri(), &["scope", "to", "force"])?;
+    let query = strict_query(request.uri(), &["scope", "to", "force", DATA_PARAMETER])?;
     let (version, force) = (timestamp(&version)?, query.bool("force", false)?);
     let scope = parse_scope(query.get("scope").unwrap_or_default())?;
     let change = GroupChange::Rollback(match query.get("to") {
@@ -63,9 +64,15 @@ pub(super) async fn rollback(
             )));
         }
     });
+    let choice = super::left_behind::choice(&query)?.unwrap_or_default();
+    let preview = api.preview(&scope, change.clone()).await?;
+    let left_behind = api.left_behind_by_rollback(&preview).await?;
     if request.method() != Method::POST {
-        let preview = api.preview(&scope, change).await?;
-        return Ok(Json(render::preview(&preview)).into_response());
+        return Ok(Json(wire::changes::Preview { left_behind, ..render::preview(&preview) })
+            .into_response());
+    }
+    if let Some(refusal) = wording::left_behind::of_rollback(&left_behind, choice, "`data=empty`") {
+        return Err(ApiError::new(StatusCode::CONFLICT, refusal));
     }
     let caller = caller(request.extensions(), request.uri());
     body::none(request).await?;

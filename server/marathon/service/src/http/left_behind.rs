@@ -38,6 +38,15 @@ impl Api {
         Ok(all)
     }
 
+    pub(super) async fn left_behind_by_rollback(
+        &self,
+        preview: &Preview,
+    ) -> Result<Vec<wire::volumes::LeftBehind>, ApiError> {
+        let all = self.unfiltered_snapshot().await?.left_behind_by_rollback(preview);
+        let own = all.iter().filter(|data| self.check_id(data.rename.from.place()).is_ok());
+        Ok(own.map(LeftBehind::json).collect())
+    }
+
     /// `change` together with the renames that `choice` asks for.
     pub(super) async fn with_data(
         &self,

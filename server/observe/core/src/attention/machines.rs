@@ -62,7 +62,16 @@ pub(super) fn shortage(
             return None;
         }
         (None, (Shortage::NoOffer, _)) => {
-            (Shortage::NoOffer, run(format!("ekiden app release {id}")))
+            let mut paths = snapshot.volumes.host_sets_of(id).into_iter();
+            // A release goes on without the files, so it is the advice only where they cannot be reached.
+            let command = match paths.find(|it| !snapshot.volumes.is_lost(it)) {
+                Some(set) if set.disk.fault.is_some() => {
+                    format!("ekiden volume list {}", set.owner)
+                }
+                Some(set) => format!("ekiden volume move {}", set.owner),
+                None => format!("ekiden app release {id}"),
+            };
+            (Shortage::NoOffer, run(command))
         }
         (None, (why, fix)) => (why, Vec::from_iter(fix)),
     };

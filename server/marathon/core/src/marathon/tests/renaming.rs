@@ -14,7 +14,7 @@ use crate::change::Moment;
 use crate::command::{AppChange, GroupChange, VolumeChange};
 use crate::effect::{Refusal, VolumeRefusal};
 use crate::project::Project;
-use crate::run_spec::RunSpec;
+use crate::run_spec::{RunSpec, keep_image_volumes};
 
 /// Has the host path `source` at `/data`.
 fn service(id: &str, source: &str) -> RunSpec {
@@ -351,4 +351,40 @@ fn a_rollback_takes_along_the_data_that_has_come_only_after_the_rename() {
     world.group("/shop", GroupChange::Rollback(Moment::Before(last))).unwrap();
     world.rest();
     assert_eq!(world.named("db.1~db.data").label, written);
+}
+
+#[test]
+fn only_a_rollback_that_would_return_to_older_data_leaves_any_behind() {
+    for keeps_data in [true, false] {
+        let (first, other) =
+            (|| service("/shop/db", "volume:a"), up([service("/shop/db", "volume:b")]));
+        let mut world = World::with_project([first()]);
+        let change = if keeps_data { world.keeping("/shop", other) } else { other };
+        let version = world.group("/shop", change).unwrap().version;
+        world.rest();
+        let (state, back) = (&world.core.state, GroupChange::Rollback(Moment::Before(version)));
+        let left = state.left_behind_by_rollback(&state.preview(&id("/shop"), back).unwrap());
+        let sources = Vec::from_iter(left.iter().map(|data| data.rename.from.to_string()));
+        assert_eq!(sources, Vec::from_iter((!keeps_data).then_some("/shop/b")));
+        if !keeps_data {
+            assert_eq!(world.left_by("/shop", &up([first()])), json!([["/shop/b", "occupied"]]));
+        }
+    }
+}
+
+#[test]
+fn a_deploy_does_not_return_to_the_volume_of_an_image_that_an_update_has_dropped() {
+    let plain = json!({"container": {"docker": {"image": "db"}}});
+    let mut lasting = plain.clone();
+    keep_image_volumes(&id("/shop/db"), &mut lasting, &["/data".into()]).unwrap();
+    let [plain, lasting] = [plain, lasting].map(|json| app("/shop/db", 1, json));
+    let mut world = World::with_project([plain.clone()]);
+    for (spec, left) in
+        [(&lasting, json!([])), (&plain, json!([])), (&lasting, json!([["/shop/db", "occupied"]]))]
+    {
+        let change = up([spec.clone()]);
+        assert_eq!(world.left_by("/shop", &change), left);
+        world.group("/shop", change).unwrap();
+        world.rest();
+    }
 }

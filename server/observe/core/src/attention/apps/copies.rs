@@ -141,7 +141,8 @@ fn lost(snapshot: &Snapshot, subject: &Subject, home: &VolumeSet, copies: &Copie
     let (host, is_restoring) = (home.host.to_string(), copies.transfer.is_some());
     let restorable = home.volumes.first().filter(|_| copies.latest.is_some() && !is_restoring);
     let restore = restorable.map(|it| Fix::Restore { volume: it.uuid().to_owned() });
-    let writer = home.folder.as_ref().filter(|_| !is_restoring).and_then(|it| it.writers.first());
+    let mut writers = home.folder.iter().filter(|_| !is_restoring).flat_map(|it| &it.writers);
+    let writer = writers.find(|it| snapshot.apps.contains_key(*it));
     let release = writer.map(|it| Fix::Run { command: format!("ekiden app release {it}") });
     let fixes = restore
         .into_iter()
