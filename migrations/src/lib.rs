@@ -21,6 +21,7 @@ mod jobs;
 pub mod journal;
 mod marathon;
 mod master;
+mod open_groups;
 mod ties;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,7 +33,7 @@ pub use self::definitions::definition;
 use self::earlier::Outcome;
 
 /// The format of today's records. It rises with each migration, whatever the feature level is.
-const FORMAT: u32 = 26;
+const FORMAT: u32 = open_groups::FORMAT;
 
 /// Where the records of volumes were up to format 24.
 pub const EARLIER_SETS: &str = "/marathon-extensions/residences";
@@ -75,8 +76,9 @@ impl Owner {
             return Ok(Vec::new());
         }
         let (mut writes, mut overwritten) = (Vec::new(), BTreeSet::new());
-        let mut of_ties = BTreeMap::new();
+        let (mut of_ties, mut paths) = (BTreeMap::new(), Vec::new());
         for (path, value) in records {
+            paths.push(path);
             of_ties.extend(ties::is_concerned(path).then_some((path, &value[..])));
             // The parts of a deployment that was one record replace any that an earlier leader has left there.
             if !is_earlier(value) || overwritten.contains(path) {
@@ -95,6 +97,9 @@ impl Owner {
                 converted.filter_map(|it| Some((it.path.as_str(), it.value.as_deref()?)));
             let later = ties::convert(&of_ties.into_iter().chain(converted).collect())?;
             writes.extend(later);
+            let paths = paths.into_iter().chain(writes.iter().map(|it| it.path.as_str()));
+            let open = open_groups::convert(paths);
+            writes.extend(open);
         }
         writes.push(RecordWrite::put(self.mark, FORMAT.to_string()));
         Ok(writes)

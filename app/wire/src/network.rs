@@ -36,10 +36,14 @@ pub struct Network {
 }
 
 /// Whether projects and top-level groups are closed to each other.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Isolation {
     /// Whether they are.
     pub isolated: bool,
+    /// The groups whose own apps reach each other all the same.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub open_groups: Vec<String>,
 }
 
 /// What an operator asks for.

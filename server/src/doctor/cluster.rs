@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use wire::consumers::Consumers;
 use wire::machines::Machines;
 use wire::members::{self, LIST_PATH, MasterList, Members};
-use wire::network::{ENCRYPTION_PATH, Encryption, ISOLATION_PATH, Isolation};
+use wire::network::{ENCRYPTION_PATH, Encryption};
 
 use super::findings::{self, Finding, Greeting, ok, problem, some_of, warning};
 use crate::setup::standing;
@@ -68,7 +68,6 @@ pub(super) async fn examine(target: Target) -> Vec<Finding> {
         }
     }
     all.extend(protection(&greetings[0].address).await);
-    all.extend(Box::pin(isolation(&client, &greetings[0].address, http_port)).await);
     all.extend(Box::pin(encryption(&client, &greetings[0].address, http_port)).await);
     for Greeting { address, .. } in &greetings {
         if let Ok((StatusCode::SERVICE_UNAVAILABLE, why)) = get(address, "/health").await {
@@ -108,21 +107,7 @@ async fn protection(master: &str) -> Vec<Finding> {
     found.into_iter().flatten().filter(|_| !is_local).collect()
 }
 
-/// Nothing if Marathon does not say: the other findings have the reason, or it is older than isolation.
-async fn isolation(client: &Client, master: &str, http_port: Option<u16>) -> Option<Finding> {
-    let marathon = client.only(&format!("{}:{}", master.rsplit_once(':')?.0, http_port?));
-    let answer = timeout(TIMEOUT, marathon.get::<Isolation>(ISOLATION_PATH)).await.ok()?.ok()?;
-    Some(match answer.isolated {
-        true => ok("network", "projects and top-level groups are closed to each other"),
-        false => warning(
-            "network",
-            "projects and top-level groups are open to each other",
-            "run `ekiden network isolate`, unless they need each other",
-        ),
-    })
-}
-
-/// Likewise.
+/// Nothing if Marathon does not say, since the other findings have the reason.
 async fn encryption(client: &Client, master: &str, http_port: Option<u16>) -> Option<Finding> {
     let marathon = client.only(&format!("{}:{}", master.rsplit_once(':')?.0, http_port?));
     let state = timeout(TIMEOUT, marathon.get::<Encryption>(ENCRYPTION_PATH)).await.ok()?.ok()?;

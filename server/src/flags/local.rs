@@ -41,7 +41,7 @@ pub(crate) struct LocalFlags {
     /// Addresses for apps on the cluster's network; by default like those for containers, but from 10.96.0.0/16.
     #[arg(long, env = "MARATHON_NETWORK_APP_RANGE")]
     network_app_range: Option<Range>,
-    /// Closes projects and top-level groups to each other, as `ekiden network isolate` does.
+    /// Closes the groups that are open in earlier data, as `ekiden network isolate` does.
     #[arg(long)]
     pub(crate) isolate: bool,
     /// Directory for the cluster's data.

@@ -61,8 +61,10 @@ async fn is_ready(flags: &LocalFlags, existing: &[u8], login: &Login) -> Option<
         get(host, 8080, "/ping").await?;
     }
     if flags.isolate {
-        let (marathon, wanted) =
-            (masters.only(&format!("{leader}:8080")), Isolation { isolated: true });
+        let (marathon, wanted) = (
+            masters.only(&format!("{leader}:8080")),
+            Isolation { isolated: true, open_groups: Vec::new() },
+        );
         marathon.send(Method::PUT, ISOLATION_PATH, &wanted).await.ok()?;
     }
     for plan in Plan::all(flags) {

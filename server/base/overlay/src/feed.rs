@@ -11,6 +11,7 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 use serde::{Deserialize, Serialize};
 
 use crate::map::Key;
+use crate::settings::Settings;
 use crate::{Entry, Map, Ranges};
 
 /// How many entries, forwards and names fill an update, which then has about half a mebibyte.
@@ -38,9 +39,27 @@ pub struct Update {
     ranges: Ranges,
     entries: Vec<Entry>,
     is_last: bool,
+    /// An agent of the last release could not read an update that had this among its entries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    settings: Option<Box<Settings>>,
 }
 
 impl Update {
+    fn new(
+        (from, to): (Option<Position>, Position),
+        ranges: Ranges,
+        mut entries: Vec<Entry>,
+        is_last: bool,
+    ) -> Self {
+        let mut settings = None;
+        entries.retain(|entry| {
+            let Entry::Settings(it) = entry else { return true };
+            settings = Some(Box::new(it.clone()));
+            false
+        });
+        Self { from, to, ranges, entries, is_last, settings }
+    }
+
     /// How many entries it has.
     pub fn size(&self) -> usize {
         self.entries.len()
@@ -152,7 +171,7 @@ impl Feed {
         }));
         let is_last = to.revision == self.revision;
         to.digest = is_last.then_some(self.digest);
-        Some(Update { from: start.and(position), to, ranges: self.map.ranges(), entries, is_last })
+        Some(Update::new((start.and(position), to), self.map.ranges(), entries, is_last))
     }
 }
 
@@ -212,7 +231,8 @@ impl Replica {
             }
             Some(_) => return false,
         };
-        update.entries.into_iter().for_each(|entry| next.set(entry));
+        let settings = update.settings.map(|it| Entry::Settings(*it));
+        update.entries.into_iter().chain(settings).for_each(|entry| next.set(entry));
         self.position = Some(update.to);
         if update.is_last {
             (self.map, self.unfinished) = (next, None);
@@ -232,13 +252,7 @@ impl Replica {
             while from.is_none() || rest.peek().is_some() {
                 let entries = page(&mut rest);
                 let is_last = is_whole && rest.peek().is_none();
-                updates.push(Update {
-                    from: from.replace(to),
-                    to,
-                    ranges: map.ranges(),
-                    entries,
-                    is_last,
-                });
+                updates.push(Update::new((from.replace(to), to), map.ranges(), entries, is_last));
             }
         }
         updates

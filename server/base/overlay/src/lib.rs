@@ -24,6 +24,7 @@ pub mod ports;
 mod ranges;
 pub mod refusals;
 pub mod rules;
+pub mod settings;
 mod vip;
 mod zones;
 

@@ -8,6 +8,7 @@ use model::{AgentId, AppId, InstanceId, PathId};
 use serde::{Deserialize, Serialize};
 
 use crate::encryption::{PublicKey, Stage};
+use crate::settings::Settings;
 use crate::{Member, Range, Ranges, Vip};
 
 /// The agents, the virtual addresses, and the instances behind those. It is cheap to clone.
@@ -26,6 +27,7 @@ pub struct Map {
     is_isolated: bool,
     stage: Stage,
     keys: OrdMap<AgentId, PublicKey>,
+    settings: Settings,
 }
 
 /// An agent that has, or has had, an endpoint.
@@ -100,12 +102,14 @@ pub enum Entry {
     Member(AppId, Option<Member>),
     /// The lasting names of an instance, as [`crate::names::key`] writes them.
     Names(AppId, InstanceId, Vec<String>),
-    /// Whether projects and top-level groups are closed to each other.
+    /// Whether all projects and top-level groups are closed to each other.
     Isolation(bool),
     /// How far the network is encrypted.
     Stage(Stage),
     /// The key of an agent.
     PublicKey(AgentId, Option<PublicKey>),
+    /// What operators have chosen. An update has it beside its entries.
+    Settings(Settings),
 }
 
 /// What an [`Entry`] is about.
@@ -119,6 +123,7 @@ pub(crate) enum Key {
     Isolation,
     Stage,
     Public(AgentId),
+    Settings,
 }
 
 impl Entry {
@@ -131,6 +136,7 @@ impl Entry {
             Self::Names(app, id, _) => Key::Names(app.clone(), id.clone()),
             Self::Isolation(_) => Key::Isolation,
             Self::Stage(_) => Key::Stage,
+            Self::Settings(_) => Key::Settings,
             Self::PublicKey(agent, _) => Key::Public(agent.clone()),
         }
     }
@@ -223,9 +229,14 @@ impl Map {
         &self.names
     }
 
-    /// Whether projects and top-level groups are closed to each other.
+    /// Whether projects and top-level groups are closed to each other, except for the open groups.
     pub fn is_isolated(&self) -> bool {
-        self.is_isolated
+        self.is_isolated || !self.settings.isolation.open_groups.is_empty()
+    }
+
+    /// What operators have chosen.
+    pub const fn settings(&self) -> &Settings {
+        &self.settings
     }
 
     /// How far the network is encrypted.
@@ -240,7 +251,7 @@ impl Map {
 
     /// Whether anything could be closed to anything else.
     pub fn has_borders(&self) -> bool {
-        self.is_isolated || !self.members.is_empty()
+        self.is_isolated() || !self.members.is_empty()
     }
 
     /// Adds, replaces or removes one thing.
@@ -268,6 +279,7 @@ impl Map {
             }
             Entry::Isolation(is_isolated) => self.is_isolated = is_isolated,
             Entry::Stage(stage) => self.stage = stage,
+            Entry::Settings(settings) => self.settings = settings,
             Entry::PublicKey(agent, key) => drop(put(&mut self.keys, agent, key)),
         }
     }
@@ -298,6 +310,7 @@ impl Map {
             }
             Key::Isolation => Entry::Isolation(self.is_isolated),
             Key::Stage => Entry::Stage(self.stage),
+            Key::Settings => Entry::Settings(self.settings.clone()),
             Key::Public(it) => Entry::PublicKey(it.clone(), self.keys.get(it).cloned()),
         }
     }
@@ -319,6 +332,7 @@ impl Map {
             .chain(endpoints)
             .chain(newer)
             .chain(newest)
+            .chain((self.settings != Settings::default()).then_some(Key::Settings))
             .map(|key| self.get(&key))
     }
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::encryption::Tunnel;
 use crate::feed::{Position, Update};
 use crate::refusals::Refusal;
+use crate::settings::{Revisions, Settings};
 
 /// From Marathon to an agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +27,8 @@ pub enum Notice {
     Probe(u64, ProbeRequest),
     /// Has it join the network without a container, for a balancer on its machine.
     Invite,
+    /// Asks for a [`Report::Settings`].
+    SendSettings,
 }
 
 /// From an agent to Marathon.
@@ -39,6 +42,8 @@ pub enum Report {
     Probed(u64, ProbeId, Outcome),
     /// What the agent has refused since its last such report.
     Refusals(Vec<Refusal>),
+    /// Those of its map, which are later than Marathon's.
+    Settings(Settings),
 }
 
 /// What an agent has made of the map.
@@ -54,6 +59,9 @@ pub struct Progress {
     /// `None` from an agent that is too old to read the map.
     #[serde(default)]
     pub tunnel: Option<Tunnel>,
+    /// Those of the settings in its map.
+    #[serde(default)]
+    pub revisions: Revisions,
 }
 
 /// Whether the network works on a machine.

@@ -52,6 +52,8 @@ pub(crate) enum Circle {
     Others(PathId),
     /// The apps without zones anywhere below this top-level group, or directly in the root.
     Top(PathId),
+    /// The apps outside of the open groups, while there are any such groups.
+    Isolated,
 }
 
 /// Where the connections of an app may go. The first field that has the target decides.
@@ -93,16 +95,30 @@ impl Map {
     }
 
     pub(crate) fn circles_of(&self, app: &AppId) -> Vec<Circle> {
-        let group = group_of(app);
-        match self.member(app) {
+        let (group, open) = (group_of(app), &self.settings().isolation.open_groups);
+        let isolated = (!open.is_empty() && !open.contains(&group)).then_some(Circle::Isolated);
+        let own = match self.member(app) {
             Some(member) => zones_of(member).chain([Circle::Members(group)]).collect(),
             None => vec![Circle::Top(top_of(&group)), Circle::Others(group)],
-        }
+        };
+        own.into_iter().chain(isolated).collect()
     }
 
     pub(crate) fn reach_of(&self, app: &AppId) -> Reach {
         let group = group_of(app);
-        let rest = if self.is_isolated() { Rest::Outside } else { Rest::Everything };
+        if self.settings().isolation.open_groups.contains(&group) {
+            let mut reach = self.reach_within(app, group, Rest::Everything);
+            reach.closed.insert(Circle::Isolated);
+            return reach;
+        }
+        self.reach_within(
+            app,
+            group,
+            if self.is_isolated() { Rest::Outside } else { Rest::Everything },
+        )
+    }
+
+    fn reach_within(&self, app: &AppId, group: PathId, rest: Rest) -> Reach {
         match self.member(app) {
             Some(member) if self.is_shut_in(member) => Reach {
                 open: zones_of(member).collect(),

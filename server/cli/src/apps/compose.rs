@@ -49,7 +49,6 @@ pub(super) async fn run(
     let mut translation = translate(&input);
     let included = std::mem::take(&mut translation.compose_files);
     let project = told(translation)?;
-    Box::pin(super::network::mention_if_open(api, &group)).await;
     let definition = Definition::new(project.definition())?;
     release.check(&definition)?;
     release.check_policies(&definition, &flags.folders)?;

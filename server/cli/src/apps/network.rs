@@ -2,9 +2,9 @@
 
 mod encryption;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use http::Method;
 use model::PathId;
 use serde_json::Value;
@@ -22,22 +22,58 @@ const CLOSED: &str = "Projects and top-level groups are closed to each other.";
 const OPEN: &str = "Projects and top-level groups are open to each other.";
 
 pub(crate) async fn run(api: &Api, command: NetworkCommand) -> Result<()> {
-    let isolated = match command {
+    let (groups, is_opening) = match command {
         NetworkCommand::Status(format) => {
-            return print(&format.show(&api.get::<Value>(PATH).await?, status)?);
+            let (network, isolation) =
+                (api.get::<Value>(PATH).await?, api.get(ISOLATION_PATH).await?);
+            return print(&format.show(&network, |it| describe(&isolation) + &status(it))?);
         }
         NetworkCommand::Encrypt(it) => return encryption::switch(api, true, !it.detach).await,
         NetworkCommand::Decrypt(it) => return encryption::switch(api, false, !it.detach).await,
-        NetworkCommand::Isolate => true,
-        NetworkCommand::Open => false,
+        NetworkCommand::Isolate { groups } => (groups, false),
+        NetworkCommand::Open { groups } => (groups, true),
     };
-    let wanted = serde_json::to_vec(&Isolation { isolated })?;
-    api.client.read::<Isolation>(Method::PUT, ISOLATION_PATH, wanted).await?;
-    if !isolated {
-        return print(&format!("{OPEN}\n"));
+    let wanted = if groups.is_empty() {
+        Isolation { isolated: !is_opening, open_groups: Vec::new() }
+    } else {
+        edited(api.get(ISOLATION_PATH).await?, &groups, is_opening)?
+    };
+    api.client.read::<Isolation>(Method::PUT, ISOLATION_PATH, serde_json::to_vec(&wanted)?).await?;
+    if !is_opening {
+        texts(&api.get::<Value>(PATH).await?["problems"]).for_each(warn);
+        note("Open connections stay, and `ekiden network open` takes this back.");
     }
-    texts(&api.get::<Value>(PATH).await?["problems"]).for_each(warn);
-    print(&format!("{CLOSED} Open connections stay, and `ekiden network open` takes this back.\n"))
+    print(&describe(&wanted))
+}
+
+fn edited(present: Isolation, groups: &[PathId], is_opening: bool) -> Result<Isolation> {
+    ensure!(
+        present.isolated,
+        "all groups are open; run `ekiden network isolate` without a group, and then open those that need each other"
+    );
+    let mut open = BTreeSet::from_iter(present.open_groups);
+    for group in groups.iter().map(ToString::to_string) {
+        if is_opening {
+            open.insert(group);
+        } else {
+            ensure!(
+                open.remove(&group),
+                "{group} is not among the open groups, which `ekiden network status` lists"
+            );
+        }
+    }
+    Ok(Isolation { isolated: true, open_groups: Vec::from_iter(open) })
+}
+
+fn describe(Isolation { isolated, open_groups }: &Isolation) -> String {
+    match (isolated, &open_groups[..]) {
+        (false, _) => format!("{OPEN}\n"),
+        (true, []) => format!("{CLOSED}\n"),
+        (true, open) => inert_lines(&format!(
+            "{CLOSED} Only these groups are open to each other: {}.\n",
+            open.join(", ")
+        )),
+    }
 }
 
 fn texts(list: &Value) -> impl Iterator<Item = &str> {
@@ -49,8 +85,7 @@ fn status(network: &Value) -> String {
     for app in network["apps"].as_array().into_iter().flatten() {
         texts(&app["zones"]).for_each(|it| zones.entry(it).or_default().extend(app["id"].as_str()));
     }
-    let mut text = format!("{}\n", if network["isolated"] == true { CLOSED } else { OPEN });
-    text += &encryption::describe(
+    let mut text = encryption::describe(
         &serde_json::from_value(network["encryption"].clone()).unwrap_or_default(),
     );
     let is_told =
@@ -62,15 +97,6 @@ fn status(network: &Value) -> String {
         text = text + "\n" + &styled(["NETWORK", "APPS"], rows);
     }
     text
-}
-
-/// Docker would close a project to all others, so its user has to hear if the cluster does not.
-pub(super) async fn mention_if_open(api: &Api, group: &PathId) {
-    if api.get::<Isolation>(ISOLATION_PATH).await.is_ok_and(|it| !it.isolated) {
-        note(&format!(
-            "{group} is open to the cluster's other projects; an operator closes them to each other with `ekiden network isolate`."
-        ));
-    }
 }
 
 /// The refused connections from and to an app.

@@ -1,6 +1,7 @@
 //! Flags of `ekiden network`.
 
 use clap::{Args, Subcommand};
+use model::PathId;
 
 use super::Format;
 
@@ -9,9 +10,17 @@ pub enum NetworkCommand {
     /// Shows whether projects are isolated, whether the network is encrypted, and which apps are in each network.
     Status(Format),
     /// Closes projects and top-level groups to each other, except on the networks that they share.
-    Isolate,
-    /// Opens them to each other again. The networks within a project stay closed.
-    Open,
+    Isolate {
+        /// Takes only these off the list of open groups.
+        #[arg(value_parser = PathId::parse)]
+        groups: Vec<PathId>,
+    },
+    /// Opens them to each other. The networks within a project stay closed.
+    Open {
+        /// Adds only these to the list of groups that are open to each other.
+        #[arg(value_parser = PathId::parse)]
+        groups: Vec<PathId>,
+    },
     /// Carries the network between machines over WireGuard. Open connections stay.
     Encrypt(Switching),
     /// Carries it over VXLAN again, in plain text.

@@ -43,7 +43,7 @@ pub enum Command {
     /// A client sets an app's protection, or for the root group the default. Answered by `Reply::Done` or `Reply::Refused`.
     SetProtection { request: RequestId, app: AppId, protection: Protection },
     /// An operator closes projects and top-level groups to each other, or opens them. Answered by `Reply::Done`.
-    Isolate { request: RequestId, is_isolated: bool },
+    Isolate { request: RequestId, isolation: overlay::settings::Isolation },
     /// Begins to carry the cluster's network over WireGuard, or over VXLAN again.
     Encrypt { request: RequestId, is_encrypted: bool },
     /// A client lets go of the machine that the services within `id` are tied to, perhaps for `host`. Answered by `Reply::Done`

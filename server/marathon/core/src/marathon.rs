@@ -183,7 +183,7 @@ impl Marathon {
                     Ok(core.with_volumes(|it| it.protect(&app, protection))?)
                 });
             }
-            Command::Isolate { request, is_isolated } => self.isolate(request, is_isolated),
+            Command::Isolate { request, isolation } => self.isolate(request, isolation),
             Command::Encrypt { request, is_encrypted } => self.encrypt(request, is_encrypted),
             Command::BindToMachine { request, id, agent, path } => {
                 self.confirm(request, |core| core.bind_to_machine(&id, &agent, path));

@@ -17,5 +17,5 @@ pub mod survey;
 pub use apps::Apps;
 pub use effect::Effect;
 pub use network::Network;
-pub use records::{PREFIX, Records, encryption, isolation, without_machines};
+pub use records::{PREFIX, Records, encryption, is_encrypted, isolation, without_machines};
 pub use snapshot::{Encryption, Refused, Snapshot};

@@ -10,6 +10,7 @@
 mod agents;
 mod encryption;
 mod refusals;
+mod settings;
 mod withdrawals;
 mod zones;
 
@@ -20,6 +21,7 @@ use std::time::Duration;
 use model::{AgentId, AppId, InstanceId, Instant, RecordWrite, Timestamp};
 use overlay::feed::Feed;
 use overlay::pool::Pool;
+use overlay::settings::Revisions;
 use overlay::{Endpoint, Entry, Ranges, Service};
 use runtime::{Deadlines, Now, Seeded};
 
@@ -50,6 +52,7 @@ pub struct Network {
     timers: Deadlines<Timer>,
     effects: Vec<Effect>,
     snapshot: Snapshot,
+    revisions: Revisions,
     /// Whether messages can reach the agents.
     is_connected: bool,
     /// Whether an app has ever been on the network. Its ranges are stored from then on.
@@ -81,6 +84,7 @@ impl Network {
             timers: Deadlines::default(),
             effects: Vec::new(),
             snapshot: Snapshot::default(),
+            revisions: Revisions::default(),
             is_connected: false,
             is_founded: false,
             feed: Feed::default(),
@@ -104,9 +108,18 @@ impl Network {
 
     /// Goes on from the records of the last leader.
     pub fn restore(&mut self, records: Records, apps: &dyn Apps) {
-        let Records { ranges, subnets, addresses, mut keys, sockets, is_isolated, encryption } =
-            records;
-        (self.snapshot.is_isolated, self.snapshot.encryption) = (is_isolated, encryption);
+        let Records {
+            ranges,
+            subnets,
+            addresses,
+            mut keys,
+            sockets,
+            isolation,
+            encryption,
+            revisions,
+        } = records;
+        (self.snapshot.isolation, self.snapshot.encryption) = (isolation, encryption);
+        self.revisions = revisions;
         if ranges.is_none() && !apps.ids().iter().any(|it| apps.is_attached(it)) {
             return;
         }
@@ -169,8 +182,7 @@ impl Network {
         self.subnets.resize(ranges.subnet_count());
         self.addresses.resize(ranges.address_count());
         self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
-        self.feed.set(Entry::Isolation(self.snapshot.is_isolated));
-        self.feed.set(Entry::Stage(self.snapshot.encryption.stage));
+        self.publish_settings();
         self.republish_peers();
         self.stale.extend(apps.ids());
         self.update_map(apps);

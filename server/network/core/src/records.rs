@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use model::stored::{self, Mark, from_record};
+use model::stored::{self, from_record};
 use model::{AgentId, RecordWrite};
 use overlay::encryption::{PublicKey, Stage};
 use overlay::pool::Pool;
+use overlay::settings::{Isolation, Revisions};
 use overlay::{Ranges, Service};
 use serde::{Deserialize, Serialize};
 
@@ -29,8 +30,9 @@ pub(crate) struct Socket {
 #[derive(Debug)]
 pub(crate) enum Path {
     Ranges,
-    /// Exists while projects and top-level groups are closed to each other.
+    /// Without it, all projects and top-level groups are closed to each other.
     Isolation,
+    Revisions,
     /// Exists unless the network is plain, and is to stay so.
     Encryption,
     Key(AgentId),
@@ -49,6 +51,7 @@ impl Path {
             Some(("subnets", slot)) => slot.parse().ok().map(Self::Subnet),
             Some(("addresses", slot)) => slot.parse().ok().map(Self::Address),
             None if rest == "isolation" => Some(Self::Isolation),
+            None if rest == "revisions" => Some(Self::Revisions),
             _ => (rest == "ranges").then_some(Self::Ranges),
         }
     }
@@ -58,6 +61,7 @@ impl Path {
         let path = match self {
             Self::Ranges => format!("{PREFIX}/ranges"),
             Self::Isolation => format!("{PREFIX}/isolation"),
+            Self::Revisions => format!("{PREFIX}/revisions"),
             Self::Encryption => format!("{PREFIX}/encryption"),
             Self::Key(agent) => format!("{PREFIX}/keys/{agent}"),
             Self::Socket(agent) => format!("{PREFIX}/sockets/{agent}"),
@@ -68,14 +72,19 @@ impl Path {
     }
 }
 
-/// The write that turns isolation on or off.
-pub fn isolation(is_isolated: bool) -> RecordWrite {
-    Path::Isolation.write(is_isolated.then_some(Mark {}))
+/// The write that closes all groups of a restored cluster to each other.
+pub fn isolation() -> RecordWrite {
+    Path::Isolation.write(Some(Isolation::default()))
 }
 
 /// The write that makes a new cluster's network encrypted from its start.
 pub fn encryption() -> RecordWrite {
     Path::Encryption.write(Some(Encryption { is_wanted: true, stage: Stage::Encrypted }))
+}
+
+/// Whether the value of that record asks for encryption.
+pub fn is_encrypted(value: &[u8]) -> bool {
+    from_record::<Encryption>(value).is_ok_and(|it| it.is_wanted)
 }
 
 /// What becomes of a record when all machines are lost, if it is one of the network and has to change.
@@ -88,7 +97,8 @@ pub fn without_machines(path: &str) -> Option<RecordWrite> {
 #[derive(Debug, Default)]
 pub struct Records {
     pub(crate) ranges: Option<Ranges>,
-    pub(crate) is_isolated: bool,
+    pub(crate) isolation: Isolation,
+    pub(crate) revisions: Revisions,
     pub(crate) encryption: Encryption,
     pub(crate) keys: BTreeMap<AgentId, PublicKey>,
     pub(crate) sockets: BTreeMap<AgentId, SocketAddr>,
@@ -104,7 +114,8 @@ impl Records {
     pub fn add(&mut self, path: &str, value: &[u8]) -> Result<(), stored::Undecodable> {
         match Path::parse(path) {
             Some(Path::Ranges) => self.ranges = Some(from_record(value)?),
-            Some(Path::Isolation) => self.is_isolated = true,
+            Some(Path::Isolation) => self.isolation = from_record(value)?,
+            Some(Path::Revisions) => self.revisions = from_record(value)?,
             Some(Path::Encryption) => self.encryption = from_record(value)?,
             Some(Path::Key(agent)) => drop(self.keys.insert(agent, from_record::<Key>(value)?.key)),
             Some(Path::Socket(agent)) => {

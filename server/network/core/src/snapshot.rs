@@ -8,6 +8,7 @@ use model::{AgentId, AppId, Timestamp};
 use overlay::encryption::Stage;
 use overlay::messages::Condition;
 use overlay::names::{self, Meaning};
+use overlay::settings::Isolation;
 use overlay::{Map, Service};
 use run_spec::RunSpec;
 use serde::{Deserialize, Serialize};
@@ -20,7 +21,7 @@ pub struct Snapshot {
     /// How it is on the agents that follow the map. Kept in memory only.
     pub conditions: OrdMap<AgentId, Condition>,
     /// Whether projects and top-level groups are closed to each other.
-    pub is_isolated: bool,
+    pub isolation: Isolation,
     /// Whether the network is encrypted, or on its way.
     pub encryption: Encryption,
     /// The agents for which the next step of that waits, each with the reason. Kept in memory only.

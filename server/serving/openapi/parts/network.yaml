@@ -135,6 +135,10 @@ components:
       required: [isolated]
       properties:
         isolated: {type: boolean}
+        openGroups:
+          description: The groups whose own apps reach each other all the same. A deployer sees only its own.
+          type: array
+          items: {type: string}
     RefusedConnectionList:
       type: object
       required: [refusals]

@@ -60,11 +60,9 @@ impl World {
     pub(crate) fn vary_isolation(&mut self, node: usize) {
         self.vary_encryption(node);
         if self.check.names.is_some() && !self.nodes[node].disk.is_full && self.random.percent(10) {
-            let (request, is_isolated) = (RequestId(u64::MAX), self.random.percent(70));
-            self.enqueue_for_marathon(
-                node,
-                marathon_core::Command::Isolate { request, is_isolated },
-            );
+            let (request, is_off) = (RequestId(u64::MAX), !self.random.percent(70));
+            let isolation = overlay::settings::Isolation { is_off, ..Default::default() };
+            self.enqueue_for_marathon(node, marathon_core::Command::Isolate { request, isolation });
         }
     }
 
@@ -137,7 +135,7 @@ impl World {
                     machine.kernel
                 ));
             }
-            let is_isolated = published.network.is_isolated;
+            let is_isolated = !published.network.isolation.is_off;
             if machine.kernel.as_ref().is_some_and(|it| it.map.is_isolated() != is_isolated) {
                 return Err(format!(
                     "machine {number} does not know that isolation is {is_isolated}"

@@ -110,6 +110,10 @@ impl Agent {
                     .chain(self.report_network())
                     .collect()
             }
+            Notice::SendSettings => {
+                let settings = self.network.replica.map().settings().clone();
+                Vec::from_iter(self.tell_keeper(&Report::Settings(settings)))
+            }
             Notice::Refused(reason) => self.refuse_waiting(now, &reason),
             Notice::Probe(term, request)
                 if request.host.parse().is_ok_and(|it| self.is_occupied(it)) =>
@@ -189,8 +193,8 @@ impl Agent {
     pub(super) fn report_network(&self) -> Option<Effect> {
         let it = Some(&self.network).filter(|it| !it.is_busy && !it.has_news)?;
         let (position, condition) = (it.replica.position(), it.condition.clone());
-        let progress =
-            Progress { position, condition, knows_zones: true, tunnel: Some(it.tunnel.clone()) };
+        let (tunnel, revisions) = (Some(it.tunnel.clone()), it.replica.map().settings().revisions);
+        let progress = Progress { position, condition, knows_zones: true, tunnel, revisions };
         self.tell_keeper(&Report::Here(self.advertised()?, Some(progress)))
     }
 

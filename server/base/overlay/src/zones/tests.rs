@@ -82,3 +82,21 @@ fn a_member_that_leaves_is_in_no_index_any_more() {
     map.set(Entry::Member(app("/a"), None));
     assert_eq!(map, Map::default());
 }
+
+#[test]
+fn the_open_groups_reach_each_other_as_without_isolation_and_no_other_group() {
+    let with_open = |groups: &[&str]| {
+        let (mut map, mut settings) = (projects().map, crate::settings::Settings::default());
+        settings.isolation.open_groups =
+            BTreeSet::from_iter(groups.iter().map(|it| app(it))).into();
+        map.set(Entry::Settings(settings));
+        map
+    };
+    assert_eq!(table(&with_open(&["/", "/b", "/s", "/s/inner"])), table(&projects().map));
+    let map = with_open(&["/", "/s"]);
+    let connects =
+        |from, to| [map.may_reach(&app(from), &app(to)), map.may_reach(&app(to), &app(from))];
+    assert_eq!(connects("/plain", "/s/web"), [true, true]);
+    assert_eq!(connects("/plain", "/b/web"), [false, false]);
+    assert_eq!(connects("/s/proxy", "/b/db"), [true, true], "they share a zone");
+}

@@ -43,9 +43,9 @@ impl Marathon {
         }
     }
 
-    pub(super) fn isolate(&mut self, request: RequestId, is_isolated: bool) {
+    pub(super) fn isolate(&mut self, request: RequestId, isolation: overlay::settings::Isolation) {
         self.confirm(request, |core| {
-            core.with_network(|network, _| network.isolate(is_isolated));
+            core.with_network(|network, _| network.isolate(isolation));
             Ok(())
         });
     }
@@ -60,6 +60,9 @@ impl Marathon {
             Report::Refusals(all) => self.with_network(|network, _| network.refused(all)),
             Report::Here(socket, progress) => {
                 self.with_network(|network, apps| network.reported(agent, socket, progress, apps));
+            }
+            Report::Settings(settings) => {
+                self.with_network(|network, apps| network.adopt(agent, &settings, apps));
             }
             Report::PortsTried(answer) => self.ports_tried(agent, &answer),
             Report::Probed(term, id, outcome) if term == self.network.term() => {

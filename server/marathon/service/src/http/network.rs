@@ -1,5 +1,7 @@
 //! `/ekiden/v1/network`, and what is below it.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::extract::{Path, Request};
 use axum::http::Method;
@@ -10,6 +12,8 @@ use wire::network::{Encryption, Isolation, Network, Refusals, WantedEncryption};
 use super::error::ApiError;
 use super::{Api, body};
 
+/// As many as there can be apps.
+const MAX_OPEN_GROUPS: usize = 10_000;
 pub(super) const REFUSALS_ROUTE: &str = "/ekiden/v1/network/refusals/{*rest}";
 
 pub(super) async fn state(api: Api, method: Method) -> Result<Json<Network>, ApiError> {
@@ -22,12 +26,30 @@ pub(super) async fn state(api: Api, method: Method) -> Result<Json<Network>, Api
 pub(super) async fn isolation(api: Api, request: Request) -> Result<Json<Isolation>, ApiError> {
     match *request.method() {
         Method::GET | Method::HEAD => {
-            Ok(Json(Isolation { isolated: api.snapshot().await?.network.is_isolated }))
+            let stored = api.snapshot().await?.network.isolation.clone();
+            let shown = stored.open_groups.iter().filter(|it| api.check_id(it).is_ok());
+            let open_groups = shown.map(ToString::to_string).collect();
+            Ok(Json(Isolation { isolated: !stored.is_off, open_groups }))
         }
         Method::PUT => {
             let wanted: Isolation = body::object(request).await?;
-            let is_isolated = wanted.isolated;
-            api.perform(Box::new(move |request| Command::Isolate { request, is_isolated })).await?;
+            if !wanted.isolated && !wanted.open_groups.is_empty() {
+                return Err(ApiError::unprocessable(
+                    "`openGroups` needs `isolated` to be true".to_owned(),
+                ));
+            }
+            if wanted.open_groups.len() > MAX_OPEN_GROUPS {
+                return Err(ApiError::unprocessable(format!(
+                    "at most {MAX_OPEN_GROUPS} groups can be open; open all with `isolated` false"
+                )));
+            }
+            let groups =
+                wanted.open_groups.iter().map(|it| AppId::parse(it)).collect::<Result<_, _>>();
+            let open_groups =
+                Arc::new(groups.map_err(|error| ApiError::unprocessable(error.to_string()))?);
+            let isolation =
+                marathon_core::records::Isolation { is_off: !wanted.isolated, open_groups };
+            api.perform(Box::new(move |request| Command::Isolate { request, isolation })).await?;
             Ok(Json(wanted))
         }
         _ => Err(ApiError::method_not_allowed()),

@@ -162,6 +162,10 @@ impl Network {
         apps: &dyn Apps,
     ) {
         self.peer(agent).heard_at = self.now;
+        if progress.as_ref().is_some_and(|it| it.revisions.is_ahead_of(self.revisions)) {
+            self.peer(agent).is_waiting = false;
+            return self.tell(agent, Notice::SendSettings);
+        }
         let needs_subnet = progress.is_some() && self.feed.map().subnet_of(agent).is_none();
         if needs_subnet {
             // The agent may have its task before the map has the endpoint.

@@ -131,7 +131,6 @@ impl Network {
                 "the encryption of the cluster's network goes from {stage:?} to {next:?}"
             );
             self.set_encryption(Encryption { is_wanted, stage: next });
-            self.feed.set(Entry::Stage(next));
             self.effects.push(Effect::Reroute);
             for agent in
                 Vec::from_iter(self.agents.keys().filter(|_| next == Stage::Plain).cloned())
@@ -159,13 +158,5 @@ impl Network {
             Some(_) | None => Some(SILENT),
         };
         affected.chain(invited).filter_map(|id| Some((id.clone(), reason(id)?))).collect()
-    }
-
-    fn set_encryption(&mut self, encryption: Encryption) {
-        if std::mem::replace(&mut self.snapshot.encryption, encryption) != encryption {
-            self.persist(
-                Path::Encryption.write(Some(encryption).filter(|it| *it != Encryption::default())),
-            );
-        }
     }
 }

@@ -49,6 +49,7 @@ impl World {
                 position: replica.position(),
                 condition: condition.clone(),
                 knows_zones: true,
+                revisions: replica.map().settings().revisions,
                 tunnel: Some(Default::default()),
             };
             self.report_from("S0", [192, 0, 2, 7], Some(progress));

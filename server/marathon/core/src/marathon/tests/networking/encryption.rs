@@ -139,3 +139,36 @@ fn the_agent_beside_a_balancer_is_invited_and_that_balancer_must_use_the_network
     world.confirm("S1", Stage::Encrypted, true);
     assert_eq!(world.core.state.network.map.key_of(&"S1".into()), Some(&key('1')));
 }
+
+#[test]
+fn restored_masters_take_over_the_stricter_settings_before_they_answer_an_agent() {
+    let isolate = |world: &mut World, is_off| {
+        let isolation = overlay::settings::Isolation { is_off, ..Default::default() };
+        world.send_request(|request| Command::Isolate { request, isolation });
+    };
+    let mut world = world(1);
+    isolate(&mut world, true);
+    world.attach(attached("/a", 1, json!({})));
+    let (backup, open) = (world.records.clone(), world.core.state.network.map.settings().clone());
+    isolate(&mut world, false);
+    world.encrypt(true);
+    for stage in [Stage::Plain, Stage::Preparing, Stage::Moving] {
+        world.confirm("S0", stage, true);
+    }
+    let kept = world.core.state.network.map.settings().clone();
+    world.records = backup;
+    world.restart();
+    world.advance(MOMENT);
+    assert_eq!(world.stage(), Stage::Plain);
+
+    world.calls.clear();
+    world.report_from("S0", S0, Some(Progress { revisions: kept.revisions, ..no_progress() }));
+    assert_eq!(world.notices(), [Notice::SendSettings]);
+    let revisions = overlay::settings::Revisions { isolation: i64::MAX, encryption: i64::MAX };
+    for settings in [kept, overlay::settings::Settings { revisions, ..open }] {
+        world.send(Command::NetworkReported("S0".into(), Report::Settings(settings)));
+        world.restart();
+        world.advance(MOMENT);
+        assert!(world.stage() == Stage::Encrypted && world.core.state.network.map.is_isolated());
+    }
+}

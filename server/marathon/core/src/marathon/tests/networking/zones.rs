@@ -17,7 +17,8 @@ fn in_zone(name: &str, zone: &str) -> RunSpec {
 
 impl World {
     fn isolate(&mut self, is_isolated: bool) {
-        self.send_request(|request| Command::Isolate { request, is_isolated });
+        let isolation = overlay::settings::Isolation { is_off: !is_isolated, ..Default::default() };
+        self.send_request(|request| Command::Isolate { request, isolation });
         self.advance(MOMENT);
     }
 
@@ -50,14 +51,12 @@ fn a_new_name_is_served_without_a_restart_and_an_instance_has_its_lasting_one() 
     world.destroy("/shop/db");
     world.destroy("/shop/web");
     let map = &world.core.state.network.map;
-    assert!(map.names().is_empty() && !map.has_borders());
+    assert!(map.names().is_empty() && map.member(&id("/shop/db")).is_none());
 }
 
 #[test]
-fn isolation_is_stored_even_before_the_first_app_and_can_be_taken_back() {
+fn a_new_cluster_is_isolated_until_an_operator_opens_it() {
     let mut world = world(1);
-    world.isolate(true);
-    world.restart();
     world.deploy(in_zone("/shop/web", "shop_default"));
     world.deploy(attached("/blog/db", 0, json!({})));
     world.advance(MOMENT);
