@@ -28,6 +28,9 @@ pub struct Summary {
     pub path: String,
     /// When the value was last set; `None` if the secret cannot be decrypted.
     pub changed_at: Option<String>,
+    /// Whether the deployers of the groups below its own may use it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shared: bool,
     /// Ids of the apps that use it.
     pub used_by: Vec<String>,
     /// Those of them that are jobs.

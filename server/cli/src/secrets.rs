@@ -15,8 +15,9 @@ use crate::flags::{SecretCommand, SecretFlags};
 pub(crate) async fn run(SecretFlags { command, target }: SecretFlags) -> Result<String> {
     let client = target.target.cluster(Prefer::Settings, target.http_port)?.marathon();
     match command {
-        SecretCommand::Set { path, file, restart, force } => {
-            let url = format!("{PATH}{path}?restart={restart}&force={force}");
+        SecretCommand::Set { path, file, restart, force, shared } => {
+            let shared = shared.map(|it| format!("&shared={it}")).unwrap_or_default();
+            let url = format!("{PATH}{path}?restart={restart}&force={force}{shared}");
             let value = value(file.as_deref())?;
             stored(&client.call(Method::PUT, &url, value).await?, restart)
         }
@@ -72,8 +73,9 @@ fn table(secrets: &[Summary]) -> String {
     let row =
         |path: &str, changed: &str, apps: &str| format!("{path:width$}  {changed:24}  {apps}\n");
     let mut text = row("PATH", "CHANGED", "USED BY");
-    for Summary { path, changed_at, used_by, error, .. } in secrets {
+    for Summary { path, changed_at, used_by, error, shared, .. } in secrets {
         text += &row(path, changed_at.as_deref().unwrap_or("unknown"), &used_by.join(", "));
+        text.extend(shared.then_some("  shared with the deployers of the groups below\n"));
         text.extend(error.iter().map(|error| format!("  error: {error}\n")));
     }
     text

@@ -49,6 +49,41 @@ const CONFINED: &[&str] = &[
     "workdir",
 ];
 
+/// The files of the machine that tell a container the time zone.
+const TIME_ZONE: [&str; 3] = ["/etc/localtime", "/etc/timezone", "/usr/share/zoneinfo"];
+/// The options of the drivers that write logs to the agent's own disk.
+const LOG_OPTIONS: [&str; 7] =
+    ["compress", "labels", "max-buffer-size", "max-file", "max-size", "mode", "tag"];
+/// What Docker gives every container, so that `cap-add` only takes back a `cap-drop`.
+const DEFAULT_CAPABILITIES: [&str; 14] = [
+    "AUDIT_WRITE",
+    "CHOWN",
+    "DAC_OVERRIDE",
+    "FOWNER",
+    "FSETID",
+    "KILL",
+    "MKNOD",
+    "NET_BIND_SERVICE",
+    "NET_RAW",
+    "SETFCAP",
+    "SETGID",
+    "SETPCAP",
+    "SETUID",
+    "SYS_CHROOT",
+];
+
+/// Whether this Docker parameter affects only the container.
+fn is_confined(name: &str, value: &str) -> bool {
+    match name {
+        "cap-add" => DEFAULT_CAPABILITIES.contains(&value.to_uppercase().trim_prefix("CAP_")),
+        "log-driver" => ["json-file", "local", "none"].contains(&value),
+        "log-opt" => value.split_once('=').is_some_and(|(option, _)| LOG_OPTIONS.contains(&option)),
+        "security-opt" => ["no-new-privileges", "no-new-privileges:true", "no-new-privileges=true"]
+            .contains(&value),
+        _ => CONFINED.contains(&name),
+    }
+}
+
 /// The settings of a Docker container that can reach beyond it.
 #[derive(Debug, Clone, Default)]
 pub struct DockerSettings<'a> {
@@ -56,16 +91,18 @@ pub struct DockerSettings<'a> {
     pub is_privileged: bool,
     /// Whether it chooses its seccomp profile or its capabilities, or shares the host's IPC or PID namespace.
     pub is_unconfined: bool,
-    /// The sources of its volumes, except for secret files, borrowed volumes, those of its group and those of the content store.
-    pub volumes: Vec<&'a str>,
+    /// Whether it is on the machine's own network.
+    pub has_host_network: bool,
+    /// The sources of its volumes, each with whether it is writable, except for secret files, borrowed volumes, those of its group and those of the content store.
+    pub volumes: Vec<(&'a str, bool)>,
     /// Where in the sandbox its persistent volumes are.
     pub persistent: Vec<&'a str>,
     /// What is fetched into its sandbox.
     pub uris: Vec<&'a str>,
     /// The names of its networks.
     pub networks: Vec<&'a str>,
-    /// The names of its Docker parameters.
-    pub parameters: Vec<&'a str>,
+    /// The names and values of its Docker parameters.
+    pub parameters: Vec<(&'a str, &'a str)>,
 }
 
 impl<'a> DockerSettings<'a> {
@@ -108,9 +145,13 @@ impl<'a> DockerSettings<'a> {
         Some(Self {
             is_privileged: docker.is_some_and(|it| it.privileged()),
             is_unconfined: container.linux_info.as_ref().is_some_and(|it| is_unconfined(it, group)),
+            has_host_network: match docker {
+                Some(docker) => docker.network() == container_info::docker_info::Network::Host,
+                None => [container].into_iter().chain(group).all(|it| it.network_infos.is_empty()),
+            },
             volumes: volumes
-                .map(source_of)
-                .filter(|it| {
+                .map(|it| (source_of(it), it.mode() == volume::Mode::Rw))
+                .filter(|(it, _)| {
                     ![VOLUME_PREFIX, FILES_PREFIX, COPY_PREFIX]
                         .iter()
                         .any(|own| it.starts_with(own))
@@ -131,7 +172,7 @@ impl<'a> DockerSettings<'a> {
             parameters: docker
                 .into_iter()
                 .flat_map(|it| &it.parameters)
-                .map(|it| it.key.as_str())
+                .map(|it| (it.key.as_str(), it.value.as_str()))
                 .collect(),
         })
     }
@@ -167,7 +208,10 @@ pub fn host_access(docker: Option<&DockerSettings<'_>>) -> Option<String> {
     // Even a volume with a relative path counts as host access. Such a path could name a volume that other apps use, or
     // a symlink that was unpacked from a fetched archive. For the name of a persistent volume, the agent mounts that
     // volume's own folder.
-    if let Some(volume) = docker.volumes.iter().find(|it| !docker.persistent.contains(it)) {
+    let is_harmless = |(source, is_writable): &&(&str, bool)| {
+        docker.persistent.contains(source) || (!is_writable && TIME_ZONE.contains(source))
+    };
+    if let Some((volume, _)) = docker.volumes.iter().find(|it| !is_harmless(it)) {
         return Some(format!("the host volume `{volume}`"));
     }
     let is_download = |uri: &&str| {
@@ -180,8 +224,13 @@ pub fn host_access(docker: Option<&DockerSettings<'_>>) -> Option<String> {
     if docker.networks.iter().any(|name| name.starts_with("container:")) {
         return Some("the network of another container".to_owned());
     }
-    let parameter = docker.parameters.iter().find(|name| !CONFINED.contains(name))?;
-    Some(format!("the Docker parameter `{parameter}`"))
+    if let Some((name, _)) =
+        docker.parameters.iter().find(|(name, value)| !is_confined(name, value))
+    {
+        return Some(format!("the Docker parameter `{name}`"));
+    }
+    (docker.has_host_network || docker.networks.contains(&"host"))
+        .then(|| "the host's network in place of `container/bridge`".to_owned())
 }
 
 #[cfg(test)]
@@ -201,7 +250,7 @@ mod tests {
         let secret = json!({"mode": "RO", "container_path": "key", "source": {"type": "SECRET"}});
         let label = json!({"key": "label", "value": "a=b"});
         let confined = json!({
-            "type": "DOCKER", "docker": {"image": "a", "parameters": [label]},
+            "type": "DOCKER", "docker": {"image": "a", "network": "USER", "parameters": [label]},
             "volumes": [secret], "network_infos": [{"name": "overlay"}],
         });
         assert_eq!(access_of("https://files/a", confined.clone()), None);
@@ -218,12 +267,33 @@ mod tests {
             ),
             ("/volumes/0/source/type", json!("DOCKER_VOLUME"), "volume `key`"),
             ("/network_infos/0/name", json!("container:b"), "another container"),
+            ("/network_infos/0/name", json!("host"), "host's network"),
+            ("/docker/network", json!("HOST"), "host's network"),
         ] {
             let mut container = confined.clone();
             *container.pointer_mut(pointer).unwrap() = value;
             let access = access_of("https://files/a", container).expect(pointer);
             assert!(access.contains(expected), "{access}");
         }
+    }
+
+    #[test]
+    fn the_value_of_a_setting_decides_and_not_its_name() {
+        let passes = |settings: DockerSettings<'_>| host_access(Some(&settings)).is_none();
+        for (name, harmless, other) in [
+            ("log-driver", "json-file", "syslog"),
+            ("log-opt", "max-size=10m", "syslog-address=tcp://a"),
+            ("security-opt", "no-new-privileges:true", "seccomp=unconfined"),
+            ("cap-add", "cap_chown", "SYS_ADMIN"),
+        ] {
+            let with =
+                |value| DockerSettings { parameters: vec![(name, value)], ..Default::default() };
+            assert!(passes(with(harmless)) && !passes(with(other)), "{name}");
+        }
+        let mounting =
+            |volume| passes(DockerSettings { volumes: vec![volume], ..Default::default() });
+        assert!(mounting(("/etc/localtime", false)));
+        assert!(!mounting(("/etc/localtime", true)) && !mounting(("/etc/shadow", false)));
     }
 
     #[test]
@@ -235,7 +305,7 @@ mod tests {
         for (path, is_confined) in [("data", true), ("data/link", false), ("/data", false)] {
             let volume = json!({"mode": "RW", "container_path": "/a", "host_path": path});
             let container = from_value(
-                json!({"type": "DOCKER", "docker": {"image": "a"}, "volumes": [volume]}),
+                json!({"type": "DOCKER", "docker": {"image": "a", "network": "BRIDGE"}, "volumes": [volume]}),
             )
             .unwrap();
             let settings = DockerSettings::of(None, Some(&container), &resources);
@@ -256,7 +326,9 @@ mod tests {
             Some(volume::Source { r#type, sandbox_path: Some(place), ..Default::default() }.into());
         let (r#type, volumes) =
             (container_info::Type::Mesos.into(), vec![Volume { source, ..Volume::default() }]);
-        let plain = ContainerInfo { r#type, mesos, volumes, ..ContainerInfo::default() };
+        let network_infos = vec![Default::default()];
+        let plain =
+            ContainerInfo { r#type, mesos, volumes, network_infos, ..ContainerInfo::default() };
         let linux_info =
             Some(LinuxInfo { share_pid_namespace: Some(true), ..LinuxInfo::default() }.into());
         let sharing = ContainerInfo { linux_info, ..plain.clone() };

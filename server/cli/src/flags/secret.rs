@@ -35,6 +35,9 @@ pub enum SecretCommand {
         /// Restart them even if they are being deployed.
         #[arg(long, requires = "restart")]
         force: bool,
+        /// Let the deployers of the groups below its own use it. That stays so until `--shared=false`.
+        #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+        shared: Option<bool>,
     },
     /// Brings back a value that was replaced or removed in the last 7 days.
     Rollback {

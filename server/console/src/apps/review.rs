@@ -97,7 +97,11 @@ pub(super) fn whole(
 }
 
 fn defaults<'a>(snapshot: &'a Snapshot, settings: &'a Settings) -> Defaults<'a> {
-    Defaults { tree: &snapshot.tree, network: settings.default_network_name.as_deref() }
+    Defaults {
+        tree: &snapshot.tree,
+        network: settings.default_network_name.as_deref(),
+        is_confined: false,
+    }
 }
 
 /// The only partial update of a pod. It is written as for an app, so that one body can scale both kinds.

@@ -31,6 +31,8 @@ pub trait Backend: std::fmt::Debug + Send + Sync {
     fn state(&self) -> BoxFuture<'_, Result<Snapshot>>;
     /// What a new definition of this job gets where it says nothing.
     fn defaults<'a>(&'a self, job: &'a JobId) -> BoxFuture<'a, Result<Defaults>>;
+    /// Adds what is stored with a definition because of who has sent it.
+    fn complete(&self, json: &mut wire::jobs::Definition);
     /// Fails if the job is outside the caller's groups, whether or not it exists.
     fn may_change(&self, job: &JobId) -> Result<()>;
     /// Fails if the request would be refused.
@@ -95,6 +97,9 @@ impl Api {
         self.backend.may_change(id)?;
         let old = self.backend.state().await?.jobs.get(id).cloned();
         let mut json = edit(old.as_deref())?;
+        if old.as_ref().is_none_or(|it| it.definition.json.task != json.task) {
+            self.backend.complete(&mut json);
+        }
         json.paused = json.paused.or(old.as_ref().map(|it| it.definition.is_paused()));
         let earliest = old.as_ref().map_or(0, |it| it.version().as_millis() + 1);
         let version = self.backend.wall().max(Timestamp::from_millis(earliest));

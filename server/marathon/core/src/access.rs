@@ -85,6 +85,10 @@ pub enum Forbidden {
         "the domain {0} belongs to an app outside your groups ({1}), also with another path or as a wildcard; choose another, or ask an operator"
     )]
     ForeignDomain(String, Scope),
+    #[error(
+        "'{0}' uses the secret '{1}' of a group above yours; set a secret in your own group, or ask an operator to run `ekiden secret set {1} --shared`"
+    )]
+    UnsharedSecret(AppId, String),
     #[error("only operators may do this")]
     OperatorsOnly,
 }
@@ -107,6 +111,11 @@ impl Scope {
     #[must_use]
     pub fn with_agent_access(self, may_access_agents: bool) -> Self {
         Self { may_access_agents, ..self }
+    }
+
+    /// Whether the deployer's apps may not reach beyond their containers.
+    pub const fn is_confined(&self) -> bool {
+        !self.may_access_agents
     }
 
     fn contains(&self, id: &PathId) -> bool {
@@ -233,10 +242,12 @@ impl Scope {
             Request::Remove { .. } | Request::Stop { .. } | Request::MarkSucceeded { .. } => None,
         };
         changed.iter().try_for_each(|it| self.check_zones_of_job(state, it))?;
+        changed
+            .iter()
+            .try_for_each(|it| self.check_secrets(state, it.spec(), self.predecessor(state, it)))?;
         changed.iter().try_for_each(|it| self.check_network_of(state, it.spec()))?;
         changed.iter().try_for_each(|it| self.check_mounts(state, it.spec()))?;
-        match changed.filter(|_| !self.may_access_agents).and_then(|it| host::access_of(it.spec()))
-        {
+        match changed.filter(|_| !self.may_access_agents).and_then(|it| it.spec().host_access()) {
             Some(access) => Err(Forbidden::JobHostAccess(request.job().clone(), access).into()),
             None => Ok(()),
         }
@@ -247,16 +258,33 @@ impl Scope {
         // access by changing the app's command, image or variables.
         if !self.may_access_agents
             && state.tree.get(spec.id()).is_none_or(|current| spec.is_upgrade_from(&current.spec))
-            && let Some(access) = host::access_of(spec)
+            && let Some(access) = spec.host_access()
         {
             return Err(Forbidden::HostAccess(spec.id().clone(), access).into());
         }
         if state.tree.get(spec.id()).is_none_or(|current| spec.is_upgrade_from(&current.spec)) {
             self.check_mounts(state, spec)?;
         }
+        self.check_secrets(state, spec, state.spec_of(spec.id()))?;
         self.check_published_ports(state, spec)?;
         self.check_zones(state, spec)?;
         self.check_vips(state, spec)
+    }
+
+    /// A definition keeps the secrets from above that it has, since an operator has given or left them to it.
+    fn check_secrets(
+        &self,
+        state: &Snapshot,
+        spec: &RunSpec,
+        old: Option<&RunSpec>,
+    ) -> Result<(), Refusal> {
+        spec.secret_paths().try_for_each(|path| {
+            let is_kept = || old.is_some_and(|old| old.secret_paths().any(|it| it == path));
+            require(
+                self.contains(path.scope()) || state.is_shared(&path.to_string()) || is_kept(),
+                || Forbidden::UnsharedSecret(spec.id().clone(), path.to_string()),
+            )
+        })
     }
 
     fn check_mounts(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
@@ -270,7 +298,7 @@ impl Scope {
         let users = state.volumes.users_of(owner).into_iter().flat_map(|(_, it)| &it.definition);
         let mut all = owner.app().and_then(|it| state.tree.get(it)).into_iter().chain(users);
         let access = all.find_map(|it| {
-            Some(Forbidden::HostAccess(it.spec.id().clone(), host::access_of(&it.spec)?))
+            Some(Forbidden::HostAccess(it.spec.id().clone(), it.spec.host_access()?))
         });
         access.filter(|_| !self.may_access_agents).map_or(Ok(()), |it| Err(it.into()))
     }
@@ -416,6 +444,9 @@ fn app_of_task(task: &TaskId) -> Option<AppId> {
 }
 
 fn secret_of(key: &DocumentKey) -> Option<SecretPath> {
-    let is_secret = matches!(key.collection, Collection::Secrets | Collection::FormerSecrets);
+    let is_secret = matches!(
+        key.collection,
+        Collection::Secrets | Collection::FormerSecrets | Collection::SharedSecrets
+    );
     SecretPath::parse(&key.name).ok().filter(|_| is_secret)
 }

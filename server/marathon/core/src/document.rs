@@ -34,6 +34,8 @@ pub enum Collection {
     Folders,
     /// The encrypted values that each secret had before, by its path.
     FormerSecrets,
+    /// Marks the secrets that the deployers of the groups below may use, by their paths.
+    SharedSecrets,
 }
 
 /// Identifies a document.

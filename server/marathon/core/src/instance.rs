@@ -299,7 +299,7 @@ impl Counts {
         }
     }
 
-    pub(crate) fn add(&mut self, other: Self) {
+    pub fn add(&mut self, other: Self) {
         self.staged += other.staged;
         self.running += other.running;
         self.healthy += other.healthy;

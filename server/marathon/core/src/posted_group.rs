@@ -37,7 +37,13 @@ pub fn parse_group(
     }
     let (schema, rules) = (Violations::default(), Violations::default());
     let tree = defaults.tree;
-    let mut parser = Parser { tree: tree.clone(), network: defaults.network, schema, rules };
+    let mut parser = Parser {
+        tree: tree.clone(),
+        network: defaults.network,
+        is_confined: defaults.is_confined,
+        schema,
+        rules,
+    };
     parser.check_group(&posted, &id, "");
     let change = match scaling_or_version(&posted, tree.group(&id).map(|group| group.version))? {
         Some(change) => change,
@@ -91,6 +97,7 @@ struct Parser<'a> {
     /// The present tree, with the `enforceRole` of the groups that have been read so far.
     tree: Tree,
     network: Option<&'a str>,
+    is_confined: bool,
     schema: Violations,
     rules: Violations,
 }
@@ -174,7 +181,7 @@ impl Parser<'_> {
     }
 
     fn defaults(&self) -> Defaults<'_> {
-        Defaults { tree: &self.tree, network: self.network }
+        Defaults { tree: &self.tree, network: self.network, is_confined: self.is_confined }
     }
 
     /// Notes the errors of a member.

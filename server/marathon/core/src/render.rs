@@ -13,7 +13,6 @@ mod progress;
 mod project;
 mod queue;
 mod routes;
-mod stats;
 mod status;
 mod task;
 
@@ -28,7 +27,6 @@ pub use project::{project, project_plan};
 pub use queue::{launch_queue, queue_item};
 pub use routes::{app_routes, routes};
 pub use run_spec::render::{add_old_form, app, definition, health_check, pod, with_old_form};
-pub use stats::task_stats;
 pub use status::{Embed, app_with_status, created_app};
 pub(crate) use task::addresses;
 pub use task::{all_tasks, readiness_results, task, tasks_of, tasks_text};

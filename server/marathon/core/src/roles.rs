@@ -7,6 +7,7 @@ use wire::marathon::{Pod, PostedApp};
 
 use crate::deployment::Intent;
 use crate::effect::Refusal;
+use crate::run_spec::default_bridge::{bridge_by_default, bridge_pod_by_default};
 use crate::run_spec::{RunSpec, name_networks, name_pod_networks};
 use crate::tree::Tree;
 
@@ -34,6 +35,8 @@ pub struct Defaults<'a> {
     pub tree: &'a Tree,
     /// As in [`crate::Settings`].
     pub network: Option<&'a str>,
+    /// Whether the caller may not use the host's network.
+    pub is_confined: bool,
 }
 
 impl Defaults<'_> {
@@ -41,6 +44,9 @@ impl Defaults<'_> {
     pub fn fill_in(self, app: &mut PostedApp) {
         app.role = app.role.take().or_else(|| self.role(app.id.as_deref()));
         self.network.iter().for_each(|name| name_networks(app, name));
+        if self.is_confined {
+            bridge_by_default(app);
+        }
         if let Some(present) = self.present(app.id.as_deref()) {
             present.keep_additions(app);
         }
@@ -50,6 +56,9 @@ impl Defaults<'_> {
     pub fn fill_in_pod(self, pod: &mut Pod) {
         pod.role = pod.role.take().or_else(|| self.role(pod.id.as_deref()));
         self.network.iter().for_each(|name| name_pod_networks(pod, name));
+        if self.is_confined {
+            bridge_pod_by_default(pod);
+        }
         if let Some(present) = self.present(pod.id.as_deref()) {
             present.keep_pod_additions(pod);
         }

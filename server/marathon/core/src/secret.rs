@@ -21,7 +21,17 @@ impl From<&SecretPath> for DocumentKey {
     }
 }
 
+/// The document that exists while the secret at `path` is shared.
+pub fn sharing_key(path: &str) -> DocumentKey {
+    DocumentKey { collection: Collection::SharedSecrets, name: path.to_owned() }
+}
+
 impl Snapshot {
+    /// Whether the deployers of the groups below its own may use the secret at `path`.
+    pub fn is_shared(&self, path: &str) -> bool {
+        self.documents.contains_key(&sharing_key(path))
+    }
+
     /// Maps each secret's path to the apps and jobs that use the secret. An app also counts if a running deployment may roll it
     /// back to a definition that uses the secret.
     pub fn secret_users(&self) -> BTreeMap<String, BTreeSet<AppId>> {

@@ -121,8 +121,9 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
         Command::Encrypt { is_encrypted: true, .. } => Note::new("ENCRYPT_NETWORK"),
         Command::Encrypt { is_encrypted: false, .. } => Note::new("DECRYPT_NETWORK"),
-        Command::Isolate { is_isolated: true, .. } => Note::new("ISOLATE_NETWORK"),
-        Command::Isolate { is_isolated: false, .. } => Note::new("OPEN_NETWORK"),
+        Command::Isolate { isolation, .. } if isolation.is_off => Note::new("OPEN_NETWORK"),
+        Command::Isolate { isolation, .. } => Note::new("ISOLATE_NETWORK")
+            .with_subjects(isolation.open_groups.iter().map(|it| format!("open={it}"))),
         Command::BindToMachine { id, .. } => Note::new("UPDATE_GROUP").with_subject(id),
         Command::ReleaseMachine { id, .. } => Note::new("RELEASE_MACHINE").with_subject(id),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
@@ -143,6 +144,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
                 | Collection::Domains
                 | Collection::Folders
                 | Collection::FormerSecrets
+                | Collection::SharedSecrets
                 | Collection::Projects => Note::default(),
             }
         }

@@ -47,6 +47,7 @@ mod secrets;
 mod strategies;
 mod streams;
 mod subscriptions;
+mod task_stats;
 mod tasks;
 mod versions;
 mod volumes;
@@ -146,7 +147,11 @@ impl Api {
 
     fn defaults<'a>(&'a self, snapshot: &'a Snapshot) -> Defaults<'a> {
         let network = self.backend.config().core.default_network_name.as_deref();
-        Defaults { tree: &snapshot.tree, network }
+        Defaults { tree: &snapshot.tree, network, is_confined: self.is_confined() }
+    }
+
+    fn is_confined(&self) -> bool {
+        self.scope.as_ref().is_some_and(Scope::is_confined)
     }
 
     /// The key that encrypts secrets and private keys.

@@ -39,6 +39,10 @@ paths:
         given.
       parameters:
         - {name: restart, in: query, schema: {type: boolean, default: false}, description: Restarts the apps that use the secret.}
+        - name: shared
+          in: query
+          schema: {type: boolean}
+          description: Whether the deployers of the groups below its own may use it. Without the parameter, that stays as it is.
         - {$ref: "#/components/parameters/force"}
       requestBody:
         required: true
@@ -83,6 +87,7 @@ components:
         path: {type: string}
         changed_at:
           {type: [string, "null"], description: "When the value was last set, in RFC 3339, or null if it cannot be decrypted."}
+        shared: {type: boolean, description: Present if the deployers of the groups below its own may use it.}
         used_by: {type: array, items: {type: string}, description: The ids of the apps and jobs that use the secret.}
         jobs: {type: array, items: {type: string}, description: Those of these ids that are jobs.}
         error: {type: [string, "null"], description: Why tasks cannot use the secret.}

@@ -14,8 +14,8 @@ pub fn limits(lang: Lang, groups: &str, is_trusted: bool) -> String {
     }
     say!(
         lang,
-        "You can define Docker applications in {groups}. Commands without an image, privileged containers, and host or external volumes need an operator.",
-        "你可以在 {groups} 中定义 Docker 应用。不使用镜像的命令、特权容器、主机目录挂载和外部卷须由运维人员定义。"
+        "You can define Docker applications in {groups}. Commands without an image, privileged containers, the host's network, and host or external volumes need an operator.",
+        "你可以在 {groups} 中定义 Docker 应用。不使用镜像的命令、特权容器、主机网络、主机目录挂载和外部卷须由运维人员定义。"
     )
 }
 

@@ -77,7 +77,7 @@ impl Core {
             return GroupChange::Amend(Box::new(amendment.unwrap()));
         }
         let Posted { group, jobs, secrets, source, .. } = json(body);
-        let defaults = roles::Defaults { tree: &state.tree, network: None };
+        let defaults = roles::Defaults { tree: &state.tree, network: None, is_confined: false };
         let group = parse_group(serde_json::from_value(group).unwrap(), &shop(), defaults);
         let Ok((_, GroupChange::Update(group))) = group else { panic!("{group:?}") };
         let job = |it: &Value| {

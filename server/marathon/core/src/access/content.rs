@@ -5,7 +5,7 @@
 use content_core::Change;
 use model::{AppId, VolumePath};
 
-use super::{Forbidden, Scope, host, require};
+use super::{Forbidden, Scope, require};
 use crate::effect::Refusal;
 use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
@@ -70,8 +70,10 @@ impl Scope {
         if let Some(path) = volume {
             return self.check_data_of(state, &path.into());
         }
-        let access =
-            state.present_spec(app).filter(|_| !self.may_access_agents).and_then(host::access_of);
+        let access = state
+            .present_spec(app)
+            .filter(|_| !self.may_access_agents)
+            .and_then(RunSpec::host_access);
         access.map_or(Ok(()), |it| Err(Forbidden::HostAccess(app.clone(), it).into()))
     }
 }

@@ -25,11 +25,20 @@ impl Scope {
         state: &Snapshot,
         job: &Definition,
     ) -> Result<(), Refusal> {
+        self.check_claims(state, job.spec(), self.predecessor(state, job))
+    }
+
+    /// The definition whose rights a job takes over.
+    pub(super) fn predecessor<'a>(
+        &self,
+        state: &'a Snapshot,
+        job: &Definition,
+    ) -> Option<&'a RunSpec> {
         let tag = job.id().name().and_then(|it| it.rsplit_once("-run-")).map(|(_, tag)| tag);
         let has_tag = tag.is_some_and(|it| it.len() == 8 && u32::from_str_radix(it, 16).is_ok());
         let origin = job.json.one_off.as_deref().and_then(|it| PathId::parse(it).ok());
         let origin = origin.filter(|it| has_tag && self.contains(it));
-        self.check_claims(state, job.spec(), state.spec_of(origin.as_ref().unwrap_or(job.id())))
+        state.spec_of(origin.as_ref().unwrap_or(job.id()))
     }
 
     fn check_claims(

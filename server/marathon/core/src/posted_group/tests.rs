@@ -22,7 +22,7 @@ fn parse(body: &Value) -> Result<(PathId, GroupChange), InvalidDefinition> {
     parse_group(
         read(body.to_string().as_bytes())?,
         &id("/shop"),
-        crate::roles::Defaults { tree: &tree, network: Some("blue") },
+        crate::roles::Defaults { tree: &tree, network: Some("blue"), is_confined: false },
     )
 }
 

@@ -23,7 +23,7 @@ impl Api {
         let mut shown = render::app_with_status(snapshot, app, embed);
         if embed.task_stats {
             let now = snapshot.wall(self.backend.now());
-            shown.task_stats = Some(render::task_stats(snapshot, app, now));
+            shown.task_stats = Some(super::task_stats::task_stats(snapshot, app, now));
         }
         self.format_app(shown)
     }

@@ -111,8 +111,9 @@ async fn update_all(api: &Api, request: Request, existing: Existing) -> Result<R
     }
     for _ in 0..MAX_ATTEMPTS {
         let snapshot = api.snapshot().await?;
-        let change =
-            |(id, desired): &(AppId, DesiredApp)| desired.change(&snapshot, id, partial, existing);
+        let change = |(id, desired): &(AppId, DesiredApp)| {
+            desired.change((api, &snapshot), id, partial, existing)
+        };
         let changes = all.iter().map(change).collect::<Result<_, _>>()?;
         match api.change(changes, force, caller.clone()).await? {
             Outcome::Deploying(deploying) => return Ok(deployment_result(&deploying)),

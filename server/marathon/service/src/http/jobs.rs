@@ -39,6 +39,12 @@ impl Backend for Api {
         })
     }
 
+    fn complete(&self, json: &mut wire::jobs::Definition) {
+        if self.is_confined() {
+            marathon_core::run_spec::default_bridge::bridge_task_by_default(&mut json.task);
+        }
+    }
+
     fn may_change(&self, job: &JobId) -> Result<(), Error> {
         self.check_id(job).map_err(refused)
     }

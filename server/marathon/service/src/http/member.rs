@@ -11,7 +11,6 @@ use axum::response::{IntoResponse as _, Response};
 use marathon_core::Snapshot;
 use marathon_core::command::{AppChange, Caller};
 use marathon_core::render::Embed;
-use marathon_core::roles::Defaults;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, invalid_id};
 use marathon_core::tree::within;
 use model::{AppId, PathId};
@@ -195,7 +194,7 @@ impl DesiredApp {
     /// Converts this request into a change to the current state.
     pub(super) fn change(
         &self,
-        snapshot: &Snapshot,
+        (api, snapshot): (&Api, &Snapshot),
         id: &AppId,
         partial: bool,
         existing: Existing,
@@ -223,7 +222,7 @@ impl DesiredApp {
             }),
             Some(_) | None => {
                 let mut named = PostedApp { id: Some(id.to_string()), ..update };
-                Defaults { tree: &snapshot.tree, network: None }.fill_in(&mut named);
+                api.defaults(snapshot).fill_in(&mut named);
                 Ok(AppChange::Put { spec: Box::new(RunSpec::parse(named)?), based_on: None })
             }
         }
@@ -248,7 +247,7 @@ async fn update(
     for _ in 0..MAX_ATTEMPTS {
         let snapshot = api.snapshot().await?;
         let is_new = !snapshot.apps.contains_key(&id);
-        let change = desired.change(&snapshot, &id, partial, existing)?;
+        let change = desired.change((api, &snapshot), &id, partial, existing)?;
         if let AppChange::Put { spec, .. } = &change
             && (force || !snapshot.locks.contains_key(&id))
         {

@@ -194,6 +194,7 @@ fn read_jobs(
             return Err(in_list(InvalidDefinition::rule("/id", error)).into());
         }
         json.id = id.to_string();
+        jobs_service::Backend::complete(api, &mut json);
         json.paused = json.paused.or(state.jobs.jobs.get(&id).map(|it| it.definition.is_paused()));
         let network = api.backend.config().core.default_network_name.clone();
         let defaults = Defaults { role: state.tree.default_role(&id), network };

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use marathon_core::command::{AppChange, PutDocument};
 use marathon_core::document::{Collection, DocumentKey, Expected};
 use marathon_core::effect::Refusal;
-use marathon_core::secret::SecretPath;
+use marathon_core::secret::{SecretPath, sharing_key};
 use marathon_core::{Command, Snapshot};
 use model::{AppId, Timestamp};
 use percent_encoding::percent_decode_str;
@@ -76,8 +76,18 @@ async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response,
     let state = api.snapshot().await?;
     let restarts = if restart { restarts(&state, path, force)? } else { Vec::new() };
     let sealed = StoredSecret::close(api.seal()?, path, &value, api.backend.wall());
+    // A value that is not to be shared is never stored under the mark of an earlier one.
+    let (was_shared, key) = (state.is_shared(&path.to_string()), sharing_key(&path.to_string()));
+    let is_kept = was_shared && state.documents.contains_key(&DocumentKey::from(path));
+    let is_shared = query.bool("shared", is_kept)?;
     keep_present(api, path, Some(&value)).await?;
+    if was_shared && !is_shared {
+        write(api, key.clone(), None).await?;
+    }
     write(api, path.into(), Some(sealed)).await?;
+    if is_shared && !was_shared {
+        write(api, key, Some(Bytes::from_static(b"true"))).await?;
+    }
     let mut response = Json(describe(api, path).await?).into_response();
     if !restarts.is_empty() {
         let outcome = api.change(restarts, force, caller).await;
@@ -115,6 +125,9 @@ async fn remove(api: &Api, path: &SecretPath, is_forever: bool) -> Result<(), Ap
         keep_present(api, path, None).await?;
     }
     write(api, path.into(), None).await?;
+    if state.is_shared(&former.name) {
+        write(api, sharing_key(&former.name), None).await?;
+    }
     if is_forever { write(api, former, None).await } else { Ok(()) }
 }
 
@@ -180,6 +193,7 @@ fn summary(
     let error = "it was encrypted with a cluster secret that this master does not have; restore that file, or set the value again";
     Summary {
         path: path.to_owned(),
+        shared: state.is_shared(path),
         error: stored.is_none().then(|| error.to_owned()),
         changed_at: stored.map(|it| Timestamp::from_millis(it.changed_ms).to_rfc3339_millis()),
         jobs: users

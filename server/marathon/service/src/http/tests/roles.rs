@@ -197,3 +197,28 @@ fn a_deployer_gets_the_messages_of_its_own_executors_only() {
         assert_eq!(scope.shows_event(&message), is_shown, "{group}");
     }
 }
+
+#[tokio::test]
+async fn a_deployers_app_gets_the_bridge_and_only_the_secrets_that_are_shared() {
+    let operator = routes().await;
+    let dana = with_role(&operator, deployer("/team"));
+    let created = expect(&dana, "POST /v2/apps", app("/team/web"), 201).await;
+    assert!(created.contains("container/bridge"), "{created}");
+    let (mut on_host, mut reader) = (app("/team/host"), app("/team/reader"));
+    on_host["networks"] = json!([{"mode": "host"}]);
+    assert!(expect(&dana, "POST /v2/apps", on_host, 403).await.contains("host's network"));
+
+    reader["secrets"] = json!({"db": {"source": "/db"}});
+    reader["env"] = json!({"DB": {"secret": "db"}});
+    expect(&operator, "PUT /ekiden/v1/secrets/db", json!("a"), 200).await;
+    assert!(expect(&dana, "POST /v2/apps", reader.clone(), 403).await.contains("--shared"));
+    expect(&dana, "PUT /ekiden/v1/secrets/db?shared=true", json!("a"), 403).await;
+    expect(&operator, "PUT /ekiden/v1/secrets/db?shared=true", json!("a"), 200).await;
+    expect(&operator, "PUT /ekiden/v1/secrets/db", json!("b"), 200).await;
+    expect(&dana, "POST /v2/apps", reader.clone(), 201).await;
+
+    expect(&operator, "PUT /ekiden/v1/secrets/db?shared=false", json!("c"), 200).await;
+    expect(&dana, "PUT /v2/apps/team/reader?force=true", json!({"mem": 99}), 200).await;
+    reader["id"] = json!("/team/second");
+    expect(&dana, "POST /v2/apps", reader, 403).await;
+}

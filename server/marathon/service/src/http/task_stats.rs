@@ -1,13 +1,12 @@
 //! Statistics over the tasks of an app (`taskStats`).
 
+use marathon_core::instance::{Counts, Instance};
+use marathon_core::snapshot::{App, Snapshot};
 use model::Timestamp;
 use wire::marathon::{LifeTime, Stats, TaskCounts, TaskStats, TaskStatsByVersion};
 
-use crate::instance::{Counts, Instance};
-use crate::snapshot::{App, Snapshot};
-
 /// The statistics over the tasks of `app` as of `now`.
-pub fn task_stats(snapshot: &Snapshot, app: &App, now: Timestamp) -> TaskStatsByVersion {
+pub(super) fn task_stats(snapshot: &Snapshot, app: &App, now: Timestamp) -> TaskStatsByVersion {
     let info = app.definition.info;
     let instances = snapshot.instances_of(app.definition.spec.id()).map(|instance| &**instance);
     let tasks: Vec<&Instance> =
