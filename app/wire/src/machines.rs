@@ -196,6 +196,9 @@ pub struct Terms {
     pub now_ms: i64,
     /// The masters that are up.
     pub masters: MasterList,
+    /// Whether the cluster's network is encrypted, or on its way.
+    #[serde(default)]
+    pub is_encrypted: bool,
     /// What all machines must have in common.
     pub settings: SharedSettings,
 }

@@ -76,6 +76,24 @@ pub(super) async fn engine(machine: &Machine, plan: &mut Plan) -> Result<()> {
     Ok(())
 }
 
+/// Checks that a new agent can take part in an encrypted network. `otherwise` is the way to do without.
+pub(super) async fn encryption(plan: &Plan, otherwise: &str) -> Result<()> {
+    let runs_containers = !plan.further.contains_key(&file_of(Service::Agent, "containerizers"));
+    // An agent on loopback has no tunnel.
+    if !plan.services.contains_key(&Service::Agent)
+        || !runs_containers
+        || plan.address.is_loopback()
+    {
+        return Ok(());
+    }
+    let caveat = agent_service::try_wireguard().await;
+    let caveat = caveat.map_err(|error| {
+        anyhow!("this machine cannot encrypt the cluster's network: {error:#}, {otherwise}")
+    })?;
+    caveat.iter().for_each(|it| tell(format_args!("warning: {it}")));
+    Ok(())
+}
+
 /// Checks that the new services' ports are free. Returns those that the cluster must reach, open.
 pub(super) fn own_ports(machine: &Machine, plan: &Plan) -> Result<Vec<TcpListener>> {
     let everywhere: IpAddr = if plan.address.is_ipv4() {

@@ -46,12 +46,22 @@ pub(super) struct Founded {
 /// How the cluster's network begins.
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(crate) struct NetworkFlags {
-    /// Closes projects and top-level groups to each other, as `ekiden network isolate` does.
+    /// Closes the groups that are open in the backup of --from. A new cluster has none.
     #[arg(long)]
     pub(super) isolate: bool,
-    /// Carries the network between machines over WireGuard, as `ekiden network encrypt` does.
+    /// Carries the network between machines over WireGuard. That is the default, except with --from.
     #[arg(long)]
     pub(super) encrypt: bool,
+    /// Carries it in plain text.
+    #[arg(long, alias = "no_encrypt", conflicts_with_all = ["encrypt", "from"])]
+    pub(super) no_encrypt: bool,
+}
+
+impl NetworkFlags {
+    /// A restored cluster goes on as it was, since its agents may still run.
+    pub(super) const fn encrypts(self, is_restored: bool) -> bool {
+        self.encrypt || !(self.no_encrypt || is_restored)
+    }
 }
 
 pub(super) async fn found(
@@ -79,7 +89,7 @@ pub(super) async fn found(
     let node = node.with_context(|| {
         format!("cannot write to {}; make room on its disk", flags.work_dir.display())
     })??;
-    let accounts = Accounts::new(node.session(), Arc::clone(&secret));
+    let accounts = Accounts::new(node.session(), Arc::clone(&secret), Default::default());
     let registrar = Registrar { accounts, election: Election::Mesos };
     let offsite = Offsite::new(&node, Some(Arc::clone(&secret)), &flags.work_dir);
     let machines = Machines::new(
@@ -88,12 +98,12 @@ pub(super) async fn found(
     );
     let written = async {
         if network.isolate {
-            let record = marathon_core::records::isolation(true);
+            let record = marathon_core::records::isolation();
             Box::pin(preset(&node, record)).await.context("cannot store --isolate")?;
         }
-        if network.encrypt {
+        if network.encrypts(origin.is_some()) {
             let record = marathon_core::records::encryption();
-            Box::pin(preset(&node, record)).await.context("cannot store --encrypt")?;
+            Box::pin(preset(&node, record)).await.context("cannot store the encryption")?;
         }
         let key = Box::pin(as_leader(|| offsite.fetch_key())).await?.recovery_key.0;
         let founded =

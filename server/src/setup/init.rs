@@ -52,6 +52,11 @@ pub(super) async fn run(
                 !network.encrypt,
                 "this machine has a cluster already; leave out --encrypt, and run `ekiden network encrypt`"
             );
+            if network.no_encrypt {
+                super::tell(
+                    "warning: --no-encrypt counts only when a cluster is founded; `ekiden network decrypt` changes this one",
+                );
+            }
             return Box::pin(again(machine, &journal, &wanted, wishes)).await;
         }
         // An earlier attempt was interrupted before it showed the password.
@@ -65,6 +70,9 @@ pub(super) async fn run(
     checks::machine(machine, &plan, is_member)?;
     checks::own_ports(machine, &plan)?;
     checks::engine(machine, &mut plan).await?;
+    if network.encrypts(origin.from.is_some()) {
+        checks::encryption(&plan, "or give --no-encrypt").await?;
+    }
     let origin = origin.fetch().await?;
     if is_member {
         check_own_backup(machine, origin.as_ref())?;

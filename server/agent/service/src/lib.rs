@@ -60,7 +60,7 @@ pub use self::copying::{Offsite, SnapshotConfig};
 pub use self::engine::release_subpaths;
 pub use self::java_library::JavaLibrary;
 pub use self::machine::simulate_reboot;
-pub use self::network::remove_network;
+pub use self::network::{remove_network, try_wireguard};
 pub use self::output_bounds::OutputBounds;
 pub use self::reconfiguration::{Policy, UnknownPolicy};
 pub use self::work_dir::admitted_ip;

@@ -12,6 +12,8 @@ mod tunnels;
 mod wireguard;
 mod wiring;
 
+pub use self::wireguard::try_wireguard;
+
 use std::sync::Arc;
 
 use agent_core::Command;

@@ -21,6 +21,26 @@ const KEY_FILE: &str = "meta/wireguard.key";
 /// How long a set-up waits for new handshakes. Launches wait for it, and the next review sees the later ones.
 const HANDSHAKE_TIME: Duration = Duration::from_millis(500);
 const POLL: Duration = Duration::from_millis(50);
+const NO_MODULE: &str =
+    "the kernel has no WireGuard; load its module `wireguard`, or install the package wireguard-go";
+const IN_USER_SPACE: &str =
+    "the kernel has no WireGuard, so the network uses wireguard-go, which is many times slower";
+
+/// Tries what an agent on this machine would need, and leaves nothing behind. Returns a warning if that is slow.
+///
+/// # Errors
+/// With the cure, if something is missing.
+pub async fn try_wireguard() -> Result<Option<&'static str>> {
+    WG.find()?;
+    std::net::UdpSocket::bind((std::net::Ipv4Addr::UNSPECIFIED, PORT)).map_err(|_| {
+        anyhow!("another program has UDP port {PORT}; stop it (`ss -lunp` names it)")
+    })?;
+    let device = format!("ektry{}", std::process::id());
+    if IP.run(&format!("link add {device} type wireguard")).await.is_ok() {
+        return IP.run(&format!("link delete {device}")).await.map(|_| None);
+    }
+    WIREGUARD_GO.find().map(|_| Some(IN_USER_SPACE)).map_err(|_| anyhow!(NO_MODULE))
+}
 
 /// WireGuard on this machine.
 pub(super) struct WireGuard<'a> {
@@ -106,12 +126,8 @@ impl WireGuard<'_> {
         let Err(error) = IP.run(&format!("link add {} type wireguard", self.device)).await else {
             return Ok(());
         };
-        let program = WIREGUARD_GO.find().map_err(|_| {
-            anyhow!("the kernel has no WireGuard; load its module `wireguard`, or install the package wireguard-go: {error}")
-        })?;
-        warn!(
-            "the kernel has no WireGuard, so the network uses wireguard-go, which is many times slower"
-        );
+        let program = WIREGUARD_GO.find().map_err(|_| anyhow!("{NO_MODULE}: {error}"))?;
+        warn!("{IN_USER_SPACE}");
         let mut command = tokio::process::Command::new(program);
         command.arg(self.device).env_clear().process_group(0);
         let status = command

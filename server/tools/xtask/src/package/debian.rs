@@ -42,8 +42,8 @@ Maintainer: Ekiden maintainers <maintainers@ekiden.invalid>
 Installed-Size: {installed_kibibytes}
 Depends: libc6 (>= {glibc}){gcc}
 Recommends: docker.io | docker-ce, ca-certificates, conntrack, nftables,
- restic (>= 0.14)
-Suggests: haproxy (>= 2.6), wireguard-tools, keepalived
+ restic (>= 0.14), wireguard-tools
+Suggests: haproxy (>= 2.6), keepalived
 Conflicts: mesos, marathon
 Replaces: mesos, marathon
 Section: admin

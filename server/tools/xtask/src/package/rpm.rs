@@ -81,8 +81,8 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= {glibc}{gcc}
 Requires(posttrans,preun,postun): systemd, coreutils, grep, sed
-Recommends: (docker-ce or moby-engine), ca-certificates, conntrack-tools, nftables, restic >= 0.14
-Suggests: haproxy >= 2.6, wireguard-tools, keepalived
+Recommends: (docker-ce or moby-engine), ca-certificates, conntrack-tools, nftables, restic >= 0.14, wireguard-tools
+Suggests: haproxy >= 2.6, keepalived
 Conflicts: mesos, marathon
 
 %description
