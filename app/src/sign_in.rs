@@ -33,14 +33,42 @@ pub fn SignInPage(boot: Boot, name: String) -> impl IntoView {
     }
 }
 
+fn parameter(name: &str) -> String {
+    let search = use_location().search.get_untracked();
+    let found = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == name);
+    found.map(|(_, value)| value).unwrap_or_default()
+}
+
+/// For a browser that a cluster without accounts does not serve by its address.
+fn code_form() -> AnyView {
+    let (words, lang) = (AccountWords::here(), Boot::here().lang);
+    let problem = (parameter("problem") == "wrong").then(|| {
+        let text = say!(lang, "This code is wrong, used or too old.", "此验证码有误、已使用或已过期。");
+        view! { <p class="banner danger" role="alert" data-testid="form-errors"><Icon name="warn"/><span>{text}</span></p> }
+    });
+    view! {
+        <form class="panel" method="post" action="/ui/do/sign-in">
+            <h1>{words.sign_in}</h1>
+            {problem}
+            <input type="hidden" name="next" value=parameter("next")/>
+            <p>{say!(lang, "This cluster has no accounts, so it has to know that you can use a master's machine. Run this there:", "此集群没有账户，因此需要确认你可以使用主节点所在的机器。请在那台机器上运行：")}</p>
+            <div class="curl"><code class="code">"sudo ekiden user code"</code></div>
+            <div class="field">
+                <label for="code">{say!(lang, "One-time code", "一次性验证码")}</label>
+                <input class="in" type="text" id="code" name="code" autocomplete="one-time-code" autocapitalize="off" spellcheck="false" required=true autofocus=true/>
+            </div>
+            <button type="submit" class="btn primary" data-testid="sign-in">{words.sign_in}</button>
+        </form>
+    }
+    .into_any()
+}
+
 #[component]
 fn Credentials(name: String) -> impl IntoView {
+    if parameter("with") == "code" {
+        return code_form();
+    }
     let (words, lang) = (AccountWords::here(), Boot::here().lang);
-    let search = use_location().search.get_untracked();
-    let parameter = |name: &str| {
-        let found = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == name);
-        found.map(|(_, value)| value).unwrap_or_default()
-    };
     let next = parameter("next");
     let problem = match parameter("problem").as_str() {
         "wrong" => Some(words.wrong),

@@ -11,6 +11,7 @@ mod encryption_key;
 mod joining;
 mod marathon;
 mod master;
+mod neighbours;
 mod parts;
 mod peer_discovery;
 mod position;
@@ -95,7 +96,7 @@ async fn warn_when_open(address: SocketAddr, gate: Arc<Gate>) {
         if gate.is_open() {
             warn!(
                 %address,
-                "{address} is reachable from other machines and requires no credentials: anybody who can connect controls the cluster; to require credentials, run `ekiden user add NAME --role operator`"
+                "{address} requires no credentials from private and directly attached networks: anybody there controls the cluster; to require credentials, run `ekiden user add NAME --role operator`"
             );
         }
         gate.wait_for_accounts(true).await;

@@ -7,6 +7,7 @@ mod host;
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use coordination::{Clients, Node};
@@ -15,8 +16,11 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, error, info, warn};
+use web::auth::{Perimeter, Sender, Trust};
 use zookeeper_core::sessions::Settings;
 
+use ::host::connections::Ends;
+use ::host::local_user::LocalUser;
 use ::host::tasks::Tasks;
 
 pub(crate) use self::host::Process;
@@ -30,7 +34,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 pub(crate) fn start(
     node: &Node,
     mut settings: Settings,
-    process: Process,
+    (process, perimeter): (Process, Perimeter),
     tracker: &TaskTracker,
     stop: CancellationToken,
 ) -> io::Result<()> {
@@ -52,7 +56,7 @@ pub(crate) fn start(
     let running = tracker.token();
     std::thread::Builder::new().name("zookeeper".to_owned()).spawn(move || {
         let _guards = (running, stop.clone().drop_guard());
-        if let Err(error) = run(listener, clients, &stop) {
+        if let Err(error) = run(listener, clients, perimeter, &stop) {
             error!("cannot serve ZooKeeper clients on {address}: {error}");
         }
     })?;
@@ -72,11 +76,12 @@ pub(crate) fn raise_file_limit() -> u64 {
 fn run(
     listener: std::net::TcpListener,
     clients: Arc<Clients>,
+    perimeter: Perimeter,
     stop: &CancellationToken,
 ) -> io::Result<()> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         tokio::select! {
-            () = accept(TcpListener::from_std(listener)?, Arc::clone(&clients)) => {}
+            () = accept(TcpListener::from_std(listener)?, Arc::clone(&clients), perimeter) => {}
             () = clients.run() => {}
             () = stop.cancelled() => {}
         }
@@ -84,13 +89,25 @@ fn run(
     })
 }
 
-async fn accept(listener: TcpListener, clients: Arc<Clients>) {
+async fn accept(listener: TcpListener, clients: Arc<Clients>, perimeter: Perimeter) {
     let connections = Tasks::default();
+    let is_port_local = listener.local_addr().is_ok_and(|it| it.ip().is_loopback());
+    let has_warned = Arc::new(AtomicBool::new(false));
     loop {
         match listener.accept().await {
             Ok((stream, peer)) => {
-                let clients = Arc::clone(&clients);
-                connections.spawn(async move { clients.serve(stream, peer).await });
+                let (clients, perimeter, has_warned) =
+                    (Arc::clone(&clients), perimeter.clone(), Arc::clone(&has_warned));
+                connections.spawn(async move {
+                    let Ok(local) = stream.local_addr() else { return };
+                    let user = LocalUser::of(Ends { local, peer }).await;
+                    if perimeter.trust(Sender { address: peer.ip(), user, is_port_local }) != Trust::Stranger {
+                        clients.serve(stream, peer).await;
+                    } else if !has_warned.swap(true, Ordering::Relaxed) {
+                        // The protocol has no way to tell the client, and a public port is scanned all day.
+                        warn!("refused the ZooKeeper client at {peer}, and will not report others: it is another user of this machine, or on a public network that is not in --open_to");
+                    }
+                });
                 // Before accepting more connections, let the new task check the connection limits. Otherwise a flood of
                 // connections could exhaust the file descriptors.
                 tokio::task::yield_now().await;

@@ -6,6 +6,7 @@ use kit::components::Icon;
 use kit::i18n::AccountWords;
 use leptos::prelude::*;
 use wire::accounts::Role;
+use wire::accounts::TOKEN_DAYS;
 
 use crate::i18n::{self, UserWords};
 
@@ -40,13 +41,12 @@ impl Fields {
 
     pub(crate) fn validity() -> AnyView {
         let (words, lang) = (UserWords::here(), Boot::here().lang);
-        let option = |days: u64| view! { <option value=(days * 24 * 60 * 60).to_string()>{i18n::days(lang, days)}</option> };
+        let option = |days: u64| view! { <option value=(days * 24 * 60 * 60).to_string() selected=days == TOKEN_DAYS.unsigned_abs()>{i18n::days(lang, days)}</option> };
         view! {
             <div class="field">
                 <label for="field-valid_for_seconds">{words.valid_for}</label>
                 <select class="in" id="field-valid_for_seconds" name="valid_for_seconds">
-                    <option value="">{words.no_limit}</option>
-                    {Vec::from([1, 7, 30, 90, 365].map(option))}
+                    {Vec::from([1, 7, 30, 90, 365, 3_650].map(option))}
                 </select>
             </div>
         }

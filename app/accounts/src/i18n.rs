@@ -54,7 +54,6 @@ words! {
         label: "Label", "名称";
         label_hint: "Says what uses the token, such as ci or lb-1.", "用于说明令牌的用途，例如 ci 或 lb-1。";
         valid_for: "Valid for", "有效期";
-        no_limit: "No limit", "永久";
         expires: "Expires", "到期时间";
         expired: "Expired", "已过期";
         type_name: "Type the user name to confirm", "请输入用户名以确认";
@@ -112,7 +111,7 @@ pub(crate) fn effect(lang: Lang, form: Form, name: &str, label: &str) -> Option<
         ),
         Form::Password => say!(
             lang,
-            "This signs {name} out everywhere. Tokens stay valid.",
+            "This signs {name} out everywhere, also on the command line. Other tokens stay valid.",
             "{name} 的所有会话都将结束，令牌仍然有效。"
         ),
         Form::Remove => say!(

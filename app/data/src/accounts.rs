@@ -76,7 +76,9 @@ pub enum Problem {
     TokenExists { name: String, label: String },
     #[error("a user can have at most {MAX_TOKENS} tokens; revoke one first")]
     TooManyTokens,
-    #[error("a token can be valid for 1 second to {MAX_TOKEN_DAYS} days, or else without a limit")]
+    #[error(
+        "a token can be valid for 1 second to {MAX_TOKEN_DAYS} days, and a login takes no time"
+    )]
     Validity,
 }
 

@@ -72,3 +72,11 @@ pub const CONSOLE_PATH: &str = "/ui/api/v1/users";
 pub const FORMS_PREFIX: &str = "/ui/do/user-";
 /// The cookie that brings the typed name back to the sign-in page after a failure.
 pub const TYPED_NAME_COOKIE: &str = "ekiden_typed_name";
+/// A POST makes a code with which one browser gets into a cluster without accounts.
+pub const CODES_PATH: &str = "/ekiden/v1/sign-in-codes";
+/// For how long such a code can be entered.
+pub const CODE_MINUTES: i64 = 10;
+/// After how many days without use the token of `ekiden login` ends.
+pub const LOGIN_DAYS: i64 = 30;
+/// For how many days any other token is valid, unless its request says otherwise.
+pub const TOKEN_DAYS: i64 = 90;

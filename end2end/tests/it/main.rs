@@ -10,6 +10,7 @@ mod attention;
 mod autoscale;
 mod browser;
 mod certificates;
+mod closed;
 mod command_line;
 mod compose;
 mod console_frame;

@@ -11,7 +11,7 @@ use http::{Method, StatusCode, Uri};
 use net::tls::{self, Endpoint, Role, Settings, first_contact};
 use serde_json::Value;
 use uuid::Uuid;
-use web::auth::users::{NewToken, PATH};
+use web::auth::users::{NewToken, PATH, TokenRequest};
 use web::auth::{Login, Redacted};
 
 use crate::client::Failure;
@@ -137,9 +137,10 @@ async fn sign_in(flags: &LoginFlags, cluster: &mut Cluster) -> Result<Context> {
             "only an account can have a token, and this is none; add one with `ekiden user add`, or set EKIDEN_URL and EKIDEN_USER"
         );
         let label = label.insert(format!("login-{:08x}", Uuid::new_v4().as_fields().0));
+        let wish = TokenRequest { valid_for_seconds: None, login: !marathon.is_cluster_older() };
         let created = cluster
             .masters()
-            .call(Method::POST, &format!("{account}/tokens/{label}"), Vec::new())
+            .call(Method::POST, &format!("{account}/tokens/{label}"), serde_json::to_vec(&wish)?)
             .await;
         let created =
             created.context("cannot create a token; --with_token takes one that you have")?;

@@ -11,6 +11,7 @@ use http::Method;
 use web::auth::Redacted;
 use web::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, TokenRequest, User, Users};
 
+use wire::accounts::{CODE_MINUTES, CODES_PATH, TOKEN_DAYS};
 use wire::consumers::{Consumer, Kind};
 
 use crate::Client;
@@ -57,13 +58,23 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
             client.call(Method::DELETE, &path, Vec::new()).await?;
             Ok(format!("removed {name}\n"))
         }
+        UserCommand::Code => {
+            let answer: serde_json::Value =
+                serde_json::from_slice(&client.call(Method::POST, CODES_PATH, Vec::new()).await?)?;
+            note(&format!(
+                "Enter this code in the browser that asks for it. It works once, within {CODE_MINUTES} minutes."
+            ));
+            Ok(format!("{}\n", answer["code"].as_str().unwrap_or_default()))
+        }
         UserCommand::Password { name } => {
             let caller: serde_json::Value = client.get("/ekiden/v1/whoami").await?;
             let is_own = caller["kind"] == "user" && caller["name"] == name;
             let old_password = is_own.then(|| read_password("Old password: ")).transpose()?;
             let body = NewPassword { password: new_password(&name)?, old_password };
             client.send(Method::PUT, &format!("{PATH}/{}/password", escape(&name)), &body).await?;
-            Ok(format!("changed the password of {name} and signed them out; tokens stay valid\n"))
+            Ok(format!(
+                "changed the password of {name} and signed them out, also on the command line; other tokens stay valid\n"
+            ))
         }
         UserCommand::Token { name, label, valid_for, revoke } => {
             let path = format!("{PATH}/{}/tokens/{}", escape(&name), escape(&label));
@@ -71,15 +82,17 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
                 client.call(Method::DELETE, &path, Vec::new()).await?;
                 return Ok(format!("revoked the token {label} of {name}\n"));
             }
-            let wish = TokenRequest { valid_for_seconds: valid_for.map(|it| it.as_secs()) };
+            let wish =
+                TokenRequest { valid_for_seconds: valid_for.map(|it| it.as_secs()), login: false };
             let body = client.call(Method::POST, &path, serde_json::to_vec(&wish)?).await?;
             let new: NewToken = serde_json::from_slice(&body)?;
             if let Some(at) = new.expires_ms {
                 let left =
                     Duration::from_millis((at - Clock.wall().as_millis()).max(0).unsigned_abs());
                 // The clocks of this machine and the master may differ a little.
-                let is_cut =
-                    valid_for.is_none_or(|wished| left + Duration::from_secs(300) < wished);
+                let wished =
+                    valid_for.unwrap_or(Duration::from_hours(24 * TOKEN_DAYS.unsigned_abs()));
+                let is_cut = left + Duration::from_secs(300) < wished;
                 let why =
                     if is_cut { ", because the token that you are using expires then" } else { "" };
                 note(&format!("the token expires at {}{why}", minute(at.unsigned_abs())));

@@ -188,5 +188,5 @@ the effective values and their sources; secrets are masked. `GET /flags` shows t
 
 `--zk`, `--quorum`, and the `server.N` lines of `zoo.cfg` with `myid` name the masters: see
 [Three masters](masters.md). They store the state themselves, even with [your own ZooKeeper](from-mesos.md#your-own-zookeeper).
-That section also describes `ekiden marathon`, which takes Marathon's flags, `--work_dir`, `--allowed_hosts` and `--config_root`.
+That section also describes `ekiden marathon`, which takes Marathon's flags, `--work_dir`, `--allowed_hosts`, `--open_to` and `--config_root`.
 ";

@@ -18,7 +18,7 @@ use model::roster::Presence;
 use observe::history::Bounds;
 use proto::mesos::v1::DomainInfo;
 use web::AllowedHost;
-use web::auth::{Acls, Credentials};
+use web::auth::{Acls, Credentials, OpenNetwork};
 
 use self::allocation::Rate;
 use super::FlagBytes;
@@ -93,6 +93,9 @@ flags! {
         /// `*.example.com`, separated by commas; `*` accepts any name. These always work: IP addresses, the machine's
         /// own names, names without a dot, and private domains such as `.internal`.
         allowed_hosts: List<AllowedHost> = "";
+        /// Public networks that are served without credentials while the cluster has no accounts, such as
+        /// `203.0.113.0/24`, separated by commas. Private and directly attached ones always are.
+        open_to: List<OpenNetwork> = "";
         /// Services to run, separated by commas; must be the same on all masters. `zookeeper` and `marathon` can be
         /// left out.
         services: Services = "zookeeper,mesos,marathon";

@@ -220,6 +220,7 @@ pub(crate) async fn agent(flags: AgentFlags, library: Option<JavaLibrary>) -> an
     let listener = listen::bind(address).await?;
     let callers = config.callers.clone();
     let gate = Arc::new(Gate { rules: flags.rules(), source: Source::Master(callers.clone()) });
+    process.spawn(callers.clone().keep_revocations());
     let warning = warn_when_open(address, Arc::clone(&gate));
     process.spawn(async move {
         callers.wait_for_first_notice().await;

@@ -14,7 +14,7 @@ use net::tls::{self, Endpoint};
 use observe::history::Bounds;
 use tokio::sync::watch;
 use tracing::warn;
-use web::auth::Login;
+use web::auth::{Login, Perimeter};
 use web::{Access, listen};
 
 use super::address::{Address, AddressFlags, ThisMachine};
@@ -77,8 +77,16 @@ pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {
     let secret = super::encryption_key::secret(None, &process_flags.work_dir, true);
     let seal = secret.as_deref().map(net::certificate::seal::Seal::new);
     let config = MarathonConfig { leading_master: Some(leading_master), latch, seal, ..config };
-    let parts = Parts::start(&node, &process, &process_flags.work_dir, HISTORY, None, consoles)
-        .guarding(&ports, std::iter::repeat(rules))?;
+    let perimeter = Perimeter::new(process_flags.open_to.0.clone());
+    let parts = Parts::start(
+        &node,
+        &process,
+        &process_flags.work_dir,
+        HISTORY,
+        (None, perimeter),
+        consoles,
+    )
+    .guarding(&ports, std::iter::repeat(rules))?;
     let routers = vec![parts.marathon_router(config, None); ports.len()];
     let sites = parts.into_sites(ports, routers);
     parts::serve(process, node, sites).await

@@ -11,7 +11,7 @@ use net::certificate::seal::Seal;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tracing::warn;
-use web::auth::Rules;
+use web::auth::{Perimeter, Rules};
 use web::offsite::Offsite;
 use web::{Access, listen};
 
@@ -65,8 +65,15 @@ pub(crate) async fn master(
         ..config
     };
     let process = Process::new(follow_stdin);
+    let perimeter = Perimeter::new(flags.open_to.0.clone());
     if let Some((limits, place)) = client_port {
-        zookeeper::start(&node, limits, place, &process.tracker, process.stop.clone())?;
+        zookeeper::start(
+            &node,
+            limits,
+            (place, perimeter.clone()),
+            &process.tracker,
+            process.stop.clone(),
+        )?;
     }
     let consoles = ConsolePorts { cluster: flags.port, apps: marathon.port() };
     let bounds = flags.history_bounds();
@@ -74,13 +81,17 @@ pub(crate) async fn master(
     warn_of_unknown_principal(&config, &rules);
     // The application console on Marathon's port shows task sandboxes, so that port needs the Mesos ACLs too.
     let marathon_rules = Rules { acls: rules.acls.clone(), ..marathon.rules() };
-    let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles)
-        .with_machines(
-            register::config(&settings, address.ip, secret.clone(), ssl_dir.clone()),
-            flags,
-        )
-        .with_offsite(offsite, ssl_dir)
-        .guarding(&ports, iter::once(rules.clone()).chain(iter::repeat(marathon_rules)))?;
+    let parts = Parts::start(
+        &node,
+        &process,
+        &flags.work_dir,
+        bounds,
+        (secret.as_deref(), perimeter),
+        consoles,
+    )
+    .with_machines(register::config(&settings, address.ip, secret.clone(), ssl_dir.clone()), flags)
+    .with_offsite(offsite, ssl_dir)
+    .guarding(&ports, iter::once(rules.clone()).chain(iter::repeat(marathon_rules)))?;
     let trusts_deployers = config.core.trusts_deployers;
     let mut routers = vec![parts.mesos_router(flags, &address, secret, rules, trusts_deployers)];
     if flags.services.has_marathon() {

@@ -92,7 +92,7 @@ impl<'a> Parts<'a> {
         process: &'a Process,
         work_dir: &'a Path,
         bounds: Bounds,
-        secret: Option<&ClusterSecret>,
+        (secret, perimeter): (Option<&ClusterSecret>, auth::Perimeter),
         ports: ConsolePorts,
     ) -> Self {
         // Stop the process when the replicated log stops, because nothing can be stored after that.
@@ -116,7 +116,7 @@ impl<'a> Parts<'a> {
             process.spawn(traffic.keep());
         }
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
-        let accounts = Accounts::new(node.session(), Arc::clone(&key));
+        let accounts = Accounts::new(node.session(), Arc::clone(&key), perimeter);
         let (consumers, gates, exposure) = Default::default();
         let (measured, disk) = watch::channel(None);
         process.spawn(host::disk::watch(work_dir.to_owned(), measured));
@@ -144,6 +144,12 @@ impl<'a> Parts<'a> {
     pub(super) fn with_machines(self, config: web::machines::Config, flags: &MasterFlags) -> Self {
         let machines = Machines::new(self.node, config);
         self.process.spawn(machines.clone().run());
+        let perimeter = self.accounts.perimeter().clone();
+        self.process.spawn(super::neighbours::follow(
+            perimeter,
+            self.node.session(),
+            machines.clone(),
+        ));
         if let Some(folder) = flags.node_dir.clone() {
             self.process
                 .spawn(register::remember_masters(machines.clone(), NodeFolder::at(folder)));
@@ -348,6 +354,7 @@ impl<'a> Parts<'a> {
     fn routes_for_agents(&self, rules: Rules, address: &Address, trusts_deployers: bool) -> Router {
         let (accounts, is_exposed) = (self.accounts.clone(), !address.listen.is_loopback());
         auth::check_route(accounts.clone(), rules.locks_reads)
+            .merge(auth::revoked_route(accounts.clone()))
             .merge(Admission { accounts, rules, is_exposed, trusts_deployers }.route())
     }
 

@@ -17,8 +17,8 @@ use super::address::{System as _, ThisMachine};
 use crate::flags::{FlagSet as _, MasterFlags, MasterNode};
 
 /// The flags that a new master takes over from the leader.
-pub(crate) const COPIED: [&str; 5] =
-    ["certificate_lifetime", "cluster", "election_timeout", "peer_port", "port"];
+pub(crate) const COPIED: [&str; 6] =
+    ["certificate_lifetime", "cluster", "election_timeout", "open_to", "peer_port", "port"];
 
 /// The configuration of the master that others reach at `ip`.
 pub(crate) fn config(
@@ -37,6 +37,10 @@ pub(crate) fn config(
         peer_port: flags.peer_port,
         certificate_lifetime: flags.certificate_lifetime.0,
         settings: shared_settings(settings),
+        is_encrypted: |session| {
+            let path = marathon_core::records::encryption().path;
+            session.load(&path).iter().any(|(_, value)| marathon_core::records::is_encrypted(value))
+        },
         endpoints: tls::cluster().into_iter().chain(tls::marathon_https()).collect(),
     }
 }

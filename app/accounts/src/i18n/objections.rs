@@ -49,7 +49,7 @@ fn sentence(lang: Lang, problem: &Problem) -> String {
         Problem::DemotesLastOperator(name) | Problem::RemovesLastOperator(name) => say!(lang, "The user {name} is the last operator. Make somebody else an operator first.", "{name} 是最后一位运维人员，请先将其他用户设为运维人员。"),
         Problem::NoToken { label, .. } => say!(lang, "The token {label} has already been revoked.", "令牌 {label} 已被吊销。"),
         Problem::TokenExists { label, .. } => say!(lang, "The token {label} exists. Revoke it, or choose another label.", "令牌 {label} 已存在，请先吊销它，或换一个名称。"),
-        Problem::Validity => say!(lang, "A token that expires can be valid for at most {MAX_TOKEN_DAYS} days.", "有期限的令牌最长有效 {MAX_TOKEN_DAYS} 天。"),
+        Problem::Validity => say!(lang, "A token can be valid for at most {MAX_TOKEN_DAYS} days.", "令牌最长有效 {MAX_TOKEN_DAYS} 天。"),
         Problem::TooManyTokens => say!(lang, "A user can have at most {MAX_TOKENS} tokens. Revoke one first.", "每个用户最多只能有 {MAX_TOKENS} 个令牌，请先吊销一个。"),
     }
 }

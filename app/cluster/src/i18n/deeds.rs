@@ -98,6 +98,8 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("ISOLATE_NETWORK", Group, "closed", "close projects to each other", "将各项目彼此隔离"),
     ("OPEN_NETWORK", Group, "opened", "open projects to each other", "取消各项目之间的隔离"),
     ("SIGN_IN", USER, "signed", "sign in", "登录"),
+    ("ADD_SIGN_IN_CODE", USER, "made", "make a code for signing in", "生成登录验证码"),
+    ("ADOPT_REVOCATIONS", USER, "brought", "bring back the revocations that an agent has kept", "恢复节点保存的吊销记录"),
     ("SIGN_OUT", USER, "signed", "sign out", "退出登录"),
     ("ADD_USER", USER, "added", "add {}", "添加{}"),
     ("REMOVE_USER", USER, "removed", "remove {}", "删除{}"),

@@ -53,6 +53,8 @@ pub enum UserCommand {
         /// The user's name.
         name: String,
     },
+    /// Prints a one-time code that lets a browser into a cluster without accounts. Run it on a master.
+    Code,
     /// Creates a token for scripts and prints it. It cannot be shown again.
     Token {
         /// The user's name.
@@ -60,7 +62,7 @@ pub enum UserCommand {
         /// A label that distinguishes this token from the user's other tokens.
         #[arg(default_value = "default")]
         label: String,
-        /// Lets the token expire after this time, such as 12h, 90d or 1y. It never outlives a token that you are using now.
+        /// Lets the token expire after this time, such as 12h or 1y, and not after 90 days. It never outlives a token that you are using now.
         #[arg(long, aliases = ["valid_for", "expires"], conflicts_with = "revoke", value_parser = validity)]
         valid_for: Option<Duration>,
         /// Revokes the token instead.

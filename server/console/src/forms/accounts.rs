@@ -115,8 +115,9 @@ async fn apply(
             let seconds = Some(fields.get("valid_for_seconds")).filter(|it| !it.is_empty());
             let valid_for_seconds =
                 seconds.map(str::parse).transpose().map_err(|_| Problem::Validity)?;
-            let (stored, new) =
-                registrar.add_token(head, name, label, &TokenRequest { valid_for_seconds }).await?;
+            let (stored, new) = registrar
+                .add_token(head, name, label, &TokenRequest { valid_for_seconds, login: false })
+                .await?;
             return Ok((stored, Some(new.token)));
         }
     };

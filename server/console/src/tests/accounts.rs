@@ -28,7 +28,11 @@ impl Console {
         let settings = Config::new(NodeId(1), folder.path(), || Clock.wall());
         let node = Box::pin(Node::start(settings)).await.unwrap();
         let leadership = node.session().campaign(election, bytes::Bytes::new()).await.unwrap();
-        let accounts = Accounts::new(node.session(), Arc::new(ClusterSecret::of_masters(None, 1)));
+        let accounts = Accounts::new(
+            node.session(),
+            Arc::new(ClusterSecret::of_masters(None, 1)),
+            Default::default(),
+        );
         let following =
             host::tasks::owned(accounts.clone().run(election, folder.path().to_owned()));
         let registrar = Some(Registrar { accounts: accounts.clone(), election });

@@ -16,7 +16,8 @@ pub use self::switches::SwitchRecord;
 
 /// The folder that holds the records of the master.
 pub const PREFIX: &str = "/master";
-const AGENTS: &str = "/master/agents/";
+/// The beginning of the paths of the agents' records.
+pub const AGENTS: &str = "/master/agents/";
 const FRAMEWORKS: &str = "/master/frameworks/";
 
 /// An agent's state in the registry.

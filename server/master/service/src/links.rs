@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use coordination::Lease;
+use host::connections::Ends;
 use master_core::{Command, LinkId};
-use net::liveness::Ends;
 use prost::Message as _;
 use proto::link::agent_frame::Body;
 use proto::link::{AgentFrame, JoinError, Joiner, MAX_FRAME, MasterFrame, master_frame};

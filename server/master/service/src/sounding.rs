@@ -3,11 +3,12 @@
 use std::net::SocketAddr;
 
 use futures_util::future::join_all;
+use host::connections::Connections;
 use master_core::silence::{MAX_DOUBTS, ROUND, Sounding};
 use master_core::{Command, LinkId, Snapshot};
 use model::AgentId;
 use model::roster::Presence;
-use net::liveness::{Connections, knock};
+use net::liveness::knock;
 use tracing::warn;
 
 use super::leading::Leading;

@@ -33,6 +33,19 @@ paths:
         "200":
           description: The master's verdict.
           content: {application/json: {schema: {type: [object, string], x-free-form: true}}}
+  /ekiden/v1/revocations:
+    post:
+      operationId: adoptRevocations
+      x-role: machine
+      summary: Brings restored masters the revocations that an agent has kept.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/AgentQuestion"}
+            example: [PASS, {entries: [], signature: SIGNATURE}]
+      responses:
+        "204": {description: What the list names is revoked again.}
   /ekiden/v1/admit-session:
     post:
       operationId: admitSession

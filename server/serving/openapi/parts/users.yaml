@@ -83,7 +83,7 @@ paths:
       summary: Makes a token, with which a script acts as the user.
       description: >-
         Users may make tokens for themselves. Tokens for others need an operator. If the request is made with a token that
-        expires, the new token expires no later.
+        expires and is no login, the new token expires no later.
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/UserTokenRequest"}, example: {valid_for_seconds: 86400}}}
       responses:
@@ -97,6 +97,16 @@ paths:
       description: Users may revoke their own tokens. The tokens of others need an operator.
       responses:
         "204": {description: The token is no longer valid.}
+  /ekiden/v1/sign-in-codes:
+    post:
+      operationId: createSignInCode
+      x-role: operator
+      summary: Makes a one-time code that lets a browser into a cluster without accounts.
+      description: Without credentials, only the owner of a master's machine may ask for one. It is valid for 10 minutes.
+      responses:
+        "201":
+          description: The code.
+          content: {application/json: {schema: {type: object, required: [code], properties: {code: {type: string}}}}}
 components:
   parameters:
     user: {name: name, in: path, required: true, schema: {type: string}, example: ann, description: The user's name.}
@@ -128,7 +138,8 @@ components:
       type: object
       additionalProperties: false
       properties:
-        valid_for_seconds: {type: integer, minimum: 1, maximum: 315360000, description: "Without it, the token does not expire."}
+        valid_for_seconds: {type: integer, minimum: 1, maximum: 315360000, description: "Without it, the token is valid for 90 days."}
+        login: {type: boolean, description: "Whether it ends with the password, and otherwise after 30 days without use. It then takes no time."}
     NewUser:
       type: object
       additionalProperties: false

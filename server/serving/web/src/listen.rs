@@ -16,11 +16,12 @@ use axum::extract::{ConnectInfo, Request};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
+use host::connections::Ends;
+use host::local_user::LocalUser;
 use http::{HeaderValue, StatusCode};
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
-use net::liveness::Ends;
 use net::tls::{Caller, Role, Stream};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, watch};
@@ -36,6 +37,7 @@ use super::Site;
 use super::bulk::{self, Mover};
 use super::guard::FORWARDED_PROTO;
 use super::libprocess;
+use crate::auth::Sender;
 
 /// How long a client may take to send the headers of its next request, including the idle time before the first byte.
 ///
@@ -109,6 +111,7 @@ pub fn serve(
 
 async fn accept(listener: TcpListener, site: Site, tracker: TaskTracker, stop: CancellationToken) {
     let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    let is_port_local = listener.local_addr().is_ok_and(|it| it.ip().is_loopback());
     loop {
         let permit = tokio::select! {
             () = stop.cancelled() => return,
@@ -122,8 +125,13 @@ async fn accept(listener: TcpListener, site: Site, tracker: TaskTracker, stop: C
         match accepted {
             Ok((stream, peer)) => {
                 let (mover, moves) = bulk::mover();
-                let connection =
-                    Box::pin(connection(stream, peer, site.clone(), mover, stop.clone()));
+                let connection = Box::pin(connection(
+                    stream,
+                    (peer, is_port_local),
+                    site.clone(),
+                    mover,
+                    stop.clone(),
+                ));
                 tracker.spawn(async move {
                     moves.drive(connection).await;
                     drop(permit);
@@ -139,7 +147,7 @@ async fn accept(listener: TcpListener, site: Site, tracker: TaskTracker, stop: C
 
 async fn connection(
     stream: TcpStream,
-    peer: SocketAddr,
+    (peer, is_port_local): (SocketAddr, bool),
     site: Site,
     mover: Mover,
     stop: CancellationToken,
@@ -148,6 +156,11 @@ async fn connection(
         debug!(%peer, %error, "could not set TCP_NODELAY: {error}");
     }
     let ends = stream.local_addr().ok().map(|local| Ends { local, peer });
+    let user = match ends {
+        Some(ends) => LocalUser::of(ends).await,
+        None => None,
+    };
+    let sender = Sender { address: peer.ip(), user, is_port_local };
     let (stream, caller) = match &site.tls {
         None => (Stream::new(stream, peer), Caller::Plain),
         Some(tls) => match stop.run_until_cancelled(tls.answer(stream)).await {
@@ -167,6 +180,7 @@ async fn connection(
         if let Some(ends) = ends.filter(|_| request.uri().path() == proto::link::PATH) {
             request.extensions_mut().insert(ends);
         }
+        request.extensions_mut().insert(sender);
         let (hang_up, idle) = (hang_up.clone(), idle.clone());
         let handling = messages.begin(request.headers());
         respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new)).map_ok(

@@ -14,7 +14,7 @@ mod refusal;
 mod tests;
 mod tokens;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -39,7 +39,7 @@ pub use self::records::MAX_LIFETIME;
 use self::records::{PREFIX, REVOKED, Records};
 use self::refusal::Refusal;
 use crate::ApiError;
-use crate::auth::Redacted;
+use crate::auth::{Redacted, Revoked};
 use crate::writer::Writer;
 
 /// The writes that empty the register, and so end every token and every node's secret.
@@ -59,6 +59,8 @@ pub struct Config {
     pub peer_port: u16,
     pub certificate_lifetime: Duration,
     pub settings: SharedSettings,
+    /// Reads whether the cluster's network is to be encrypted.
+    pub is_encrypted: fn(&Session) -> bool,
     /// The endpoints that are to refuse the certificates of removed nodes.
     pub endpoints: Vec<Arc<Endpoint>>,
 }
@@ -154,6 +156,11 @@ impl Machines {
         self.change(async { Ok(self.records().revoke(name, Clock.wall())) }).await?;
         info!("removed the node {name}");
         Ok(())
+    }
+
+    /// Takes over the revocations that an agent has kept.
+    pub(crate) async fn adopt(&self, revoked: &BTreeMap<Revoked, i64>) -> Result<(), ApiError> {
+        self.change(async { Ok(self.records().without(revoked)) }).await
     }
 
     fn has_master(&self, address: IpAddr) -> bool {

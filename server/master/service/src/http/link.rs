@@ -14,6 +14,7 @@ use axum::http::header::{self, HeaderValue};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use host::cluster_secret::{ClusterSecret, Nonce, Nonces, PROOF_BYTES, Proof, Side};
+use host::local_user::LocalUser;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tracing::{debug, warn};
@@ -40,7 +41,10 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
     }
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0);
     let admitted = secret_for(&shared, request.headers()).and_then(|(secret, removal)| {
-        Ok((challenge(secret.as_ref(), peer, request.headers())?, removal))
+        let user = request.extensions().get::<web::auth::Sender>().and_then(|it| it.user);
+        let is_owners =
+            user == Some(LocalUser::Owner) && peer.is_some_and(|it| it.ip().is_loopback());
+        Ok((challenge(secret.as_ref(), is_owners, request.headers())?, removal))
     });
     let (challenge, removal) = match admitted {
         Ok(admitted) => admitted,
@@ -126,18 +130,18 @@ impl Challenge {
     }
 }
 
-/// Decides whether the agent must authenticate. If the agent may not connect at all, returns an error that says why.
+/// Decides whether the agent must authenticate, which one that the owner of this machine runs on loopback need not. If the agent may not connect at all, returns an error that says why.
 fn challenge(
     secret: Option<&Arc<ClusterSecret>>,
-    peer: Option<SocketAddr>,
+    is_owners: bool,
     headers: &HeaderMap,
 ) -> Result<Option<Challenge>, &'static str> {
     let Some(nonce) = headers.get(proto::link::NONCE) else {
-        return if peer.is_some_and(|peer| peer.ip().is_loopback()) {
+        return if is_owners {
             Ok(None)
         } else {
             Err(
-                "an agent on another machine must know the cluster's secret; start it with --cluster_secret_file",
+                "an agent on another machine, or of another user, must know the cluster's secret; start it with --cluster_secret_file",
             )
         };
     };
@@ -186,7 +190,7 @@ mod tests {
         if let Some(nonce) = nonce {
             headers.insert(proto::link::NONCE, nonce.parse().unwrap());
         }
-        challenge(secret, peer.parse().ok(), &headers)
+        challenge(secret, peer == LOCAL, &headers)
     }
 
     #[test]

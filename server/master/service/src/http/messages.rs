@@ -44,7 +44,8 @@ pub(super) async fn receive(shared: Arc<Shared>, request: HttpRequest) -> Respon
     let outcome = match shared.leading.load_full() {
         Some(leading) if leading.may_send().await => {
             let session = leading.sessions.get(&peer);
-            Sender { shared, leading, peer: peer.clone(), session }.handle(&head, body).await
+            let trust = head.extensions.get().copied().unwrap_or(web::auth::Trust::Owner);
+            Sender { shared, leading, peer: peer.clone(), trust, session }.handle(&head, body).await
         }
         Some(_) | None => Err(unavailable(Busy::Stopped)),
     };
@@ -73,6 +74,7 @@ struct Sender {
     shared: Arc<Shared>,
     leading: Arc<Leading>,
     peer: Peer,
+    trust: web::auth::Trust,
     session: Option<Arc<Session>>,
 }
 
@@ -230,7 +232,7 @@ impl Sender {
     }
 
     fn caller(&self, identity: Identity) -> Result<Caller, Rejection> {
-        let caller = self.shared.config.schedulers.admit(identity);
+        let caller = self.shared.config.schedulers.admit(identity, self.trust);
         caller.map_err(|_| Rejection::new(StatusCode::UNAUTHORIZED, Sessions::NEEDS_CREDENTIALS))
     }
 

@@ -8,8 +8,8 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 
+use host::connections::Ends;
 use master_core::LinkId;
-use net::liveness::Ends;
 use proto::link::MasterFrame;
 
 use super::Links;

@@ -3,6 +3,7 @@
 //! A master catches up with the replicated log before it finishes starting. An empty replica therefore always means
 //! that there are no accounts, never that they are still loading.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -23,8 +24,9 @@ use super::credentials::Presented;
 use super::gate::Denied;
 use super::passwords::Passwords;
 use super::records::{Basis, Checked, PREFIX, Records};
+use super::revoked::SignedList;
 use super::throttle::Throttle;
-use super::{Credential, Credentials, Identity, Redacted, Refusal};
+use super::{Credential, Credentials, Identity, Perimeter, Redacted, Refusal};
 use crate::machines::Machines;
 use crate::writer::Writer;
 
@@ -50,6 +52,10 @@ struct Shared {
     writer: Writer,
     passwords: Passwords,
     throttle: Throttle,
+    perimeter: Perimeter,
+    revoked: watch::Sender<Option<Arc<SignedList>>>,
+    /// The digests of those that are due to be prolonged.
+    used_logins: watch::Sender<BTreeSet<String>>,
 }
 
 impl fmt::Debug for Accounts {
@@ -59,8 +65,11 @@ impl fmt::Debug for Accounts {
 }
 
 impl Accounts {
-    pub fn new(session: Session, masters_key: Arc<ClusterSecret>) -> Self {
+    pub fn new(session: Session, masters_key: Arc<ClusterSecret>, perimeter: Perimeter) -> Self {
         let shared = Shared {
+            perimeter,
+            revoked: watch::Sender::default(),
+            used_logins: watch::Sender::default(),
             records: watch::Sender::new(load(&session)),
             session,
             masters_key,
@@ -76,6 +85,18 @@ impl Accounts {
         Self(self.0, Some(machines))
     }
 
+    pub fn perimeter(&self) -> &Perimeter {
+        &self.0.perimeter
+    }
+
+    pub(super) fn revoked(&self) -> &watch::Sender<Option<Arc<SignedList>>> {
+        &self.0.revoked
+    }
+
+    pub(super) fn session(&self) -> &Session {
+        &self.0.session
+    }
+
     pub(super) fn machines(&self) -> Option<&Machines> {
         self.1.as_ref()
     }
@@ -89,7 +110,28 @@ impl Accounts {
                 self.0.records.send_replace(load(&self.0.session));
             }
         };
-        tokio::join!(follow, self.create_key(election), self.save_token(work_dir));
+        let (logins, revoked) = (self.prolong_logins(), super::revoked::follow(&self, election));
+        tokio::join!(follow, logins, revoked, self.create_key(election), self.save_token(work_dir));
+    }
+
+    pub(super) fn note_use(&self, token: &Redacted) {
+        let digest = token.digest();
+        if self.records().is_due(&digest, Clock.wall().as_millis()) {
+            self.0.used_logins.send_modify(|all| all.extend([digest]));
+        }
+    }
+
+    /// This fails on a master that leads nothing. That passes its requests on to one that does.
+    async fn prolong_logins(&self) {
+        let mut used = self.0.used_logins.subscribe();
+        while used.wait_for(|all| !all.is_empty()).await.is_ok() {
+            for digest in self.0.used_logins.send_replace(BTreeSet::new()) {
+                let plan = |it: &Records| Ok(it.prolong(&digest, Clock.wall().as_millis()));
+                for election in [Election::Mesos, Election::Marathon] {
+                    let _ = self.change(election, plan).await;
+                }
+            }
+        }
     }
 
     async fn create_key(&self, election: Election) {
@@ -149,6 +191,11 @@ impl Accounts {
 
     pub(super) fn identity(&self, basis: &Basis) -> Option<Identity> {
         self.records().identity(basis, Clock.wall().as_millis())
+    }
+
+    /// Whether the presented token is that of `ekiden login`, whose end moves with its use.
+    pub(super) fn is_login(&self, presented: &Presented) -> bool {
+        matches!(presented, Presented::Token(token) if self.records().login_of(&token.digest()).is_some())
     }
 
     /// When the presented token expires; `None` for any other credentials, and for a token without an end.

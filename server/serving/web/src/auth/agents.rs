@@ -27,8 +27,10 @@ use tracing::error;
 use super::credentials::Presented;
 use super::delegation::Delegation;
 use super::gate::{self, Admitted, Denied};
+use super::perimeter::Neighbours;
+use super::revoked::SignedList;
 use super::throttle::Throttle;
-use super::{Accounts, Credentials, Identity, Redacted, Role};
+use super::{Accounts, Credentials, Identity, Perimeter, Redacted, Role};
 
 /// Header that an agent sends to indicate that it supports [`Notice`] messages.
 pub const WANTS_NOTICES: &str = "ekiden-account-notices";
@@ -38,12 +40,17 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 const RECHECK: Duration = Duration::from_secs(5);
 const TICKET_MS: i64 = 30_000;
 
-/// A message from the master that tells an agent whether accounts exist.
+/// A message from the master that tells an agent whom to admit.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Notice {
     has_accounts: bool,
     /// A token that the agent must present when it asks the master to verify a caller's credentials.
     pass: Redacted,
+    /// Whom the agent serves besides, while there are no accounts.
+    #[serde(default)]
+    neighbours: Neighbours,
+    #[serde(default)]
+    revoked: Option<SignedList>,
 }
 
 impl Notice {
@@ -57,30 +64,50 @@ impl Notice {
     }
 }
 
-/// Produces the notices that tell one connected agent whether accounts exist. `Notices::default()` never produces a
-/// notice.
+/// Produces the notices for one connected agent. `Notices::default()` never produces a notice.
 #[derive(Debug, Default)]
-pub struct Notices {
-    accounts: Option<Accounts>,
-    last_sent: Option<bool>,
+pub struct Notices(Option<Sources>);
+
+#[derive(Debug)]
+struct Sources {
+    accounts: Accounts,
+    /// As in the last notice.
+    has_accounts: Option<bool>,
+    neighbours: watch::Receiver<Neighbours>,
+    revoked: watch::Receiver<Option<Arc<SignedList>>>,
 }
 
 impl Notices {
     pub fn new(accounts: Option<Accounts>) -> Self {
-        Self { accounts, last_sent: None }
+        Self(accounts.map(|accounts| Sources {
+            has_accounts: None,
+            neighbours: accounts.perimeter().subscribe(),
+            revoked: accounts.revoked().subscribe(),
+            accounts,
+        }))
     }
 
-    /// Waits until the agent has to be told whether any accounts exist, either for the first time or because the answer
-    /// has changed. Returns the encoded notice. Cancel-safe.
+    /// Waits until the agent has to be told something, either for the first time or because it has changed. Returns the
+    /// encoded notice. Cancel-safe.
     pub async fn changed(&mut self) -> Vec<u8> {
-        let Some(accounts) = &self.accounts else { return std::future::pending().await };
-        let last_sent = self.last_sent;
-        accounts
-            .until(|records| records.key.is_some() && last_sent != Some(records.has_accounts()))
-            .await;
-        let has_accounts = accounts.records().has_accounts();
-        self.last_sent = Some(has_accounts);
-        let notice = Notice { has_accounts, pass: accounts.sign("agent").unwrap_or_default() };
+        let Some(Sources { accounts, has_accounts, neighbours, revoked }) = &mut self.0 else {
+            return std::future::pending().await;
+        };
+        if let Some(before) = *has_accounts {
+            tokio::select! {
+                () = accounts.until(|records| records.has_accounts() != before) => {}
+                Ok(()) = neighbours.changed() => {}
+                Ok(()) = revoked.changed() => {}
+            }
+        } else {
+            accounts.until(|records| records.key.is_some()).await;
+        }
+        let notice = Notice {
+            has_accounts: *has_accounts.insert(accounts.records().has_accounts()),
+            pass: accounts.sign("agent").unwrap_or_default(),
+            neighbours: neighbours.borrow_and_update().for_agents(),
+            revoked: revoked.borrow_and_update().as_deref().cloned(),
+        };
         let mut record = vec![Notice::MARK];
         serde_json::to_writer(&mut record, &notice).expect("a notice always serialises to JSON");
         record
@@ -178,6 +205,8 @@ pub struct MasterCheck(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
+    perimeter: Perimeter,
+    revoked: watch::Sender<Option<Arc<SignedList>>>,
     /// This file exists while the cluster has accounts.
     marker: PathBuf,
     has_accounts: watch::Sender<bool>,
@@ -192,14 +221,19 @@ impl MasterCheck {
         Self(Arc::new(Shared {
             has_accounts: watch::Sender::new(marker.try_exists().unwrap_or(true)),
             marker,
+            perimeter: Perimeter::default(),
+            revoked: watch::Sender::default(),
             master: ArcSwapOption::empty(),
             throttle: Throttle::default(),
         }))
     }
 
     /// Applies a notice from the master at `address`.
-    pub async fn learn(&self, address: &str, Notice { has_accounts, pass }: Notice) {
+    pub async fn learn(&self, address: &str, notice: Notice) {
+        let Notice { has_accounts, pass, neighbours, revoked } = notice;
         self.0.master.store(Some(Arc::new((address.to_owned(), pass))));
+        self.0.perimeter.replace(neighbours);
+        self.0.revoked.send_replace(revoked.map(Arc::new));
         self.0.has_accounts.send_replace(has_accounts);
         let marker = self.0.marker.clone();
         let _ = tokio::task::spawn_blocking(move || {
@@ -213,6 +247,16 @@ impl MasterCheck {
             }
         })
         .await;
+    }
+
+    /// Keeps a copy of the cluster's revocations, and brings it to a master that lacks any. Never ends.
+    pub async fn keep_revocations(self) {
+        let file = self.0.marker.with_file_name("revocations.json");
+        super::revoked::keep(&self, self.0.revoked.subscribe(), &file).await;
+    }
+
+    pub(super) fn perimeter(&self) -> &Perimeter {
+        &self.0.perimeter
     }
 
     /// Waits for the first notice from a master since this agent started. The notice tells the agent whether any

@@ -14,6 +14,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _};
 use host::clock::Clock;
+use host::local_user::LocalUser;
 use http::header::{ACCEPT, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode};
@@ -25,16 +26,18 @@ use wire::audit::Outcome;
 use super::accounts::REVISION;
 use super::credentials::Presented;
 use super::delegation::Delegation;
-use super::realms::Realm;
+use super::realms::{Realm, is_for_owners};
 use super::records::{Basis, Records};
 use super::{
-    Accounts, Caller, HeedsRevocation, Identity, MasterCheck, Revocation, Role, Rules, Service,
-    failure, sessions, throttle,
+    Accounts, Caller, HeedsRevocation, Identity, MasterCheck, Revocation, Role, Rules, Sender,
+    Service, Trust, failure, sessions, throttle,
 };
 use crate::ApiError;
 use crate::audit::{self, Note};
 use crate::machines::{BalancerSeal, Machines};
+use crate::relay::Relayed;
 
+const FORWARDED_FOR: &str = "x-forwarded-for";
 /// How long the response to an account change may be delayed while this master's replica catches up.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often at least to check whether the credentials of an open stream have expired, since the clock can be set.
@@ -68,12 +71,25 @@ pub enum Denied {
     Throttled,
     #[error("credentials cannot be checked right now; try again")]
     Unavailable,
+    #[error(
+        "this cluster has no accounts, and serves only its own machines and their networks; add an account on a master with `ekiden user add`, or start the masters with --open_to={0}"
+    )]
+    OtherNetwork(IpAddr),
+    #[error(
+        "this cluster has no accounts, and serves only root, the group `docker` and the user who has started it; ask for an account, which `ekiden user add` makes"
+    )]
+    OtherUser,
+    #[error(
+        "without credentials, only root or the cluster's user may do this, on a master's machine; run the command there, or send the master's `operator_token`"
+    )]
+    NotOwner,
 }
 
 impl From<Denied> for ApiError {
     fn from(denied: Denied) -> Self {
         let status = match denied {
             Denied::Missing | Denied::Wrong | Denied::Expired => StatusCode::UNAUTHORIZED,
+            Denied::OtherNetwork(_) | Denied::OtherUser | Denied::NotOwner => StatusCode::FORBIDDEN,
             Denied::Throttled => StatusCode::TOO_MANY_REQUESTS,
             Denied::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         };
@@ -109,8 +125,59 @@ impl Gate {
         }
     }
 
+    fn trust(&self, head: &Parts) -> Trust {
+        let Some(&sender) = head.extensions.get::<Sender>() else { return Trust::Owner };
+        let perimeter = match &self.source {
+            Source::Replica(accounts) => accounts.perimeter(),
+            Source::Master(master) => master.perimeter(),
+        };
+        // The master that has relayed a request has judged its client. Without a cluster secret, its signature proves nothing.
+        if head.extensions.get::<Relayed>().is_some()
+            && (sender.user.is_none() || perimeter.trust(sender) == Trust::Owner)
+        {
+            return Trust::Owner;
+        }
+        perimeter.trust_through(sender, proxied_client(head))
+    }
+
+    /// Why this sender needs credentials where others need none.
+    fn objection(trust: Trust, realm: Realm, head: &Parts) -> Option<Denied> {
+        match trust {
+            _ if matches!(realm, Realm::Public | Realm::Agents) => None,
+            Trust::Owner => None,
+            Trust::Neighbour => {
+                is_for_owners(&head.method, head.uri.path()).then_some(Denied::NotOwner)
+            }
+            Trust::Stranger => Some(match head.extensions.get::<Sender>() {
+                Some(Sender { user: Some(LocalUser::Other), is_port_local: true, .. }) => {
+                    Denied::OtherUser
+                }
+                Some(_) | None => Denied::OtherNetwork(
+                    proxied_client(head).unwrap_or_else(|| client(head)).to_canonical(),
+                ),
+            }),
+        }
+    }
+
     async fn admit(self: &Arc<Self>, realm: Realm, head: &mut Parts) -> Result<Admitted, Denied> {
+        let trust = self.trust(head);
+        head.extensions.insert(trust);
         let is_locked = self.rules.is_locked(realm, self.has_accounts());
+        match Self::objection(trust, realm, head).filter(|_| !is_locked) {
+            Some(objection) => self.check(realm, true, head).await.map_err(|denied| {
+                let has_tried = Presented::of(&head.headers).is_some();
+                if has_tried && denied != Denied::Missing { denied } else { objection }
+            }),
+            None => self.check(realm, is_locked, head).await,
+        }
+    }
+
+    async fn check(
+        self: &Arc<Self>,
+        realm: Realm,
+        is_locked: bool,
+        head: &mut Parts,
+    ) -> Result<Admitted, Denied> {
         let presented = Presented::of(&head.headers);
         let principals = &self.rules.principals;
         let outcome = match &self.source {
@@ -123,10 +190,15 @@ impl Gate {
                 let presented = presented
                     .filter(|it| is_locked || matches!(it, Presented::Token(_)))
                     .or_else(|| sessions::cookie(head, realm).map(Presented::Session));
+                // A code stands for a place, and so does not open what the flags lock for everybody.
+                let is_enough = |(identity, _): &(Identity, _)| {
+                    *identity != Identity::Anonymous || !self.rules.is_locked(realm, false)
+                };
                 match presented {
                     Some(presented) => accounts
                         .check(&presented, principals, client(head))
                         .await
+                        .and_then(|it| Some(it).filter(is_enough).ok_or(Denied::Missing))
                         .map(|(identity, basis)| {
                             (identity.clone(), revoked(accounts.clone(), basis, identity).boxed())
                         })
@@ -162,12 +234,17 @@ impl Gate {
         if denied == Denied::Throttled {
             response.headers_mut().insert(RETRY_AFTER, throttle::WINDOW.as_secs().into());
         }
+        let takes_code =
+            matches!(denied, Denied::OtherNetwork(_) | Denied::OtherUser | Denied::NotOwner);
+        if takes_code && self.rules.service != Service::Agent && wants_page(head) {
+            return sessions::redirect_to_sign_in(head, "&with=code");
+        }
         if response.status() != StatusCode::UNAUTHORIZED {
             return response;
         }
         if self.rules.service != Service::Agent && self.has_accounts() {
             if wants_page(head) {
-                return sessions::redirect_to_sign_in(head);
+                return sessions::redirect_to_sign_in(head, "");
             }
             // A `WWW-Authenticate` challenge would make the browser open its own password dialog over the console.
             if crate::is_same_origin(&head.headers) {
@@ -235,6 +312,13 @@ pub(super) fn client(head: &Parts) -> IpAddr {
     peer.map_or(Ipv4Addr::UNSPECIFIED.into(), |peer| peer.0.ip())
 }
 
+/// The client that a proxy in front of this server names. One that is no address counts as unknown, not as absent.
+fn proxied_client(head: &Parts) -> Option<IpAddr> {
+    let all = head.headers.get_all(FORWARDED_FOR).iter().next_back()?;
+    let last = all.to_str().ok().and_then(|it| it.rsplit(',').next()?.trim().parse().ok());
+    Some(last.unwrap_or(Ipv4Addr::UNSPECIFIED.into()))
+}
+
 /// Puts a [`Caller`] into the request, or refuses it. On a port without a gate, everybody is anonymous.
 pub(crate) async fn identify(
     State(gate): State<Option<Arc<Gate>>>,
@@ -253,6 +337,11 @@ pub(crate) async fn identify(
         Err(denied) => return gate.refuse(denied, realm, &head),
     };
     audit::admitted(&identity);
+    if let (Source::Replica(accounts), Some(Presented::Token(token))) =
+        (&gate.source, Presented::of(&head.headers))
+    {
+        accounts.note_use(&token);
+    }
     let caller = Caller { identity, acls: gate.rules.acls.clone() };
     if !matches!(realm, Realm::Public)
         && let Err(forbidden) = caller.check_balancer(&head.method, head.uri.path())

@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 use wire::members::{self, BACKUP_PATH, LEADER_PATH, LIST_PATH};
 use wire::{accounts, audit, machines};
 
-use super::{Acls, Credentials, agents, sessions, task_sessions, users};
+use super::{Acls, Credentials, agents, revoked, sessions, task_sessions, users};
 use crate::libprocess;
 
 /// Where an agent serves its executors, which have tokens instead of accounts.
@@ -97,6 +97,7 @@ impl Rules {
                     sessions::SIGN_IN,
                     sessions::SIGN_OUT,
                     agents::CHECK_PATH,
+                    revoked::PATH,
                     task_sessions::ADMIT_PATH,
                 ],
                 false => &EXECUTOR_API,
@@ -172,6 +173,16 @@ pub fn is_administration(method: &Method, path: &str) -> bool {
         || (path.starts_with(members::PATH) && !method.is_safe())
         || [BACKUP_PATH, audit::PATH, audit::PAGE_PATH, audit::CONSOLE_PATH]
             .contains(&path.trim_end_matches('/'))
+}
+
+/// Whether a request gives away more than the originals could, so that a neighbour without credentials may not make it.
+pub(super) fn is_for_owners(method: &Method, path: &str) -> bool {
+    let path = path.trim_end_matches('/');
+    let volume = path.strip_prefix(wire::volumes::PATH);
+    let is_secret = [BACKUP_PATH, wire::offsite::KEY_PATH].contains(&path)
+        || volume.is_some_and(|it| it.ends_with("/key") || it.ends_with("/export"));
+    is_secret
+        || (!method.is_safe() && (is_administration(method, path) || path == accounts::CODES_PATH))
 }
 
 /// Whether `path` is `endpoint` or lies below it, in any of the spellings that the master accepts.

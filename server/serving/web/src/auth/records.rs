@@ -2,19 +2,22 @@
 //!
 //! Invariant: if any accounts exist, at least one is an operator. Passwords, tokens and cookies are stored as hashes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use console_data::accounts::{MAX_TOKENS, MAX_USERS, Problem};
 use model::RecordWrite;
 use serde::{Deserialize, Serialize};
 use tracing::error;
+use wire::accounts::{CODE_MINUTES, LOGIN_DAYS};
 
+use super::revoked::Revoked;
 use super::users::NewToken;
 use super::{Identity, Redacted, Role};
 
 pub(super) const PREFIX: &str = "/accounts";
 pub(super) const SESSION_SECONDS: i64 = 12 * 60 * 60;
+pub(super) const DAY_MS: i64 = 86_400_000;
 /// How many sessions one user may have.
 const MAX_SESSIONS: usize = 32;
 
@@ -26,6 +29,9 @@ enum Record {
     Key(Redacted),
     User(Account),
     Session(SignIn),
+    Guest(Guest),
+    /// The new end of a login. It is not in the account, because Marathon's leader writes it too.
+    Prolonged(i64),
 }
 
 impl Record {
@@ -45,10 +51,17 @@ pub(super) struct Account {
     /// When those of the tokens expire that do, by label.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) expires_ms: BTreeMap<String, i64>,
+    /// The labels of the tokens that `ekiden login` has made. They end with the password.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) logins: BTreeSet<String>,
+    /// Tells it from an earlier account of the same name.
+    #[serde(default)]
+    pub(super) created_ms: i64,
 }
 
 impl Account {
     fn remove_token(&mut self, label: &str) -> Option<String> {
+        self.logins.remove(label);
         self.expires_ms.remove(label);
         self.tokens.remove(label)
     }
@@ -69,12 +82,21 @@ impl Account {
 #[derive(Debug)]
 struct Grant {
     owner: String,
+    label: String,
     expires_ms: Option<i64>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 struct SignIn {
     password: Checked,
+    expires_ms: i64,
+}
+
+/// A browser that a cluster without accounts would not serve by its address.
+#[derive(Debug, Serialize, Deserialize)]
+struct Guest {
+    /// Whether it has entered its code. The record is then stored under its cookie instead.
+    is_signed_in: bool,
     expires_ms: i64,
 }
 
@@ -107,6 +129,8 @@ pub(super) struct Records {
     pub(super) key: Option<Redacted>,
     pub(super) users: BTreeMap<String, Account>,
     sessions: BTreeMap<String, SignIn>,
+    guests: BTreeMap<String, Guest>,
+    prolonged: BTreeMap<String, i64>,
     /// By the digests of the tokens.
     grants: BTreeMap<String, Grant>,
     has_unreadable: bool,
@@ -131,14 +155,21 @@ impl Records {
                 Ok(Record::User(account)) => {
                     for (label, digest) in &account.tokens {
                         let expires_ms = account.expires_ms.get(label).copied();
-                        records
-                            .grants
-                            .insert(digest.clone(), Grant { owner: name.clone(), expires_ms });
+                        records.grants.insert(
+                            digest.clone(),
+                            Grant { owner: name.clone(), label: label.clone(), expires_ms },
+                        );
                     }
                     records.users.insert(name, account);
                 }
                 Ok(Record::Session(session)) => {
                     records.sessions.insert(name, session);
+                }
+                Ok(Record::Prolonged(end)) => {
+                    records.prolonged.insert(name, end);
+                }
+                Ok(Record::Guest(guest)) => {
+                    records.guests.insert(name, guest);
                 }
                 Err(_) => {
                     error!(
@@ -146,6 +177,14 @@ impl Records {
                     );
                     records.has_unreadable = true;
                 }
+            }
+        }
+        for (digest, end) in &records.prolonged {
+            if let Some(grant) = records.grants.get_mut(digest)
+                && let Some(account) = records.users.get_mut(&grant.owner)
+            {
+                grant.expires_ms = Some(*end);
+                account.expires_ms.insert(grant.label.clone(), *end);
             }
         }
         records
@@ -162,8 +201,12 @@ impl Records {
             Basis::Fixed(identity) => return Some(identity.clone()),
             Basis::Password(password) => self.is_current(password).then_some(&password.name)?,
             Basis::Token(digest) => {
-                let Grant { owner, expires_ms } = self.grants.get(digest)?;
+                let Grant { owner, expires_ms, .. } = self.grants.get(digest)?;
                 expires_ms.is_none_or(|it| now_ms < it).then_some(owner)?
+            }
+            Basis::Session(digest) if let Some(guest) = self.guests.get(digest) => {
+                let is_live = guest.is_signed_in && now_ms < guest.expires_ms;
+                return (is_live && !self.has_accounts()).then_some(Identity::Anonymous);
             }
             Basis::Session(digest) => {
                 &self
@@ -198,7 +241,7 @@ impl Records {
         if self.key.is_some() { Vec::new() } else { vec![Record::Key(key).at("key")] }
     }
 
-    pub(super) fn add(&self, name: &str, role: Role, hash: Redacted) -> Writes {
+    pub(super) fn add(&self, name: &str, role: Role, hash: Redacted, created_ms: i64) -> Writes {
         if !is_name(name) {
             return Err(Problem::Name(name.to_owned()));
         }
@@ -211,14 +254,14 @@ impl Records {
         if self.users.len() >= MAX_USERS {
             return Err(Problem::TooManyUsers);
         }
-        let (tokens, expires_ms) = Default::default();
-        Ok(store(name, Account { role, hash, tokens, expires_ms }))
+        let (tokens, expires_ms, logins) = Default::default();
+        Ok(store(name, Account { role, hash, tokens, expires_ms, logins, created_ms }))
     }
 
-    pub(super) fn remove(&self, name: &str, may_open_cluster: bool) -> Writes {
+    pub(super) fn remove(&self, name: &str, may_open_cluster: bool, now_ms: i64) -> Writes {
         self.account(name)?;
         if self.has_operator_besides(name) || (may_open_cluster && self.users.len() == 1) {
-            return Ok(vec![RecordWrite::delete(format!("{PREFIX}/users/{name}"))]);
+            return Ok(vec![Revoked::User(name.to_owned()).record(now_ms), delete(name)]);
         }
         Err(Problem::RemovesLastOperator(name.to_owned()))
     }
@@ -235,16 +278,47 @@ impl Records {
         self.users.iter().any(|(other, account)| other != name && account.role == Role::Operator)
     }
 
-    pub(super) fn set_password(&self, name: &str, hash: Redacted) -> Writes {
-        Ok(store(name, Account { hash, ..self.account(name)? }))
+    pub(super) fn set_password(&self, name: &str, hash: Redacted, now_ms: i64) -> Writes {
+        let mut account = Account { hash, ..self.account(name)? };
+        let logins =
+            account.logins.clone().into_iter().filter_map(|label| account.remove_token(&label));
+        let revoked = Vec::from_iter(logins.map(|digest| Revoked::Token(digest).record(now_ms)));
+        Ok([revoked, store(name, account)].concat())
     }
 
-    pub(super) fn add_token(&self, name: &str, label: &str, new: &NewToken, now_ms: i64) -> Writes {
+    /// The user and the label of the token with this digest, if it is a login.
+    pub(super) fn login_of(&self, digest: &str) -> Option<(&str, &str)> {
+        let Grant { owner, label, .. } = self.grants.get(digest)?;
+        self.users.get(owner)?.logins.contains(label).then_some((owner, label))
+    }
+
+    /// Whether a use of the token with this digest would move its end. That is stored at most once a day.
+    pub(super) fn is_due(&self, digest: &str, now_ms: i64) -> bool {
+        let end = self.login_of(digest).and_then(|_| self.grants.get(digest)?.expires_ms);
+        end.is_some_and(|end| now_ms < end && end + DAY_MS < now_ms + LOGIN_DAYS * DAY_MS)
+    }
+
+    /// Moves the end of a login, and deletes the ends of those that are gone.
+    pub(super) fn prolong(&self, digest: &str, now_ms: i64) -> Vec<RecordWrite> {
+        let gone = self.prolonged.keys().filter(|it| !self.grants.contains_key(*it));
+        let gone = gone.map(|it| RecordWrite::delete(format!("{PREFIX}/logins/{it}")));
+        let end = Record::Prolonged(now_ms + LOGIN_DAYS * DAY_MS).at(&format!("logins/{digest}"));
+        gone.chain(self.is_due(digest, now_ms).then_some(end)).collect()
+    }
+
+    pub(super) fn add_token(
+        &self,
+        name: &str,
+        label: &str,
+        (new, is_login): (&NewToken, bool),
+        now_ms: i64,
+    ) -> Writes {
         if !is_name(label) {
             return Err(Problem::Label(label.to_owned()));
         }
         let mut account = self.account(name)?;
         account.make_room(label, now_ms);
+        account.logins.extend(is_login.then(|| label.to_owned()));
         account.expires_ms.extend(new.expires_ms.map(|it| (label.to_owned(), it)));
         if account.tokens.insert(label.to_owned(), new.token.digest()).is_some() {
             return Err(Problem::TokenExists { name: name.to_owned(), label: label.to_owned() });
@@ -255,11 +329,64 @@ impl Records {
         Ok(store(name, account))
     }
 
-    pub(super) fn revoke_token(&self, name: &str, label: &str) -> Writes {
+    pub(super) fn revoke_token(&self, name: &str, label: &str, now_ms: i64) -> Writes {
         let mut account = self.account(name)?;
         let unknown = || Problem::NoToken { name: name.to_owned(), label: label.to_owned() };
-        account.remove_token(label).ok_or_else(unknown)?;
-        Ok(store(name, account))
+        let digest = account.remove_token(label).ok_or_else(unknown)?;
+        Ok([vec![Revoked::Token(digest).record(now_ms)], store(name, account)].concat())
+    }
+
+    /// Removes the users and the tokens that were revoked after these records were backed up.
+    pub(super) fn without(&self, revoked: &BTreeMap<Revoked, i64>) -> Vec<RecordWrite> {
+        let is_removed = |name: &String, account: &Account| {
+            revoked.get(&Revoked::User(name.clone())).is_some_and(|at| account.created_ms < *at)
+        };
+        let has_operator =
+            self.users.iter().any(|(name, it)| it.role == Role::Operator && !is_removed(name, it));
+        let mut writes = Vec::new();
+        for (name, account) in &self.users {
+            let is_removed = is_removed(name, account);
+            let ended = account.tokens.iter().filter(|(_, it)| {
+                is_removed || revoked.contains_key(&Revoked::Token((*it).clone()))
+            });
+            let mut rest = account.clone();
+            ended.for_each(|(label, _)| drop(rest.remove_token(label)));
+            if is_removed && (has_operator || account.role != Role::Operator) {
+                writes.push(delete(name));
+            } else if is_removed {
+                // Without its last operator the cluster would be open. No password has an empty hash.
+                let created_ms =
+                    revoked.get(&Revoked::User(name.clone())).copied().unwrap_or_default();
+                writes
+                    .extend(store(name, Account { hash: Redacted::default(), created_ms, ..rest }));
+            } else if rest.tokens.len() < account.tokens.len() {
+                writes.extend(store(name, rest));
+            }
+        }
+        writes
+    }
+
+    /// Stores a code, and deletes the guests whose time is over.
+    pub(super) fn add_code(&self, code: &Redacted, now_ms: i64) -> Vec<RecordWrite> {
+        let ended = self.guests.iter().filter(|(_, it)| it.expires_ms <= now_ms);
+        let guest = Guest { is_signed_in: false, expires_ms: now_ms + CODE_MINUTES * 60_000 };
+        let stored = Record::Guest(guest).at(&format!("sessions/{}", code.digest()));
+        ended.filter_map(|(digest, _)| self.sign_out(digest)).chain([stored]).collect()
+    }
+
+    /// Trades a code for a session; `None` if it is wrong, used or too old.
+    pub(super) fn enter_code(
+        &self,
+        code: &Redacted,
+        cookie: &Redacted,
+        now_ms: i64,
+    ) -> Option<Vec<RecordWrite>> {
+        self.guests.get(&code.digest()).filter(|it| !it.is_signed_in && now_ms < it.expires_ms)?;
+        let guest = Guest { is_signed_in: true, expires_ms: now_ms + SESSION_SECONDS * 1_000 };
+        Some(vec![
+            self.sign_out(&code.digest())?,
+            Record::Guest(guest).at(&format!("sessions/{}", cookie.digest())),
+        ])
     }
 
     /// Stores a new session. Also deletes all ended sessions, and the user's oldest session if they have too many.
@@ -284,8 +411,7 @@ impl Records {
     }
 
     pub(super) fn sign_out(&self, digest: &str) -> Option<RecordWrite> {
-        self.sessions
-            .contains_key(digest)
+        (self.sessions.contains_key(digest) || self.guests.contains_key(digest))
             .then(|| RecordWrite::delete(format!("{PREFIX}/sessions/{digest}")))
     }
 
@@ -296,6 +422,10 @@ impl Records {
 
 fn store(name: &str, account: Account) -> Vec<RecordWrite> {
     vec![Record::User(account).at(&format!("users/{name}"))]
+}
+
+fn delete(name: &str) -> RecordWrite {
+    RecordWrite::delete(format!("{PREFIX}/users/{name}"))
 }
 
 pub(super) fn is_name(name: &str) -> bool {

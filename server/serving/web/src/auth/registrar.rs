@@ -7,12 +7,13 @@ use coordination::Election;
 use host::clock::Clock;
 use http::request::Parts;
 use model::{PathId, RecordWrite, Timestamp};
+use wire::accounts::{LOGIN_DAYS, TOKEN_DAYS};
 
 use super::accounts::Stored;
 use super::credentials::Presented;
 use super::gate::{Denied, client};
 use super::policy::{Action, Forbidden};
-use super::records::{Account, Basis, Checked, Records, is_name};
+use super::records::{Account, Basis, Checked, DAY_MS, Records, is_name};
 use super::users::{NewPassword, NewRole, NewToken, NewUser, TokenRequest};
 use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, Refusal, Role};
 use crate::audit::{self, Note};
@@ -56,7 +57,10 @@ impl Registrar {
             return Err(Problem::Name(name).into());
         }
         let hash = self.accounts.passwords().hash(password).await?;
-        self.change(caller, |records| Ok(records.add(&name, role?, hash)?)).await
+        self.change(caller, |records| {
+            Ok(records.add(&name, role?, hash, Clock.wall().as_millis())?)
+        })
+        .await
     }
 
     pub async fn set_role(
@@ -79,7 +83,10 @@ impl Registrar {
         let opens = (may_open_cluster && self.count() == 1).then_some(wire::audit::OPENS_CLUSTER);
         audit::note(Note::new("REMOVE_USER").with_subject(name).with_subjects(opens));
         caller.check(Action::Administer, None)?;
-        self.change(caller, |records| Ok(records.remove(name, may_open_cluster)?)).await
+        self.change(caller, |records| {
+            Ok(records.remove(name, may_open_cluster, Clock.wall().as_millis())?)
+        })
+        .await
     }
 
     /// Takes the whole head of the request, because wrong old passwords count against the client's address.
@@ -103,14 +110,14 @@ impl Registrar {
         let plan = |records: &Records| match &old {
             // An operator has set another password in the meantime.
             Some(old) if !records.is_current(old) => Err(Denied::Wrong.into()),
-            _ => Ok(records.set_password(name, hash)?),
+            _ => Ok(records.set_password(name, hash, Clock.wall().as_millis())?),
         };
         self.change(&caller, plan).await
     }
 
     /// Returns the new token. Only its digest is kept.
     ///
-    /// If the request itself is made with a token that expires, the new token expires no later. Otherwise whoever
+    /// If the request itself is made with a token that expires and is no login, the new token expires no later. Otherwise whoever
     /// holds a token for an hour could keep its rights for ever.
     pub async fn add_token(
         &self,
@@ -122,19 +129,25 @@ impl Registrar {
         audit::note(Note::new("ADD_TOKEN").with_subject(name));
         let (caller, now_ms) = (Caller::of(&head.extensions), Clock.wall().as_millis());
         check_owner(&caller, name)?;
-        let wished = wish.valid_for_seconds.map(|it| expiry(it, now_ms)).transpose()?;
-        let inherited =
-            Presented::of(&head.headers).and_then(|it| self.accounts.token_expires_ms(&it));
-        let expires_ms = wished.into_iter().chain(inherited).min();
-        if let Some(at) = expires_ms {
-            let at = Timestamp::from_millis(at).to_rfc3339_millis();
-            audit::note(Note::default().with_subject(format!("expires={at}")));
-        }
+        let presented = Presented::of(&head.headers).filter(|it| !self.accounts.is_login(it));
+        let inherited = presented.and_then(|it| self.accounts.token_expires_ms(&it));
+        // Its use would prolong a login beyond the token that has made it.
+        let is_login = wish.login && inherited.is_none();
+        let wished = match wish.valid_for_seconds {
+            Some(_) if wish.login => return Err(Problem::Validity.into()),
+            Some(seconds) => expiry(seconds, now_ms)?,
+            None => now_ms + DAY_MS * if wish.login { LOGIN_DAYS } else { TOKEN_DAYS },
+        };
+        let end = inherited.map_or(wished, |it| it.min(wished));
+        let (expires_ms, at) = (Some(end), Timestamp::from_millis(end).to_rfc3339_millis());
+        audit::note(Note::default().with_subject(format!("expires={at}")));
         // The prefix lets secret scanners recognise a leaked token.
         let new =
             NewToken { token: Redacted(format!("ekiden_{}", Redacted::random().0)), expires_ms };
         let stored = self
-            .change(&caller, |records| Ok(records.add_token(name, label, &new, now_ms)?))
+            .change(&caller, |records| {
+                Ok(records.add_token(name, label, (&new, is_login), now_ms)?)
+            })
             .await?;
         Ok((stored, new))
     }
@@ -147,7 +160,10 @@ impl Registrar {
     ) -> Result<Stored, Refusal> {
         audit::note(Note::new("REVOKE_TOKEN").with_subject(name));
         check_owner(caller, name)?;
-        self.change(caller, |records| Ok(records.revoke_token(name, label)?)).await
+        self.change(caller, |records| {
+            Ok(records.revoke_token(name, label, Clock.wall().as_millis())?)
+        })
+        .await
     }
 
     /// Parses the role that `name` is to get, and notes the attempt. An invalid name is left out, since it may hold a

@@ -12,7 +12,7 @@ use super::gate::Denied;
 use super::realms::Realm;
 use super::records::Records;
 use super::throttle::Throttle;
-use super::{Accounts, Caller, Credential, Identity, Redacted, Rules};
+use super::{Accounts, Caller, Credential, Identity, Redacted, Rules, Trust};
 use crate::audit;
 
 /// Decides who a scheduler is. By default nobody needs credentials.
@@ -64,10 +64,9 @@ impl SchedulerCheck {
     }
 
     /// The caller behind a message, who goes into the request's audit entry.
-    pub fn admit(&self, identity: Identity) -> Result<Caller, Denied> {
-        if self.is_ousted(&identity)
-            || (identity == Identity::Anonymous && self.needs_credentials())
-        {
+    pub fn admit(&self, identity: Identity, trust: Trust) -> Result<Caller, Denied> {
+        let needs_credentials = trust == Trust::Stranger || self.needs_credentials();
+        if self.is_ousted(&identity) || (identity == Identity::Anonymous && needs_credentials) {
             return Err(Denied::Missing);
         }
         audit::admitted(&identity);

@@ -16,16 +16,17 @@ use coordination::Election;
 use host::clock::Clock;
 use http::header::{COOKIE, ORIGIN, SET_COOKIE};
 use http::request::Parts;
-use http::{HeaderMap, HeaderValue};
+use http::{HeaderMap, HeaderValue, StatusCode};
 use serde_json::{Value, json};
-use wire::accounts::TYPED_NAME_COOKIE;
+use wire::accounts::{CODES_PATH, TYPED_NAME_COOKIE};
 use wire::audit::Outcome;
 
 use super::credentials::Presented;
 use super::gate::{Denied, client};
+use super::policy::Action;
 use super::realms::Realm;
-use super::records::{Basis, SESSION_SECONDS};
-use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, failure};
+use super::records::{Basis, Records, SESSION_SECONDS};
+use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, Stored, failure};
 use crate::audit::{self, Note};
 use crate::listen::Encrypted;
 use crate::query::Query;
@@ -49,6 +50,7 @@ pub fn routes(accounts: Accounts, election: Election) -> Router {
         .route(SIGN_IN, post(sign_in))
         .route(SIGN_OUT, post(sign_out))
         .route("/ekiden/v1/whoami", get(whoami))
+        .route(CODES_PATH, post(add_code))
         .with_state((accounts, election))
 }
 
@@ -81,12 +83,29 @@ async fn sign_in(
         .map_err(|error| failure(error.status(), error.to_string()))?;
     let form = Query::parse(&String::from_utf8_lossy(&body));
     let next = form.get("next").filter(|next| is_local(next)).unwrap_or(HOME);
+    let with = if form.get("code").is_some() { "&with=code" } else { "" };
     let back_to_form = |problem: &str| {
         let outcome = if problem == "unavailable" { Outcome::Failed } else { Outcome::Refused };
         audit::note(Note::default().ended(outcome));
-        let page = Redirect::to(&format!("{PAGE}?next={}&problem={problem}", escape(next)));
+        let page = Redirect::to(&format!("{PAGE}?next={}&problem={problem}{with}", escape(next)));
         ([(SET_COOKIE, typed_name(form.get("name").unwrap_or_default()))], page).into_response()
     };
+    let (cookie, now_ms) = (Redacted::random(), Clock.wall().as_millis());
+    let enter = |stored: Stored| {
+        let prefix = if is_https(&head) { HTTPS_COOKIE_PREFIX } else { COOKIE_PREFIX };
+        let cookie = [(SET_COOKIE, set_cookie(prefix, &cookie.0, SESSION_SECONDS))];
+        (stored, cookie, Redirect::to(next)).into_response()
+    };
+    if let Some(code) = form.get("code").map(|it| Redacted(it.trim().to_lowercase())) {
+        audit::note(Note::new("SIGN_IN"));
+        let plan = |records: &Records| {
+            Ok(records.enter_code(&code, &cookie, now_ms).ok_or(Denied::Wrong)?)
+        };
+        return Ok(accounts
+            .change(election, plan)
+            .await
+            .map_or_else(|_| back_to_form("wrong"), enter));
+    }
     let given = Credential::new(
         form.get("name").unwrap_or_default(),
         form.get("password").unwrap_or_default(),
@@ -103,19 +122,32 @@ async fn sign_in(
             audit::admitted(&identity);
             password
         }
-        Ok(_) | Err(Denied::Missing | Denied::Wrong | Denied::Expired) => {
-            return Ok(back_to_form("wrong"));
-        }
         Err(Denied::Throttled) => return Ok(back_to_form("throttled")),
         Err(Denied::Unavailable) => return Ok(back_to_form("unavailable")),
+        Ok(_) | Err(_) => return Ok(back_to_form("wrong")),
     };
-    let (cookie, now_ms) = (Redacted::random(), Clock.wall().as_millis());
     let stored =
         accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
-    let Ok(stored) = stored else { return Ok(back_to_form("unavailable")) };
-    let prefix = if is_https(&head) { HTTPS_COOKIE_PREFIX } else { COOKIE_PREFIX };
-    Ok((stored, [(SET_COOKIE, set_cookie(prefix, &cookie.0, SESSION_SECONDS))], Redirect::to(next))
-        .into_response())
+    Ok(stored.map_or_else(|_| back_to_form("unavailable"), enter))
+}
+
+/// The gate admits only the owner of a master's machine, or credentials.
+async fn add_code(
+    State((accounts, election)): Server,
+    Extension(caller): Extension<Caller>,
+) -> Result<Response, ApiError> {
+    audit::note(Note::new("ADD_SIGN_IN_CODE"));
+    caller.check(Action::Administer, None)?;
+    if accounts.records().has_accounts() {
+        return Err(failure(
+            StatusCode::CONFLICT,
+            "this cluster has accounts, so it takes no code; sign in with a password",
+        ));
+    }
+    let code = Redacted(format!("{:020x}", rand::random::<u128>() >> 48));
+    let stored =
+        accounts.change(election, |it| Ok(it.add_code(&code, Clock.wall().as_millis()))).await?;
+    Ok((StatusCode::CREATED, stored, Json(json!({"code": code}))).into_response())
 }
 
 async fn sign_out(State((accounts, election)): Server, head: Parts) -> Result<Response, ApiError> {
@@ -163,11 +195,11 @@ fn typed_name(name: &str) -> String {
 }
 
 /// Redirects a browser to the sign-in page, which later redirects back to the requested page.
-pub(super) fn redirect_to_sign_in(head: &Parts) -> Response {
+pub(super) fn redirect_to_sign_in(head: &Parts, parameters: &str) -> Response {
     let requested = head.uri.path_and_query().filter(|_| head.method.is_safe());
     let next = requested.map_or(HOME, |requested| requested.as_str());
     let problem = if head.method.is_safe() { "" } else { "&problem=unsaved" };
-    Redirect::to(&format!("{PAGE}?next={}{problem}", escape(next))).into_response()
+    Redirect::to(&format!("{PAGE}?next={}{problem}{parameters}", escape(next))).into_response()
 }
 
 /// The session cookie, if it may be used to authenticate this request.

@@ -2,6 +2,8 @@
 
 mod agents;
 mod expiry;
+mod perimeter;
+mod restores;
 mod schedulers;
 
 use std::sync::Arc;
@@ -43,7 +45,11 @@ impl Master {
             .await
             .unwrap();
         let leadership = node.session().campaign(election, Bytes::new()).await.unwrap();
-        let accounts = Accounts::new(node.session(), Arc::new(ClusterSecret::of_masters(None, 1)));
+        let accounts = Accounts::new(
+            node.session(),
+            Arc::new(ClusterSecret::of_masters(None, 1)),
+            Default::default(),
+        );
         tokio::spawn(accounts.clone().run(election, folder.path().to_owned()));
         accounts.until(|records| records.key.is_some()).await;
         let endless =

@@ -55,8 +55,11 @@ pub struct NewRole {
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TokenRequest {
-    /// Without it, the token does not expire.
+    /// Without it, the token is valid for [`wire::accounts::TOKEN_DAYS`].
     pub valid_for_seconds: Option<u64>,
+    /// Whether it ends with the password, and otherwise only after [`wire::accounts::LOGIN_DAYS`] without use.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub login: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -141,7 +144,7 @@ async fn add_token(
     request: Request,
 ) -> Result<Response, ApiError> {
     check_owner(&caller, &name)?;
-    // Whoever gives the time in the wrong place must not get a token without one.
+    // Whoever gives the time in the wrong place must not get a token with another.
     if let Some(name) =
         Query::of(&head.uri).names().find(|it| it.starts_with("valid") || it.starts_with("expir"))
     {

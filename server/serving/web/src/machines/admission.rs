@@ -44,6 +44,7 @@ impl Machines {
             cluster: self.cluster_name()?,
             now_ms: Clock.wall().as_millis(),
             masters: self.list(members.iter().filter(|it| it.is_healthy())),
+            is_encrypted: (self.0.config.is_encrypted)(&self.0.session),
             settings: self.0.config.settings.clone(),
         })
     }
@@ -61,9 +62,10 @@ impl Machines {
         self.check_address(application, from).await?;
         self.change(async {
             check_token()?;
-            let writes = self.records().enrol(machine, Clock.wall())?;
+            let mut writes = self.records().enrol(machine, Clock.wall())?;
             let mut number = None;
             if application.nodes.contains_key(&Service::Master) {
+                writes.push(self.records().count_master(token, application.address)?);
                 number = Some(self.invite_master(application.address).await?);
             }
             self.complete(&mut admission, application.address, number).await?;

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use wire::machines::{self, NodeName, Scope, Service};
 
 use super::Refusal;
+use crate::auth::Revoked;
 
 pub(super) const PREFIX: &str = "/machines";
 const KEY: &str = "/machines/key";
@@ -25,6 +26,8 @@ const MACHINES: &str = "/machines/at";
 /// The value below it is the time after which the key's last certificate has expired.
 pub(super) const REVOKED: &str = "/machines/revoked";
 
+/// Enough for three masters. Each gets the cluster secret, so the token should not stay useful afterwards.
+const MASTERS_PER_TOKEN: usize = 2;
 pub(super) const MAX_TOKENS: usize = 1_000;
 pub(super) const MAX_MACHINES: usize = 50_000;
 /// No token and no certificate is valid for longer.
@@ -38,6 +41,9 @@ pub(super) struct Token {
     pub(super) scope: Scope,
     pub(super) expires_ms: i64,
     pub(super) created_by: Option<String>,
+    /// The machines that have joined with it as masters.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) masters: BTreeSet<IpAddr>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -119,6 +125,17 @@ impl Records {
         Ok(())
     }
 
+    /// Counts a master against the token `id`. A machine that tries again counts once.
+    pub(super) fn count_master(&self, id: &str, address: IpAddr) -> Result<RecordWrite, Refusal> {
+        let path = format!("{TOKENS}/{id}");
+        let mut token: Token = self.one(&path).ok_or(Refusal::Revoked)?;
+        token.masters.insert(address);
+        if token.masters.len() > MASTERS_PER_TOKEN {
+            return Err(Refusal::UsedUp);
+        }
+        Ok(put(path, &token))
+    }
+
     pub(super) fn add_token(
         &self,
         token: &Token,
@@ -134,9 +151,39 @@ impl Records {
         Ok(stale.chain([put(format!("{TOKENS}/{}", token.id), token)]).collect())
     }
 
-    pub(super) fn revoke_token(&self, id: &str) -> Result<Vec<RecordWrite>, Refusal> {
+    pub(super) fn revoke_token(
+        &self,
+        id: &str,
+        now: Timestamp,
+    ) -> Result<Vec<RecordWrite>, Refusal> {
         let path = format!("{TOKENS}/{id}");
-        self.one::<Token>(&path).map(|_| vec![RecordWrite::delete(path)]).ok_or(Refusal::NoToken)
+        self.one::<Token>(&path).ok_or(Refusal::NoToken)?;
+        Ok(vec![
+            Revoked::JoinToken(id.to_owned()).record(now.as_millis()),
+            RecordWrite::delete(path),
+        ])
+    }
+
+    /// Removes the tokens and the nodes that were revoked after these records were backed up.
+    pub(super) fn without(&self, revoked: &BTreeMap<Revoked, i64>) -> Vec<RecordWrite> {
+        let tokens = self
+            .all::<Token>(TOKENS)
+            .filter(|(_, it)| revoked.contains_key(&Revoked::JoinToken(it.id.clone())));
+        let mut writes = Vec::from_iter(tokens.map(|(path, _)| RecordWrite::delete(path)));
+        for (_, mut machine) in self.all::<Machine>(MACHINES) {
+            let before = machine.nodes.len();
+            machine.nodes.retain(|_, it| !revoked.contains_key(&Revoked::Node(it.key.to_string())));
+            writes.extend((machine.nodes.len() < before).then(|| machine.write()));
+        }
+        for (entry, at) in revoked {
+            if let Revoked::Node(key) = entry
+                && let Ok(key) = key.parse()
+                && self.one::<i64>(&revoked_path(&key)).is_none()
+            {
+                writes.push(revocation(&key, Timestamp::from_millis(*at)));
+            }
+        }
+        writes
     }
 
     pub(super) fn machine(&self, address: IpAddr) -> Option<Machine> {
@@ -178,7 +225,8 @@ impl Records {
         let Some(node) = machine.nodes.remove(&name.service) else { return Vec::new() };
         let stale = self.all::<i64>(REVOKED).filter(|(_, until)| *until < now.as_millis());
         let stale = stale.map(|(path, _)| RecordWrite::delete(path));
-        stale.chain([revocation(&node.key, now), machine.write()]).collect()
+        let listed = Revoked::Node(node.key.to_string()).record(now.as_millis());
+        stale.chain([listed, revocation(&node.key, now), machine.write()]).collect()
     }
 
     pub(super) fn revoked(&self) -> BTreeSet<Fingerprint> {

@@ -26,6 +26,10 @@ pub(super) enum Refusal {
     )]
     NotForMasters,
     #[error(
+        "two masters have joined with this token already; run `ekiden token create --for master` on a master"
+    )]
+    UsedUp,
+    #[error(
         "{address} is in use in this cluster, and the request came from {from}; correct --ip, or first run `ekiden machine remove {address}` on a master"
     )]
     AddressTaken { address: IpAddr, from: IpAddr },
@@ -67,7 +71,9 @@ impl From<Refusal> for ApiError {
     fn from(refusal: Refusal) -> Self {
         use Refusal::*;
         let status = match refusal {
-            Foreign | Expired(_) | Revoked | NotForMasters | RevokedKey => StatusCode::FORBIDDEN,
+            Foreign | Expired(_) | Revoked | NotForMasters | UsedUp | RevokedKey => {
+                StatusCode::FORBIDDEN
+            }
             AddressTaken { .. }
             | PortClosed { .. }
             | OnLoopback

@@ -91,11 +91,12 @@ impl Master {
             peer_port: 2888,
             certificate_lifetime: YEAR,
             settings: SharedSettings::default(),
+            is_encrypted: |_| false,
             endpoints: vec![Arc::clone(&endpoint)],
         };
         let machines = Machines::new(&node, config);
         tokio::spawn(machines.clone().run());
-        let accounts = || Accounts::new(node.session(), Arc::clone(&secret));
+        let accounts = || Accounts::new(node.session(), Arc::clone(&secret), Default::default());
         let registrar = Registrar { accounts: accounts(), election };
         for (name, role) in [("ann", "operator"), ("vic", "viewer")] {
             let user: NewUser =

@@ -37,6 +37,7 @@ impl Machines {
             scope,
             expires_ms: now.as_millis() + seconds.cast_signed() * 1_000,
             created_by: caller.name().map(str::to_owned),
+            masters: Default::default(),
         };
         audit::note(Note::default().with_subject(format!("{} ({scope})", token.id)));
         self.change(async {
@@ -62,6 +63,6 @@ impl Machines {
             Note::new("REVOKE_JOIN_TOKEN").with_subjects(JoinToken::is_id(id).then_some(id)),
         );
         caller.check(Action::Administer, None)?;
-        self.change(async { Ok(self.records().revoke_token(id)?) }).await
+        self.change(async { Ok(self.records().revoke_token(id, Clock.wall())?) }).await
     }
 }

@@ -16,6 +16,8 @@ use std::{fmt, io};
 use bytes::{Buf as _, Bytes, BytesMut};
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use host::connections::Ends;
+use host::local_user::LocalUser;
 use host::trouble::Trouble;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
@@ -167,6 +169,13 @@ async fn accept(
         let (handler, encryption) = (Arc::clone(&handler), Arc::clone(&encryption));
         let greeting = async move {
             stream.set_nodelay(true)?;
+            let ends = Ends { local: stream.local_addr()?, peer };
+            if secret.is_none()
+                && LocalUser::of(ends).await.is_some_and(|it| it != LocalUser::Owner)
+            {
+                let reason = "a master of another user needs the cluster secret";
+                return Err(io::Error::new(io::ErrorKind::PermissionDenied, reason));
+            }
             handshake::perform(encryption.accept(stream).await?, Side::Listener, secret).await
         };
         handshakes.push_back(tokio::spawn(async move {

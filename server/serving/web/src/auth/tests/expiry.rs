@@ -3,6 +3,7 @@
 use console_data::accounts::{MAX_TOKENS, Problem};
 
 use super::*;
+use crate::auth::records::DAY_MS;
 use crate::auth::users::NewToken;
 
 impl Master {
@@ -51,7 +52,7 @@ async fn a_token_makes_none_that_outlives_it() {
 #[tokio::test]
 async fn the_holder_of_a_token_can_ask_when_it_expires() {
     let master = Master::with_users().await;
-    for (label, body) in [("ci", r#"{"valid_for_seconds": 3600}"#), ("endless", "")] {
+    for (label, body) in [("ci", r#"{"valid_for_seconds": 3600}"#), ("default", "")] {
         let (login, expires_ms) = master.token(&master.token_login, label, body).await;
         let caller = master.send(&login, "GET /ekiden/v1/whoami", &[], "").await;
         let caller: Value = serde_json::from_slice(&read_to_end(caller).await).unwrap();
@@ -83,9 +84,43 @@ fn only_expired_tokens_make_room() {
     let account = json!({"role": Role::Viewer, "hash": "", "tokens": Value::from_iter(tokens), "expires_ms": {"t0": 10}});
     let full = read(&json!({"User": account}).to_string().into());
     let new = NewToken { token: Redacted::random(), expires_ms: None };
-    assert_eq!(full.add_token("bob", "new", &new, 9).unwrap_err(), Problem::TooManyTokens);
-    assert!(matches!(full.add_token("bob", "t0", &new, 9), Err(Problem::TokenExists { .. })));
-    let stored = full.add_token("bob", "new", &new, 10).unwrap().remove(0).value.unwrap();
+    assert_eq!(full.add_token("bob", "new", (&new, false), 9).unwrap_err(), Problem::TooManyTokens);
+    assert!(matches!(
+        full.add_token("bob", "t0", (&new, false), 9),
+        Err(Problem::TokenExists { .. })
+    ));
+    let stored = full.add_token("bob", "new", (&new, false), 10).unwrap().remove(0).value.unwrap();
     let labels = read(&stored).account("bob").unwrap().tokens;
     assert!(labels.len() == MAX_TOKENS && !labels.contains_key("t0"));
+}
+
+#[tokio::test]
+async fn a_token_lasts_90_days_and_a_login_ends_with_the_password() {
+    let master = Master::with_users().await;
+    let days = |end: Option<i64>| (end.unwrap() - Clock.wall().as_millis() + 60_000) / DAY_MS;
+    let (login, end) = master.token(&master.token_login, "laptop", r#"{"login": true}"#).await;
+    assert_eq!(days(end), 30);
+    let (token, end) = master.token(&login, "ci", "").await;
+    assert_eq!(days(end), 90);
+    let (line, body) = ("PUT /ekiden/v1/users/bob/password", r#"{"password": "another one"}"#);
+    assert_eq!(master.send(&master.token_login, line, &[], body).await.status(), 204);
+    master.accounts.until(|records| records.users["bob"].tokens.len() == 1).await;
+    assert_eq!(master.status(&login, "GET /a").await, 401);
+    assert_eq!(master.status(&token, "GET /a").await, 200);
+}
+
+#[test]
+fn only_a_login_that_is_used_in_time_is_prolonged() {
+    let end = 30 * DAY_MS;
+    let account = json!({"role": Role::Viewer, "hash": "", "tokens": {"laptop": "a", "ci": "b"},
+        "expires_ms": {"laptop": end, "ci": end}, "logins": ["laptop"]});
+    let account = ("/accounts/users/bob", &Bytes::from(json!({"User": account}).to_string()));
+    let records = Records::read(0, [account].into_iter());
+    for (digest, now) in [("b", end - 1), ("a", 1), ("a", end)] {
+        assert!(records.prolong(digest, now).is_empty(), "{digest} {now}");
+    }
+    let write = records.prolong("a", end - 1).remove(0);
+    let records = Records::read(0, [account, (&write.path, &write.value.unwrap())].into_iter());
+    let is_valid = |now| records.identity(&Basis::Token("a".into()), now).is_some();
+    assert!(is_valid(2 * end - 2) && !is_valid(2 * end));
 }

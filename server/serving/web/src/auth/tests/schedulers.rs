@@ -27,16 +27,19 @@ async fn the_first_account_shuts_out_schedulers_without_credentials() {
     let master = Master::start(Rules::default()).await;
     let (check, spark) = (check(&master), Identity::Principal("spark".to_owned()));
     assert_eq!(log_in(&check, "spark", "wrong"), Ok(Identity::Anonymous));
-    assert!(check.admit(Identity::Anonymous).is_ok());
+    assert!(check.admit(Identity::Anonymous, Trust::Neighbour).is_ok());
+    assert!(check.admit(Identity::Anonymous, Trust::Stranger).is_err());
     assert!(check.revoked(&Identity::Anonymous).now_or_never().is_none());
 
     assert_eq!(master.add("ann", "operator").await, 201);
     check.revoked(&Identity::Anonymous).await;
-    assert_eq!(check.admit(Identity::Anonymous).unwrap_err(), Denied::Missing);
+    assert_eq!(check.admit(Identity::Anonymous, Trust::Neighbour).unwrap_err(), Denied::Missing);
     assert_eq!(log_in(&check, "spark", "secret"), Ok(spark.clone()));
     assert!(check.revoked(&spark).now_or_never().is_none());
     let ann = Identity::Principal("ann".to_owned());
-    assert!(check.revoked(&ann).now_or_never().is_some() && check.admit(ann).is_err());
+    assert!(
+        check.revoked(&ann).now_or_never().is_some() && check.admit(ann, Trust::Neighbour).is_err()
+    );
     for (name, password) in [("spark", "wrong"), ("ann", "secret"), ("ann", PASSWORD), ("", "")] {
         assert_eq!(log_in(&check, name, password), Err(Denied::Wrong), "{name}");
     }
