@@ -30,7 +30,7 @@ const LONGEST_HOLD: Duration = Duration::from_secs(1_200);
 /// Runs cases on Ekiden, with one cluster for each kind that they need.
 pub async fn on_ekiden() -> Result<()> {
     let (cases, mut failures) = (chosen()?, Vec::new());
-    for setup in [Setup::Usual, Setup::Isolated, Setup::WithoutBalancer] {
+    for setup in [Setup::Usual, Setup::WithoutBalancer] {
         let cases = Vec::from_iter(cases.iter().filter(|it| Setup::of(it) == setup));
         if !cases.is_empty() {
             let mut side = Box::pin(Side::ekiden(setup, folder())).await?;

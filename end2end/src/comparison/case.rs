@@ -13,8 +13,6 @@ const SIDES: [&str; 2] = ["compose", "ekiden"];
 pub enum Mark {
     /// It has well-known ports, so no other case with this mark runs beside it.
     Serial,
-    /// The cluster closes projects to each other.
-    Isolated,
     /// The cluster has no balancer.
     NoBalancer,
     /// Its steps run Compose on Ekiden's side too.
@@ -127,10 +125,9 @@ fn side_of(line: &str) -> Option<(&str, &str)> {
 fn mark(word: &str) -> Result<Mark> {
     Ok(match word {
         "serial" => Mark::Serial,
-        "isolated" => Mark::Isolated,
         "no-balancer" => Mark::NoBalancer,
         "needs-compose" => Mark::NeedsCompose,
-        _ => bail!("`{word}` is none of serial, isolated, no-balancer and needs-compose"),
+        _ => bail!("`{word}` is none of serial, no-balancer and needs-compose"),
     })
 }
 
@@ -159,7 +156,7 @@ mod tests {
     #[test]
     fn each_side_is_judged_by_its_own_lines() {
         let case = Case::parse("name", TEXT).unwrap();
-        assert!(case.has(Mark::Serial) && !case.has(Mark::Isolated));
+        assert!(case.has(Mark::Serial) && !case.has(Mark::NeedsCompose));
         assert_eq!(case.files, [("a/b".to_owned(), "text\n".to_owned())]);
         let (ours, theirs) = (case.steps("ekiden").unwrap(), case.steps("compose").unwrap());
         assert_eq!((ours.len(), ours[0].kind, ours[0].number), (1, Kind::Repeated, 8));

@@ -23,17 +23,12 @@ const LONGEST_STEP: Duration = Duration::from_secs(300);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Setup {
     Usual,
-    Isolated,
     WithoutBalancer,
 }
 
 impl Setup {
     pub(super) fn of(case: &Case) -> Self {
-        match (case.has(Mark::NoBalancer), case.has(Mark::Isolated)) {
-            (true, _) => Self::WithoutBalancer,
-            (false, true) => Self::Isolated,
-            (false, false) => Self::Usual,
-        }
+        if case.has(Mark::NoBalancer) { Self::WithoutBalancer } else { Self::Usual }
     }
 }
 
@@ -75,9 +70,6 @@ impl Side {
         if setup != Setup::WithoutBalancer {
             shop.start_balancer().await?;
             variables += &format!(" BALANCER={MASTER}");
-        }
-        if setup == Setup::Isolated {
-            shop.run("ekiden network isolate").await?;
         }
         Self::new(Hosts::Ekiden(Box::new(shop)), &folder, variables).await
     }

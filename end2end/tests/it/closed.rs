@@ -111,16 +111,18 @@ async fn restored_masters_remove_again_the_user_and_the_token_that_were_removed(
     cluster.run().await?;
     let users = cluster.master("/ekiden/v1/users");
     let user = |name, role| json!({"name": name, "role": role, "password": "long enough"});
-    send("POST", &users, &user("ann", "operator")).await?.expect(201)?;
+    ensure!(send("POST", &users, &user("ann", "operator")).await?.status == 201);
     let as_ann = async |args: &[&str]| {
         curl(&[&["-u", "ann:long enough", "-H", "Content-Type: application/json"], args].concat())
             .await
     };
-    as_ann(&["-d", &user("bob", "viewer").to_string(), &users]).await?.expect(201)?;
+    ensure!(as_ann(&["-d", &user("bob", "viewer").to_string(), &users]).await?.status == 201);
     let (ci, backup) = (format!("{users}/ann/tokens/ci"), cluster.data().join("test.backup"));
     let token = as_ann(&["-X", "POST", &ci]).await?.expect(201)?;
     let token = format!("Authorization: Bearer {}", token["token"].as_str().context("no token")?);
-    as_ann(&["-o", &backup.to_string_lossy(), &cluster.master("/ekiden/v1/backup")]).await?;
+    let mut download = tokio::process::Command::new("curl");
+    download.args(["-sf", "-u", "ann:long enough", &cluster.master("/ekiden/v1/backup"), "-o"]);
+    ensure!(download.arg(&backup).status().await?.success());
     for url in [ci, format!("{users}/bob")] {
         ensure!(as_ann(&["-X", "DELETE", &url]).await?.status == 204);
     }

@@ -202,7 +202,7 @@ async fn a_local_cluster_has_names_too_and_leaves_a_network_of_the_same_name_alo
     let mut machine = EngineHost::start(&switch, 1).await?;
     let untouched = machine.wiring().await?;
     let start = format!(
-        "ekiden local --agents=2 --docker_socket={} --data=local --isolate --fresh",
+        "ekiden local --agents=2 --docker_socket={} --data=local --fresh",
         machine.engine.socket().display()
     );
     machine.host.start(&format!(

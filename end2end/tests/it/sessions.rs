@@ -54,7 +54,7 @@ impl Journey {
         let mut cluster = Cluster::prepare(1, &[])?;
         cluster.set_steady_masters();
         cluster.run().await?;
-        let docker = json!({"type": "DOCKER", "docker": {"image": "busybox"}});
+        let docker = json!({"type": "DOCKER", "docker": {"image": "busybox", "network": "BRIDGE"}});
         for (id, container) in [("/shop/container", docker), ("/shop/command", Value::Null)] {
             let app = json!({"id": id, "cmd": "sleep 100000", "cpus": 0.01, "mem": 32, "container": container});
             end2end::curl::send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;

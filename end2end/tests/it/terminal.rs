@@ -61,8 +61,11 @@ impl Journey {
             send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
             anyhow::Ok(cluster.settled(id, 1).await?["tasks"][0].take())
         };
-        let container =
-            start("/shop/web", json!({"type": "DOCKER", "docker": {"image": "busybox"}})).await?;
+        let container = start(
+            "/shop/web",
+            json!({"type": "DOCKER", "docker": {"image": "busybox", "network": "BRIDGE"}}),
+        )
+        .await?;
         let command = start("/shop/command", Value::Null).await?;
         let Members { members } =
             serde_json::from_value(get(&cluster.master("/ekiden/v1/members")).await?.expect(200)?)?;

@@ -107,7 +107,7 @@ fn the_records_of_the_network_load() {
         &loaded,
         &[
             "containers: Range(10.200.0.0/16)",
-            "is_isolated: true",
+            "is_off: false, open_groups: {}",
             "is_wanted: true, stage: Moving",
             KEY,
             ": 10.0.0.2:5051}",

@@ -344,7 +344,8 @@ impl AppsBackend for AppsConsole {
         let settings = self.observer.marathon.settings();
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
-            Ok(review::review(&snapshot, &settings, &id, &update, is_whole))
+            let rules = review::Rules::of(&settings, self.observer.scope.is_some());
+            Ok(review::review(&snapshot, rules, &id, &update, is_whole))
         })
     }
 

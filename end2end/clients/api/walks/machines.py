@@ -12,6 +12,7 @@ UNREACHABLE = {
     "getJoinTerms": NOT_SEALED,
     "joinCluster": NOT_SEALED,
     "admitSession": "only agents have the pass",
+    "adoptRevocations": "only agents have the pass",
     "sendLibprocessMessage": "the sender must be a driver, to which the master can connect",
 }
 
@@ -31,5 +32,6 @@ def walk(apps: Api, cluster: Api) -> None:
     cluster("followDirectory")
     cluster("openAgentLink", headers={"Connection": "Upgrade", "Upgrade": "ekiden-agent-link/1"}, expect=101)
     assert "Denied" in cluster("checkCaller").json
+    cluster("adoptRevocations", expect=401)
     cluster("admitSession", expect=503)
     cluster("sendLibprocessMessage", expect=400)

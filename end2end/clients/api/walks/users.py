@@ -2,6 +2,8 @@
 
 from checked import Api, until
 
+UNREACHABLE = {"createSignInCode": "only a cluster without accounts has codes"}
+
 
 def walk(apps: Api, cluster: Api) -> None:
     cluster("createUser")
@@ -12,7 +14,7 @@ def walk(apps: Api, cluster: Api) -> None:
 
     # A viewer may manage only the account of the same name.
     created = cluster("createUserToken", name="viewer").json
-    assert cluster("getUser", name="viewer").json["expires_ms"] == {"ci": created["expires_ms"]}
+    assert cluster("getUser", name="viewer").json["expires_ms"]["ci"] == created["expires_ms"]
     cluster("getUser", name="operator", expect=403)
     cluster("deleteUserToken", name="viewer")
     cluster("setUserPassword", {"password": "not a secret", "old_password": "not a secret"}, name="viewer")
@@ -20,6 +22,7 @@ def walk(apps: Api, cluster: Api) -> None:
     for api in (apps, cluster):
         assert api("getCaller").json["role"] == "balancer"
         assert api("getCaller", as_role="deployer").json["groups"] == ["/"]
+        api("createSignInCode", expect=409)
 
     until("the trail has the user", lambda: cluster("listAuditEntries", q="ann", user="operator").json["rows"])
     page = cluster("listAuditEntries", outcome="refused", since_ms=0, limit=1).json

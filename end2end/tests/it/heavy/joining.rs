@@ -99,7 +99,10 @@ async fn six_commands_make_a_secure_cluster_that_outlives_its_first_master() -> 
     fifth.start("ekiden agent")?;
     seventh.refuses(for_agents, "name another master").await?;
     has_nodes(&second, &[2, 3], &[2, 3, 4, 5, 6]).await?;
-    seventh.set_up(&for_masters.replace("@192.0.2.1", "@192.0.2.3")).await?;
+    seventh
+        .refuses(&for_masters.replace("@192.0.2.1", "@192.0.2.3"), "two masters have joined")
+        .await?;
+    seventh.set_up(&second.run("ekiden token create --for master").await?).await?;
     has_nodes(&second, &[2, 3, 7], &[2, 3, 4, 5, 6, 7]).await?;
     deploy(&sixth, "second", "7").await?;
     serves(&sixth, "second").await?;
@@ -201,10 +204,11 @@ async fn bad_tokens_are_refused(
     newcomer.refuses(&expiring, "the token expired at").await?;
 
     let mut stranger = switch.host(9).await?;
-    stranger.set_up("ekiden init --no-agent --isolate").await?;
+    stranger.set_up("ekiden init --no-agent --no-encrypt").await?;
     has_nodes(&stranger, &[9], &[]).await?;
-    prints(&stranger, "ekiden doctor", "groups are closed to each other").await?;
-    prints(master, "ekiden doctor", "groups are open to each other").await?;
+    for words in ["groups are closed to each other", "is encrypted"] {
+        prints(master, "ekiden network status", words).await?;
+    }
     newcomer.refuses(&for_agents.replace("@192.0.2.1", "@192.0.2.9"), "nothing was sent").await?;
     stranger.refuses(for_agents, "belongs to another cluster").await?;
     stranger.refuses("ekiden leave", "add --force").await

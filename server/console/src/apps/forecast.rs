@@ -9,12 +9,12 @@ use console_data::{
     is_pod_text,
 };
 use kit::backend::ConsoleError;
+use marathon_core::Snapshot;
 use marathon_core::access::Forbidden;
 use marathon_core::command::GroupChange;
 use marathon_core::effect::Refusal;
 use marathon_core::forecast::{self, Leaving, MAX_ATTEMPTS, Room, TooLarge};
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, read};
-use marathon_core::{Settings, Snapshot};
 use model::{AgentId, AppId, PathId, Role};
 use observe::attention::Reader;
 use observe_core::attention::roles::Roles;
@@ -43,7 +43,9 @@ impl AppsConsole {
         body: &[u8],
     ) -> Result<Fit, ConsoleError> {
         let (snapshot, _) = self.state()?;
-        let specs = match proposed(&snapshot, &self.observer.marathon.settings(), query, body) {
+        let settings = self.observer.marathon.settings();
+        let rules = review::Rules::of(&settings, self.observer.scope.is_some());
+        let specs = match proposed(&snapshot, rules, query, body) {
             Ok(specs) => specs,
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
@@ -184,14 +186,12 @@ impl AppsConsole {
 /// The definitions that a request would store.
 fn proposed(
     snapshot: &Snapshot,
-    settings: &Settings,
+    rules: review::Rules<'_>,
     query: &FitQuery,
     body: &[u8],
 ) -> Result<Vec<RunSpec>, ErrorBody> {
     match query {
-        FitQuery::New => {
-            new_app(snapshot, settings, body).map(|it| vec![it]).map_err(|it| it.body())
-        }
+        FitQuery::New => new_app(snapshot, rules, body).map(|it| vec![it]).map_err(|it| it.body()),
         FitQuery::Apps { ids, .. } if ids.len() > 1 && body.len() > MAX_SHARED_BYTES => {
             let message = format!(
                 "an update of several apps may have {MAX_SHARED_BYTES} bytes, but this has {}; ask about one app at a time",
@@ -200,7 +200,7 @@ fn proposed(
             Err(ErrorBody { message, ..ErrorBody::default() })
         }
         FitQuery::Apps { ids, is_whole } => {
-            let updated = |id: &String| review::updated(snapshot, settings, id, body, *is_whole);
+            let updated = |id: &String| review::updated(snapshot, rules, id, body, *is_whole);
             let all = ids
                 .iter()
                 .map(|id| updated(id).map(|(_, after)| after).map_err(|(_, error)| error));
@@ -215,12 +215,12 @@ fn proposed(
 /// A definition that is still being written may lack what does not matter to its placement.
 fn new_app(
     snapshot: &Snapshot,
-    settings: &Settings,
+    rules: review::Rules<'_>,
     body: &[u8],
 ) -> Result<RunSpec, InvalidDefinition> {
     let named =
         |id: Option<String>| id.filter(|id| is_app_id(id)).or_else(|| Some("/new".to_owned()));
-    let parse = |body: &[u8]| review::whole(snapshot, settings, body, is_pod_text(body), named);
+    let parse = |body: &[u8]| review::whole(snapshot, rules, body, is_pod_text(body), named);
     parse(body).or_else(|invalid| {
         let Ok(mut members) = read::<Map<String, Value>>(body) else { return Err(invalid) };
         members.insert("cmd".to_owned(), "true".into());

@@ -281,7 +281,7 @@ impl Planner<'_> {
         if !kind.is_job() {
             return review::whole(
                 self.state,
-                self.settings,
+                review::Rules::of_project(self.settings),
                 definition.to_string().as_bytes(),
                 false,
                 |id| id,

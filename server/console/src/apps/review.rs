@@ -13,20 +13,39 @@ use wire::marathon::{ErrorBody, Pod, PostedApp};
 
 use super::rows::definition;
 
+/// What Marathon goes by when it completes a definition.
+#[derive(Clone, Copy)]
+pub(super) struct Rules<'a> {
+    settings: &'a Settings,
+    is_confined: bool,
+}
+
+impl<'a> Rules<'a> {
+    /// For a caller who is a deployer, or is none.
+    pub(super) fn of(settings: &'a Settings, is_deployer: bool) -> Self {
+        Self { settings, is_confined: is_deployer && !settings.trusts_deployers }
+    }
+
+    /// The services of a compose file name their networks, so the caller makes no difference.
+    pub(super) fn of_project(settings: &'a Settings) -> Self {
+        Self::of(settings, false)
+    }
+}
+
 /// Returns the definitions before and after `update`, or the status and body of Marathon's error.
 ///
 /// This is a dry run of the request that changes `id`, or without one creates something: it stops just before changing
 /// state.
 pub(super) fn review(
     snapshot: &Snapshot,
-    settings: &Settings,
+    rules: Rules<'_>,
     id: &str,
     update: &[u8],
     is_whole: bool,
 ) -> Result<Review, (u16, ErrorBody)> {
     let agents = |spec: &RunSpec| spec.is_on_every_agent().then(|| snapshot.instances_for(spec));
     if id.is_empty() {
-        let spec = whole(snapshot, settings, update, is_pod_text(update), |id| id)
+        let spec = whole(snapshot, rules, update, is_pod_text(update), |id| id)
             .map_err(|it| (it.status(), it.body()))?;
         if let Some(taken) = snapshot.apps.get(spec.id()) {
             return Err((
@@ -36,7 +55,7 @@ pub(super) fn review(
         }
         return Ok(Review { after: definition(&spec), agents: agents(&spec), ..Review::default() });
     }
-    let (before, after) = updated(snapshot, settings, id, update, is_whole)?;
+    let (before, after) = updated(snapshot, rules, id, update, is_whole)?;
     let tasks = snapshot.instances_of(before.id()).filter_map(|instance| {
         let task = instance.run.as_ref()?;
         let is_running = instance.task_state() == Some(TaskState::Running);
@@ -61,7 +80,7 @@ pub(super) fn review(
 /// The definition of the app `id`, and what `update` would make of it.
 pub(super) fn updated<'a>(
     snapshot: &'a Snapshot,
-    settings: &Settings,
+    rules: Rules<'_>,
     id: &str,
     update: &[u8],
     is_whole: bool,
@@ -72,14 +91,14 @@ pub(super) fn updated<'a>(
         return Err((404, ErrorBody { message, ..ErrorBody::default() }));
     };
     let before = &app.definition.spec;
-    let after = merged(snapshot, before, settings, update, is_whole);
+    let after = merged(snapshot, before, rules, update, is_whole);
     Ok((before, after.map_err(|refusal| (refusal.status(), refusal.body()))?))
 }
 
 /// Parses a whole definition as Marathon does, under the id that `rename` makes of its own.
 pub(super) fn whole(
     snapshot: &Snapshot,
-    settings: &Settings,
+    rules: Rules<'_>,
     body: &[u8],
     is_pod: bool,
     rename: impl FnOnce(Option<String>) -> Option<String>,
@@ -87,20 +106,23 @@ pub(super) fn whole(
     if is_pod {
         let mut pod: Pod = read(body)?;
         pod.id = rename(pod.id);
-        defaults(snapshot, settings).fill_in_pod(&mut pod);
+        defaults(snapshot, rules).fill_in_pod(&mut pod);
         return RunSpec::parse_pod(pod);
     }
     let mut app: PostedApp = read(body)?;
     app.id = rename(app.id);
-    defaults(snapshot, settings).fill_in(&mut app);
+    defaults(snapshot, rules).fill_in(&mut app);
     RunSpec::parse(app)
 }
 
-fn defaults<'a>(snapshot: &'a Snapshot, settings: &'a Settings) -> Defaults<'a> {
+fn defaults<'a>(
+    snapshot: &'a Snapshot,
+    Rules { settings, is_confined }: Rules<'a>,
+) -> Defaults<'a> {
     Defaults {
         tree: &snapshot.tree,
         network: settings.default_network_name.as_deref(),
-        is_confined: false,
+        is_confined,
     }
 }
 
@@ -122,17 +144,21 @@ fn scaled(before: &RunSpec, update: &[u8]) -> Result<RunSpec, InvalidDefinition>
 fn merged(
     snapshot: &Snapshot,
     before: &RunSpec,
-    settings: &Settings,
+    rules: Rules<'_>,
     update: &[u8],
     is_whole: bool,
 ) -> Result<RunSpec, InvalidDefinition> {
     let after = if is_whole {
-        whole(snapshot, settings, update, before.is_pod(), |_| Some(before.id().to_string()))?
+        whole(snapshot, rules, update, before.is_pod(), |_| Some(before.id().to_string()))?
     } else if before.is_pod() {
         scaled(before, update)?
     } else {
         let mut update: PostedApp = read(update)?;
-        settings.default_network_name.iter().for_each(|name| name_networks(&mut update, name));
+        rules
+            .settings
+            .default_network_name
+            .iter()
+            .for_each(|name| name_networks(&mut update, name));
         if let Some(instances) = before.number_set_by(&update) {
             let scaled = before.scaled_by_hand(instances);
             return scaled.map_err(|it| InvalidDefinition::rule("/instances", it.to_string()));
@@ -146,8 +172,11 @@ fn merged(
     }
     // Show 0 for new service ports, because a free port is picked only when the change is applied.
     let unknown = iter::repeat(0);
-    let numbered =
-        after.clone().with_service_ports(Some(before), unknown, settings.service_ports.clone());
+    let numbered = after.clone().with_service_ports(
+        Some(before),
+        unknown,
+        rules.settings.service_ports.clone(),
+    );
     Ok(numbered.unwrap_or(after))
 }
 

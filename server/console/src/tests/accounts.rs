@@ -195,13 +195,13 @@ async fn a_token_is_shown_once_works_until_it_is_revoked_and_stays_out_of_the_tr
     assert!(later.body.contains("data-key=\"ci\"") && !later.body.contains(token));
     console.accepts(&vic, "revoke", "user=vic&label=ci").await;
     assert_eq!(console.get(&script, "/ui/users/vic").await.status, 401);
+    let lines = console.trail.lines(4).await;
+    let (added, rest) = lines[2].split_once(" expires=").unwrap();
     assert_eq!(
-        console.trail.lines(4).await[2..],
-        [
-            "vic POST /ui/do/user-token ADD_TOKEN label=ci vic done",
-            "vic POST /ui/do/user-revoke REVOKE_TOKEN label=ci vic done",
-        ]
+        (added, rest.split_once(' ').unwrap().1),
+        ("vic POST /ui/do/user-token ADD_TOKEN", "label=ci vic done")
     );
+    assert_eq!(lines[3], "vic POST /ui/do/user-revoke REVOKE_TOKEN label=ci vic done");
 }
 
 #[tokio::test]

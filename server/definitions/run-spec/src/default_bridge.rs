@@ -12,18 +12,21 @@ fn bridge() -> Vec<PostedNetwork> {
 /// Each port is the same in the container as on its machine, so that `$PORT0` works as before.
 pub fn bridge_by_default(app: &mut PostedApp) {
     let Some(container) = &mut app.container else { return };
-    let names_none = app.networks.as_ref().is_none_or(Vec::is_empty)
-        && app.ip_address.is_none()
-        && container.port_mappings.is_none()
-        && container
-            .docker
-            .as_ref()
-            .is_some_and(|it| it.network.is_none() && it.port_mappings.is_none());
-    // Fixed ports of the machine are a wish for its network.
-    if !names_none
-        || app.require_ports == Some(true)
-        || (app.ports.is_some() && app.port_definitions.is_some())
-    {
+    let Some(docker) = container.docker.as_mut().filter(|it| it.network.is_none()) else { return };
+    // A compose service without a network has asked for the host's, and so has an app with fixed ports of the machine.
+    let has_chosen = app.networks.as_ref().is_some_and(|it| !it.is_empty())
+        || app.ip_address.is_some()
+        || app.service.is_some()
+        || app.require_ports == Some(true);
+    if has_chosen || (app.ports.is_some() && app.port_definitions.is_some()) {
+        return;
+    }
+    if docker.port_mappings.is_some() {
+        docker.network = Some("BRIDGE".to_owned());
+        return;
+    }
+    app.networks = Some(bridge());
+    if container.port_mappings.is_some() {
         return;
     }
     let mapping = |service_port| PostedPortMapping {
@@ -44,7 +47,6 @@ pub fn bridge_by_default(app: &mut PostedApp) {
             vec![PostedPortMapping { name: Some("default".to_owned()), ..mapping(None) }]
         }
     });
-    app.networks = Some(bridge());
 }
 
 /// The same for a pod, unless an endpoint has no port in its container.
@@ -62,7 +64,10 @@ pub fn bridge_pod_by_default(pod: &mut Pod) {
 pub fn bridge_task_by_default(task: &mut Map<String, Value>) {
     let docker = task.get("container").map(|it| &it["docker"]);
     let names_none = task.get("networks").is_none_or(|it| it.as_array().is_none_or(Vec::is_empty));
-    if names_none && docker.is_some_and(|it| it.is_object() && it["network"].is_null()) {
+    if names_none
+        && !task.contains_key("service")
+        && docker.is_some_and(|it| it.is_object() && it["network"].is_null())
+    {
         task.insert("networks".to_owned(), json!([{"mode": BRIDGE}]));
     }
 }
@@ -90,7 +95,19 @@ mod tests {
             assert!(matches!(spec.networking(), Networking::Bridge { .. }));
             assert_eq!(spec.service_ports(), [10_001, 10_002]);
         }
-        let host = bridged(&json!({"networks": [{"mode": "host"}]}));
-        assert!(matches!(host.networking(), Networking::Host { .. }));
+        let mappings = json!([{"containerPort": 80, "servicePort": 10_001}]);
+        for container in [
+            json!({"docker": {"image": "i"}, "portMappings": mappings}),
+            json!({"docker": {"image": "i", "portMappings": mappings}}),
+        ] {
+            let spec = bridged(&json!({"container": container}));
+            assert!(
+                matches!(spec.networking(), Networking::Bridge { .. })
+                    && spec.service_ports() == [10_001]
+            );
+        }
+        for more in [json!({"networks": [{"mode": "host"}]}), json!({"service": {}})] {
+            assert!(matches!(bridged(&more).networking(), Networking::Host { .. }), "{more}");
+        }
     }
 }

@@ -72,7 +72,7 @@ components:
       properties:
         containerRange: {type: string, description: The range from which containers get their addresses.}
         appRange: {type: string, description: The range from which apps get their addresses.}
-        isolated: {type: boolean, description: Whether projects and top-level groups are closed to each other.}
+        isolated: {type: boolean, description: Whether all projects and top-level groups are closed to each other.}
         encryption: {$ref: "#/components/schemas/NetworkEncryption"}
         problems: {type: array, items: {type: string}, description: "What does not work, each with its cure."}
         agents: {type: array, items: {$ref: "#/components/schemas/NetworkAgent"}, description: The agents that have a subnet.}

@@ -97,16 +97,6 @@ paths:
       description: Users may revoke their own tokens. The tokens of others need an operator.
       responses:
         "204": {description: The token is no longer valid.}
-  /ekiden/v1/sign-in-codes:
-    post:
-      operationId: createSignInCode
-      x-role: operator
-      summary: Makes a one-time code that lets a browser into a cluster without accounts.
-      description: Without credentials, only the owner of a master's machine may ask for one. It is valid for 10 minutes.
-      responses:
-        "201":
-          description: The code.
-          content: {application/json: {schema: {type: object, required: [code], properties: {code: {type: string}}}}}
 components:
   parameters:
     user: {name: name, in: path, required: true, schema: {type: string}, example: ann, description: The user's name.}

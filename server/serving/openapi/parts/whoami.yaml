@@ -1,4 +1,4 @@
-# Who the caller is.
+# Who the caller is, and how a browser gets in without an account.
 x-ports: [8080, 5050]
 tags: [{name: Users, description: "Accounts, their roles and their tokens."}]
 paths:
@@ -14,6 +14,16 @@ paths:
             application/json:
               schema: {$ref: "#/components/schemas/Caller"}
               example: {name: ann, kind: user, role: deployer, groups: [/shop]}
+  /ekiden/v1/sign-in-codes:
+    post:
+      operationId: createSignInCode
+      x-role: operator
+      summary: Makes a one-time code that lets a browser into a cluster without accounts.
+      description: Without credentials, only the owner of a master's machine may ask for one. It is valid for 10 minutes.
+      responses:
+        "201":
+          description: The code.
+          content: {application/json: {schema: {type: object, required: [code], properties: {code: {type: string}}}}}
 components:
   schemas:
     Caller:

@@ -51,6 +51,7 @@ const SAMPLES: &[(&str, &str)] = &[
     ("node_dir", "/nowhere"),
     ("nvidia_gpu_devices", "0,2"),
     ("offer_timeout", "5mins"),
+    ("open_to", "203.0.113.0/24"),
     ("quorum", "1"),
     ("resources", "cpus:4"),
     ("roles", "web,batch"),

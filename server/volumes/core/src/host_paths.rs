@@ -77,13 +77,9 @@ impl HostVolume {
             || (self.folder.holds_data() && path.starts_with(&self.folder.path))
     }
 
-    fn is_written_by(&self, spec: &RunSpec) -> bool {
-        self.folder.writers.contains(spec.id())
-    }
-
     /// Whether `spec`, which writes to `path`, would miss something on any other machine.
     fn binds(&self, spec: &RunSpec, path: &Path) -> bool {
-        self.covers(path) && (self.folder.holds_data() || self.is_written_by(spec))
+        self.covers(path) && (self.folder.holds_data() || self.folder.writers.contains(spec.id()))
     }
 }
 
@@ -148,7 +144,10 @@ impl HostVolumes {
     pub(crate) fn ruled_out(&self, spec: &RunSpec, path: &Path) -> Option<&Arc<HostVolume>> {
         let mut all = self.overlapping(&spec.id().parent()?, path).into_iter();
         all.find(|it| {
-            it.is_written_by(spec) && it.folder.must_exist() && it.covers(path) && !it.suits(spec)
+            it.folder.writers.contains(spec.id())
+                && it.folder.must_exist()
+                && it.covers(path)
+                && !it.suits(spec)
         })
     }
 
@@ -156,12 +155,8 @@ impl HostVolumes {
     fn candidates(&self, spec: &RunSpec, path: &Path) -> Vec<&Arc<HostVolume>> {
         let mut all = spec.id().parent().map(|it| self.overlapping(&it, path)).unwrap_or_default();
         all.retain(|it| it.suits(spec));
-        let has_its_files = |it: &&Arc<HostVolume>| it.covers(path) && it.is_written_by(spec);
-        if let Some(written) = self.ruled_out(spec, path).filter(|_| !all.iter().any(has_its_files))
-        {
-            // What its constraints allow has only what it wrote before it left.
-            all.retain(|it| !it.covers(path));
-            all.push(written);
+        if !all.iter().any(|it| it.covers(path)) {
+            all.extend(self.ruled_out(spec, path));
         }
         all
     }
@@ -170,7 +165,7 @@ impl HostVolumes {
     pub(crate) fn with_files_of(&self, spec: &RunSpec, path: &Path) -> Option<&Arc<HostVolume>> {
         let all =
             self.candidates(spec, path).into_iter().filter(|it| it.covers(path) && it.suits(spec));
-        all.min_by_key(|it| (!it.is_written_by(spec), Reverse(&it.folder.path)))
+        all.min_by_key(|it| (!it.folder.writers.contains(spec.id()), Reverse(&it.folder.path)))
     }
 
     /// The volume that has what `spec` writes to `path`, if that runs on `host`. It is elsewhere only if `spec` must not
@@ -183,7 +178,7 @@ impl HostVolumes {
     ) -> Option<&Arc<HostVolume>> {
         let mut all = self.candidates(spec, path);
         all.retain(|it| if *it.host == *host { it.covers(path) } else { it.binds(spec, path) });
-        all.into_iter().min_by_key(|it| (*it.host != *host, !it.is_written_by(spec)))
+        all.into_iter().min_by_key(|it| (*it.host != *host, !it.folder.writers.contains(spec.id())))
     }
 
     /// All that `spec` uses if it runs on `host`.

@@ -225,6 +225,10 @@ impl Finder<'_> {
                         == (fresh.spec.id(), fresh.data.name())
                     || (has_just_left && is_renamed_service(source, fresh)));
             let transfer = match (obstacle, self.is_unwritten(&source.data)) {
+                // The first write may be newer than the agent's last report, and would give way to older ones.
+                (Some(Obstacle::Occupied), true) if !self.is_unwritten(&fresh.data) => {
+                    DataTransfer::Impossible(Obstacle::Occupied)
+                }
                 (Some(_), true) => return None,
                 (Some(obstacle), false) => DataTransfer::Impossible(obstacle),
                 (None, is_unwritten) if is_unwritten || is_evident => DataTransfer::Automatic,

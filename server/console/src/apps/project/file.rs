@@ -370,9 +370,14 @@ impl Redeploy<'_> {
         }
         let present = &state.apps.get(&member.id)?.definition.spec;
         let body = member.definition.to_string();
-        let (_, written) =
-            review::updated(state, self.ground.settings, member.id.as_str(), body.as_bytes(), true)
-                .ok()?;
+        let (_, written) = review::updated(
+            state,
+            review::Rules::of_project(self.ground.settings),
+            member.id.as_str(),
+            body.as_bytes(),
+            true,
+        )
+        .ok()?;
         Some(
             between(&render::json(&written), &render::json(present))
                 .into_iter()
@@ -383,7 +388,13 @@ impl Redeploy<'_> {
 
     fn app(&self, member: &Member) -> Result<RunSpec, InvalidDefinition> {
         let Ground { state, settings, .. } = *self.ground;
-        review::whole(state, settings, member.definition.to_string().as_bytes(), false, |id| id)
+        review::whole(
+            state,
+            review::Rules::of_project(settings),
+            member.definition.to_string().as_bytes(),
+            false,
+            |id| id,
+        )
     }
 
     fn job(&self, member: &Member) -> Result<Definition, InvalidDefinition> {

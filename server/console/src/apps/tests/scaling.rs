@@ -157,8 +157,13 @@ async fn a_review_keeps_the_number_and_new_bounds_restart_nothing() {
     let state = web.core.snapshot().unwrap();
     let effect = |update: Value| {
         let body = update.to_string();
-        let review =
-            crate::apps::review::review(&state, &Settings::default(), WEB, body.as_bytes(), false);
+        let review = crate::apps::review::review(
+            &state,
+            crate::apps::review::Rules::of(&Settings::default(), false),
+            WEB,
+            body.as_bytes(),
+            false,
+        );
         review.ok().map(|it| it.effect(6)).map(|it| [it.restarted, it.started, it.stopped])
     };
     assert_eq!(effect(json!({"cmd": "y", "instances": 1})), Some([6, 0, 0]));

@@ -41,7 +41,7 @@ pub fn network(snapshot: &Snapshot, wanted: Ranges) -> Network {
     Network {
         container_range: ranges.containers.to_string(),
         app_range: ranges.apps.to_string(),
-        isolated: !snapshot.network.isolation.is_off,
+        isolated: snapshot.network.isolation.is_complete(),
         encryption: snapshot
             .network
             .encryption_state(|it| Some(&*snapshot.roster.agents.get(it)?.host)),

@@ -80,7 +80,7 @@ pub enum Denied {
     )]
     OtherUser,
     #[error(
-        "without credentials, only root or the cluster's user may do this, on a master's machine; run the command there, or send the master's `operator_token`"
+        "without credentials, only root or the cluster's user may do this, on a master's machine; run the command there, or let this browser in at /ui/sign-in?with=code"
     )]
     NotOwner,
 }

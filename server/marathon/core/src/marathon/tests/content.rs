@@ -286,3 +286,22 @@ fn new_files_come_into_a_written_folder_only_after_a_snapshot() {
         assert_eq!(world.tasks.len(), launches + 1);
     }
 }
+
+#[test]
+fn a_folder_whose_first_write_is_not_known_yet_does_not_give_way_to_older_data_unasked() {
+    let (mut world, _, _) = World::with_folder(Writes::NoneSoFar);
+    let source = format!("volume:other@{TREE}");
+    let volume = json!({"containerPath": "/srv", "hostPath": source, "mode": "RW", "persistent": {"size": 10}});
+    let other = super::renaming::up([mounting(1, volume, "")]);
+    world.group("/shop", GroupChange::Renaming(Vec::new(), Box::new(other))).unwrap();
+    world.rest();
+    let set = world.named("other");
+    let (home, id) = (set.agent.to_string(), set.volumes[0].id.clone());
+    // Of the first folder nobody says any more that it is unwritten.
+    world.stores_report();
+    let volumes = vec![Seeded { id, state: Writes::NoneSoFar }];
+    world.store_reports(&home, Report { volumes, ..Report::default() });
+    assert!(world.core.state.is_unwritten_set(&world.named("other")));
+    let left = world.left_by("/shop", &super::renaming::up([folder()]));
+    assert_eq!(left, json!([["/shop/other", "occupied"]]));
+}

@@ -430,18 +430,3 @@ fn restored_constraints_do_not_take_a_service_to_the_machine_that_its_path_has_l
         assert_eq!(world.machine_of(&["db"]), "host1", "{is_in_backup}");
     }
 }
-
-#[test]
-fn restored_constraints_do_not_take_a_service_back_to_its_older_files() {
-    let mut world = World::with_project([on("host2", "/shop/db", &["/srv/db"])]);
-    let backup = world.records.clone();
-    world.group("/shop", up([on("host1", "/shop/db", &["/srv/db"])])).unwrap();
-    world.wait(60);
-    assert_eq!(world.machine_of(&["db"]), "host1");
-    world.restore_masters(&backup);
-    world.wait(100);
-    assert!(!world.running_hosts("/shop/db").contains(&"host2".to_owned()));
-    world.group("/shop", up([service("/shop/db", &["/srv/db"])])).unwrap();
-    world.wait(60);
-    assert_eq!(world.machine_of(&["db"]), "host1");
-}

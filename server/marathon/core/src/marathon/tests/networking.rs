@@ -124,7 +124,9 @@ fn vips_of_other_apps_exist_only_while_an_app_is_on_the_network() {
     assert_eq!((map.machines().len(), &state["agents"]), (1, &json!([])));
 
     world.destroy("/new");
-    assert_eq!(world.core.state.network.map, overlay::Map::default());
+    let mut empty = overlay::Map::default();
+    empty.set(overlay::Entry::Isolation(true));
+    assert_eq!(world.core.state.network.map, empty);
 }
 
 #[test]

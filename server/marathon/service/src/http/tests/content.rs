@@ -245,7 +245,7 @@ async fn knowing_a_digest_is_no_permission() {
     let Cluster { api, _servers, .. } = cluster().await;
     let [shop, bank] = ["/shop", "/bank"].map(|it| with_role(&api, deployer(it)));
     let viewer = with_role(&api, Role::Viewer);
-    let app = json!({"container": {"docker": {"image": "x"}}, "uris": [format!("files:a@{TREE}")]});
+    let app = json!({"container": {"docker": {"image": "x", "network": "BRIDGE"}}, "uris": [format!("files:a@{TREE}")]});
     let read = format!("GET /ekiden/v1/content/{TREE}/blobs/{TREE}");
     let tries = async || {
         let claimed = claim(&bank, TREE, "/bank", "a").await;

@@ -11,7 +11,7 @@ use super::{TestMarathon, get};
 #[tokio::test]
 async fn a_deployer_runs_only_what_it_could_define_in_its_groups() {
     let api = TestMarathon::leading().1;
-    let image = json!({"docker": {"image": "db"}});
+    let image = json!({"docker": {"image": "db", "network": "BRIDGE"}});
     let mut of_host = image.clone();
     of_host["volumes"] = json!([{"containerPath": "/host", "hostPath": "/", "mode": "RW"}]);
     expect(&api, "PUT /v2/apps/shop/db", json!({"container": image, "instances": 0}), 201).await;
@@ -19,8 +19,7 @@ async fn a_deployer_runs_only_what_it_could_define_in_its_groups() {
         .await;
     expect(&api, "PUT /ekiden/v1/jobs/shop/seed", json!({"task": {"container": image}}), 200).await;
     let service = json!({"machine": {"networkOf": "host"}});
-    let beside =
-        json!({"container": image, "instances": 0, "portDefinitions": [], "service": service});
+    let beside = json!({"container": {"docker": {"image": "db"}}, "instances": 0, "portDefinitions": [], "service": service});
     expect(&api, "PUT /v2/apps/shop/side", beside, 201).await;
     let [owner, other, viewer] =
         [deployer("/shop"), deployer("/blog"), Role::Viewer].map(|it| with_role(&api, it));

@@ -121,6 +121,18 @@ async fn a_deployers_rules_hold_for_every_container_and_for_the_role_of_the_grou
     let (_, api) = TestMarathon::leading();
     accepted(&api, "POST", "/v2/groups", Some(json!({"id": "shop", "enforceRole": true}))).await;
     let dana = with_role(&api, deployer("/shop"));
+    assert!(
+        expect(&dana, "POST /v2/pods", pod("/shop/site"), 403).await.contains("host's network")
+    );
+    let pod = |id| {
+        let mut pod = pod(id);
+        pod["containers"]
+            .as_array_mut()
+            .unwrap()
+            .iter_mut()
+            .for_each(|it| it["endpoints"] = json!([]));
+        pod
+    };
     for (field, value, reason) in [
         ("image", Value::Null, "a command outside Docker in its container `side`"),
         ("linuxInfo", json!({"seccomp": {"unconfined": true}}), "`side`"),

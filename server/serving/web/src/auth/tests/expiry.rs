@@ -34,8 +34,8 @@ async fn an_expired_token_is_refused_its_stream_ends_and_its_label_is_free() {
     let shown: Value = serde_json::from_slice(&read_to_end(shown).await).unwrap();
     assert_eq!(shown["expires_ms"], json!({"ci": expires_ms}));
     let (login, expires_ms) = master.token(&master.token_login, "ci", "").await;
-    assert_eq!((master.status(&login, "GET /state").await, expires_ms), (StatusCode::OK, None));
-    assert!(master.accounts.records().users["bob"].expires_ms.is_empty());
+    assert_eq!(master.status(&login, "GET /state").await, StatusCode::OK);
+    assert_eq!(master.accounts.records().users["bob"].expires_ms.get("ci"), expires_ms.as_ref());
 }
 
 #[tokio::test]
