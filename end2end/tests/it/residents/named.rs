@@ -32,8 +32,9 @@ const STEPS: [(&str, &str); 12] = [
         "old\nnew\n70:71 640\n/etc",
     ),
     (
-        "ekiden volume snapshot /shop/more; ekiden volume import /shop/more in
-         until ekiden volume list --json /shop/more | grep -q '\"snapshots\": 2'; do sleep 0.2; done
+        "ekiden volume snapshot /shop/more; before=$(date +%s%3N); ekiden volume import /shop/more in
+         latest() { ekiden volume list --json /shop/more | grep -oP '\"id\": \\K\\d+' | sort -n | tail -1; }
+         until [ \"0$(latest)\" -gt $before ]; do sleep 0.2; done
          ekiden volume restore /shop/more",
         "/shop/data is mounted beside this volume",
     ),
