@@ -12,9 +12,11 @@ use crate::sign_in::SignInPage;
 /// All icons, embedded once in every page.
 const SPRITE: &str = include_str!("../public/icons.svg");
 
-/// What has to work without the WebAssembly program: redirecting URLs of the original Mesos and Marathon UIs
-/// (`/#/agents`), whose fragments the server never sees; typing before the program has arrived; and reporting its end.
+/// What has to work without the WebAssembly program: keeping the session's proof; redirecting URLs of the original Mesos
+/// and Marathon UIs (`/#/agents`), whose fragments the server never sees; typing before the program has arrived; and
+/// reporting its end.
 const SCRIPT: &str = concat!(
+    include_str!("../public/proof.js"),
     include_str!("../public/old-addresses.js"),
     include_str!("../public/typing.js"),
     include_str!("../public/stopped.js"),

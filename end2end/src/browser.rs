@@ -164,7 +164,7 @@ impl Browser {
     /// Waits until the page is hydrated. Returns at once for pages that load no WebAssembly, such as the sign-in page
     /// or a page that is served by a deployed app.
     async fn hydrated(&self) -> Result<()> {
-        let script = "return !document.querySelector('html[data-boot]:not([data-hydrated]) link[rel=modulepreload]');";
+        let script = "return !document.querySelector('html[hidden], html[data-boot]:not([data-hydrated]) link[rel=modulepreload]');";
         until("the page is hydrated", TIMEOUT, async || {
             ensure!(self.script(script).await? == true, "its WebAssembly has not started");
             Ok(())

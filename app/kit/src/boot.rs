@@ -92,6 +92,8 @@ pub struct Boot {
     pub accepted: Option<Accepted>,
     /// The console that has the pages of the accounts.
     pub accounts_in: ConsoleKind,
+    /// Whether the same process serves the other console, which may then be given the session's proof.
+    pub serves_both: bool,
     /// The signed-in user; `None` for a caller without an account.
     pub user: Option<User>,
     /// Marathon's `--trust_deployers`.
@@ -143,6 +145,7 @@ impl Boot {
             refused_form: None,
             accepted: None,
             accounts_in: ConsoleKind::Cluster,
+            serves_both: true,
             user: None,
             trusts_deployers: false,
             lock_command: None,

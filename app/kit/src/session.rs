@@ -4,7 +4,7 @@
 //! form stays open instead, so that no input is lost. Such a page asks the user to sign in from another tab.
 
 #[cfg(feature = "hydrate")]
-pub(crate) use browser::{address, has_ended, has_form, observe};
+pub(crate) use browser::{address, has_ended, has_form, observe, with_proof};
 
 /// Always false on the server, which renders pages only for valid sessions.
 #[cfg(not(feature = "hydrate"))]
@@ -16,7 +16,15 @@ pub(crate) fn has_ended() -> bool {
 mod browser {
     use console_data::escape;
     use leptos::prelude::*;
+    use wasm_bindgen::prelude::wasm_bindgen;
     use wire::accounts::SIGN_IN_PAGE;
+
+    #[wasm_bindgen]
+    extern "C" {
+        /// The URL of `path` with the proof that the session's cookie needs. `proof.js` defines it.
+        #[wasm_bindgen(js_name = withProof)]
+        pub(crate) fn with_proof(path: &str) -> String;
+    }
 
     /// CSS selector for elements that may contain unsaved input.
     const FORMS: &str =

@@ -80,3 +80,5 @@ pub const CODE_MINUTES: i64 = 10;
 pub const LOGIN_DAYS: i64 = 30;
 /// For how many days any other token is valid, unless its request says otherwise.
 pub const TOKEN_DAYS: i64 = 90;
+/// The query parameter without which a session's cookie does not count. `proof.js` has the same name.
+pub const PROOF_PARAMETER: &str = "ekiden_proof";

@@ -82,7 +82,7 @@ async fn audits_the_real_client(cluster: &Cluster) -> Result<()> {
     audited(&cluster.master(""), &format!("user=ann&client_ip={client}"), 3).await.map(drop)
 }
 
-async fn check_audit_trail(master: &str, cookie: &str) -> Result<()> {
+async fn check_audit_trail(master: &str, cookie: &str, proof: &str) -> Result<()> {
     for (query, count) in [("q=/v2/groups", 3), ("q=ADD_USER", 2), ("q=REMOVE_USER&user=ann", 1)] {
         audited(master, query, count).await?;
     }
@@ -95,7 +95,7 @@ async fn check_audit_trail(master: &str, cookie: &str) -> Result<()> {
         Browser::run(name, reader, async |browser| {
             browser.go(&format!("{master}/version")).await?;
             browser.script(&format!("document.cookie = '{cookie}; path=/'")).await?;
-            browser.go(&format!("{master}/ui/audit")).await?;
+            browser.go(&format!("{master}/ui/audit?{proof}")).await?;
             browser.text(&hook("table-audit"), |text| text.contains("/before")).await?;
             browser.find("table a[href*='/ui/changes/']").await?;
             browser.keep_screenshot(name).await.map(drop)
@@ -146,6 +146,7 @@ async fn the_first_account_enables_authentication_on_a_running_cluster() -> Resu
     let signed_in =
         curl(&[&at(leader, "8080/ui/do/sign-in"), "-d", "name=ann&password=long+enough"]).await?;
     let (cookie, _) = signed_in.headers["set-cookie"].split_once(';').context("no attributes")?;
+    let (_, proof) = signed_in.headers["location"].split_once('?').context("no proof")?;
     audited(&at(leader, "5050"), "q=scheduler&user=ann&outcome=failed", 1).await?;
     for host in 1..=3 {
         audited(&at(host, "5050"), "q=SIGN_IN", 1).await?;
@@ -154,8 +155,12 @@ async fn the_first_account_enables_authentication_on_a_running_cluster() -> Resu
     cluster.control("kill", &format!("master-{leader}")).await?;
     deploy(&at(survivor, "8080"), "after").await?;
     let whoami = at(survivor, "5050/ekiden/v1/whoami");
-    ensure!(curl(&["--cookie", cookie, &whoami]).await?.expect(200)?["name"] == "ann");
+    curl(&["--cookie", cookie, &whoami]).await?.expect(401)?;
+    ensure!(
+        curl(&["--cookie", cookie, &format!("{whoami}?{proof}")]).await?.expect(200)?["name"]
+            == "ann"
+    );
     let token = fs::read_to_string(cluster.data().join("master-1/operator_token"))?;
     ensure!(curl(&["--oauth2-bearer", &token, &whoami]).await?.expect(200)?["kind"] == "cluster");
-    Box::pin(check_audit_trail(&at(survivor, "5050"), cookie)).await
+    Box::pin(check_audit_trail(&at(survivor, "5050"), cookie, proof)).await
 }

@@ -67,10 +67,12 @@ async fn a_cluster_without_accounts_serves_its_own_network_and_no_other() -> Res
             .await?
             .contains("ekiden user code")
     );
-    other
-        .run(&format!("{browser} -s -d code={} 192.0.2.1:8080/ui/do/sign-in", code.trim()))
-        .await?;
-    answers(&other, &format!("{stranger} -b cookies"), "192.0.2.1:5050/state", 200).await?;
+    let enter = format!("-s -o /dev/null -w '%{{url_effective}}' -d code={}", code.trim());
+    let page = other.run(&format!("{browser} {enter} 192.0.2.1:8080/ui/do/sign-in")).await?;
+    let (_, proof) = page.trim().split_once('?').context("the page's address has no proof")?;
+    let with_cookie = format!("{stranger} -b cookies");
+    answers(&other, &with_cookie, "192.0.2.1:5050/state", 401).await?;
+    answers(&other, &with_cookie, &format!("192.0.2.1:5050/state?{proof}"), 200).await?;
 
     ensure!(has_zookeeper(&other, "", "192.0.2.1").await?);
     other.run("ip route add 192.0.2.1 dev eth0 src 203.0.113.7").await?;

@@ -118,13 +118,14 @@ async fn an_ended_session_keeps_the_form(cluster: &Cluster, browser: &Browser) -
 }
 
 async fn an_operator_needs_no_scripts(cluster: &Cluster, browser: &Browser) -> Result<()> {
-    browser.go(&url(cluster, "5050/")).await?;
+    browser.go(&url(cluster, "5050/ui/agents")).await?;
     browser.keep_screenshot("sign-in-phone-chinese").await?;
     sign_in(browser, "olga", PASSWORD).await?;
     browser.find(&hook("account")).await?;
-    browser.go(&url(cluster, "5050/ui/agents")).await?;
     browser.find_by_reloading(&hook("row-menu")).await?;
     browser.go(&url(cluster, "8080/ui/secrets")).await?;
+    sign_in(browser, "olga", PASSWORD).await?;
+    browser.find(&hook("account")).await?;
     browser.find_by_reloading(&hook("set-secret")).await?.click().await?;
     browser.type_into("#secret-value", "in\nout").await?;
     browser.click("#secret-restart").await?;

@@ -122,6 +122,8 @@ async fn own_account_needs_no_scripts(host: &str, browser: &Browser) -> Result<(
     sign_in(browser, "dan", PASSWORD).await?;
     browser.click(&hook("account")).await?;
     browser.click(&hook("own-account")).await?;
+    // Only a script can carry the session's proof to the other console.
+    sign_in(browser, "dan", PASSWORD).await?;
     let token = new_token(browser).await?;
     browser.click(&hook("way-back")).await?;
     browser.click(&hook("open-user-password")).await?;

@@ -5,10 +5,18 @@ use std::rc::Rc;
 
 use js_sys::{Function, Uint8Array};
 use wasm_bindgen::JsValue;
+use wasm_bindgen::prelude::wasm_bindgen;
 use web_sys::{BinaryType, Event, MessageEvent, WebSocket};
 use wire::terminal::{MAX_MESSAGE, Open, PATH, Request};
 
 use crate::listener::Listener;
+
+#[wasm_bindgen]
+extern "C" {
+    /// The URL of `path` with the proof that the session's cookie needs. The document defines it.
+    #[wasm_bindgen(js_name = withProof)]
+    fn with_proof(path: &str) -> String;
+}
 
 pub(crate) struct Connection {
     outbox: Rc<Outbox>,
@@ -32,8 +40,7 @@ impl Connection {
         report: Function,
         output: impl Fn(&[u8]) + 'static,
     ) -> Result<Self, JsValue> {
-        let origin = web_sys::window().ok_or("there is no window")?.location().origin()?;
-        let socket = WebSocket::new(&(origin.replacen("http", "ws", 1) + PATH))?;
+        let socket = WebSocket::new(&with_proof(PATH).replacen("http", "ws", 1))?;
         socket.set_binary_type(BinaryType::Arraybuffer);
         let outbox = Rc::new(Outbox { socket: socket.clone(), early: RefCell::default() });
         let report = move |event: &JsValue| drop(report.call1(&JsValue::NULL, event));

@@ -60,6 +60,8 @@ pub struct ConsoleConfig {
     pub cluster_port: u16,
     /// Port of the application console.
     pub apps_port: u16,
+    /// Whether this process listens on both of those ports.
+    pub serves_both: bool,
     /// How long rendering waits for data. After that, the page is sent without the data.
     pub deadline: Duration,
     /// The wall clock, in milliseconds since the Unix epoch.

@@ -53,6 +53,7 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         refused_form: None,
         accepted: None,
         accounts_in: if site.config.registrar.is_some() { kind } else { ConsoleKind::Cluster },
+        serves_both: site.config.serves_both,
         user: None,
         trusts_deployers: site.config.trusts_deployers,
         masters: Vec::new(),

@@ -20,6 +20,7 @@ use super::{ChangeFeed, ConsoleConfig, cluster_router};
 
 pub(super) fn config() -> ConsoleConfig {
     ConsoleConfig {
+        serves_both: true,
         form_token: super::security::nonce().into(),
         cluster_port: 5050,
         apps_port: 8080,

@@ -67,7 +67,8 @@ pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {
     };
 
     let process = Process::new(process_flags.follow_stdin);
-    let consoles = ConsolePorts { cluster: master.servers()[0].port, apps: flags.port() };
+    let consoles =
+        ConsolePorts { cluster: master.servers()[0].port, apps: flags.port(), are_both_own: false };
     let (report, leading_master) = watch::channel(None);
     process.spawn(detect(master, config.login.clone(), process.tracker.clone(), report));
     let latch = flags.zk.map(|url| Latch {

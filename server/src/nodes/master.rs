@@ -75,7 +75,11 @@ pub(crate) async fn master(
             process.stop.clone(),
         )?;
     }
-    let consoles = ConsolePorts { cluster: flags.port, apps: marathon.port() };
+    let consoles = ConsolePorts {
+        cluster: flags.port,
+        apps: marathon.port(),
+        are_both_own: flags.services.has_marathon(),
+    };
     let bounds = flags.history_bounds();
     let rules = flags.rules(marathon);
     warn_of_unknown_principal(&config, &rules);

@@ -60,6 +60,7 @@ const MASTERS_REFRESH: Duration = Duration::from_secs(1);
 pub(super) struct ConsolePorts {
     pub(super) cluster: u16,
     pub(super) apps: u16,
+    pub(super) are_both_own: bool,
 }
 
 /// Dependencies shared by the services on both ports.
@@ -503,6 +504,7 @@ impl<'a> Parts<'a> {
             masters: Some(self.node.cluster()),
             cluster_port: self.ports.cluster,
             apps_port: self.ports.apps,
+            serves_both: self.ports.are_both_own,
             deadline: PAGE_DEADLINE,
             wall_ms: Arc::new(wall_ms),
             stop: self.process.stop.clone(),

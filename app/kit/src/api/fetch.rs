@@ -57,7 +57,9 @@ async fn text(path: &str) -> Result<(u16, String), JsValue> {
         headers.set("If-None-Match", &cached.tag)?;
     }
     options.set_headers(&headers);
-    let fetched = JsFuture::from(window.fetch_with_str_and_init(path, &options)).await?;
+    let fetched =
+        JsFuture::from(window.fetch_with_str_and_init(&session::with_proof(path), &options))
+            .await?;
     let response: Response = fetched.dyn_into()?;
     if session::observe(&response) {
         return Ok(signed_out());
@@ -124,7 +126,9 @@ async fn send_request(
     }
     options.set_headers(&headers);
     let response: Response =
-        JsFuture::from(window.fetch_with_str_and_init(path, &options)).await?.dyn_into()?;
+        JsFuture::from(window.fetch_with_str_and_init(&session::with_proof(path), &options))
+            .await?
+            .dyn_into()?;
     if session::observe(&response) {
         return Ok(signed_out());
     }

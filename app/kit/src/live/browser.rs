@@ -166,7 +166,7 @@ impl Connection {
 
     fn open(self: &Rc<Self>) {
         self.close();
-        let Ok(source) = EventSource::new(URL) else { return };
+        let Ok(source) = EventSource::new(&crate::session::with_proof(URL)) else { return };
         let connection = Rc::clone(self);
         let listener = Closure::<dyn FnMut(Event)>::new(move |event: Event| {
             connection.handle_message(&event.type_())

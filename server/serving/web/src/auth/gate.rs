@@ -30,7 +30,7 @@ use super::realms::{Realm, is_for_owners};
 use super::records::{Basis, Records};
 use super::{
     Accounts, Caller, HeedsRevocation, Identity, MasterCheck, Revocation, Role, Rules, Sender,
-    Service, Trust, failure, sessions, throttle,
+    Service, Trust, failure, proof, sessions, throttle,
 };
 use crate::ApiError;
 use crate::audit::{self, Note};
@@ -83,12 +83,18 @@ pub enum Denied {
         "without credentials, only root or the cluster's user may do this, on a master's machine; run the command there, or let this browser in at /ui/sign-in?with=code"
     )]
     NotOwner,
+    #[error(
+        "a session's cookie counts only in the consoles, which add a proof to it; for a script, create a token with `ekiden user token`"
+    )]
+    Unproven,
 }
 
 impl From<Denied> for ApiError {
     fn from(denied: Denied) -> Self {
         let status = match denied {
-            Denied::Missing | Denied::Wrong | Denied::Expired => StatusCode::UNAUTHORIZED,
+            Denied::Missing | Denied::Wrong | Denied::Expired | Denied::Unproven => {
+                StatusCode::UNAUTHORIZED
+            }
             Denied::OtherNetwork(_) | Denied::OtherUser | Denied::NotOwner => StatusCode::FORBIDDEN,
             Denied::Throttled => StatusCode::TOO_MANY_REQUESTS,
             Denied::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
@@ -166,7 +172,9 @@ impl Gate {
         match Self::objection(trust, realm, head).filter(|_| !is_locked) {
             Some(objection) => self.check(realm, true, head).await.map_err(|denied| {
                 let has_tried = Presented::of(&head.headers).is_some();
-                if has_tried && denied != Denied::Missing { denied } else { objection }
+                let is_own_reason =
+                    denied == Denied::Unproven || (has_tried && denied != Denied::Missing);
+                if is_own_reason { denied } else { objection }
             }),
             None => self.check(realm, is_locked, head).await,
         }
@@ -189,12 +197,18 @@ impl Gate {
                 // password with every request.
                 let presented = presented
                     .filter(|it| is_locked || matches!(it, Presented::Token(_)))
-                    .or_else(|| sessions::cookie(head, realm).map(Presented::Session));
+                    .or_else(|| sessions::cookie(head).map(Presented::Session));
                 // A code stands for a place, and so does not open what the flags lock for everybody.
                 let is_enough = |(identity, _): &(Identity, _)| {
                     *identity != Identity::Anonymous || !self.rules.is_locked(realm, false)
                 };
                 match presented {
+                    Some(Presented::Session(cookie))
+                        if !proof::is_given(accounts, &cookie, &head.headers) =>
+                    {
+                        let owner = accounts.identity(&Basis::Session(cookie.digest()));
+                        Err(if owner.is_some() { Denied::Unproven } else { Denied::Wrong })
+                    }
                     Some(presented) => accounts
                         .check(&presented, principals, client(head))
                         .await
@@ -242,6 +256,9 @@ impl Gate {
         if response.status() != StatusCode::UNAUTHORIZED {
             return response;
         }
+        if denied == Denied::Unproven {
+            return if is_navigation(head) { self.fetch_proof(realm, head) } else { response };
+        }
         if self.rules.service != Service::Agent && self.has_accounts() {
             if wants_page(head) {
                 return sessions::redirect_to_sign_in(head, "");
@@ -257,6 +274,17 @@ impl Gate {
             response.headers_mut().insert(WWW_AUTHENTICATE, challenge);
         }
         response
+    }
+
+    /// The sign-in page returns at once with the proof, if the browser has it. It does so for no change, because any site can
+    /// send a browser there.
+    fn fetch_proof(&self, realm: Realm, head: &Parts) -> Response {
+        let cookie =
+            sessions::cookie(head).filter(|_| head.method.is_safe() && realm != Realm::Write);
+        let session = cookie.and_then(|it| proof::untried_session(&it, &head.headers));
+        let session = session.map(|name| format!("&session={name}")).unwrap_or_default();
+        let with = if self.has_accounts() { "" } else { "&with=code" };
+        sessions::redirect_to_sign_in(head, &format!("{with}{session}"))
     }
 
     /// Waits until this master's replica of the accounts has reached `revision`, so that the client's next request sees
@@ -287,9 +315,13 @@ fn admit_node(machines: &Machines, head: &mut Parts) -> Option<Admitted> {
 
 /// Whether a browser asks for a page of a console.
 fn wants_page(head: &Parts) -> bool {
-    let is_console = head.uri.path() == "/" || head.uri.path().starts_with("/ui");
+    is_navigation(head) && (head.uri.path() == "/" || head.uri.path().starts_with("/ui"))
+}
+
+/// Whether a browser will show the answer.
+fn is_navigation(head: &Parts) -> bool {
     let accepted = head.headers.get(ACCEPT).and_then(|kinds| kinds.to_str().ok());
-    is_console && accepted.is_some_and(|kinds| kinds.contains("text/html"))
+    accepted.is_some_and(|kinds| kinds.contains("text/html"))
 }
 
 /// Resolves when the credentials become invalid or the user's role changes. A role change must end any open streams,
@@ -332,6 +364,12 @@ pub(crate) async fn identify(
         return next.run(Request::from_parts(head, body)).await;
     };
     let realm = gate.rules.realm(&head.method, head.uri.path());
+    let proof = proof::take(&mut head).filter(|_| realm != Realm::Public);
+    if let Some(detour) =
+        proof.as_ref().and_then(|it| it.detour(&head).filter(|_| is_navigation(&head)))
+    {
+        return detour;
+    }
     let (identity, revoked) = match gate.admit(realm, &mut head).await {
         Ok(admitted) => admitted,
         Err(denied) => return gate.refuse(denied, realm, &head),
@@ -362,6 +400,9 @@ pub(crate) async fn identify(
     head.extensions.insert(revocation.clone());
     let mut response = next.run(Request::from_parts(head, body)).await;
     protection.apply(response.headers_mut());
+    if let Some(proof) = proof.filter(|_| response.status().is_redirection()) {
+        proof.pass_on(response.headers_mut());
+    }
     let revision = response.headers().get(REVISION).and_then(|it| it.to_str().ok()?.parse().ok());
     gate.catch_up(revision).await;
     // A streamed response is cut off when the caller's access is revoked. The response to an account change is exempt,

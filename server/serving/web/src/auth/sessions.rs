@@ -1,8 +1,6 @@
 //! Signing in and out, and the session cookie.
 //!
-//! Browsers send a cookie to every port of the cookie's host, and `SameSite` ignores ports. A page served from another
-//! port could therefore send requests with the user's cookie. So if a request comes from another origin, we accept the
-//! cookie only if the request is a read and the browser will hide the response from the requesting page.
+//! The cookie counts only with its [`proof`].
 //!
 //! A plain page may not replace a `Secure` cookie of the same name, whichever port has set it. So sessions over HTTPS have
 //! a cookie of their own.
@@ -14,7 +12,7 @@ use axum::{Extension, Json, Router};
 use console_data::escape;
 use coordination::Election;
 use host::clock::Clock;
-use http::header::{COOKIE, ORIGIN, SET_COOKIE};
+use http::header::{COOKIE, SET_COOKIE};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, StatusCode};
 use serde_json::{Value, json};
@@ -24,14 +22,15 @@ use wire::audit::Outcome;
 use super::credentials::Presented;
 use super::gate::{Denied, client};
 use super::policy::Action;
-use super::realms::Realm;
 use super::records::{Basis, Records, SESSION_SECONDS};
-use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, Stored, failure};
+use super::{
+    Accounts, Caller, Credential, Credentials, Identity, Redacted, Stored, failure, proof,
+};
+use crate::ApiError;
 use crate::audit::{self, Note};
 use crate::listen::Encrypted;
 use crate::query::Query;
 use crate::relay::Relayed;
-use crate::{ApiError, is_same_origin};
 
 pub(super) const PAGE: &str = wire::accounts::SIGN_IN_PAGE;
 pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
@@ -91,10 +90,11 @@ async fn sign_in(
         ([(SET_COOKIE, typed_name(form.get("name").unwrap_or_default()))], page).into_response()
     };
     let (cookie, now_ms) = (Redacted::random(), Clock.wall().as_millis());
-    let enter = |stored: Stored| {
-        let prefix = if is_https(&head) { HTTPS_COOKIE_PREFIX } else { COOKIE_PREFIX };
+    let prefix = if is_https(&head) { HTTPS_COOKIE_PREFIX } else { COOKIE_PREFIX };
+    let enter = |stored: Stored, cookie: &Redacted| {
+        let Some(proof) = proof::of(&accounts, cookie) else { return back_to_form("unavailable") };
         let cookie = [(SET_COOKIE, set_cookie(prefix, &cookie.0, SESSION_SECONDS))];
-        (stored, cookie, Redirect::to(next)).into_response()
+        (stored, cookie, Redirect::to(&proof::added_to(next, &proof))).into_response()
     };
     if let Some(code) = form.get("code").map(|it| Redacted(it.trim().to_lowercase())) {
         audit::note(Note::new("SIGN_IN"));
@@ -104,7 +104,7 @@ async fn sign_in(
         return Ok(accounts
             .change(election, plan)
             .await
-            .map_or_else(|_| back_to_form("wrong"), enter));
+            .map_or_else(|_| back_to_form("wrong"), |stored| enter(stored, &cookie)));
     }
     let given = Credential::new(
         form.get("name").unwrap_or_default(),
@@ -126,9 +126,15 @@ async fn sign_in(
         Err(Denied::Unavailable) => return Ok(back_to_form("unavailable")),
         Ok(_) | Err(_) => return Ok(back_to_form("wrong")),
     };
+    // A new cookie would void the proof that the other console has.
+    let is_own = |sent: &Redacted| {
+        let owner = accounts.identity(&Basis::Session(sent.digest()));
+        matches!(owner, Some(Identity::User { name, .. }) if name == password.name)
+    };
+    let cookie = sent_cookie(&head.headers, prefix).filter(is_own).unwrap_or(cookie);
     let stored =
         accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
-    Ok(stored.map_or_else(|_| back_to_form("unavailable"), enter))
+    Ok(stored.map_or_else(|_| back_to_form("unavailable"), |stored| enter(stored, &cookie)))
 }
 
 /// The gate admits only the owner of a master's machine, or credentials.
@@ -151,6 +157,10 @@ async fn add_code(
 }
 
 async fn sign_out(State((accounts, election)): Server, head: Parts) -> Result<Response, ApiError> {
+    if cookie(&head).is_some_and(|it| !proof::is_given(&accounts, &it, &head.headers)) {
+        audit::note(Note::new("SIGN_OUT").ended(Outcome::Refused));
+        return Ok(Redirect::to(HOME).into_response());
+    }
     // Over HTTPS a browser sends both cookies, and either would keep the user signed in.
     let digests: Vec<_> = sent_cookies(&head.headers).map(|cookie| cookie.digest()).collect();
     let owner =
@@ -177,7 +187,7 @@ fn is_https(head: &Parts) -> bool {
 }
 
 /// Whether a redirect to `target` keeps the browser on this server.
-fn is_local(target: &str) -> bool {
+pub(super) fn is_local(target: &str) -> bool {
     target.starts_with('/')
         && !target.starts_with("//")
         && target.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
@@ -202,27 +212,22 @@ pub(super) fn redirect_to_sign_in(head: &Parts, parameters: &str) -> Response {
     Redirect::to(&format!("{PAGE}?next={}{problem}{parameters}", escape(next))).into_response()
 }
 
-/// The session cookie, if it may be used to authenticate this request.
-pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Redacted> {
-    let cookie = sent_cookies(&head.headers).next()?;
-    let is_hidden_read = head.method.is_safe()
-        && realm != Realm::Write
-        && !head.headers.contains_key(ORIGIN)
-        && Query::of(&head.uri).get("jsonp").is_none();
-    (is_hidden_read || is_same_origin(&head.headers)).then_some(cookie)
+/// The session cookie that counts for this request.
+pub(super) fn cookie(head: &Parts) -> Option<Redacted> {
+    sent_cookies(&head.headers).next()
 }
 
 /// The session cookies of a request, that of HTTPS first.
 fn sent_cookies(headers: &HeaderMap) -> impl Iterator<Item = Redacted> {
-    [HTTPS_COOKIE_PREFIX, COOKIE_PREFIX].into_iter().filter_map(|prefix| {
-        // Parse the header as bytes, because other programs on this host may set cookies that are not valid text.
-        let mut pairs = headers
-            .get_all(COOKIE)
-            .into_iter()
-            .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-        let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(prefix.as_bytes()))?;
-        Some(Redacted(String::from_utf8_lossy(value).into_owned()))
-    })
+    [HTTPS_COOKIE_PREFIX, COOKIE_PREFIX].into_iter().filter_map(|it| sent_cookie(headers, it))
+}
+
+fn sent_cookie(headers: &HeaderMap, prefix: &str) -> Option<Redacted> {
+    // Parse the header as bytes, because other programs on this host may set cookies that are not valid text.
+    let lines = headers.get_all(COOKIE).into_iter();
+    let mut pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(prefix.as_bytes()))?;
+    Some(Redacted(String::from_utf8_lossy(value).into_owned()))
 }
 
 /// The facts about a request that determine which security headers the response needs in order to protect the user's

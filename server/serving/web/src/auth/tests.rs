@@ -3,6 +3,7 @@
 mod agents;
 mod expiry;
 mod perimeter;
+mod proofs;
 mod restores;
 mod schedulers;
 
@@ -114,16 +115,18 @@ impl Master {
         status
     }
 
-    async fn sign_in(&self) -> String {
+    /// The cookie and its proof.
+    async fn sign_in(&self) -> (String, String) {
         let form = "name=bob&password=long+enough&next=//elsewhere.example";
         let response = self
             .send(&NOBODY, "POST /ui/do/sign-in", &[("x-forwarded-proto", "https")], form)
             .await;
-        assert_eq!(response.headers()["location"], "/ui/");
+        let location = response.headers()["location"].to_str().unwrap();
+        let proof = location.strip_prefix("/ui/?ekiden_proof=").unwrap();
         let (cookie, attributes) =
             response.headers()["set-cookie"].to_str().unwrap().split_once(';').unwrap();
         assert!(attributes.ends_with("HttpOnly; SameSite=Lax; Secure"));
-        cookie.to_owned()
+        (cookie.to_owned(), proof.to_owned())
     }
 }
 
@@ -234,15 +237,18 @@ async fn revoking_a_token_ends_its_open_streams() {
 #[tokio::test]
 async fn sessions_over_https_and_http_have_different_cookies_and_signing_out_ends_both() {
     let master = Master::with_users().await;
-    let secure = master.sign_in().await;
+    let (secure, proof) = master.sign_in().await;
     let answer =
         master.send(&NOBODY, "POST /ui/do/sign-in", &[], "name=bob&password=long+enough").await;
     let (plain, attributes) =
         answer.headers()["set-cookie"].to_str().unwrap().split_once(';').unwrap();
     assert!(secure.starts_with("__Host-ekiden_session="), "{secure}");
     assert!(plain.starts_with("ekiden_session=") && !attributes.contains("Secure"), "{plain}");
+    let (_, of_plain) = answer.headers()["location"].to_str().unwrap().split_once('=').unwrap();
     let send = async |line, cookie: &str| {
-        master.send(&NOBODY, line, &[("cookie", cookie), ("x-forwarded-proto", "https")], "").await
+        let proof = if cookie == plain { of_plain } else { &proof };
+        let headers = [("cookie", cookie), ("ekiden-proof", proof), ("x-forwarded-proto", "https")];
+        master.send(&NOBODY, line, &headers, "").await
     };
     // Sessions that earlier versions began over HTTPS have the plain name.
     for cookie in [&secure, plain, &format!("ekiden_session=ended; {secure}")] {
@@ -259,30 +265,13 @@ async fn sessions_over_https_and_http_have_different_cookies_and_signing_out_end
 }
 
 #[tokio::test]
-async fn pages_on_other_ports_cannot_use_the_cookie() {
-    let master = Master::with_users().await;
-    let cookie = master.sign_in().await;
-    for (line, header, status) in [
-        ("POST /teardown", ("origin", "http://master:5050"), 200),
-        ("GET /ui/", ("referer", "http://master:8080/"), 200),
-        ("POST /teardown", ("origin", "http://master:31000"), 401),
-        ("GET /events", ("origin", "http://master:31000"), 401),
-        ("GET /state?jsonp=f", ("referer", "http://master:31000/"), 401),
-        ("GET /logging/toggle", ("sec-fetch-site", "same-site"), 401),
-    ] {
-        let response = master.send(&NOBODY, line, &[("cookie", &*cookie), header], "").await;
-        assert_eq!(response.status(), status, "{line} {header:?}");
-    }
-}
-
-#[tokio::test]
 async fn a_session_ends_on_expiry_sign_out_password_change_or_user_removal() {
     let master = Master::with_users().await;
     for ending in
         ["POST /ui/do/sign-out", "PUT /ekiden/v1/users/bob/password", "DELETE /ekiden/v1/users/bob"]
     {
-        let cookie = master.sign_in().await;
-        let headers = [("cookie", cookie.as_str())];
+        let (cookie, proof) = master.sign_in().await;
+        let headers = [("cookie", &*cookie), ("ekiden-proof", &*proof)];
         assert_eq!(master.send(&NOBODY, "GET /state", &headers, "").await.status(), 200);
         let session =
             Basis::Session(Redacted(cookie.split_once('=').unwrap().1.to_owned()).digest());
@@ -403,12 +392,19 @@ async fn sign_ins_refusals_and_account_changes_are_audited() {
     let (mut master, recorder) =
         (Master::with_users().await, Recorder::start(tempfile::tempdir().unwrap()));
     master.router = recorder.around(master.router);
-    let cookie = master.sign_in().await;
+    let (cookie, proof) = master.sign_in().await;
     for form in ["name=bob&password=wrong", "name=long+enough&password="] {
         master.send(&NOBODY, "POST /ui/do/sign-in", &[], form).await;
     }
     for _ in 0..2 {
-        master.send(&NOBODY, "POST /ui/do/sign-out", &[("cookie", &*cookie)], "").await;
+        master
+            .send(
+                &NOBODY,
+                "POST /ui/do/sign-out",
+                &[("cookie", &*cookie), ("ekiden-proof", &*proof)],
+                "",
+            )
+            .await;
     }
     master.send(&NOBODY, "POST /ui/do/scale", &[("accept", "text/html")], "").await;
     master.status(&Login::password("bob", PASSWORD), "DELETE /ekiden/v1/users/ann").await;

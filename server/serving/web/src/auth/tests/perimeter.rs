@@ -48,18 +48,25 @@ async fn a_code_lets_one_browser_in_until_there_is_an_account() {
     let answer = read_to_end(master.send(&NOBODY, new_code, &[], "").await).await;
     let code =
         serde_json::from_slice::<Value>(&answer).unwrap()["code"].as_str().unwrap().to_owned();
-    let status = async |cookie: &str| {
-        master.send(&NOBODY, "GET /state", &[STRANGER[0], ("cookie", cookie)], "").await.status()
+    let status = async |(cookie, page): &(String, String)| {
+        master
+            .send(&NOBODY, &format!("GET {page}"), &[STRANGER[0], ("cookie", cookie)], "")
+            .await
+            .status()
     };
-    assert_eq!(status(&format!("ekiden_session={code}")).await, 403);
+    assert_eq!(status(&(format!("ekiden_session={code}"), "/ui/".to_owned())).await, 403);
 
     let enter = async || {
         let response =
             master.send(&NOBODY, "POST /ui/do/sign-in", &STRANGER, &format!("code={code}")).await;
-        response.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned()
+        let header = |name: &str| {
+            response.headers()[name].to_str().unwrap().split(';').next().unwrap().to_owned()
+        };
+        (header("set-cookie"), header("location"))
     };
     let (first, second) = (enter().await, enter().await);
-    assert_eq!([status(&first).await, status(&second).await], [200, 403]);
+    let [alone, other] = [&first, &second].map(|it| (it.0.clone(), "/ui/".to_owned()));
+    assert_eq!([status(&first).await, status(&alone).await, status(&other).await], [200, 401, 403]);
     assert_eq!(master.add("ann", "operator").await, 201);
     assert_eq!(status(&first).await, 401);
 }
