@@ -7,9 +7,9 @@ use kit::format;
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 use serde_json::Value;
-use wire::hidden::holds_secret;
 use wire::marathon::additions::FILE_PERMISSIONS;
 use wire::marathon::{App, HealthCheck};
+use wire::secrets::is_proposed_for;
 use wire::strategy::Upgrade;
 
 use app_definition::without_files;
@@ -306,7 +306,7 @@ fn config_files(definition: &Definition) -> Option<AnyView> {
     })
 }
 
-/// Offers to show the values that look like passwords, and to move each into a secret.
+/// Offers to show the values, and to move those that may be passwords into secrets.
 #[component]
 fn Hidden(
     definition: Memo<Definition>,
@@ -323,7 +323,8 @@ fn Hidden(
     move || {
         let app = app.get();
         definition.with(|it| it.masked(it) != *it).then(|| {
-            let plain = app.env.into_iter().filter(|(name, value)| value.is_string() && holds_secret(name, value));
+            // By the convention of many images, `PASSWORD_FILE` only says where one is.
+            let plain = app.env.into_iter().filter(|(name, value)| value.is_string() && is_proposed_for(name) && !name.ends_with("_FILE"));
             view! {
                 <p class="row panel-body scripted hidden-values">
                     <button type="button" class="btn sm" data-testid="btn-reveal" on:click=move |_| is_revealed.update(|it| *it = !*it)>{label}</button>

@@ -81,7 +81,7 @@ impl Definition {
         (count.unwrap_or_default(), rest)
     }
 
-    /// With its secrets hidden, as [`masked`] does it.
+    /// With its values hidden, as [`masked`] does it.
     #[must_use]
     pub fn masked(&self, other: &Self) -> Self {
         masked(self, other)

@@ -188,7 +188,7 @@ pub struct Variable {
 #[serde(rename_all = "lowercase")]
 pub enum VariableValue {
     Plain(String),
-    /// With a mask in the place of a password, or cut short, or of several lines. It can only be replaced as a whole.
+    /// Hidden from a viewer, or cut short, or of several lines. It can only be replaced as a whole.
     Partial(String),
     /// The path of a secret.
     Secret(String),

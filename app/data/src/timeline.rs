@@ -1,6 +1,8 @@
-//! Change records, an app's timeline, and previews of rollbacks. Secrets are masked in all of them.
+//! Change records, an app's timeline, and previews of rollbacks.
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use wire::hidden::masked;
 
 use super::deployments::{AppChange, ChangeKind};
 use super::history::HistoryQuery;
@@ -171,6 +173,20 @@ pub struct ChangedGroup {
 pub struct DefinitionPair {
     pub before: String,
     pub after: String,
+}
+
+impl DefinitionPair {
+    /// With the values hidden, and those marked that have changed.
+    #[must_use]
+    pub fn masked(&self) -> Self {
+        let [before, after]: [Value; 2] =
+            [&self.before, &self.after].map(|it| serde_json::from_str(it).unwrap_or_default());
+        let text = |own: &Value| match masked(own, &before) {
+            Value::Null => String::new(),
+            shown => format!("{shown:#}"),
+        };
+        Self { before: text(&before), after: text(&after) }
+    }
 }
 
 /// The events of an app, a group or everything.

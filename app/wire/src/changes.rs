@@ -102,7 +102,7 @@ pub struct AppChange {
     pub diff: Option<Vec<Difference>>,
 }
 
-/// One field in which two definitions differ. Values that look like secrets are hidden.
+/// One field in which two definitions differ. The values of variables and files are hidden in a preview, and from a viewer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
     /// Path of the field, such as `container.portMappings.0.hostPort`.

@@ -67,14 +67,10 @@ pub struct Definition {
 }
 
 impl Definition {
-    /// The same, without the values that look like passwords. See [`crate::hidden::masked`] for `other`.
+    /// The same, without the values of its variables and files. See [`crate::hidden::masked`] for `other`.
     #[must_use]
     pub fn masked(&self, other: &Self) -> Self {
-        let mut labels = self.labels.clone();
-        labels.iter_mut().for_each(|(name, it)| *it = crate::hidden::masked_label(name, it));
-        let description = self.description.as_deref().map(crate::hidden::masked_text);
-        let task = crate::hidden::masked(&self.task, &other.task);
-        Self { task, labels, description, ..self.clone() }
+        Self { task: crate::hidden::masked(&self.task, &other.task), ..self.clone() }
     }
 }
 

@@ -39,3 +39,11 @@ pub struct Summary {
     /// The error that prevents tasks from using this secret, if any.
     pub error: Option<String>,
 }
+
+/// Whether the consoles propose to keep a variable of this name as a secret. Nothing is shown or hidden by it.
+pub fn is_proposed_for(variable: &str) -> bool {
+    let name = variable.to_uppercase();
+    ["PASS", "_PW", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"]
+        .iter()
+        .any(|it| name.contains(it))
+}

@@ -27,7 +27,7 @@ async fn an_app_with_config_files_follows_the_agents() -> Result<()> {
     })
     .await?;
     serves(&cluster, "第二\n<b>", &[1, 2]).await?;
-    let printed = succeeds(&shell, "ekiden app get /edge > saved.json; echo third > additions/index.html; echo 'onEveryAgent: true' >> additions/edge.yaml; sed -i /^constraints/d additions/edge.yaml; ekiden deploy additions/edge.yaml").await?;
+    let printed = succeeds(&shell, "ekiden app get /edge > saved.json; echo third > additions/index.html; echo 'onEveryAgent: true' >> additions/edge.yaml; sed -i /^constraints/d additions/edge.yaml; ekiden deploy --show-values additions/edge.yaml").await?;
     ensure!(printed.contains("+    1 third") && printed.contains("-    2 <b>"), "{printed}");
     serves(&cluster, "third\n", &[1, 2]).await?;
     let printed = succeeds(&shell, "ekiden app rollback /edge; ekiden deploy saved.json").await?;
@@ -114,6 +114,8 @@ async fn edit(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps/edge")).await?;
     browser.text(&hook("live-dot"), |text| text == "Live").await?;
     browser.click(&hook("tab-configuration")).await?;
+    browser.text(&hook("config-files"), |text| text.contains("index.html\n•••")).await?;
+    browser.click(&hook("btn-reveal")).await?;
     browser.text(&hook("config-files"), |text| text.contains("index.html\nfirst")).await?;
     browser.click(&hook("btn-edit")).await?;
     browser.click(&hook("field-onEveryAgent")).await?;
@@ -127,6 +129,10 @@ async fn edit(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.text(&hook("fit"), |text| text.contains("2 of 2")).await?;
     browser.keep_screenshot("config-files-form").await?;
     browser.click(&hook("btn-review")).await?;
+    browser
+        .text(".review .diff:last-child", |text| text.contains("•••") && !text.contains("first"))
+        .await?;
+    browser.click(&hook("btn-show-values")).await?;
     browser
         .text(".review .diff:last-child", |text| text.contains("first") && text.contains("<b>"))
         .await?;

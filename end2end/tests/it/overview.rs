@@ -94,10 +94,10 @@ async fn take_back_a_bad_canary(browser: &Browser, cluster: &Cluster, address: &
     browser.keep_screenshot("overview-history").await?;
     browser.click(&hook("kind-changes")).await?;
     browser.gone(&hook("request"), TIMEOUT).await?;
-    browser.type_into(&hook("filter-input"), "BROKEN").await?;
+    browser.type_into(&hook("filter-input"), "release").await?;
     browser
         .text(&hook("timeline"), |text| {
-            text.contains("first → broken") && !text.contains("Creation")
+            text.contains("env.RELEASE changed") && !text.contains("Creation")
         })
         .await?;
     Ok(())

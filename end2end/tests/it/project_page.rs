@@ -84,10 +84,14 @@ async fn edit(browser: &Browser, cluster: &Cluster) -> Result<()> {
     shows(browser, &hook("draft"), "2 changes").await?;
     axe::check(browser).await?;
 
+    // These arrive rendered, with the free-form members of a service.
+    for page in ["/-/configuration", "?modal=edit"] {
+        browser.go(&cluster.marathon(&format!("/ui/apps/shop/db{page}"))).await?;
+    }
     browser.go(&cluster.marathon("/ui/apps/shop")).await?;
     shows(browser, &row("/shop/web"), "Edited").await?;
     browser.click(&hook("btn-review")).await?;
-    shows(browser, &hook("changes"), "LEVEL info → debug").await?;
+    shows(browser, &hook("changes"), "LEVEL changed").await?;
     // Somebody else deploys while the review is open.
     send("PUT", &cluster.marathon("/v2/apps/shop/web"), &json!({"mem": 40})).await?.expect(200)?;
     cluster.idle().await?;
@@ -109,12 +113,12 @@ async fn change_the_file(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.paste(&hook("file-text"), &SHOP.replace("30 2", "45 3")).await?;
     axe::check(browser).await?;
     browser.click(&hook("btn-review-file")).await?;
-    shows(browser, &hook("undone"), "web: LEVEL debug → info").await?;
+    shows(browser, &hook("undone"), "web: LEVEL changed").await?;
     browser.text(&hook("changes"), |it| it.contains("45 3") && !it.contains("db")).await?;
     browser.click(&hook("dialog-confirm")).await?;
     browser.gone(&hook("dialog"), TIMEOUT).await?;
     browser.click(&hook("tab-history")).await?;
-    shows(browser, &hook("timeline"), "debug → info").await?;
+    shows(browser, &hook("timeline"), "LEVEL changed").await?;
     cluster.idle().await
 }
 

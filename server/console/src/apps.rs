@@ -243,8 +243,8 @@ impl AppsBackend for AppsConsole {
             else {
                 return Ok(None);
             };
-            if self.observer.caller.role().is_some_and(|role| !role.may_deploy(id.as_str())) {
-                detail::hide_secrets(&mut detail.versions);
+            if !self.observer.caller.sees_values() {
+                detail::hide_values(&mut detail.versions);
             }
             if query.part != AppPart::All {
                 detail.share_long_labels();
@@ -314,7 +314,13 @@ impl AppsBackend for AppsConsole {
     fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList> {
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
-            let Some(page) = &query.history else { return records::changes(&snapshot, &query) };
+            let Some(page) = &query.history else {
+                let mut list = records::changes(&snapshot, &query)?;
+                if !self.observer.caller.sees_values() {
+                    list.definitions.iter_mut().for_each(|it| *it = it.masked());
+                }
+                return Ok(list);
+            };
             let scope = records::parse_scope(&query.scope)?;
             let history = self.history_of(&snapshot, &scope, page).await?;
             Ok(ChangeList { scope: scope.to_string(), history, ..ChangeList::default() })
@@ -345,7 +351,16 @@ impl AppsBackend for AppsConsole {
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
             let rules = review::Rules::of(&settings, self.observer.scope.is_some());
-            Ok(review::review(&snapshot, rules, &id, &update, is_whole))
+            let review = review::review(&snapshot, rules, &id, &update, is_whole);
+            if self.observer.caller.sees_values() {
+                return Ok(review);
+            }
+            // A mark on what has changed would tell a viewer whether a guess is right.
+            Ok(review.map(|it| Review {
+                before: it.before.as_ref().map(|it| it.masked(it)),
+                after: it.after.masked(&it.after),
+                ..it
+            }))
         })
     }
 
@@ -404,7 +419,7 @@ impl Download for AppsConsole {
     }
 
     fn lines(&self, agent: String, request: LinesRequest) -> BackendFuture<'_, ::logs::Answer> {
-        let paths: Vec<_> = request.paths().collect();
+        let paths: Vec<_> = request.outputs().collect();
         let is_allowed = stream::iter(paths).all(|path| self.may_read(path));
         self.files_if(is_allowed, |files| {
             Box::pin(async move { files.lines(&agent, &request).await })
@@ -418,7 +433,13 @@ impl FilesBackend for AppsConsole {
     }
 
     fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
-        self.files_if(self.may_read(path.clone()), |files| files.folder(agent, path, query))
+        if self.observer.caller.sees_values() {
+            return self
+                .files_if(self.may_read(path.clone()), |files| files.folder(agent, path, query));
+        }
+        self.files_if(self.may_read(format!("{path}/stdout")), |files| {
+            Box::pin(super::files::output_folder(|query| files.folder(agent, path, query)))
+        })
     }
 
     fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {

@@ -240,7 +240,15 @@ impl FilesBackend for ClusterConsole {
 
     fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
         Box::pin(async move {
-            read_folder(&self.http, &self.files_of(&agent, &path)?, &path, &query).await
+            if self.caller.sees_values() {
+                return read_folder(&self.http, &self.files_of(&agent, &path)?, &path, &query)
+                    .await;
+            }
+            let (base, path) = (&self.files_of(&agent, &format!("{path}/stdout"))?, &path);
+            super::files::output_folder(|query| async move {
+                read_folder(&self.http, base, path, &query).await
+            })
+            .await
         })
     }
 
@@ -281,7 +289,7 @@ impl Download for ClusterConsole {
 
     fn lines(&self, agent: String, request: LinesRequest) -> BackendFuture<'_, logs::Answer> {
         Box::pin(async move {
-            let files = self.files_of_all(&agent, request.paths())?;
+            let files = self.files_of_all(&agent, request.outputs())?;
             self.http.lines(&files, &request).await
         })
     }

@@ -33,6 +33,21 @@ pub(crate) async fn read_folder(
     Ok(Folder { page, streams })
 }
 
+/// All that a viewer gets of a sandbox's folder. `list` reads a page of it.
+pub(crate) async fn output_folder<F>(
+    list: impl FnOnce(ListQuery) -> F,
+) -> Result<Folder, ConsoleError>
+where
+    F: Future<Output = Result<Folder, ConsoleError>>,
+{
+    let query = ListQuery { q: "std".to_owned(), size: MAX_PAGE_SIZE, ..ListQuery::default() };
+    let mut folder = list(query).await?;
+    folder.page.rows.retain(|it| !streams(std::slice::from_ref(it)).is_empty());
+    let count = folder.page.rows.len() as u64;
+    (folder.page.total, folder.page.matching) = (count, count);
+    Ok(folder)
+}
+
 /// The task's output files among the entries.
 pub(crate) fn streams(entries: &[FileEntry]) -> Vec<String> {
     let has = |stream: &&str| entries.iter().any(|it| it.path.rsplit('/').next() == Some(*stream));

@@ -36,7 +36,7 @@ pub use files::without_files;
 pub use fix::fixed;
 pub use form::{Form, Place};
 pub use lists::{Column, List};
-pub use masking::{is_hidden, masked};
+pub use masking::masked;
 pub use problem::Problem;
 pub use summary::{Summary, summary};
 pub use template::template;

@@ -327,9 +327,9 @@ mod tests {
     }
 
     #[test]
-    fn a_password_is_veiled_in_its_field_and_hidden_in_the_json_beside_it() {
+    fn a_value_is_veiled_in_its_field_and_hidden_in_the_json_beside_it() {
         let form = render(r#"{"env": {"STAGE": "test", "URL": "postgres://a:tiger@db"}}"#);
-        assert_eq!(form.matches("data-veiled").count(), 1);
+        assert_eq!(form.matches("data-veiled").count(), 2);
         assert!(!form.split_once("<aside").unwrap().1.contains("tiger"));
     }
 

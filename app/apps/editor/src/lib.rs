@@ -87,7 +87,13 @@ pub fn edit_job(job: Job) -> AnyView {
 }
 
 fn job_editor(job: Job) -> impl IntoView {
-    let initial = serde_json::to_string(&job.definition).ok().and_then(|it| json::pretty(&it));
+    // The browser has the task's members sorted, and the server must render the same page.
+    let mut definition = job.definition.clone();
+    if let Some(it) = &mut definition {
+        it.task.sort_keys();
+        it.task.values_mut().for_each(serde_json::Value::sort_all_objects);
+    }
+    let initial = serde_json::to_string(&definition).ok().and_then(|it| json::pretty(&it));
     let subject = Subject::Job(Some((job.id, job.version)));
     view! { <Editor subject=subject initial=initial.unwrap_or_default() is_json=false close=Modal::here().closing()/> }
 }

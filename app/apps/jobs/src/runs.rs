@@ -46,7 +46,7 @@ pub(super) fn panel(id: String, job: Memo<Job>) -> AnyView {
                 <span class="grow"></span>
                 {id.with_value(|id| viewer::may_deploy(id).then(|| actions(id, job)))}
             </div>
-            {move || definition.with(|it| it.description.as_deref().map(wire::hidden::masked_text)).map(|it| view! { <p class="about-job">{it}</p> })}
+            {move || definition.with(|it| it.description.clone()).map(|it| view! { <p class="about-job">{it}</p> })}
             <div class="run-view">
                 <div class="scroll">
                     <table class="tbl" data-testid="table-runs">
@@ -128,7 +128,8 @@ fn detail(job: StoredValue<String>, number: u64, run: Memo<Run>) -> AnyView {
         let href = format!("{}?run={number}&stream={name}", urls::job(&job.get_value()));
         view! { <a class="btn quiet sm" href=href aria-current=move || (stream.get() == name).then_some("true") data-noscroll="">{text}</a> }
     };
-    let has_log = Memo::new(move |_| !attempts.with(Vec::is_empty));
+    let may_read = viewer::may_deploy(&job.get_value());
+    let has_log = Memo::new(move |_| may_read && !attempts.with(Vec::is_empty));
     let tools = move || {
         view! {
             {[("", words.both), ("stdout", "stdout"), ("stderr", "stderr")].map(choice)}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use console_data::{FieldChange, Review, RunningTask};
+use console_data::{DefinitionPair, FieldChange, Review, RunningTask};
 use kit::boot::Boot;
 use kit::components::Icon;
 use kit::format;
@@ -11,6 +11,7 @@ use wording::diff::{Line, lines};
 
 use crate::definition_text::text;
 use crate::i18n::FormWords;
+use crate::i18n::SecretWords;
 use crate::i18n::definition::phrases;
 use crate::i18n::deployments;
 use crate::i18n::overview;
@@ -31,6 +32,10 @@ pub fn ReviewPanel(
     let Review { before, after, running: tasks, strategy, .. } = review;
     let words = FormWords::here();
     let lang = Boot::here().lang;
+    let texts = DefinitionPair {
+        before: before.as_ref().map(text).unwrap_or_default(),
+        after: text(&after),
+    };
     let after = after.masked(before.as_ref().unwrap_or(&after));
     let before = before.map(|it| it.masked(&it));
     let all: Vec<Change> =
@@ -45,11 +50,11 @@ pub fn ReviewPanel(
     let ended = effect.restarted + effect.stopped;
     let is_harmless = ended == 0;
     let ended = (ended > 0).then(|| view! { <Ended tasks=tasks count=ended/> });
-    let compared = diff(
-        [words.before, words.after],
-        &before.as_ref().map(text).unwrap_or_default(),
-        &text(&after),
-    );
+    let hidden = DefinitionPair {
+        before: before.as_ref().map(text).unwrap_or_default(),
+        after: text(&after),
+    };
+    let compared = revealing_diff([words.before, words.after], hidden, texts);
     let staging = overview::staging(lang, &strategy.upgrade).filter(|_| effect.restarted > 0);
     view! {
         <div class="review" data-testid="review">
@@ -71,6 +76,28 @@ pub fn ReviewPanel(
     }
 }
 
+/// The diff of `hidden`, with a button that shows that of `real` if there is more to see in it.
+pub fn revealing_diff(
+    heads: [&'static str; 2],
+    hidden: DefinitionPair,
+    real: DefinitionPair,
+) -> AnyView {
+    let (words, is_revealed) = (SecretWords::here(), RwSignal::new(false));
+    let label = move || if is_revealed.get() { words.hide } else { words.reveal };
+    let button = (hidden != real).then(|| {
+        view! {
+            <p class="sumline scripted">
+                <button type="button" class="btn sm" data-testid="btn-show-values" on:click=move |_| is_revealed.update(|it| *it = !*it)>{label}</button>
+            </p>
+        }
+    });
+    let shown = move || {
+        let pair = if is_revealed.get() { &real } else { &hidden };
+        diff(heads, &pair.before, &pair.after)
+    };
+    view! { {button}{shown} }.into_any()
+}
+
 /// Renders a side-by-side diff of two definitions, below the `heads` of its two columns. Each config file that differs has
 /// one of its own.
 pub fn diff(heads: [&'static str; 2], before: &str, after: &str) -> AnyView {
@@ -80,8 +107,11 @@ pub fn diff(heads: [&'static str; 2], before: &str, after: &str) -> AnyView {
         return text_diff(heads, before, after);
     }
     let rest = (old != new).then(|| {
-        let [old, new] =
-            [old, new].map(|it| if it.is_null() { String::new() } else { format!("{it:#}") });
+        let [old, new] = [old, new].map(|mut it| {
+            // As in the browser, which hydrates this.
+            it.sort_all_objects();
+            if it.is_null() { String::new() } else { format!("{it:#}") }
+        });
         text_diff(heads, &old, &new)
     });
     let paths = BTreeSet::from_iter(old_files.keys().chain(new_files.keys()));
@@ -126,6 +156,9 @@ fn describe(lang: kit::boot::Lang, change: &Change) -> String {
         None => Some("–".to_owned()),
         // Show a secret reference in full: it is short and does not contain the secret's value.
         Some(text) if text.starts_with(r#"{"secret":""#) => Some(text.clone()),
+        Some(text) if wire::hidden::is_mask(text.trim_matches('"')) => {
+            Some(wire::hidden::HIDDEN.to_owned())
+        }
         Some(text) if text.starts_with(['{', '[']) || text.chars().count() > 40 => None,
         Some(text) => Some(text.clone()),
     };
@@ -174,6 +207,7 @@ mod tests {
         };
         assert_eq!(change(Some("32"), Some("64")), "a.b 32 → 64");
         assert_eq!(change(None, Some("\"x\"")), "a.b – → \"x\"");
+        assert_eq!(change(Some("\"•••\""), Some("\"••••\"")), "a.b changed");
         assert_eq!(change(Some("[1]"), Some("[]")), "a.b");
     }
 }

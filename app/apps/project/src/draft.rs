@@ -11,7 +11,7 @@ use kit::format::clipped;
 use leptos::prelude::*;
 use leptos::web_sys::Storage;
 use serde::{Deserialize, Serialize};
-use wire::hidden::without_secrets;
+use wire::hidden::HIDDEN;
 use wire::projects::Source;
 
 use crate::i18n::{self as say, ProjectWords};
@@ -171,8 +171,12 @@ pub(crate) fn banner(project: Project) -> AnyView {
 
 fn describe(lang: Lang, FieldEdit { field, was, value, .. }: &FieldEdit) -> String {
     let shown = |text: &Option<String>| {
-        let masked = without_secrets(&format!("env.{}", field.path()), &text.as_deref()?.into());
-        Some(clipped(masked.as_str()?, 40))
+        let text = text.as_deref()?;
+        Some(if matches!(field, Field::Variable(_)) {
+            HIDDEN.to_owned()
+        } else {
+            clipped(text, 40)
+        })
     };
     deployments::field(
         lang,

@@ -257,7 +257,7 @@ fn questions(review: Review) -> AnyView {
     };
     let variable = move |name: String| {
         let (kind, own) = (
-            if wire::hidden::is_secret(&name) { "password" } else { "text" },
+            if wire::secrets::is_proposed_for(&name) { "password" } else { "text" },
             (name.clone(), true),
         );
         let hint = move || proposal.with(|it| it.0.contains(&own)).then_some(words.as_deployed);

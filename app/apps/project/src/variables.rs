@@ -69,7 +69,6 @@ fn row(project: Project, member: Memo<Option<Member>>, name: String) -> AnyView 
             .with(|it| Some(it.as_ref()?.variables.iter().find(|it| it.name == own)?.value.clone()))
     });
     let is_removed = move || cell.value().is_none();
-    let is_password = wire::hidden::is_secret(&name);
     let name = StoredValue::new(name);
     let secret = Memo::new(move |_| match deployed.get() {
         Some(VariableValue::Secret(path)) if is_removed() || !cell.is_edited() => Some(path),
@@ -91,10 +90,9 @@ fn row(project: Project, member: Memo<Option<Member>>, name: String) -> AnyView 
             text if text.is_empty() && untrack(hint).is_some() => cell.reset(),
             text => cell.set(Some(text)),
         };
-        let kind = if is_password { "password" } else { "text" };
         view! {
-            <input class="in code" class:edited=move || cell.is_edited() type=kind aria-label=name.get_value() readonly=move || !project.may_deploy || is_removed()
-                spellcheck="false" autocomplete=if is_password { "new-password" } else { "off" } autocapitalize="none" placeholder=hint value=untrack(text) prop:value=text on:input=typed/>
+            <input class="in code" class:edited=move || cell.is_edited() type="text" data-veiled=true aria-label=name.get_value() readonly=move || !project.may_deploy || is_removed()
+                spellcheck="false" autocomplete="off" autocapitalize="none" placeholder=hint value=untrack(text) prop:value=text on:input=typed/>
         }
         .into_any()
     };

@@ -131,9 +131,9 @@ fn diffs(row: &ChangeRow, definitions: &[DefinitionPair]) -> AnyView {
 fn app_diff(version: &str, app: &AppChange, definitions: Option<&DefinitionPair>) -> AnyView {
     let words = TimelineWords::here();
     let link = scoped_heading(version, &app.app, deployments::change(Boot::here().lang, app));
-    let diff = definitions
-        .filter(|pair| pair.before != pair.after)
-        .map(|pair| review::diff([words.before, words.after], &pair.before, &pair.after));
+    let diff = definitions.filter(|pair| pair.before != pair.after).map(|pair| {
+        review::revealing_diff([words.before, words.after], pair.masked(), pair.clone())
+    });
     view! { <section class="panel changed">{link}{diff}</section> }.into_any()
 }
 

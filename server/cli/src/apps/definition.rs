@@ -75,7 +75,7 @@ impl Definition {
         };
         if let Some(pointer) = first_mask(&json) {
             bail!(
-                "{pointer} is `{HIDDEN}`, which stands for a password that a viewer may not read; write the real value there"
+                "{pointer} is `{HIDDEN}`, which stands for a value that a viewer may not read; write the real value there"
             );
         }
         let mut parts = Vec::new();
@@ -347,7 +347,7 @@ mod tests {
     #[test]
     fn a_viewers_copy_does_not_overwrite_passwords() {
         let app = json!({"id": "a", "env": {"DB_PASSWORD": "hunter2"}});
-        let group = json!({"id": "shop", "apps": [wire::hidden::without_secrets("", &app)]});
+        let group = json!({"id": "shop", "apps": [wire::hidden::without_values(&app)]});
         let problem = Definition::new(group).unwrap_err().to_string();
         assert!(problem.starts_with("/apps/0/env/DB_PASSWORD is"), "{problem}");
     }

@@ -5,15 +5,14 @@ use std::path::absolute;
 
 use anyhow::{Context as _, Result, bail, ensure};
 
-use console_data::{AppRow, Fit, Review};
+use console_data::{Fit, Review};
 use http::{Method, StatusCode};
-use marathon_core::difference::between;
 use model::PathId;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Delete, Update};
 use wire::content::Listing;
 use wire::marathon::additions::spell_out;
-use wire::volumes::{DataChoice, LeftBehind};
+use wire::volumes::LeftBehind;
 
 use super::content::{self, Release, Trees};
 use super::definition::{Definition, Part, Source};
@@ -110,7 +109,7 @@ async fn carry_out(
     }
     if !flags.dry_run {
         if release.has_news(definition) {
-            check(api, definition, flags.data.choice()).await?;
+            check(api, definition, flags).await?;
         }
         release.upload(definition).await?;
     }
@@ -129,11 +128,11 @@ pub(super) async fn deployed(api: &Api, id: &PathId, kind: Kind) -> Result<Optio
 }
 
 /// Has the cluster check a definition, and prints nothing.
-async fn check(api: &Api, definition: &Definition, choice: DataChoice) -> Result<()> {
+async fn check(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
     let Part { id, kind, .. } = &definition.parts[0];
     Box::pin(Plan::of(api, definition.jobs())).await?;
     if *kind != Kind::Job {
-        Box::pin(plan(api, definition, choice))
+        Box::pin(plan(api, definition, flags))
             .await
             .with_context(|| format!("cannot deploy {id}"))?;
     }
@@ -152,7 +151,7 @@ async fn deploy(
     Box::pin(warn_of_definition(api, definition)).await;
     let (mut diffs, mut left_behind, choice) = (BTreeMap::new(), Vec::new(), flags.data.choice());
     if *kind != Kind::Job {
-        (diffs, left_behind) = Box::pin(plan(api, definition, choice))
+        (diffs, left_behind) = Box::pin(plan(api, definition, flags))
             .await
             .with_context(|| format!("cannot deploy {id}"))?;
     }
@@ -162,13 +161,13 @@ async fn deploy(
     if flags.dry_run {
         check_pushed(definition)?;
     }
-    let files = Box::pin(release.file_diffs(definition)).await;
+    let files = Box::pin(release.file_diffs(definition, flags)).await;
     if !flags.dry_run {
         // The user sees what changes in a folder before being asked about it.
         files.lines().for_each(note);
         Box::pin(release.settle(definition, &flags.folders)).await?;
     }
-    Box::pin(jobs.carry_out(api, flags.dry_run)).await?;
+    Box::pin(jobs.carry_out(api, flags)).await?;
     if *kind == Kind::Job {
         return if flags.dry_run { print(&files) } else { Ok(()) };
     }
@@ -287,13 +286,13 @@ async fn warn_of_missing(api: &Api, definition: &Definition) {
     }
 }
 
-/// The diff of each app that would change, and the data that `choice` decides about.
+/// The diff of each app that would change, and the data that it would leave behind.
 async fn plan(
     api: &Api,
     definition: &Definition,
-    choice: DataChoice,
+    flags: &DeployFlags,
 ) -> Result<(BTreeMap<String, String>, Vec<LeftBehind>)> {
-    let Part { id, kind, .. } = &definition.parts[0];
+    let (Part { id, kind, .. }, choice) = (&definition.parts[0], flags.data.choice());
     let present: BTreeMap<_, _> =
         api.rows(id).await?.into_iter().map(|it| (it.id.clone(), it)).collect();
     let body = serde_json::to_vec(&definition.body())?;
@@ -313,13 +312,17 @@ async fn plan(
         let (id, json) = (part.id.as_str(), definition.json_of(part));
         let is_touched = diffs.remove(id).is_some() || *kind != Kind::Group;
         let diff = match present.get(id) {
-            None => Some(diff::render(id, Create, &between(&json!({}), json))),
+            None => Some(diff::render(id, Create, &diff::between(flags, &json!({}), json))),
             Some(row) if is_touched => {
-                let Review { before, after, left_behind: own, .. } =
-                    review(api, row, part.kind, json).await?;
+                ensure!(
+                    row.is_pod == (part.kind == Kind::Pod),
+                    "{id} exists, but is no {}; destroy it first, or choose another id",
+                    part.kind.name()
+                );
+                let Review { before, after, left_behind: own, .. } = review(api, id, json).await?;
                 // Alone, an app seems to leave a volume that the others of its group leave too.
                 left_behind.extend(own.into_iter().filter(|_| *kind != Kind::Group));
-                let differences = between(&json!(before), &after.json());
+                let differences = diff::between(flags, &json!(before), &after.json());
                 (!differences.is_empty()).then(|| diff::render(id, Update, &differences))
             }
             Some(_) => None,
@@ -338,15 +341,7 @@ async fn check_in_group(api: &Api, definition: &Definition) -> Result<()> {
     api.client.read::<Value>(Method::PUT, &path, serde_json::to_vec(&body)?).await.map(drop)
 }
 
-async fn review(
-    api: &Api,
-    AppRow { id, is_pod, .. }: &AppRow,
-    kind: Kind,
-    json: &Value,
-) -> Result<Review> {
-    if *is_pod != (kind == Kind::Pod) {
-        bail!("{id} exists, but is no {}; destroy it first, or choose another id", kind.name());
-    }
+pub(super) async fn review(api: &Api, id: &str, json: &Value) -> Result<Review> {
     let path = format!("{}?id={id}&whole=true", wire::status::REVIEW_PATH);
     let mut json = json.clone();
     spell_out(&mut json);

@@ -7,12 +7,11 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use console_data::AppRow;
+use console_data::{AppRow, Review};
 use http::{Method, StatusCode};
-use marathon_core::difference::between;
 use model::PathId;
 use serde_json::json;
-use wire::changes::Kind::{Create, Delete};
+use wire::changes::Kind::{Create, Delete, Update};
 use wire::projects::{PATH, Plan, Posted, Project, Source};
 
 use super::content::Release;
@@ -66,12 +65,15 @@ pub(super) async fn deploy(
     let body = json!(posted(definition, extras));
     let dry_run = format!("{PATH}{id}?dryRun=true");
     let plan = api.client.read::<Plan>(Method::PUT, &dry_run, serde_json::to_vec(&body)?).await;
-    let plan = plan.with_context(|| format!("cannot deploy {id}"))?;
+    let mut plan = plan.with_context(|| format!("cannot deploy {id}"))?;
+    if flags.show_values {
+        Box::pin(add_values(api, definition, flags, &mut plan)).await?;
+    }
     let choice = flags.data.choice();
     data::check(&plan.left_behind, choice)?;
     Box::pin(deploy::warn_of_definition(api, definition)).await;
     let (text, files) =
-        (describe(definition, &plan), Box::pin(release.file_diffs(definition)).await);
+        (describe(definition, &plan, flags), Box::pin(release.file_diffs(definition, flags)).await);
     if flags.dry_run {
         deploy::check_pushed(definition)?;
     } else {
@@ -81,7 +83,7 @@ pub(super) async fn deploy(
         files.lines().for_each(note);
         Box::pin(release.settle(definition, &flags.folders)).await?;
     }
-    jobs.tell(flags.dry_run)?;
+    jobs.tell(flags)?;
     let is_meant = |job: &str| {
         definition.parts.iter().any(|it| it.id.as_str() == job)
             || plan.jobs.iter().any(|it| it.id == job)
@@ -132,14 +134,37 @@ fn check_unlocked(id: &PathId, plan: &Plan, is_forced: bool) -> Result<()> {
     Ok(())
 }
 
+/// No plan of the cluster has values, so that no client prints one unasked.
+async fn add_values(
+    api: &Api,
+    definition: &Definition,
+    flags: &DeployFlags,
+    plan: &mut Plan,
+) -> Result<()> {
+    let written = BTreeMap::from_iter(definition.apps().map(|it| (it.id.as_str(), it)));
+    for app in plan.apps.iter_mut().filter(|it| it.kind == Update) {
+        let Some(part) = written.get(app.id.as_str()) else { continue };
+        let Review { before, after, .. } =
+            deploy::review(api, &app.id, definition.json_of(part)).await?;
+        for whole in diff::between(flags, &json!(before), &after.json()) {
+            if let Some(hidden) = app.diff.iter_mut().find(|it| it.path == whole.path) {
+                *hidden = whole;
+            }
+        }
+    }
+    Ok(())
+}
+
 /// All of a plan but the jobs that it stores.
-fn describe(definition: &Definition, plan: &Plan) -> String {
+fn describe(definition: &Definition, plan: &Plan, flags: &DeployFlags) -> String {
     let written = BTreeMap::from_iter(definition.apps().map(|it| (it.id.as_str(), it)));
     let apps = plan.apps.iter().map(|app| match written.get(app.id.as_str()) {
         // The cluster's defaults would drown what the file says.
-        Some(part) if app.kind == Create => {
-            diff::render(&app.id, Create, &between(&json!({}), definition.json_of(part)))
-        }
+        Some(part) if app.kind == Create => diff::render(
+            &app.id,
+            Create,
+            &diff::between(flags, &json!({}), definition.json_of(part)),
+        ),
         _ if app.kind != Delete && app.diff.is_empty() => {
             format!("{} {}\n", if app.kept > 0 { "start" } else { "restart" }, app.id)
         }

@@ -47,9 +47,7 @@ pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
     };
     definition::drop_state(&mut json);
     if let Some(pointer) = wire::hidden::first_mask(&json) {
-        warn(&format!(
-            "passwords such as {pointer} are hidden, so this cannot be deployed as it is"
-        ));
+        warn(&format!("values such as {pointer} are hidden, so this cannot be deployed as it is"));
     }
     print(&output::json(&json)?)
 }

@@ -273,6 +273,9 @@ pub struct DeployFlags {
     /// Checks the definition and prints what would change.
     #[arg(long, alias = "dry_run")]
     pub dry_run: bool,
+    /// Prints the values of the variables that change, and the lines of files.
+    #[arg(long, alias = "show_values")]
+    pub show_values: bool,
     /// Replaces the image in the file. If there are several, name the app or the container. May be repeated.
     #[arg(long, value_name = "[NAME=]IMAGE")]
     pub image: Vec<String>,

@@ -130,7 +130,7 @@ fn accounts_warning(state: &StateMachine) -> String {
         true => format!("  {name}\n"),
         false => format!("  {name}, with the tokens {}\n", tokens.join(", ")),
     };
-    "warning: these accounts work with the passwords and tokens of that time, even if they were removed or changed later; check them with `ekiden user list`:\n".to_owned()
+    "warning: these accounts have the passwords and roles of that time, and those that were removed later work until an agent connects; check them with `ekiden user list`:\n".to_owned()
         + &accounts.into_iter().map(line).collect::<String>()
 }
 

@@ -12,7 +12,7 @@ use model::TaskId;
 use model::identity::{app_of, instance_of};
 use observe::sandboxes::MasterFiles;
 use web::auth::Caller;
-use web::auth::policy::Action;
+use web::auth::policy::{Action, Forbidden};
 
 use super::AppsConsole;
 use crate::ForCaller;
@@ -86,7 +86,10 @@ impl AppsConsole {
             // Without a leader we cannot tell who owns a sandbox, so the caller may in fact be allowed. In that case,
             // return a retryable error rather than 403.
             self.state()?;
-            let message = "your role or the ACLs do not allow you to read these files".to_owned();
+            let message = match self.observer.caller.sees_values() {
+                true => "your role or the ACLs do not allow you to read these files".to_owned(),
+                false => Forbidden::OnlyOutput.to_string(),
+            };
             Err(ConsoleError::Forbidden { message })
         })
     }

@@ -102,8 +102,8 @@ pub(super) fn app(
     })
 }
 
-/// Hides what looks like a password from somebody who may not edit the app. `versions` begins with the current one.
-pub(super) fn hide_secrets(versions: &mut [VersionRow]) {
+/// `versions` begins with the current one.
+pub(super) fn hide_values(versions: &mut [VersionRow]) {
     let Some(current) = versions.first().map(|row| row.definition.clone()) else { return };
     for row in versions {
         row.definition = row.definition.masked(&current);

@@ -5,15 +5,9 @@ use marathon_core::difference::between;
 pub(super) use marathon_core::difference::json;
 use serde_json::Value;
 use wire::changes::Difference;
-use wire::hidden::{file_of, without_secrets};
 
 /// Longest value shown, in characters; longer ones are cut.
 const MAX_VALUE_LENGTH: usize = 120;
-
-/// A definition as indented JSON, with its secrets hidden.
-pub(super) fn masked_text(definition: &Value) -> String {
-    format!("{:#}", without_secrets("", definition))
-}
 
 /// Describes how `app` changed from definition `before` to definition `after`.
 pub(super) fn change(app: &str, before: Option<&Value>, after: Option<&Value>) -> AppChange {
@@ -30,21 +24,9 @@ pub(super) fn change(app: &str, before: Option<&Value>, after: Option<&Value>) -
     AppChange { app: app.to_owned(), kind, fields }
 }
 
-/// Of a config file, only the first line that differs is shown.
 fn field(Difference { path, before, after }: Difference) -> FieldChange {
-    let mut sides = [before, after];
-    if file_of(&path).is_some() {
-        let [old, new] = sides
-            .each_ref()
-            .map(|it| it.as_ref().and_then(Value::as_str).unwrap_or_default().lines());
-        let same = old.clone().zip(new.clone()).take_while(|(old, new)| old == new).count();
-        let more =
-            if old.clone().skip(same + 1).eq(new.clone().skip(same + 1)) { "" } else { " …" };
-        sides = [old, new]
-            .map(|mut it| it.nth(same).map(|line| format!("{}{more}", line.trim()).into()));
-    }
     let shown = |it: Value| text(&wording::domains::names(&path, &it).map_or(it, Value::from));
-    let [from, to] = sides.map(|it| it.map(shown));
+    let [from, to] = [before, after].map(|it| it.map(shown));
     FieldChange { path, from, to }
 }
 
@@ -69,14 +51,6 @@ mod tests {
     }
 
     #[test]
-    fn a_config_file_is_summed_up_by_its_first_changed_line() {
-        let [before, after] =
-            ["a\n b\nc", "a\n x\ny"].map(|it| serde_json::json!({"configFiles": {"/f": it}}));
-        let field = change("/a", Some(&before), Some(&after)).fields.remove(0);
-        assert_eq!([field.from.unwrap(), field.to.unwrap()], ["b …", "x …"]);
-    }
-
-    #[test]
     fn a_list_of_domains_is_shown_by_its_names() {
         let after = json!({"domains": [{"name": "a.test", "https": "auto"}, {"name": "b.test"}]});
         let change = change("/a", Some(&json!({})), Some(&after));
@@ -98,7 +72,7 @@ mod tests {
             fields,
             [
                 ("container.portMappings.0.hostPort", Some("9"), Some("0")),
-                ("env.B", None, Some("2")),
+                ("env.B", None, Some("•••")),
                 ("env.DB_PASSWORD", Some("•••"), Some("•••")),
             ]
         );

@@ -23,7 +23,7 @@ pub(super) fn page(state: &Snapshot, query: &str, caller: &Caller) -> Page<json:
         page_of(all, &ListQuery::from_query(query, ""));
     let rows = rows.iter().map(|Row { job, .. }| {
         let mut shown = if named.is_some() { render::whole(job) } else { render::summary(job) };
-        if caller.role().is_some_and(|role| !role.may_deploy(&shown.id)) {
+        if !caller.sees_values() {
             shown.definition = shown.definition.map(|it| it.masked(&it));
         }
         shown

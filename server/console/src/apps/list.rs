@@ -67,7 +67,7 @@ impl<'a> Entry<'a> {
         let labels = self.app.definition.spec.labels().iter();
         labels
             .filter(move |(key, value)| key.len() + value.len() <= max_bytes)
-            .map(|(key, value)| label(key, &wire::hidden::masked_label(key, value)))
+            .map(|(key, value)| label(key, value))
     }
 
     /// Whether the application passes the filters for status, health and labels.

@@ -10,7 +10,7 @@ use marathon_core::effect::Refusal;
 use marathon_core::project::ProjectChange;
 use model::PathId;
 use serde_json::Value;
-use wire::hidden::HIDDEN;
+use wire::hidden::{CHANGED, HIDDEN};
 
 use super::difference::{change, json};
 use super::records::changed_group;
@@ -62,7 +62,7 @@ fn beside_apps(project: &ProjectChange) -> Vec<AppChange> {
     let jobs = project.jobs.iter().map(|(id, it)| changed_job(id, it));
     let secrets = project.secrets().map(|(path, [was, is])| {
         let value = |mask: String| serde_json::json!({"secret": mask});
-        let (before, after) = (value(HIDDEN.to_owned()), value(format!("{HIDDEN}•")));
+        let (before, after) = (value(HIDDEN.to_owned()), value(CHANGED.to_owned()));
         change(path, was.then_some(&before), is.then_some(&after))
     });
     jobs.chain(secrets).collect()

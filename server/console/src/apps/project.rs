@@ -75,6 +75,9 @@ impl AppsConsole {
         if page.tab != ProjectTab::List {
             page.members = all.members(&snapshot, now, self.row_use(&snapshot));
         }
+        if !self.observer.caller.sees_values() {
+            members::hide_values(&mut page.members);
+        }
         match page.tab {
             ProjectTab::Overview => {
                 let offers_door = self.may_deploy(&group);

@@ -46,7 +46,7 @@ pub(super) fn changes(
         list.rows.push(row(snapshot, change, &scope, NAMED_ON_PAGE));
         for (app, versions) in apps_within(change, &scope).take(MAX_DIFFS) {
             let [before, after] = definitions(snapshot, app, versions)
-                .map(|it| it.as_ref().map(difference::masked_text).unwrap_or_default());
+                .map(|it| it.map(|json| format!("{json:#}")).unwrap_or_default());
             list.definitions.push(DefinitionPair { before, after });
         }
     }

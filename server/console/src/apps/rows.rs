@@ -10,7 +10,7 @@ use marathon_core::instance::Condition;
 use marathon_core::run_spec::{Command, RunSpec, Workload, render};
 use marathon_core::snapshot::{App, Snapshot};
 use model::{AppId, Instant};
-use wire::hidden::{masked_label, masked_line, masked_text};
+use wire::hidden::{masked_line, masked_text};
 
 use super::trouble::trouble;
 use super::waits::activity;
@@ -86,7 +86,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         labels: spec
             .labels()
             .iter()
-            .map(|(key, value)| label(&shortened(key), &shortened(&masked_label(key, value))))
+            .map(|(key, value)| label(&shortened(key), &shortened(value)))
             .collect(),
         cpus,
         mem,

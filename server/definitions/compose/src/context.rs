@@ -111,7 +111,7 @@ impl<'a> Context<'a> {
     }
 
     pub(crate) fn is_typed_password(&self, name: &str) -> bool {
-        self.input.answers.contains_key(name) && wire::hidden::is_secret(name)
+        self.input.answers.contains_key(name) && wire::secrets::is_proposed_for(name)
     }
 
     /// A file that may be missing.

@@ -9,6 +9,11 @@ fn bridge() -> Vec<PostedNetwork> {
     vec![PostedNetwork { mode: Some(BRIDGE.to_owned()), ..PostedNetwork::default() }]
 }
 
+/// `ekiden deploy` sends an empty `service` for any other app, to remove one that it had.
+fn is_of_compose(service: &Value) -> bool {
+    service.as_object().is_some_and(|it| !it.is_empty())
+}
+
 /// Each port is the same in the container as on its machine, so that `$PORT0` works as before.
 pub fn bridge_by_default(app: &mut PostedApp) {
     let Some(container) = &mut app.container else { return };
@@ -16,7 +21,7 @@ pub fn bridge_by_default(app: &mut PostedApp) {
     // A compose service without a network has asked for the host's, and so has an app with fixed ports of the machine.
     let has_chosen = app.networks.as_ref().is_some_and(|it| !it.is_empty())
         || app.ip_address.is_some()
-        || app.service.is_some()
+        || app.service.as_ref().is_some_and(is_of_compose)
         || app.require_ports == Some(true);
     if has_chosen || (app.ports.is_some() && app.port_definitions.is_some()) {
         return;
@@ -65,7 +70,7 @@ pub fn bridge_task_by_default(task: &mut Map<String, Value>) {
     let docker = task.get("container").map(|it| &it["docker"]);
     let names_none = task.get("networks").is_none_or(|it| it.as_array().is_none_or(Vec::is_empty));
     if names_none
-        && !task.contains_key("service")
+        && !task.get("service").is_some_and(is_of_compose)
         && docker.is_some_and(|it| it.is_object() && it["network"].is_null())
     {
         task.insert("networks".to_owned(), json!([{"mode": BRIDGE}]));
@@ -89,6 +94,7 @@ mod tests {
     fn only_an_app_that_names_no_network_gets_the_bridge_and_it_keeps_its_ports() {
         for more in [
             json!({"ports": [10_001, 10_002]}),
+            json!({"ports": [10_001, 10_002], "service": {}}),
             json!({"portDefinitions": [{"port": 10_001}, {"port": 10_002}]}),
         ] {
             let spec = bridged(&more);
@@ -106,7 +112,10 @@ mod tests {
                     && spec.service_ports() == [10_001]
             );
         }
-        for more in [json!({"networks": [{"mode": "host"}]}), json!({"service": {}})] {
+        for more in [
+            json!({"networks": [{"mode": "host"}]}),
+            json!({"service": {"lifetime": {"restart": "always"}}}),
+        ] {
             assert!(matches!(bridged(&more).networking(), Networking::Host { .. }), "{more}");
         }
     }

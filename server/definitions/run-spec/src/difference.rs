@@ -1,10 +1,9 @@
 //! Compares two definitions of an app, field by field.
-//!
-//! Invariant: no value that looks like a secret appears in the result.
 
 use serde_json::Value;
+use serde_json::value::Index;
 use wire::changes::Difference;
-use wire::hidden::{child_path, file_of, in_workload, masked_file, variable_of, without_secrets};
+use wire::hidden::{child_path, in_workload, variable_of, without_values};
 use wire::marathon::additions::CONFIG_FILES;
 
 use crate::VersionedRunSpec;
@@ -31,8 +30,38 @@ pub fn json(definition: &VersionedRunSpec) -> Value {
     render::json(&definition.spec)
 }
 
-/// The fields in which two definitions differ.
+/// [`between`] or [`with_values`].
+pub type Compare = fn(&Value, &Value) -> Vec<Difference>;
+
+/// A part of one definition, and what is shown of it.
+#[derive(Clone, Copy)]
+struct Side<'a> {
+    real: &'a Value,
+    shown: &'a Value,
+}
+
+impl<'a> Side<'a> {
+    fn plain(real: &'a Value) -> Self {
+        Self { real, shown: real }
+    }
+
+    fn get(self, index: impl Index + Copy) -> Option<Self> {
+        Some(Self { real: self.real.get(index)?, shown: self.shown.get(index)? })
+    }
+}
+
+/// The fields in which two definitions differ, without the values of variables and files.
 pub fn between(before: &Value, after: &Value) -> Vec<Difference> {
+    let [old, new] = [before, after].map(without_values);
+    of_sides(Side { real: before, shown: &old }, Side { real: after, shown: &new })
+}
+
+/// The same with those values, for somebody who has asked for them.
+pub fn with_values(before: &Value, after: &Value) -> Vec<Difference> {
+    of_sides(Side::plain(before), Side::plain(after))
+}
+
+fn of_sides(before: Side<'_>, after: Side<'_>) -> Vec<Difference> {
     let mut fields = Vec::new();
     compare("", Some(before), Some(after), &mut fields);
     // Put `instances` first: it is what most deployments change.
@@ -41,41 +70,32 @@ pub fn between(before: &Value, after: &Value) -> Vec<Difference> {
 }
 
 /// Collects every leaf in which two values differ; arrays of equal length are compared element by element.
-fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec<Difference>) {
-    if from == to {
+fn compare(path: &str, from: Option<Side<'_>>, to: Option<Side<'_>>, found: &mut Vec<Difference>) {
+    if from.map(|it| it.real) == to.map(|it| it.real) {
         return;
     }
     // The first file and the last one are differences of their own, like any other.
-    let no_files = (in_workload(path) == CONFIG_FILES).then(|| serde_json::json!({}));
-    match (from.or(no_files.as_ref()), to.or(no_files.as_ref())) {
-        (Some(Value::String(old)), Some(Value::String(new))) if file_of(path).is_some() => {
-            let [before, after] = [old, new].map(|it| Some(masked_file(it, Some(old)).into()));
-            found.push(Difference { path: path.to_owned(), before, after });
-        }
-        (Some(Value::Object(old)), Some(Value::Object(new))) if variable_of(path).is_none() => {
+    let empty = serde_json::json!({});
+    let none = (in_workload(path) == CONFIG_FILES).then(|| Side::plain(&empty));
+    match from.or(none).zip(to.or(none)).map(|(old, new)| (old, new, old.real, new.real)) {
+        Some((from, to, Value::Object(old), Value::Object(new))) if variable_of(path).is_none() => {
             let added = new.keys().filter(|name| !old.contains_key(*name));
             for name in old.keys().chain(added) {
                 if !path.is_empty() || !IGNORED_FIELDS.contains(&name.as_str()) {
-                    compare(&child_path(path, name), old.get(name), new.get(name), found);
+                    compare(&child_path(path, name), from.get(name), to.get(name), found);
                 }
             }
         }
-        (Some(Value::Array(old)), Some(Value::Array(new)))
-            if old.len() == new.len() && !has_secret_argument(old) && !has_secret_argument(new) =>
+        Some((from, to, Value::Array(old), Value::Array(new)))
+            if old.len() == new.len() && from.shown.is_array() && to.shown.is_array() =>
         {
-            for (index, (old, new)) in old.iter().zip(new).enumerate() {
-                compare(&child_path(path, &index.to_string()), Some(old), Some(new), found);
+            for at in 0..old.len() {
+                compare(&child_path(path, &at.to_string()), from.get(at), to.get(at), found);
             }
         }
         _ => {
-            let value = |value: Option<&Value>| value.map(|value| without_secrets(path, value));
-            found.push(Difference { path: path.to_owned(), before: value(from), after: value(to) });
+            let [before, after] = [from, to].map(|side| side.map(|it| it.shown.clone()));
+            found.push(Difference { path: path.to_owned(), before, after });
         }
     }
-}
-
-/// Such a list is shown whole, since only the items before tell that one is a password.
-fn has_secret_argument(list: &[Value]) -> bool {
-    let alone = || list.iter().map(|it| without_secrets("", it)).collect::<Value>();
-    list.iter().all(Value::is_string) && without_secrets("", &list.into()) != alone()
 }

@@ -162,6 +162,50 @@ impl Snapshot {
         }
     }
 
+    /// Shows tasks and executors as the two functions describe them; `None` if they describe none differently.
+    pub fn redescribed(
+        &self,
+        of_task: impl Fn(&pb::Task) -> Option<pb::Task>,
+        of_executor: impl Fn(&pb::ExecutorInfo) -> Option<pb::ExecutorInfo>,
+    ) -> Option<Self> {
+        let task = |it: &Task| {
+            Some(Arc::new(Task { description: Arc::new(of_task(&it.description)?), ..it.clone() }))
+        };
+        let framework = |old: &Framework| {
+            let mut new = None;
+            for shown in old.tasks.values().filter_map(|it| task(it)) {
+                new.get_or_insert_with(|| old.clone()).tasks.insert(shown.id.clone(), shown);
+            }
+            for shown in old.unreachable_tasks.values().filter_map(|it| task(it)) {
+                new.get_or_insert_with(|| old.clone()).unreachable_tasks.replace(shown);
+            }
+            for (at, it) in old.completed_tasks.iter().enumerate() {
+                if let Some(shown) = task(it) {
+                    new.get_or_insert_with(|| old.clone()).completed_tasks.set(at, shown);
+                }
+            }
+            for (key, it) in &old.executors {
+                if let Some(info) = of_executor(&it.info) {
+                    let shown = Arc::new(Executor { info: Arc::new(info), ..Executor::clone(it) });
+                    new.get_or_insert_with(|| old.clone()).executors.insert(key.clone(), shown);
+                }
+            }
+            new.map(Arc::new)
+        };
+        let mut new = None;
+        for (id, it) in &self.frameworks {
+            if let Some(shown) = framework(it) {
+                new.get_or_insert_with(|| self.clone()).frameworks.insert(id.clone(), shown);
+            }
+        }
+        for (at, it) in self.completed_frameworks.iter().enumerate() {
+            if let Some(shown) = framework(it) {
+                new.get_or_insert_with(|| self.clone()).completed_frameworks.set(at, shown);
+            }
+        }
+        new
+    }
+
     /// Hides the quota of each role that `is_shown` rejects.
     pub fn retain_quotas(&mut self, is_shown: impl Fn(&str) -> bool) {
         self.switches.quotas = filtered(&self.switches.quotas, |role, _| is_shown(role.as_str()));

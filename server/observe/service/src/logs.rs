@@ -20,7 +20,7 @@ use futures_util::StreamExt as _;
 use logs::{Answer, Direction};
 use tokio_util::sync::CancellationToken;
 use web::auth::Caller;
-use web::auth::policy::Action;
+use web::auth::policy::{Action, Forbidden};
 use web::files::LinesRequest;
 use web::query::Query;
 use wire::logs::{LineId, PATH, Page};
@@ -76,6 +76,9 @@ impl Observer {
         if !self.caller.may_on_all(Action::AccessSandbox) {
             let message = "your role or the ACLs do not allow you to read these logs".to_owned();
             return Err(ConsoleError::Forbidden { message });
+        }
+        if !self.caller.sees_values() && snapshot.jobs.jobs.contains_key(&id) {
+            return Err(ConsoleError::Forbidden { message: Forbidden::OnlyOutput.to_string() });
         }
         Request::parse(query, id, snapshot.wall(now), deployed).map_err(refused)
     }

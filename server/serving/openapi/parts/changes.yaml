@@ -175,7 +175,7 @@ components:
         after: {type: [string, "null"], description: "The app's new version, or null if it was deleted."}
         diff: {type: array, items: {$ref: "#/components/schemas/Difference"}, description: The list of changes leaves this out.}
     Difference:
-      description: A field in which two definitions differ. Values that look like secrets are hidden.
+      description: A field in which two definitions differ. The values of variables and files are hidden in a preview, and from a viewer.
       type: object
       required: [path, before, after]
       properties:

@@ -48,7 +48,7 @@ pub(super) fn ImportPanel(import: Import) -> impl IntoView {
     });
     let open = Memo::new(move |was: Option<&bool>| needs_dotenv.get() || was == Some(&true));
     let variable = move |name: String| {
-        let kind = if wire::hidden::is_secret(&name) { "password" } else { "text" };
+        let kind = if wire::secrets::is_proposed_for(&name) { "password" } else { "text" };
         let (value, set) = answer(import.variables, &name);
         view! { <label><code>{name.clone()}</code><input class="in" type=kind data-variable=name autocomplete="new-password" prop:value=value on:input=set/></label> }
     };

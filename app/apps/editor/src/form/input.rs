@@ -59,13 +59,9 @@ impl Control {
         self.form_state.put(self.place, text);
     }
 
-    /// Whether it has a password, which shows only while the field has the focus.
+    /// Whether it has the value of a variable, which shows only while the field has the focus.
     fn is_veiled(self) -> bool {
-        let Place::Cell(List::Env, key, 1) = self.place else { return false };
-        let text = |column| {
-            self.form_state.form.with(|it| it.text(Place::Cell(List::Env, key, column)).to_owned())
-        };
-        !self.is_secret && app_definition::is_hidden(&text(0), &text(1))
+        matches!(self.place, Place::Cell(List::Env, _, 1)) && !self.is_secret
     }
 
     fn leave(self) {
@@ -198,7 +194,7 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
                 readonly=control.is_read_only
                 autofocus=control.has_focus
                 list=choices(place)
-                data-veiled=move || control.is_veiled()
+                data-veiled=control.is_veiled()
                 data-path=place == Place::Field(Field::Id)
                 aria-describedby=note
                 aria-invalid=is_invalid

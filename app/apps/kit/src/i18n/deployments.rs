@@ -71,6 +71,9 @@ pub fn field(lang: Lang, field: &FieldChange) -> String {
     };
     let (en, zh, unit) = amount.unwrap_or((&field.path, &field.path, ""));
     let name = if lang == Lang::En { en } else { zh };
+    if [&field.from, &field.to].iter().all(|it| it.as_deref().is_some_and(wire::hidden::is_mask)) {
+        return format!("{name} {}", if lang == Lang::En { "changed" } else { "已更改" });
+    }
     format!("{name} {} → {}{unit}", value(&field.from), value(&field.to))
 }
 

@@ -16,6 +16,7 @@ use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;
 use proto::mesos::v1::{CommandInfo, ContainerId, ContainerInfo};
 use web::auth::Caller;
+use web::auth::policy::values::{hidden_in_executor, hidden_in_task_info};
 use web::auth::policy::{Action, Forbidden, SessionTarget};
 use web::files;
 use web::query::Query;
@@ -53,7 +54,7 @@ pub(super) fn check_endpoint(
         | Endpoint::Download => check_file(caller, files::path_in(query), &all)?,
         // The handler refuses a request that cannot be parsed.
         Endpoint::Lines => {
-            for path in files::LinesRequest::parse(query).iter().flat_map(|it| it.paths()) {
+            for path in files::LinesRequest::parse(query).iter().flat_map(|it| it.outputs()) {
                 check_file(caller, &path, &all)?;
             }
         }
@@ -144,7 +145,27 @@ fn visible(caller: &Caller, actions: &[Action], all: &Arc<Snapshot>) -> Arc<Snap
             }
         }
     }
+    if !caller.sees_values() {
+        hide_values(Arc::make_mut(&mut shown));
+    }
     shown
+}
+
+fn hide_values(shown: &mut Snapshot) {
+    for (key, mut task) in shown.tasks.clone() {
+        if let Some(info) = hidden_in_task_info(&task.info) {
+            Arc::make_mut(&mut task).info = Arc::new(info);
+            shown.tasks.insert(key, task);
+        }
+    }
+    for (name, mut executor) in shown.executors.clone() {
+        if let Some(info) = executor.custom.as_ref().and_then(|it| hidden_in_executor(&it.info))
+            && let Some(custom) = &mut Arc::make_mut(&mut executor).custom
+        {
+            custom.info = Arc::new(info);
+            shown.executors.insert(name, executor);
+        }
+    }
 }
 
 /// Checks that the caller may perform `action` on a container. An unknown container passes this check, so that

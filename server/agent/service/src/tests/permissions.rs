@@ -38,7 +38,8 @@ fn sandbox(task: &str) -> String {
 async fn every_endpoint_and_call_enforces_its_role_and_its_acl() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
-    let (log, own) = (readers("/slave/log").join(" "), readers(&sandbox(SHOP)).join(" "));
+    let (log, own) =
+        (readers("/slave/log").join(" "), readers(&format!("{}/stdout", sandbox(SHOP))).join(" "));
     let table: &[(&str, bool, &[Action])] = &[
         ("/state /version /health /help /system/stats.json /nothing", false, &[]),
         ("GET_STATE GET_TASKS GET_EXECUTORS GET_FRAMEWORKS GET_CONTAINERS GET_AGENT", false, &[]),
@@ -98,7 +99,12 @@ async fn tasks_sandboxes_and_containers_of_other_users_are_inaccessible() {
             assert_eq!(send_as(&agent, &deployer(), &target).await.0, 403, "{target}");
         }
     }
+    let viewer = user(Role::Viewer);
+    for target in [readers(&own), readers(&format!("{own}/upload"))].concat() {
+        assert_eq!(send_as(&agent, &viewer, &target).await.0, 403, "{target}");
+    }
     let lines = format!("/files/lines?framework=F-0000&executor={SHOP}");
+    assert_eq!(send_as(&agent, &viewer, &lines).await.0, 200);
     assert_eq!(send_as(&agent, &deployer(), &lines).await.0, 200);
     assert_eq!(send_as(&agent, &deployer(), &format!("{lines}&executor={OTHER}")).await.0, 403);
     for (banned, expected) in [("www", 200), ("root", 403)] {

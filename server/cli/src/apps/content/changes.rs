@@ -1,4 +1,4 @@
-//! Shows which files of a tree change, and the lines of small texts.
+//! Shows which files of a tree change, and on request the lines of small texts.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,6 +13,7 @@ use super::trees::Scanned;
 use super::{Release, trees_in};
 use crate::apps::definition::Definition;
 use crate::apps::diff;
+use crate::flags::DeployFlags;
 use crate::output::{BOLD, DIM, GREEN, PLAIN, RED, paint};
 
 const MAX_LISTED: usize = 30;
@@ -24,7 +25,11 @@ type Change<'a> = (&'a Path, Option<&'a Entry>, Option<&'a Entry>);
 
 impl Release<'_> {
     /// A tree whose predecessor cannot be read is left out, since the diff of its app has both digests.
-    pub(in crate::apps) async fn file_diffs(&self, definition: &Definition) -> String {
+    pub(in crate::apps) async fn file_diffs(
+        &self,
+        definition: &Definition,
+        flags: &DeployFlags,
+    ) -> String {
         let (mut text, mut seen) = (String::new(), BTreeSet::new());
         for (id, json) in definition.runnables() {
             for (mount, root) in trees_in(json) {
@@ -33,7 +38,8 @@ impl Release<'_> {
                     && old != root
                     && seen.insert((old, root))
                     && let Some(new) = self.trees.get(root)
-                    && let Some(lines) = Box::pin(self.tree_diff(mount.name, old, &new)).await
+                    && let Some(lines) =
+                        Box::pin(self.tree_diff(mount.name, old, &new, flags)).await
                 {
                     text +=
                         &(paint(BOLD, &format!("files {} of {id}", mount.name)) + "\n" + &lines);
@@ -49,19 +55,26 @@ impl Release<'_> {
         text
     }
 
-    async fn tree_diff(&self, name: &str, root: Digest, new: &Scanned) -> Option<String> {
+    async fn tree_diff(
+        &self,
+        name: &str,
+        root: Digest,
+        new: &Scanned,
+        flags: &DeployFlags,
+    ) -> Option<String> {
         let old = Tree::parse(&self.blob(root, root).await?).ok()?;
         let (all, mut text) = (between(&old, &new.tree), String::new());
         for &(path, before, after) in all.iter().take(MAX_LISTED) {
             let own = if new.tree.is_file() { name } else { "." };
             let shown = if path.is_empty() { own.into() } else { path.to_string_lossy() };
             let mut lines = None;
-            if let Some(((old, _), (digest, size))) = small(before).zip(small(after))
+            if flags.show_values
+                && let Some(((old, _), (digest, size))) = small(before).zip(small(after))
                 && old != digest
                 && let Some(after) = new.read(path, size).ok().and_then(text_of)
                 && let Some(before) = self.blob(root, old).await.and_then(text_of)
             {
-                lines = Some(diff::of_texts(&shown, &before, &after));
+                lines = Some(diff::of_texts(&shown, [Some(&before), Some(&after)]));
             }
             text += &line(&shown, before, after, lines);
         }
@@ -145,8 +158,5 @@ mod tests {
             anstream::adapter::strip_str(&text).to_string(),
             "  - a\n  ~ b\n  + c\n  ~ key: mode and owner 644 0:0 become 600 0:0\n"
         );
-        let lines =
-            diff::of_texts("a.conf", "port 1\npassword hunter2\n", "port 2\npassword hunter3\n");
-        assert!(lines.contains("port 2") && !lines.contains("hunter"), "{lines}");
     }
 }

@@ -4,7 +4,7 @@ use anyhow::{Context as _, Result, anyhow, bail};
 use host::clock::Clock;
 use http::Method;
 use jobs_core::dialect::{self, Dialect, chronos};
-use marathon_core::difference::between;
+use marathon_core::run_spec::default_bridge::bridge_task_by_default;
 use model::PathId;
 use serde_json::{Value, json};
 use wire::changes::Kind::{Create, Update};
@@ -14,6 +14,7 @@ use wording::schedules::{doubts, upcoming, words};
 
 use super::tables;
 use crate::apps::{Api, diff};
+use crate::flags::DeployFlags;
 use crate::output::{note, print, warn};
 
 /// What a file of Metronome or Chronos makes of the job `old`, in our form; `None` for any other file.
@@ -30,8 +31,31 @@ pub(in crate::apps) fn translated(json: &Value, old: Option<&Job>) -> Result<Opt
 pub(in crate::apps) struct Plan {
     changed: Vec<Definition>,
     unchanged: Vec<String>,
-    diffs: String,
+    diffs: Vec<Diff>,
     doubts: Vec<String>,
+}
+
+struct Diff {
+    id: String,
+    kind: wire::changes::Kind,
+    before: Value,
+    after: Value,
+    outlook: String,
+}
+
+/// The job that the cluster has in the place of `job`. If that is on the bridge because a deployer's file names no
+/// network, `job` says so too, since it would otherwise seem to differ.
+async fn predecessor(api: &Api, id: &PathId, job: &mut Definition) -> Result<Option<Job>> {
+    let (old, mut bridged) = (api.find_job(id).await?, job.task.clone());
+    bridge_task_by_default(&mut bridged);
+    let stored = old.as_ref().and_then(|it| it.definition.as_ref()?.task.get("networks"));
+    if bridged != job.task
+        && stored == bridged.get("networks")
+        && api.get::<Value>("/ekiden/v1/whoami").await?["role"] == "deployer"
+    {
+        job.task = bridged;
+    }
+    Ok(old)
 }
 
 impl Plan {
@@ -42,8 +66,8 @@ impl Plan {
     ) -> Result<Self> {
         let mut plan = Self::default();
         for job in jobs {
-            let (id, job) = read(job)?;
-            plan.add(api.find_job(&id).await?, job);
+            let (id, mut job) = read(job)?;
+            plan.add(predecessor(api, &id, &mut job).await?, job);
         }
         Ok(plan)
     }
@@ -63,7 +87,7 @@ impl Plan {
             }) else {
                 bail!("cannot deploy {first}: its `after` leads in a circle");
             };
-            let (id, job) = open.remove(at);
+            let (id, mut job) = open.remove(at);
             // The cluster may not know the other jobs of the file yet.
             let after = job.after.iter().filter(|it| parent(&id, it).is_none()).cloned().collect();
             let (path, alone) =
@@ -72,7 +96,7 @@ impl Plan {
                 .send(Method::PUT, &path, &alone)
                 .await
                 .with_context(|| format!("cannot deploy {id}"))?;
-            plan.add(api.find_job(&id).await?, job);
+            plan.add(predecessor(api, &id, &mut job).await?, job);
         }
         Ok(plan)
     }
@@ -94,22 +118,26 @@ impl Plan {
         let outlook = outlook(&new, old.as_ref());
         let namesake = old.as_ref().and_then(|it| namesake(it, &new));
         let (kind, before) = old.map_or((Create, json!({})), |it| (Update, flat(it)));
-        self.diffs +=
-            &diff::render(&format!("job {}", job.id), kind, &between(&before, &flat(new)));
-        self.diffs += &outlook;
+        self.diffs.push(Diff { id: job.id.clone(), kind, before, after: flat(new), outlook });
         let all = job.schedules.iter().flat_map(|it| doubts(En, it)).chain(namesake);
         self.doubts.extend(all.map(|it| format!("{}: {it}", job.id)));
         self.changed.push(job);
     }
 
     /// Shows what changes.
-    pub(in crate::apps) fn tell(&self, is_dry_run: bool) -> Result<()> {
+    pub(in crate::apps) fn tell(&self, flags: &DeployFlags) -> Result<()> {
         self.unchanged.iter().for_each(|id| note(&format!("{id} is unchanged.")));
         self.doubts.iter().for_each(|it| warn(it));
-        if is_dry_run || self.changed.is_empty() {
-            return print(&self.diffs);
+        let text = String::from_iter(self.diffs.iter().map(
+            |Diff { id, kind, before, after, outlook }| {
+                diff::render(&format!("job {id}"), *kind, &diff::between(flags, before, after))
+                    + outlook
+            },
+        ));
+        if flags.dry_run || self.changed.is_empty() {
+            return print(&text);
         }
-        note(&self.diffs);
+        note(&text);
         Ok(())
     }
 
@@ -122,9 +150,9 @@ impl Plan {
         }
     }
 
-    pub(in crate::apps) async fn carry_out(self, api: &Api, is_dry_run: bool) -> Result<()> {
-        self.tell(is_dry_run)?;
-        for job in self.changed.into_iter().filter(|_| !is_dry_run) {
+    pub(in crate::apps) async fn carry_out(self, api: &Api, flags: &DeployFlags) -> Result<()> {
+        self.tell(flags)?;
+        for job in self.changed.into_iter().filter(|_| !flags.dry_run) {
             // Storing the same definition twice does no harm, so this can be repeated during a failover.
             let stored = api
                 .client

@@ -245,6 +245,7 @@ impl Redeploy<'_> {
             group: Some(group.clone()),
             name: group.name().map(str::to_owned),
             volumes: state.volumes.names_for(group),
+            teams: self.ground.teams.to_vec(),
             ties: pasted::ties(state, group),
             ..Input::new(given.collect(), disk)
         };
@@ -312,7 +313,7 @@ impl Redeploy<'_> {
                 recalled.secret_files.insert(path, mark);
             }
         }
-        open.retain(|it| wire::hidden::is_secret(it) && !recalled.values.contains_key(it));
+        open.retain(|it| wire::secrets::is_proposed_for(it) && !recalled.values.contains_key(it));
         recalled.passwords = Marks::words(open.iter()).0;
         let secrets =
             self.translate(stored, &recalled).project.map(|it| it.secrets).unwrap_or_default();

@@ -10,7 +10,7 @@ use marathon_core::run_spec::RunSpec;
 use marathon_core::snapshot::App;
 use marathon_core::tree::within;
 use model::{Instant, PathId, Timestamp};
-use wire::hidden::without_secrets;
+use wire::hidden::HIDDEN;
 use wire::projects::IMAGE_LABEL;
 
 use crate::apps::rows::app_row;
@@ -125,12 +125,18 @@ impl<'a> Definitions<'a> {
     }
 }
 
-/// Nobody gets a password, since the page only ever replaces one.
+pub(super) fn hide_values(members: &mut [Member]) {
+    for Variable { value, .. } in members.iter_mut().flat_map(|it| &mut it.variables) {
+        if !matches!(value, VariableValue::Secret(_)) {
+            *value = VariableValue::Partial(HIDDEN.to_owned());
+        }
+    }
+}
+
 fn variables(spec: &RunSpec) -> Vec<Variable> {
     let workload = spec.workload();
     let plain = workload.env.iter().map(|(name, text)| {
-        let masked = without_secrets(&format!("env.{name}"), &text.as_str().into());
-        let shown = shortened(masked.as_str().unwrap_or_default());
+        let shown = shortened(text);
         let is_whole = shown == *text && !text.contains(['\n', '\r']);
         (name, if is_whole { VariableValue::Plain(shown) } else { VariableValue::Partial(shown) })
     });

@@ -75,7 +75,15 @@ async fn changes_are_listed_by_scope_and_compared_without_secrets() {
         &["192.0.2.7", "cmd sleep 1 → sleep 2", "In progress"],
     )
     .await;
-    assert_shows(&core, &format!("/ui/changes/{version}"), &["data-testid=\"diff\"", "•••"]).await;
+    // Whoever may read the values gets them only as the data behind the button that shows them.
+    let path = format!("/ui/changes/{version}");
+    let page = get(router_for(core.console()), &path, &[]).await;
+    assert_has(&page, &["data-testid=\"diff\"", "•••", "btn-show-values"]);
+    assert!(!page.body.split("</main>").next().unwrap().contains("sesame"));
+    let viewer = web::auth::policy::samples::user(web::auth::Role::Viewer);
+    let page = get(router_for(core.console()).layer(axum::Extension(viewer)), &path, &[]).await;
+    assert_has(&page, &["data-testid=\"diff\"", "•••"]);
+    assert!(!page.body.contains("sesame") && !page.body.contains("btn-show-values"));
 }
 
 #[tokio::test]

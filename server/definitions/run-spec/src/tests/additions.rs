@@ -74,9 +74,9 @@ fn one_member_is_enough_to_put_an_app_on_every_agent() {
 }
 
 #[test]
-fn each_file_of_a_pod_is_a_difference_of_its_own_without_its_passwords() {
+fn each_file_of_a_pod_is_a_difference_of_its_own_without_its_text() {
     let after = json!({"containers": [{"configFiles": {"/a": "port 1\npassword x\n"}}]});
     let found = difference::between(&json!({"containers": [{}]}), &after);
-    let expected = json!([{"path": "containers.0.configFiles./a", "before": null, "after": "port 1\npassword •••\n"}]);
+    let expected = json!([{"path": "containers.0.configFiles./a", "before": null, "after": "•••"}]);
     assert_eq!(json!(found), expected);
 }

@@ -8,7 +8,7 @@ use wire::changes as json;
 use wire::marathon::DryRun;
 
 use crate::change::{Change, Kind, Outcome, Transition};
-use crate::difference;
+use crate::difference::{self, Compare};
 use crate::edit::{AppPreview, Preview};
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Snapshot;
@@ -37,13 +37,18 @@ pub fn changes(snapshot: &Snapshot, scope: &PathId, page: ChangePage) -> json::C
 }
 
 /// Renders the part of a change that lies within `scope`, including a diff for each app.
-pub fn change(snapshot: &Snapshot, change: &Change, scope: &PathId) -> json::Change {
+pub fn change(
+    snapshot: &Snapshot,
+    change: &Change,
+    scope: &PathId,
+    compare: Compare,
+) -> json::Change {
     let mut shown = summary(change, scope, usize::MAX);
     for (app, (id, versions)) in shown.apps.iter_mut().zip(within(&change.apps, scope)) {
         let stored = |version: Option<Timestamp>| snapshot.version_of(id, version?);
         let (before, after) = (stored(versions.before), stored(versions.after));
         let replaced = before.zip(after).map(|(old, new)| Arc::new(snapshot.as_replaced(old, new)));
-        app.diff = Some(diff(replaced.as_ref().or(before), after));
+        app.diff = Some(diff(replaced.as_ref().or(before), after, compare));
     }
     shown
 }
@@ -141,7 +146,7 @@ fn app_preview(app: &AppPreview) -> json::AppPreview {
         restarted: app.restarted,
         started: app.started,
         stopped: app.stopped,
-        diff: diff(before, after),
+        diff: diff(before, after, difference::between),
     }
 }
 
@@ -149,10 +154,11 @@ fn app_preview(app: &AppPreview) -> json::AppPreview {
 fn diff(
     before: Option<&Arc<VersionedRunSpec>>,
     after: Option<&Arc<VersionedRunSpec>>,
+    compare: Compare,
 ) -> Vec<json::Difference> {
     let [before, after] = [before, after].map(|definition| match definition {
         Some(definition) => difference::json(definition),
         None => Value::Object(serde_json::Map::new()),
     });
-    difference::between(&before, &after)
+    compare(&before, &after)
 }

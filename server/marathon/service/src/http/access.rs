@@ -20,7 +20,7 @@ use web::auth::{Caller, Role};
 
 use super::backend::MakeCommand;
 use super::error::ApiError;
-use super::{Api, content, projects};
+use super::{Api, body, content, projects};
 use crate::AskError;
 
 /// Routes that users of every role may read. Users with the deployer role may also use these routes to change the
@@ -130,6 +130,9 @@ pub(super) async fn check(mut request: Request, next: Next) -> Result<Response, 
         } else if route == content::BLOB_ROUTE || route == projects::ROUTE {
             let name = caller.name().unwrap_or_default();
             return refuse(format!("`{name}` is a viewer, and may not read the files of apps"));
+        } else if ![openapi::PATH, "/v2/schemas/{name}"].contains(&route) {
+            // These two describe the member `env`, and have no values. Any other route is covered without being named.
+            return Ok(body::without_values(next.run(request).await).await);
         }
     }
     Ok(next.run(request).await)

@@ -10,7 +10,7 @@ use marathon_core::run_spec::InvalidDefinition;
 use net::media;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use wire::hidden::{HIDDEN, first_mask};
+use wire::hidden::{HIDDEN, first_mask, hide};
 
 use super::error::ApiError;
 use super::query::Query;
@@ -29,7 +29,7 @@ pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, Api
     Ok(marathon_core::run_spec::read(&bytes)?)
 }
 
-/// A definition that was copied from a page would replace its passwords with dots.
+/// A definition that was copied from a page, or read by a viewer, would replace its values with dots.
 fn refuse_masks(body: &[u8]) -> Result<(), InvalidDefinition> {
     let text = str::from_utf8(body).ok().filter(|it| it.contains(HIDDEN) || it.contains("\\u2022"));
     let Some(path) = text.and_then(|it| first_mask(&wire::json_text::read(it.as_bytes()).ok()?))
@@ -38,7 +38,7 @@ fn refuse_masks(body: &[u8]) -> Result<(), InvalidDefinition> {
     };
     Err(InvalidDefinition::rule(
         path,
-        format!("has `{HIDDEN}` in place of a password; write the real value there"),
+        format!("has `{HIDDEN}` in place of a hidden value; write the real value there"),
     ))
 }
 
@@ -91,20 +91,38 @@ fn not_json(content_type: &str) -> ApiError {
 pub(super) async fn pretty(request: Request, next: Next) -> Response {
     let is_wanted = Query::of(request.uri()).flag("pretty");
     let response = next.run(request).await;
-    let is_json = response
-        .headers()
-        .get(header::CONTENT_TYPE)
-        .is_some_and(|value| value.as_bytes().starts_with(b"application/json"));
-    if !(is_wanted && is_json) {
+    if is_wanted {
+        rewritten(response, |json| serde_json::to_vec_pretty(&json)).await
+    } else {
+        response
+    }
+}
+
+/// A JSON response as a viewer gets it.
+pub(super) async fn without_values(response: Response) -> Response {
+    rewritten(response, |mut json| {
+        hide(&mut json);
+        serde_json::to_vec(&json)
+    })
+    .await
+}
+
+async fn rewritten(
+    response: Response,
+    write: fn(Value) -> serde_json::Result<Vec<u8>>,
+) -> Response {
+    if media::content_type(response.headers()) != Some("application/json") {
         return response;
     }
     let (mut parts, body) = response.into_parts();
-    let Ok(bytes) = to_bytes(body, usize::MAX).await else {
+    let text = match to_bytes(body, usize::MAX).await {
+        Ok(bytes) if bytes.is_empty() => return Response::from_parts(parts, Body::empty()),
+        Ok(bytes) => serde_json::from_slice(&bytes).and_then(write).ok(),
+        Err(_) => None,
+    };
+    let Some(text) = text else {
         return ApiError::plain(StatusCode::INTERNAL_SERVER_ERROR).into_response();
     };
-    let indented = serde_json::from_slice::<Value>(&bytes)
-        .and_then(|value| serde_json::to_vec_pretty(&value))
-        .unwrap_or_else(|_| bytes.to_vec());
-    parts.headers.insert(header::CONTENT_LENGTH, HeaderValue::from(indented.len()));
-    Response::from_parts(parts, Body::from(indented))
+    parts.headers.insert(header::CONTENT_LENGTH, HeaderValue::from(text.len()));
+    Response::from_parts(parts, Body::from(text))
 }

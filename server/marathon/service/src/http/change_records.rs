@@ -8,8 +8,9 @@ use axum::response::{IntoResponse as _, Response};
 use marathon_core::change::Moment;
 use marathon_core::command::GroupChange;
 use marathon_core::effect::Refusal;
-use marathon_core::render;
+use marathon_core::{difference, render};
 use model::PathId;
+use web::auth::Caller;
 use wire::volumes::DATA_PARAMETER;
 
 use super::change::{caller, deployment_result};
@@ -34,13 +35,15 @@ pub(super) async fn collection(api: Api, method: Method, uri: Uri) -> Result<Res
 pub(super) async fn member(
     api: Api,
     Path(version): Path<String>,
-    method: Method,
-    uri: Uri,
+    request: Request,
 ) -> Result<Response, ApiError> {
-    let (scope, version) = (read_query(&method, &uri, &["scope"])?.0, timestamp(&version)?);
+    let sees_values = Caller::of(request.extensions()).sees_values();
+    let compare = if sees_values { difference::with_values } else { difference::between };
+    let (scope, version) =
+        (read_query(request.method(), request.uri(), &["scope"])?.0, timestamp(&version)?);
     let snapshot = api.snapshot().await?;
     let change = snapshot.changes.get(&version).ok_or(Refusal::ChangeUnknown(version))?;
-    Ok(Json(render::change(&snapshot, change, &scope)).into_response())
+    Ok(Json(render::change(&snapshot, change, &scope, compare)).into_response())
 }
 
 /// `/ekiden/v1/changes/{version}/rollback`: `POST` rolls back, and `GET` previews the rollback.

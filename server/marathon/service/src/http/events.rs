@@ -14,6 +14,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures_util::{StreamExt as _, stream};
 use marathon_core::access::Scope;
 use tokio_util::sync::CancellationToken;
+use web::auth::Caller;
 use web::streams::{Hold, attach};
 use wire::marathon::{Event, EventStreamAttached};
 
@@ -37,6 +38,7 @@ struct Reader {
     events: EventStream,
     wanted: Vec<String>,
     scope: Option<Scope>,
+    sees_values: bool,
     /// The deployment of the latest event with a plan, and whether `scope` shows it.
     last_plan: Option<(String, bool)>,
     form: Form,
@@ -87,7 +89,14 @@ impl Reader {
 
     async fn chunks(&self, published: &Published, holds: Vec<Hold>) -> Vec<Bytes> {
         let mut chunks = vec![format!("event: {}\r\ndata: ", published.event.event_type()).into()];
-        chunks.extend(published.pieces(self.form).await);
+        let pieces = published.pieces(self.form).await;
+        if self.sees_values {
+            chunks.extend(pieces);
+        } else {
+            // The plan of a deployment may have all apps twice.
+            let text = tokio::task::spawn_blocking(move || without_values(&pieces)).await;
+            chunks.extend(text.ok().flatten().map(|it| self.events.account.charged(it.into())));
+        }
         chunks.push(attach(Bytes::from_static(b"\r\n\r\n"), holds));
         let length: usize = chunks.iter().map(Bytes::len).sum();
         if length > ONE_CHUNK {
@@ -117,6 +126,12 @@ impl Reader {
     }
 }
 
+fn without_values(pieces: &[Bytes]) -> Option<Vec<u8>> {
+    let mut json = serde_json::from_slice(&pieces.concat()).ok()?;
+    wire::hidden::hide(&mut json);
+    serde_json::to_vec(&json).ok()
+}
+
 /// `/v2/events`.
 pub(super) async fn stream(api: Api, request: Request) -> Result<Response, ApiError> {
     if request.method() != Method::GET {
@@ -141,7 +156,9 @@ pub(super) async fn stream(api: Api, request: Request) -> Result<Response, ApiEr
     let form = Form { is_light, has_old_apps: api.has_old_form() };
     let (heartbeat, stop, metrics) = (api.heartbeat, api.stop, api.metrics);
     let (scope, last_plan, account) = (api.scope, None, Arc::clone(&events.account));
-    let reader = Reader { events, wanted, scope, last_plan, form, heartbeat, attached, stop };
+    let sees_values = Caller::of(request.extensions()).sees_values();
+    let reader =
+        Reader { events, wanted, scope, sees_values, last_plan, form, heartbeat, attached, stop };
     let events =
         stream::unfold(reader, |mut reader| async { Some((reader.next().await?, reader)) });
     let chunks = events.flat_map(stream::iter).map(move |chunk| {

@@ -63,6 +63,13 @@ impl UnreachableTasks {
         self.remove(&oldest)
     }
 
+    /// Puts a task in the place of the one with its id.
+    pub(crate) fn replace(&mut self, task: Arc<Task>) {
+        if let Some((_, known)) = self.by_id.get_mut(&task.id) {
+            *known = task;
+        }
+    }
+
     pub(crate) fn remove(&mut self, id: &TaskId) -> Option<Arc<Task>> {
         let (number, task) = self.by_id.remove(id)?;
         self.by_age.remove(&number);

@@ -8,6 +8,7 @@ use model::users::user_of;
 use proto::mesos::v1::{FrameworkInfo, Task};
 use web::auth::Caller;
 use web::auth::policy::Action;
+use web::auth::policy::values::{hidden_in_executor, hidden_in_task};
 
 /// The part of `snapshot` that the caller may see; the same `Arc` if nothing is hidden.
 ///
@@ -34,7 +35,19 @@ pub fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
     if !caller.may_on_all(Action::ViewFlags) {
         Arc::make_mut(&mut shown).hides_flags = true;
     }
-    shown
+    if caller.sees_values() {
+        return shown;
+    }
+    shown.redescribed(hidden_in_task, hidden_in_executor).map_or(shown, Arc::new)
+}
+
+/// The change without the values that the caller may not see; `None` if it has none.
+pub(super) fn without_values(caller: &Caller, change: &Change) -> Option<Change> {
+    let Change::TaskAdded { framework, task } = change else { return None };
+    let description = (!caller.sees_values()).then(|| hidden_in_task(&task.description))??;
+    let mut task = Arc::clone(task);
+    Arc::make_mut(&mut task).description = Arc::new(description);
+    Some(Change::TaskAdded { framework: Arc::clone(framework), task })
 }
 
 /// Whether the caller may see all of a change.

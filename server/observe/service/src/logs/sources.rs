@@ -125,7 +125,8 @@ impl Observer {
                 Some((TaskId::named(&it.task).filter(is_wanted)?, (Arc::new(it), life)))
             })
             .collect();
-        let runs = jobs.iter().flat_map(|it| of_job(it, chosen, period.start));
+        let jobs = jobs.iter().filter(|_| self.caller.sees_values());
+        let runs = jobs.flat_map(|it| of_job(it, chosen, period.start));
         Ok(Found { tasks: by_task.into_values().chain(runs).collect(), is_incomplete })
     }
 }

@@ -8,6 +8,7 @@ mod sessions;
 mod tasks;
 #[cfg(test)]
 mod tests;
+pub mod values;
 
 use std::sync::Arc;
 
@@ -53,6 +54,10 @@ pub enum Forbidden {
     ByAcls(Action),
     #[error("a {role} has no access to the task `{task}`")]
     ForeignTask { role: Role, task: String },
+    #[error(
+        "a viewer may read only `stdout` and `stderr` of a sandbox, and not those of a job; ask an operator for the role `deployer`"
+    )]
+    OnlyOutput,
     #[error(
         "browsers must use POST to change the log level, because any site can make them send a GET"
     )]
@@ -157,6 +162,11 @@ impl Caller {
         self.role().is_none_or(|role| {
             matches!(role, Role::Viewer | Role::Balancer) || role.may_deploy(id.as_str())
         })
+    }
+
+    /// Whether the caller gets the values of variables and the contents of files, in the apps that it may see.
+    pub fn sees_values(&self) -> bool {
+        !matches!(self.role(), Some(Role::Viewer | Role::Balancer))
     }
 
     fn applicable_acls(&self) -> Option<&Acls> {

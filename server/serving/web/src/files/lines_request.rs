@@ -89,6 +89,11 @@ impl LinesRequest {
             .iter()
             .map(move |(id, _)| format!("/frameworks/{framework}/executors/{id}/runs/latest"))
     }
+
+    /// The files that the caller must be allowed to read. `stderr` has the same rules.
+    pub fn outputs(&self) -> impl Iterator<Item = String> {
+        self.paths().map(|sandbox| format!("{sandbox}/stdout"))
+    }
 }
 
 fn folder_name(parameter: &str, id: &str) -> Result<String, String> {

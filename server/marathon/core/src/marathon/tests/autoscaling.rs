@@ -57,7 +57,7 @@ impl World {
 
     fn changed_members(&self) -> Vec<String> {
         let change = self.core.state.changes.values().next_back().unwrap();
-        let shown = render::change(&self.core.state, change, &id(WEB));
+        let shown = render::change(&self.core.state, change, &id(WEB), crate::difference::between);
         shown.apps[0].diff.iter().flatten().map(|it| it.path.clone()).collect()
     }
 }

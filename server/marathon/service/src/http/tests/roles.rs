@@ -144,6 +144,32 @@ async fn a_deployer_works_in_its_group_under_its_name_and_gets_its_events() {
 }
 
 #[tokio::test]
+async fn a_viewer_gets_names_without_values_and_cannot_write_them_back() {
+    let (_, api) = TestMarathon::leading();
+    let viewer = with_role(&api, Role::Viewer);
+    let mut events = open(&viewer, "/v2/events?event_type=deployment_info").await;
+    let mut web = app("/shop/web");
+    (web["env"], web["configFiles"]) = (json!({"NAME": "tiger"}), json!({"/a.conf": "tiger"}));
+    let started = accepted(&api, "PUT", "/v2/apps/shop/web", Some(web)).await;
+    let version = started["version"].as_str().unwrap();
+    let (change, stored) =
+        (format!("/ekiden/v1/changes/{version}"), format!("/v2/apps/shop/web/versions/{version}"));
+    for path in
+        ["/v2/apps", "/v2/groups?pretty", "/v2/queue", "/ekiden/v1/definitions", &change, &stored]
+    {
+        let [whole, shown] = [get(&api, path).await.text, get(&viewer, path).await.text];
+        assert!(
+            whole.contains("tiger") && shown.contains("NAME") && !shown.contains("tiger"),
+            "{path}: {shown}"
+        );
+    }
+    let event = events.next().await.unwrap().1.to_string();
+    assert!(event.contains("NAME") && !event.contains("tiger"), "{event}");
+    let copy = get(&viewer, "/ekiden/v1/definitions/shop/web").await.json();
+    expect(&api, "PUT /v2/apps/shop/web?force=true", copy, 422).await;
+}
+
+#[tokio::test]
 async fn only_operators_may_define_apps_with_access_to_the_agent_host() {
     let volumes = json!([{"hostPath": "/data", "containerPath": "/data", "mode": "RO"}]);
     let parameters = json!([{"key": "pid", "value": "host"}]);

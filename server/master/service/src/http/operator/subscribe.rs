@@ -12,7 +12,7 @@ use web::streams::Reader;
 
 use crate::http::responses;
 use crate::http::stream::{self, Encoder};
-use crate::http::visibility::sees_change;
+use crate::http::visibility::{sees_change, without_values};
 use crate::leading::Leading;
 use crate::streams::{Queues, Streams};
 
@@ -53,6 +53,8 @@ impl Encoder for Subscriber {
             let (state, caller) = (Arc::clone(state), self.caller.clone());
             return leading.first_events.record(state, caller, self.media, reader.clone()).await;
         }
+        let hidden = without_values(&self.caller, change);
+        let change = hidden.as_ref().unwrap_or(change);
         sees_change(&self.caller, change)
             .then(|| reader.charged(self.media.record(&view::v1::event(change))))
     }

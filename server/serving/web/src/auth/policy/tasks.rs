@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use model::TaskId;
-use model::identity::{app_of, instance_of};
+use model::identity::{app_of, instance_of, is_run};
 
 use super::{Action, Caller, Forbidden, Role};
 
@@ -36,6 +36,13 @@ impl Caller {
             if !app.is_some_and(|app| self.may_see(&app)) {
                 return Err(Forbidden::ForeignTask { role: role.clone(), task: task.to_owned() });
             }
+        }
+        // The output of a job is often its result, such as a dump.
+        if matches!(action, Action::AccessSandbox | Action::AttachContainerOutput)
+            && !self.sees_values()
+            && is_of_job(task)
+        {
+            return Err(Forbidden::OnlyOutput);
         }
         match user {
             Some(_) => self.check(action, user),
@@ -74,8 +81,13 @@ impl Caller {
     ) -> Result<(), Forbidden> {
         let parts: Vec<&str> = Path::new(path).iter().filter_map(|part| part.to_str()).collect();
         let mut is_in_sandbox = false;
-        for window in parts.windows(6) {
-            if let ["frameworks", framework, "executors", task, "runs", run] = *window {
+        for at in 0..parts.len() {
+            if let ["frameworks", framework, "executors", task, "runs", run, ref rest @ ..] =
+                parts[at..]
+            {
+                if !self.sees_values() && (is_of_job(task) || !is_output(rest)) {
+                    return Err(Forbidden::OnlyOutput);
+                }
                 let container = (run != "latest").then_some(run);
                 check(Sandbox { framework, task, container })?;
                 is_in_sandbox = true;
@@ -84,4 +96,15 @@ impl Caller {
         // The log is the only other file that an agent serves.
         if is_in_sandbox { Ok(()) } else { self.check(Action::AccessLog, None) }
     }
+}
+
+fn is_of_job(task: &str) -> bool {
+    TaskId::named(task).and_then(|it| instance_of(&it)).is_some_and(|(it, _)| is_run(&it))
+}
+
+/// Whether a path within a sandbox is a stream of output, a rotated part of one, or that of a task in a group.
+fn is_output(path: &[&str]) -> bool {
+    let (["tasks", _, file] | [file]) = path else { return false };
+    let (stream, part) = file.split_once('.').unwrap_or((file, "0"));
+    !path.contains(&"..") && matches!(stream, "stdout" | "stderr") && part.parse::<u32>().is_ok()
 }

@@ -141,3 +141,25 @@ fn a_balancer_may_use_only_the_routes_of_balancers_and_name_servers() {
     ];
     assert!(needed.iter().all(may) && !others.iter().any(may));
 }
+
+#[test]
+fn of_a_sandbox_a_viewer_reads_only_the_output_of_an_app() {
+    let (app, job) = ("shop_web.instance-1._app.1", "shop_dump.job-1._app.1");
+    for (task, file, is_allowed) in [
+        (app, "stdout", true),
+        (app, "stderr.2", true),
+        (app, "tasks/member/stdout", true),
+        (app, "", false),
+        (app, "app.conf", false),
+        (app, "stdout.conf", false),
+        (app, "uploads/stdout", false),
+        (app, "tasks/../stdout", false),
+        (app, "frameworks/f/executors/e/runs/r/stdout", false),
+        (job, "stdout", false),
+    ] {
+        let path = format!("/agent/frameworks/f/executors/{task}/runs/latest/{file}");
+        let may_read = |caller: Caller| caller.check_file(&path, |_| None).is_ok();
+        assert_eq!(may_read(samples::user(Role::Viewer)), is_allowed, "{path}");
+        assert!(may_read(samples::user(Role::Operator)), "{path}");
+    }
+}

@@ -1,10 +1,24 @@
-//! Hides the passwords inside a value: in a URL, in `password=…`, after `--password`, in JSON and in a header.
+//! Guesses the passwords in a command line: in a URL, in `password=…`, after `--password`, in JSON and in a header.
 
 use std::ops::Range;
 
 use super::HIDDEN;
-use super::in_files::names_secret;
 
+/// An option or a setting whose name ends like this takes a password.
+const ENDINGS: [&str; 12] = [
+    "authorization",
+    "password",
+    "passwd",
+    "pwd",
+    "passphrase",
+    "requirepass",
+    "secret",
+    "token",
+    "apikey",
+    "accesskey",
+    "secretkey",
+    "privatekey",
+];
 /// How far a URL's user and password are looked for. It keeps the cost in proportion to the text.
 const MAX_LOGIN_BYTES: usize = 2_048;
 /// A URL's user without a password is taken for a token from this length on.
@@ -22,8 +36,7 @@ pub fn masked_text(text: &str) -> String {
 
 /// A program and its arguments as one line without passwords. Quotes show where an argument with spaces ends.
 pub fn masked_line(words: &[String]) -> String {
-    let shown = words.iter().enumerate().map(|(at, word)| {
-        let word = masked_argument(&words[0], words[..at].last().map_or("", String::as_str), word);
+    let shown = masked_arguments(words).into_iter().map(|word| {
         if word.is_empty() || word.contains(char::is_whitespace) {
             format!("'{}'", word.replace('\'', r"'\''"))
         } else {
@@ -33,8 +46,23 @@ pub fn masked_line(words: &[String]) -> String {
     Vec::from_iter(shown).join(" ")
 }
 
+/// A program and its arguments without passwords.
+pub fn masked_arguments(words: &[String]) -> Vec<String> {
+    let before = |at: usize| words[..at].last().map_or("", String::as_str);
+    words.iter().enumerate().map(|(at, it)| masked_argument(&words[0], before(at), it)).collect()
+}
+
+/// Whether a command line, or one of its arguments, has a mask where a password was.
 pub(super) fn has_mask(text: &str) -> bool {
-    secrets(text).into_iter().any(|it| text[it] == *HIDDEN)
+    let is_argument =
+        |start: &str| matches!(start, "" | "-p" | "-u" | "-a") || start.ends_with('=');
+    text.strip_suffix(HIDDEN).is_some_and(is_argument)
+        || secrets(text).into_iter().any(|it| text[it] == *HIDDEN)
+}
+
+fn names_secret(setting: &str) -> bool {
+    let name = setting.to_ascii_lowercase().replace(['_', '-'], "");
+    ENDINGS.iter().any(|it| name.ends_with(it))
 }
 
 /// Whether `text` is a password, after `option` among a program's arguments.
@@ -45,7 +73,7 @@ fn is_secret_argument(option: &str, text: &str) -> bool {
 }
 
 /// An `argument` of `program` without its passwords.
-pub(super) fn masked_argument(program: &str, before: &str, argument: &str) -> String {
+fn masked_argument(program: &str, before: &str, argument: &str) -> String {
     let program = program.rsplit('/').next().unwrap_or_default();
     let option = short_option(program).filter(|_| !argument.contains('$'));
     let named = argument.split_once('=').map(|it| it.0).filter(|it| takes_password(program, it));
@@ -58,7 +86,7 @@ pub(super) fn masked_argument(program: &str, before: &str, argument: &str) -> St
     }
 }
 
-pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
+fn secrets(text: &str) -> Vec<Range<usize>> {
     // The last name needs an end too.
     let (size, text) = (text.len(), &[text, "\n"].concat());
     let (mut all, mut at) = (Vec::new(), 0);
@@ -170,8 +198,7 @@ fn after_colon(mark: char, text: &str) -> Option<Range<usize>> {
 /// The password in `user:…@tcp(db:3306)/name`.
 fn before_go_address(text: &str) -> Option<Range<usize>> {
     let rest = text.split([' ', ':', '\r', '\n']).next()?;
-    // A config file's line ends with the mask.
-    Some(0..rest.find("@tcp(").or((rest == HIDDEN).then_some(rest.len()))?)
+    Some(0..rest.find("@tcp(")?)
 }
 
 /// The password in `jdbc:oracle:thin:user/…@db`.
