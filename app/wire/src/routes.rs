@@ -2,7 +2,7 @@
 //! drained tasks.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +23,8 @@ pub struct Routes {
     pub apps: Vec<App>,
     /// Ids of the tasks that will be killed once the balancers have drained them.
     pub draining: Vec<String>,
-    /// While the cluster's network is encrypted, the machines on which a balancer must use [`Target::inside`].
+    /// While the cluster's network is encrypted, the machines on which a balancer must use [`Target::inside`] or
+    /// [`Target::alias`]. A balancer on any other machine must reach no target.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub encrypting: Vec<IpAddr>,
 }
@@ -116,6 +117,16 @@ pub struct Target {
     /// The same port on the cluster's network, while that is encrypted and the task is on it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inside: Option<SocketAddrV4>,
+    /// What stands for `host` on that network, while it is encrypted and the task is not on it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alias: Option<Alias>,
+}
+
+/// The address at which other machines reach a machine's ports through the cluster's network.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Alias {
+    pub machine: IpAddr,
+    pub address: Ipv4Addr,
 }
 
 /// A balancer's heartbeat.

@@ -320,6 +320,7 @@ impl MarathonFlags {
             keep_volumes_for: self.keep_volumes_for.0,
             role: self.mesos_role.0.clone(),
             trusts_deployers: self.trust_deployers,
+            has_tls: net::tls::cluster().is_some(),
             kept_versions: self.zk_max_versions,
             ..Settings::default()
         }

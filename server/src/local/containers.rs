@@ -81,7 +81,8 @@ pub(crate) async fn remove_of_agent(socket: &Path, work_dir: &Path) -> anyhow::R
 /// Removes what a stopped agent without containers has set up for the cluster's network. The next agent at its address
 /// takes over what is left, so a failure is only a warning.
 pub(crate) async fn remove_network(socket: &Path, work_dir: &Path) {
-    if let Err(error) = agent_service::remove_network(&engine(socket), work_dir).await {
+    let engine = socket.exists().then(|| engine(socket));
+    if let Err(error) = agent_service::remove_network(engine.as_ref(), work_dir).await {
         tracing::warn!("cannot remove the cluster's network from this machine: {error:#}");
     }
 }

@@ -76,14 +76,17 @@ pub(super) async fn engine(machine: &Machine, plan: &mut Plan) -> Result<()> {
     Ok(())
 }
 
-/// Checks that a new agent can take part in an encrypted network. `otherwise` is the way to do without.
-pub(super) async fn encryption(plan: &Plan, otherwise: &str) -> Result<()> {
-    let runs_containers = !plan.further.contains_key(&file_of(Service::Agent, "containerizers"));
-    // An agent on loopback has no tunnel.
-    if !plan.services.contains_key(&Service::Agent)
-        || !runs_containers
-        || plan.address.is_loopback()
-    {
+/// Checks that a new agent or balancer can take part in an encrypted network. `otherwise` is the way to do without.
+pub(super) async fn encryption(machine: &Machine, plan: &Plan, otherwise: &str) -> Result<()> {
+    // A machine on loopback has no tunnel.
+    if plan.address.is_loopback() {
+        return Ok(());
+    }
+    if !plan.services.contains_key(&Service::Agent) {
+        ensure!(
+            !plan.services.contains_key(&Service::Lb) || machine.joined().contains(&Service::Agent),
+            "a balancer reaches the apps through the agent on its machine, since the cluster's network is encrypted; leave out --no-agent, {otherwise}"
+        );
         return Ok(());
     }
     let caveat = agent_service::try_wireguard().await;

@@ -104,6 +104,9 @@ pub(super) async fn found(
         if network.encrypts(origin.is_some()) {
             let record = marathon_core::records::encryption();
             Box::pin(preset(&node, record)).await.context("cannot store the encryption")?;
+        } else if network.no_encrypt {
+            let record = marathon_core::records::no_encryption();
+            Box::pin(preset(&node, record)).await.context("cannot store --no-encrypt")?;
         }
         let key = Box::pin(as_leader(|| offsite.fetch_key())).await?.recovery_key.0;
         let founded =

@@ -71,7 +71,7 @@ pub(super) async fn run(
     checks::own_ports(machine, &plan)?;
     checks::engine(machine, &mut plan).await?;
     if network.encrypts(origin.from.is_some()) {
-        checks::encryption(&plan, "or give --no-encrypt").await?;
+        checks::encryption(machine, &plan, "or give --no-encrypt").await?;
     }
     let origin = origin.fetch().await?;
     if is_member {

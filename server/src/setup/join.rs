@@ -132,7 +132,7 @@ pub(super) async fn add(
     let ports = open.iter().map(|it| Ok(it.local_addr()?.port())).collect::<Result<_>>()?;
     checks::engine(machine, &mut plan).await?;
     if terms.is_encrypted {
-        checks::encryption(&plan, "or run `ekiden network decrypt` on a master").await?;
+        checks::encryption(machine, &plan, "or run `ekiden network decrypt` on a master").await?;
     }
     let newcomer = Newcomer::new(plan)?;
     let admission = exchange.ask(JOIN_PATH, &newcomer.application(ports)).await?;

@@ -234,6 +234,7 @@ pub(crate) fn settings() -> Settings {
         limits_cpu: false,
         executor_environment: Vec::new(),
         java_library: None,
+        can_encrypt: false,
         site: overlay::Site::new(([127, 0, 0, 11], 5_051).into()),
         gpus: Vec::new(),
         seccomp_folder: None,

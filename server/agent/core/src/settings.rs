@@ -42,6 +42,8 @@ pub struct Settings {
     pub container_dns: Vec<NetworkDns>,
     /// The names of what the agent sets up for the cluster's network.
     pub site: overlay::Site,
+    /// Whether the machine has the kernel's WireGuard, and the programs that the network needs.
+    pub can_encrypt: bool,
     /// The numbers of the GPUs that tasks may get.
     pub gpus: Vec<u32>,
     /// The folder of the seccomp profiles that images of type MESOS may name.

@@ -381,6 +381,7 @@ fn settings(
         reregistration_timeout: config.executors.reregistration_timeout,
         recovery_timeout: config.executors.recovery_timeout,
         docker_stop_timeout: config.docker_stop_timeout,
+        can_encrypt: network::has_kernels_wireguard(),
         site: overlay::Site::new((config.ip, config.port).into()),
         container_dns: config.container_dns.clone(),
         volume_removal_delay: config.volume_removal_delay,

@@ -12,6 +12,7 @@ mod tunnels;
 mod wireguard;
 mod wiring;
 
+pub(super) use self::wireguard::has_kernels_wireguard;
 pub use self::wireguard::try_wireguard;
 
 use std::sync::Arc;

@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use crate::encryption::{self, Stage};
 use crate::plan::{BRIDGES, TUNNEL_PORT, TUNNELS};
+use crate::ranges::SUBNET_PREFIX;
 use crate::{NAME_SERVER_PORT, Plan, Range, Ranges, Site};
 
 const ETHERNET_MTU: u32 = 1_500;
@@ -237,6 +238,12 @@ pub fn range_routes(plan: &Plan, site: &Site) -> String {
     ranges.map(|(_, range)| format!("route replace {range} dev {bridge} src {own}\n")).concat()
 }
 
+/// The input for `ip -batch` that makes the bridge on a machine without an engine.
+pub fn bare_bridge(plan: &Plan, site: &Site) -> String {
+    let (bridge, own) = (&site.bridge, plan.subnet.gateway());
+    format!("link add {bridge} up type bridge\naddress add {own}/{SUBNET_PREFIX} dev {bridge}\n")
+}
+
 /// What `iptables` has to accept, by chain. No other table can overrule Docker's isolation or the machine's firewall.
 pub fn exceptions(site: &Site) -> [(&'static str, Vec<String>); 2] {
     let sources = [&site.bridge].into_iter().chain(site.tunnels());
@@ -246,7 +253,16 @@ pub fn exceptions(site: &Site) -> [(&'static str, Vec<String>); 2] {
         ["udp", "tcp"]
             .map(|by| format!("-i {from} -p {by} -m {by} --dport {NAME_SERVER_PORT} -j ACCEPT"))
     });
-    [("DOCKER-USER", passing.collect()), ("INPUT", asking.chain([translated]).collect())]
+    // A balancer comes from its machine's own address in a subnet.
+    let balanced = site
+        .wireguard
+        .iter()
+        .map(|from| format!("-s 0.0.0.1/0.0.0.255 -d {}/32 -i {from} -j ACCEPT", site.address));
+    let balanced = balanced.filter(|_| site.address.is_ipv4());
+    [
+        ("DOCKER-USER", passing.collect()),
+        ("INPUT", asking.chain(balanced).chain([translated]).collect()),
+    ]
 }
 
 /// The address of a tunnel's end. It follows from the subnet, so that nobody has to learn it.

@@ -25,10 +25,12 @@ pub enum Notice {
     Refused(String),
     /// Has the agent check a container in Marathon's place. The number tells leaders apart.
     Probe(u64, ProbeRequest),
-    /// Has it join the network without a container, for a balancer on its machine.
+    /// Has it join the network without a container, so that balancers reach its ports by WireGuard.
     Invite,
     /// Asks for a [`Report::Settings`].
     SendSettings,
+    /// Asks for a [`Report::CanEncrypt`], whether or not the agent follows the map.
+    Survey,
 }
 
 /// From an agent to Marathon.
@@ -44,6 +46,8 @@ pub enum Report {
     Refusals(Vec<Refusal>),
     /// Those of its map, which are later than Marathon's.
     Settings(Settings),
+    /// Answers [`Notice::Survey`], if the machine has the kernel's WireGuard and the programs for it.
+    CanEncrypt,
 }
 
 /// What an agent has made of the map.
@@ -62,6 +66,9 @@ pub struct Progress {
     /// Those of the settings in its map.
     #[serde(default)]
     pub revisions: Revisions,
+    /// Whether its rules lead from its alias to its ports. Those of 0.32.0 do not.
+    #[serde(default)]
+    pub has_alias: bool,
 }
 
 /// Whether the network works on a machine.

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 
-const SUBNET_PREFIX: u8 = 24;
+pub(crate) const SUBNET_PREFIX: u8 = 24;
 /// The first addresses of the apps' range are the network's own.
 const RESERVED: u32 = 8;
 
@@ -34,6 +34,12 @@ impl Range {
     /// The machine's own address in an agent's subnet.
     pub fn gateway(self) -> Ipv4Addr {
         self.nth(1)
+    }
+
+    /// The address in an agent's subnet that stands for the machine's own, so that its ports can be reached by WireGuard.
+    /// No container has it, since on the bridge it means all of them.
+    pub fn alias(self) -> Ipv4Addr {
+        self.0.broadcast()
     }
 
     /// The addresses for containers in an agent's subnet.

@@ -38,7 +38,7 @@ pub(crate) use change::{
 pub(crate) use decoded::Content;
 pub use decoded::Decoded;
 pub(crate) use deployment::{Head, Part, StoredDeployment, put_head, put_parts};
-pub use network_core::{encryption, is_encrypted, isolation};
+pub use network_core::{encryption, is_encrypted, isolation, no_encryption};
 pub use overlay::settings::Isolation;
 pub use paths::PREFIX;
 pub(crate) use paths::Path;

@@ -36,6 +36,8 @@ pub struct Settings {
     pub maintenance_lead: Option<Duration>,
     /// `--trust_deployers`: whether users who have the deployer role may define apps with access to the agent's host.
     pub trusts_deployers: bool,
+    /// Whether the masters and agents talk over TLS.
+    pub has_tls: bool,
     /// `--mesos_role`: the role of what names none, outside the groups that enforce theirs.
     pub role: Role,
     /// The principal of `--mesos_authentication`, which reservations must name too.
@@ -104,6 +106,7 @@ impl Default for Settings {
             min_revive_interval: Duration::from_millis(200),
             maintenance_lead: Some(Duration::ZERO),
             trusts_deployers: false,
+            has_tls: false,
             role: Role::any(),
             principal: None,
             reservation_timeout: Duration::from_secs(20),

@@ -17,5 +17,7 @@ pub mod survey;
 pub use apps::Apps;
 pub use effect::Effect;
 pub use network::Network;
-pub use records::{PREFIX, Records, encryption, is_encrypted, isolation, without_machines};
-pub use snapshot::{Encryption, Refused, Snapshot};
+pub use records::{
+    PREFIX, Records, encryption, is_encrypted, isolation, no_encryption, without_machines,
+};
+pub use snapshot::{Encryption, Refused, Snapshot, Way};

@@ -4,13 +4,14 @@
 //! answers any agent.
 //!
 //! **Invariants:**
-//! * Until an app is on the network, nothing is sent, and nothing but the isolation and the encryption is stored.
+//! * Until an app or a balancer needs the network, no map is sent, and only the isolation and the encryption are stored.
 //! * A claim is stored before an agent hears of it.
 
 mod agents;
 mod encryption;
 mod refusals;
 mod settings;
+mod switching;
 mod withdrawals;
 mod zones;
 
@@ -40,6 +41,8 @@ enum Timer {
     Publish,
     /// An agent may have been silent for too long.
     Review,
+    /// All agents may have become able to encrypt.
+    Survey,
 }
 
 /// The state machine. Its public methods are its commands.
@@ -69,7 +72,10 @@ pub struct Network {
     stale: BTreeSet<AppId>,
     agents: BTreeMap<AgentId, agents::Peer>,
     pace: agents::Pace,
-    balancers: encryption::Balancers,
+    /// Whether the agents have to be looked up again.
+    are_invitations_stale: bool,
+    /// Those that could encrypt, while the masters wait for that of all. `None` if they do not.
+    able: Option<BTreeSet<AgentId>>,
     withdrawals: withdrawals::Withdrawals,
 }
 
@@ -96,7 +102,8 @@ impl Network {
             stale: BTreeSet::new(),
             agents: BTreeMap::new(),
             pace: agents::Pace::default(),
-            balancers: encryption::Balancers::default(),
+            are_invitations_stale: false,
+            able: None,
             withdrawals: withdrawals::Withdrawals::default(),
         }
     }
@@ -140,6 +147,7 @@ impl Network {
             match timer {
                 Timer::Publish => self.publish(apps),
                 Timer::Review => self.review(apps),
+                Timer::Survey => self.survey(apps),
             }
         }
     }
@@ -231,7 +239,7 @@ impl Network {
         self.timers.arm(self.now + REVIEW_INTERVAL, Timer::Review);
         self.review_peers();
         self.review_refusals();
-        self.balancers.are_stale = true;
+        self.are_invitations_stale = true;
         let limit = Timestamp::from_millis(self.wall.as_millis() - MEMORY);
         self.subnets.forget(limit);
         self.addresses.forget(limit);
@@ -253,7 +261,6 @@ impl Network {
         // VIPs exist only while there can be clients for them.
         if was_idle != attached.is_empty() {
             self.stale.extend(apps.ids());
-            self.balancers.are_stale = true;
         }
         for app in std::mem::take(&mut self.stale) {
             self.publish_app(&app, apps);

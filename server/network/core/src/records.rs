@@ -82,7 +82,12 @@ pub fn encryption() -> RecordWrite {
     Path::Encryption.write(Some(Encryption { is_wanted: true, stage: Stage::Encrypted }))
 }
 
-/// Whether the value of that record asks for encryption.
+/// The write that keeps a new cluster from turning encryption on by itself.
+pub fn no_encryption() -> RecordWrite {
+    Path::Revisions.write(Some(Revisions { encryption: 1, ..Revisions::default() }))
+}
+
+/// Whether the value of the record of the encryption asks for encryption.
 pub fn is_encrypted(value: &[u8]) -> bool {
     from_record::<Encryption>(value).is_ok_and(|it| it.is_wanted)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use model::{AgentId, AppId, Timestamp};
 use overlay::encryption::Stage;
 use overlay::messages::Condition;
@@ -12,6 +12,7 @@ use overlay::settings::Isolation;
 use overlay::{Map, Service};
 use run_spec::RunSpec;
 use serde::{Deserialize, Serialize};
+use wire::routes::Alias;
 
 /// The state of the network.
 #[derive(Debug, Clone, Default)]
@@ -26,8 +27,12 @@ pub struct Snapshot {
     pub encryption: Encryption,
     /// The agents for which the next step of that waits, each with the reason. Kept in memory only.
     pub awaited: OrdMap<AgentId, &'static str>,
-    /// The agents that have a balancer on their machine, while the network is to be encrypted. Kept in memory only.
+    /// Where the balancers are, by name. Kept in memory only.
+    pub balancers: OrdMap<String, IpAddr>,
+    /// All agents, while there is a balancer and the network is to be encrypted. Kept in memory only.
     pub invited: OrdMap<AgentId, IpAddr>,
+    /// The agents that are too old to have an alias. Kept in memory only.
+    pub unaliased: OrdSet<AgentId>,
     /// By client and target, which is `None` for the outside. Kept in memory only.
     pub refusals: OrdMap<(AppId, Option<AppId>), Refused>,
 }
@@ -39,6 +44,17 @@ pub struct Encryption {
     pub is_wanted: bool,
     /// What the agents are told.
     pub stage: Stage,
+}
+
+/// How a balancer reaches the ports of an agent's machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Way {
+    /// At the machine's own address.
+    Direct,
+    /// Through the encrypted network.
+    Tunnel(Alias),
+    /// Not at all, until the agent has joined that.
+    Closed,
 }
 
 /// The refused connections of one app to another.
@@ -64,6 +80,29 @@ impl Snapshot {
         let members = self.map.machines().values().filter(|it| it.subnet.is_some());
         let all = members.map(|it| it.address).chain(self.invited.values().copied());
         Vec::from_iter(BTreeSet::from_iter(all.filter(|it| !it.is_loopback())))
+    }
+
+    /// The way to the ports of `agent`, which has announced `address`. An alias cannot stand for an IPv6 address.
+    pub fn way_to(&self, agent: &AgentId, address: Option<IpAddr>) -> Way {
+        let address = self.map.machines().get(agent).map(|it| it.address).or(address);
+        let is_wanted = self.encryption.stage.encrypts() && !self.unaliased.contains(agent);
+        match (
+            address.filter(|it| is_wanted && it.is_ipv4() && !it.is_loopback()),
+            self.map.subnet_of(agent),
+        ) {
+            (None, _) => Way::Direct,
+            (Some(machine), Some(subnet)) => {
+                Way::Tunnel(Alias { machine, address: subnet.alias() })
+            }
+            (Some(_), None) => Way::Closed,
+        }
+    }
+
+    /// The names of the balancers that have none of `agents` on their machine. One on loopback has not said where it is.
+    pub fn lone_balancers(&self, agents: &[(AgentId, IpAddr)]) -> Vec<&str> {
+        let is_lone =
+            |address: &IpAddr| !address.is_loopback() && agents.iter().all(|(_, it)| it != address);
+        self.balancers.iter().filter(|(_, it)| is_lone(it)).map(|(name, _)| name.as_str()).collect()
     }
 
     /// `GET /ekiden/v1/network/encryption`. `host_of` knows the agents' names.

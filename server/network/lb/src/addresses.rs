@@ -166,6 +166,7 @@ mod tests {
             port: 31000,
             weight: 1,
             inside: None,
+            alias: None,
         };
         let port = Port {
             service_port: 10000,

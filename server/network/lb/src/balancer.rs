@@ -145,12 +145,12 @@ impl<'a> Balancer<'a> {
             (self.loaded, self.must_reload) = (Loaded::default(), true);
             self.haproxy.inherited.clear();
         }
-        let is_inside = self.machine.is_among(&routes.encrypting).await;
-        let inside = is_inside.then(|| tunnel::through(routes));
+        let own = self.machine.own_among(&routes.encrypting).await;
+        let inside = (!routes.encrypting.is_empty()).then(|| tunnel::through(routes, &own));
         let routes = inside.as_ref().unwrap_or(routes);
         let mut plan =
             Plan::new(&self.settings, routes, self.machine.resolve(&self.settings, routes).await);
-        if !is_inside && !routes.encrypting.is_empty() {
+        if own.is_empty() && inside.is_some() {
             plan.warn("network", tunnel::OUTSIDE.to_owned());
         }
         plan.certificates = certificates.iter().map(|it| self.haproxy.relative(it)).collect();

@@ -37,15 +37,15 @@ impl Machine {
         *self = Self { hosts: std::mem::take(&mut self.hosts), ..Self::default() };
     }
 
-    /// Whether one of `addresses` is this machine's.
-    pub(super) async fn is_among(&mut self, addresses: &[IpAddr]) -> bool {
+    /// Those of `addresses` that are this machine's.
+    pub(super) async fn own_among(&mut self, addresses: &[IpAddr]) -> Vec<IpAddr> {
         for &address in addresses {
             if let Entry::Vacant(unknown) = self.is_own.entry(address) {
                 // A bind would prove nothing where `ip_nonlocal_bind` is set, as it often is beside a shared address.
                 unknown.insert(source_for((address, 1).into()).await == Some(address));
             }
         }
-        addresses.iter().any(|it| self.is_own[it])
+        addresses.iter().copied().filter(|it| self.is_own[it]).collect()
     }
 
     /// Resolves the host name of every target that this balancer serves.

@@ -159,6 +159,7 @@ fn sample(settings: &Settings) -> Plan {
             port: 1,
             weight: 1,
             inside: None,
+            alias: None,
         };
         let port = Port {
             service_port,

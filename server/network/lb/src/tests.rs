@@ -34,10 +34,17 @@ fn settings() -> Settings {
 }
 
 fn target(task: &str, weight: u16) -> Target {
-    Target { task: task.to_owned(), host: "agent".to_owned(), port: 31000, weight, inside: None }
+    Target {
+        task: task.to_owned(),
+        host: "agent".to_owned(),
+        port: 31000,
+        weight,
+        inside: None,
+        alias: None,
+    }
 }
 
-fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
+pub(crate) fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
     let labels = [("GROUP", "external")].iter().chain(labels);
     App {
         id: id.to_owned(),

@@ -74,7 +74,7 @@ components:
         encrypting:
           description: >-
             While the cluster's network is encrypted, the IP addresses of the machines on which a balancer must use a
-            target's `inside`.
+            target's `inside` or `alias`.
           type: array
           items: {type: string}
     RoutedApp:
@@ -139,3 +139,10 @@ components:
         inside:
           description: The same port as `ADDRESS:PORT` on the cluster's network, while that is encrypted and the task is on it.
           type: string
+        alias:
+          description: While that network is encrypted and the task is not on it, what other machines use in place of `host`.
+          type: object
+          required: [machine, address]
+          properties:
+            machine: {type: string, description: The IP address of the task's machine.}
+            address: {type: string, description: The address that stands for it on the network.}

@@ -27,6 +27,7 @@ paths:
       operationId: setNetworkEncryption
       x-role: operator
       summary: Begins to carry the cluster's network over WireGuard, or over VXLAN again.
+      description: Encryption is refused with 422 while a balancer has no agent on its machine.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/WantedEncryption"}, example: {encrypted: true}}}

@@ -106,6 +106,7 @@ pub fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         executor_environment: Vec::new(),
         java_library: None,
         site: overlay::Site::new(([10, 0, 0, 11], 5_051).into()),
+        can_encrypt: false,
         gpus: Vec::new(),
         seccomp_folder: None,
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),

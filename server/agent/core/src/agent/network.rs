@@ -93,7 +93,7 @@ impl Agent {
             self.network.is_invited = true;
             return vec![Self::journal(Entry::NetworkKeeper(Some(sender)))];
         }
-        let is_for_all = matches!(notice, Notice::TryPorts(_));
+        let is_for_all = matches!(notice, Notice::TryPorts(_) | Notice::Survey);
         if self.network.keeper.as_ref() != Some(&sender) && !is_for_all {
             let socket = self.advertised().filter(|_| notice == Notice::RollCall);
             return Vec::from_iter(
@@ -102,6 +102,9 @@ impl Agent {
         }
         match notice {
             Notice::TryPorts(question) => vec![self.try_ports(sender, question)],
+            Notice::Survey => Vec::from_iter(
+                self.tell(&sender, &Report::CanEncrypt).filter(|_| self.settings.can_encrypt),
+            ),
             Notice::RollCall | Notice::Invite => Vec::from_iter(self.report_network()),
             Notice::Update(update) if self.network.apply(update.clone()) => {
                 self.network.has_news |= !self.network.replica.expects_more();
@@ -194,7 +197,8 @@ impl Agent {
         let it = Some(&self.network).filter(|it| !it.is_busy && !it.has_news)?;
         let (position, condition) = (it.replica.position(), it.condition.clone());
         let (tunnel, revisions) = (Some(it.tunnel.clone()), it.replica.map().settings().revisions);
-        let progress = Progress { position, condition, knows_zones: true, tunnel, revisions };
+        let progress =
+            Progress { position, condition, knows_zones: true, tunnel, revisions, has_alias: true };
         self.tell_keeper(&Report::Here(self.advertised()?, Some(progress)))
     }
 

@@ -14,7 +14,8 @@ use overlay::encryption::{self, PORT, PublicKey, Stage};
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use super::programs::{IP, WG, WIREGUARD_GO};
+use super::programs::{BRIDGE, IP, NFT, WG, WIREGUARD_GO};
+use super::wiring::check_means;
 
 /// In the work directory.
 const KEY_FILE: &str = "meta/wireguard.key";
@@ -31,7 +32,7 @@ const IN_USER_SPACE: &str =
 /// # Errors
 /// With the cure, if something is missing.
 pub async fn try_wireguard() -> Result<Option<&'static str>> {
-    WG.find()?;
+    [WG, IP, BRIDGE, NFT].iter().try_for_each(|it| it.find().map(drop))?;
     std::net::UdpSocket::bind((std::net::Ipv4Addr::UNSPECIFIED, PORT)).map_err(|_| {
         anyhow!("another program has UDP port {PORT}; stop it (`ss -lunp` names it)")
     })?;
@@ -40,6 +41,19 @@ pub async fn try_wireguard() -> Result<Option<&'static str>> {
         return IP.run(&format!("link delete {device}")).await.map(|_| None);
     }
     WIREGUARD_GO.find().map(|_| Some(IN_USER_SPACE)).map_err(|_| anyhow!(NO_MODULE))
+}
+
+/// Whether the network could be encrypted here at full speed. This loads no module.
+pub(crate) fn has_kernels_wireguard() -> bool {
+    let is_installed = || {
+        let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+        let listed =
+            std::fs::read_to_string(format!("/lib/modules/{}/modules.dep", release.trim()));
+        listed.is_ok_and(|it| it.contains("/wireguard.ko"))
+    };
+    check_means().is_ok()
+        && WG.find().is_ok()
+        && (Path::new("/sys/module/wireguard").exists() || is_installed())
 }
 
 /// WireGuard on this machine.

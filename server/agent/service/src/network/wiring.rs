@@ -32,7 +32,7 @@ const NOTE: &str = "meta/network";
 
 pub(crate) struct Wiring {
     snapshot: watch::Receiver<Arc<Snapshot>>,
-    /// `None` if the agent only pretends to run containers.
+    /// `None` if the agent only pretends to run containers, or runs none. The latter joins so that balancers reach its commands.
     docker: Option<Docker>,
     name_server: NameServer,
     neighbours: Neighbours,
@@ -78,16 +78,17 @@ impl Wiring {
         plan: Option<Arc<Plan>>,
         is_review: bool,
     ) -> (Condition, Tunnel) {
-        let Some(docker) = self.docker.clone() else {
+        let (engine, agent) = (self.docker.clone(), Arc::clone(&self.snapshot.borrow()));
+        let docker = engine.as_ref();
+        if docker.is_none() && agent.settings.runs_docker {
             return (Condition::Working, Tunnel::needless(plan.as_deref()));
-        };
-        let agent = Arc::clone(&self.snapshot.borrow());
+        }
         let outcome = if let Some(plan) = plan {
-            self.apply(&docker, &agent, plan, is_review).await
+            self.apply(docker, &agent, plan, is_review).await
         } else {
             (self.present, self.flaw, self.neighbours, self.lodgers) = Default::default();
             (self.tunnel, self.unreadiness) = Default::default();
-            remove_network(&docker, agent.settings.work_dir.as_ref())
+            remove_network(docker, agent.settings.work_dir.as_ref())
                 .await
                 .map(|()| self.name_server.stop())
         };
@@ -109,7 +110,7 @@ impl Wiring {
 
     async fn apply(
         &mut self,
-        docker: &Docker,
+        docker: Option<&Docker>,
         agent: &Snapshot,
         plan: Arc<Plan>,
         is_review: bool,
@@ -164,7 +165,9 @@ impl Wiring {
                 .err()
                 .map(|it| format!("UDP clients stay with instances that are gone: {it:#}"));
         }
-        self.lodgers.tend(docker, site, (Arc::clone(&plan), rules.are_guarded()));
+        if let Some(docker) = docker {
+            self.lodgers.tend(docker, site, (Arc::clone(&plan), rules.are_guarded()));
+        }
         let blindness = self.blindness.as_ref().filter(|_| rules.are_guarded());
         self.present = Some((plan, rules));
         blindness.map_or(Ok(()), |reason| {
@@ -208,7 +211,7 @@ async fn blindness(site: &Site, has_borders: bool) -> Option<String> {
 ///
 /// # Errors
 /// While a container runs there. Nothing has changed then.
-pub async fn remove_network(docker: &Docker, work_dir: &Path) -> Result<()> {
+pub async fn remove_network(docker: Option<&Docker>, work_dir: &Path) -> Result<()> {
     let note = work_dir.join(NOTE);
     if let Ok(Ok(socket)) = tokio::fs::read_to_string(&note).await.map(|it| it.parse()) {
         remove_site(docker, &Site::new(socket)).await?;
@@ -218,8 +221,10 @@ pub async fn remove_network(docker: &Docker, work_dir: &Path) -> Result<()> {
     Ok(())
 }
 
-async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
-    docker.remove_network(&site.name).await?;
+async fn remove_site(docker: Option<&Docker>, site: &Site) -> Result<()> {
+    if let Some(docker) = docker {
+        docker.remove_network(&site.name).await?;
+    }
     let links = look().await?;
     for device in site.tunnels().chain([&site.bridge]).filter(|it| links.has(it)) {
         IP.run(&format!("link delete {device}")).await?;
@@ -234,7 +239,7 @@ async fn remove_site(docker: &Docker, site: &Site) -> Result<()> {
     Ok(())
 }
 
-fn check_means() -> Result<()> {
+pub(super) fn check_means() -> Result<()> {
     ensure!(rustix::process::geteuid().is_root(), wire::network::NEEDS_ROOT);
     let missing = Vec::from_iter(
         [IP, BRIDGE, NFT].iter().filter_map(|it| Some(it.find().err()?.to_string())),
@@ -253,7 +258,7 @@ pub(super) async fn look() -> Result<Links> {
 }
 
 /// Returns the machine's links, with the bridge among them.
-async fn provide_bridge(docker: &Docker, plan: &Plan, agent: &Snapshot) -> Result<Links> {
+async fn provide_bridge(docker: Option<&Docker>, plan: &Plan, agent: &Snapshot) -> Result<Links> {
     check_means()?;
     let (site, work_dir) = (&agent.settings.site, Path::new(&agent.settings.work_dir));
     let (note, socket) =
@@ -270,9 +275,16 @@ async fn provide_bridge(docker: &Docker, plan: &Plan, agent: &Snapshot) -> Resul
     if !links.has_ranges(plan) || !links.has_bridge(plan, site) {
         links.check(plan, site).map_err(anyhow::Error::msg)?;
     }
+    let Some(engine) = docker else {
+        if !links.has_bridge(plan, site) {
+            remove_site(None, site).await?;
+            IP.script("-batch", &links::bare_bridge(plan, site)).await?;
+        }
+        return look().await;
+    };
     // An engine that has failed to create a network may leave its bridge behind.
     if links.has_bridge(plan, site)
-        && (links.has_containers(site) || docker.has_network(&site.name).await?)
+        && (links.has_containers(site) || engine.has_network(&site.name).await?)
     {
         return Ok(links);
     }
@@ -285,7 +297,7 @@ async fn provide_bridge(docker: &Docker, plan: &Plan, agent: &Snapshot) -> Resul
         gateway,
         mtu: links.mtu(site, plan.map.stage() != Stage::Plain),
     };
-    docker
+    engine
         .create_network(&network)
         .await
         .map_err(|error| anyhow!("{error}; if the firewall was reset, restart Docker"))?;

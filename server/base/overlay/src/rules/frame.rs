@@ -1,8 +1,13 @@
 //! The part of the table that does not depend on the apps.
 
+use std::net::IpAddr;
+
 use super::{Front, guard};
 use crate::plan::{BRIDGES, TUNNEL_PORT, TUNNELS};
 use crate::{Plan, Ranges, Site, Transport};
+
+/// Matches the address that a machine has in its own subnet.
+const IS_GATEWAY: &str = "& 0.0.0.255 == 0.0.0.1";
 
 /// The chains for translation run just before Docker's, which have the priorities -100 and 100.
 pub(super) fn of(plan: &Plan, site: &Site, sees_bridge: bool, is_guarded: bool) -> String {
@@ -10,13 +15,20 @@ pub(super) fn of(plan: &Plan, site: &Site, sees_bridge: bool, is_guarded: bool) 
     let (subnet, gateway, bridge) = (plan.subnet, plan.subnet.gateway(), &site.bridge);
     let [own, spare, _] = plan.map.ranges().name_servers();
     let (.., to_spare) = Front(spare, Some((Transport::Udp, 53))).names();
-    let tunnel = if site.tunnel.is_some() { of_tunnel(plan, site) } else { String::new() };
+    let tunnel = if site.tunnel.is_some() {
+        of_tunnel(plan, site) + &of_alias(plan, site)
+    } else {
+        String::new()
+    };
     let (guard, judge) = if is_guarded {
         (guard::frame(plan, site), format!(r#"iifname "{bridge}" meta nfproto ipv4 jump judge"#))
     } else {
         Default::default()
     };
     let unanswerable = unanswerable(plan, sees_bridge);
+    let to_balancer = format!(
+        r#"iifname != "{BRIDGES}*" iifname != "{TUNNELS}*" iifname != "lo" ip daddr {containers} ip daddr != {subnet} ip daddr {IS_GATEWAY}"#
+    );
     format!(
         r#"
 map apps {{ type ipv4_addr : verdict; }}
@@ -36,10 +48,17 @@ chain refuse {{
 }}
 chain admit {{
     type filter hook prerouting priority -300;
+    {to_balancer} accept
     iifname != "{BRIDGES}*" iifname != "{TUNNELS}*" iifname != "lo" ip daddr {{ {containers}, {apps} }} drop
     iifname != "lo" ip daddr {containers} ip saddr != {containers} drop
     iifname "{bridge}" ip saddr != {subnet} drop
     iifname "{bridge}" ip daddr 127.0.0.0/8 drop
+}}
+# A container on Docker's bridge may answer a balancer, but only conntrack knows what is an answer.
+chain admit_answers {{
+    type filter hook prerouting priority -190;
+    {to_balancer} ct state established,related accept
+    {to_balancer} drop
 }}
 {guard}chain from_containers {{
     type nat hook prerouting priority -110;
@@ -81,6 +100,26 @@ fn unanswerable(plan: &Plan, sees_bridge: bool) -> String {
     // A rule cannot compare two fields.
     let selves = Vec::from_iter(subnet.hosts().map(|it| format!("{it} . {it}")));
     format!("ip saddr . ip daddr {{ {} }}", selves.join(", "))
+}
+
+/// Leads other machines, and so their balancers, from the alias to this machine's ports. The addresses are rewritten outside
+/// of conntrack, which allows one translation for each connection, and Docker needs that for its bridge.
+fn of_alias(plan: &Plan, site: &Site) -> String {
+    let (Some(device), IpAddr::V4(machine)) = (&site.wireguard, site.address) else {
+        return String::new();
+    };
+    let alias = plan.subnet.alias();
+    format!(
+        r#"chain from_balancers {{
+    type filter hook prerouting priority -320;
+    iifname "{device}" ip daddr {alias} ip saddr {IS_GATEWAY} ip daddr set {machine}
+}}
+chain to_balancers {{
+    type filter hook postrouting priority 320;
+    oifname "{device}" ip saddr {machine} ip saddr set {alias}
+}}
+"#
+    )
 }
 
 /// VXLAN proves nothing about its sender. So it is taken only from agents, and no container may send it in an agent's name.

@@ -64,6 +64,7 @@ impl Marathon {
             Report::Settings(settings) => {
                 self.with_network(|network, apps| network.adopt(agent, &settings, apps));
             }
+            Report::CanEncrypt => self.network.can_encrypt(agent),
             Report::PortsTried(answer) => self.ports_tried(agent, &answer),
             Report::Probed(term, id, outcome) if term == self.network.term() => {
                 self.probed(id, outcome)

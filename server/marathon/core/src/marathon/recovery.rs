@@ -118,7 +118,8 @@ impl Marathon {
             start.seed ^ u128::from(seeds.next_u64()),
             start.generation,
         );
-        let network = Network::new(start.settings.network_ranges, seeds.next_u64());
+        let network = Network::new(start.settings.network_ranges, seeds.next_u64())
+            .with_tls(start.settings.has_tls);
         let content =
             Content::new(start.settings.keep_volumes_for, seeds.next_u64(), start.generation);
         Self {

@@ -1,6 +1,7 @@
 //! Renders the routes for load balancers: each app's service ports, and the task addresses behind them.
 
 use model::AppId;
+use network_core::Way;
 use wire::routes::{App, Claim, Domain, Port, Routes, Target, Upgrade};
 use wire::scaling::Metric;
 
@@ -114,7 +115,15 @@ fn target(
     let (host, port) = endpoint::of_port(launched, run, index)
         .filter(|(host, _)| !snapshot.network.hides(&run.agent, host))?;
     let inside = crate::network::inside(&snapshot.network.map, launched, run, index);
-    Some(Target { task: run.lead().to_string(), host, port, weight: to.weight, inside })
+    let address = snapshot.roster.agents.get(&run.agent).and_then(|it| it.address);
+    let alias = match snapshot.network.way_to(&run.agent, address) {
+        // A container of another network may have an address of its own.
+        _ if inside.is_some() || host != *run.host => None,
+        Way::Direct => None,
+        Way::Tunnel(alias) => Some(alias),
+        Way::Closed => return None,
+    };
+    Some(Target { task: run.lead().to_string(), host, port, weight: to.weight, inside, alias })
 }
 
 /// Returns the position of the service port `routed[index]` in `launched`, which lists the service ports that the task

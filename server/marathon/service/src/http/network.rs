@@ -61,6 +61,9 @@ pub(super) async fn encryption(api: Api, request: Request) -> Result<Json<Encryp
         Method::GET | Method::HEAD => {}
         Method::PUT => {
             let WantedEncryption { encrypted: is_encrypted } = body::object(request).await?;
+            if is_encrypted {
+                check_balancers(&*api.snapshot().await?)?;
+            }
             api.perform(Box::new(move |request| Command::Encrypt { request, is_encrypted }))
                 .await?;
         }
@@ -68,6 +71,16 @@ pub(super) async fn encryption(api: Api, request: Request) -> Result<Json<Encryp
     }
     let state = api.snapshot().await?;
     Ok(Json(state.network.encryption_state(|it| Some(&*state.roster.agents.get(it)?.host))))
+}
+
+fn check_balancers(state: &marathon_core::Snapshot) -> Result<(), ApiError> {
+    let agents = state.roster.agents.iter().filter_map(|(id, it)| Some((id.clone(), it.address?)));
+    match state.network.lone_balancers(&Vec::from_iter(agents))[..] {
+        [] => Ok(()),
+        [name, ..] => Err(ApiError::unprocessable(format!(
+            "the balancer `{name}` has no agent on its machine, and so could reach no app on an encrypted network; start an agent there, or stop that balancer"
+        ))),
+    }
 }
 
 pub(super) async fn refusals(

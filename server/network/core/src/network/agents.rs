@@ -14,7 +14,7 @@ use overlay::{Endpoint, Entry, Machine, Site};
 use super::encryption::TOO_OLD;
 use super::{GATHERING, Network};
 use crate::records::{Path, Socket};
-use crate::{Apps, Effect};
+use crate::{Apps, Effect, Encryption};
 
 /// An agent that follows the map reports every 10 s. After this long, what it has said no longer counts.
 const SILENCE: Duration = Duration::from_secs(25);
@@ -123,6 +123,7 @@ impl Network {
     /// Messages can reach the agents from now on.
     pub fn connected(&mut self) {
         self.is_connected = true;
+        self.plan_survey();
         self.call_roll();
     }
 
@@ -190,6 +191,9 @@ impl Network {
         let position = progress.as_ref().and_then(|it| it.position);
         let peer = self.peer(agent);
         (peer.is_waiting, peer.position) = (progress.is_some(), position);
+        if let Some(progress) = &progress {
+            self.alias_reported(agent, progress.has_alias);
+        }
         self.tunnel_reported(agent, progress.as_ref().and_then(|it| it.tunnel.clone()));
         // A refusal is left to expire, so that the agent is not tried again at once.
         if self.feed.map().subnet_of(agent).is_some() {
@@ -305,11 +309,15 @@ impl Network {
             if silence > SILENCE {
                 self.set_condition(&agent, None);
             }
-            if is_gone || self.attached.is_empty() {
+            // A new leader knows of no balancer yet, so the members of an encrypted network stay.
+            if is_gone
+                || (self.attached.is_empty() && self.snapshot.encryption == Encryption::default())
+            {
                 self.dismiss_peer(&agent);
             }
             if is_gone {
                 self.agents.remove(&agent);
+                self.snapshot.unaliased.remove(&agent);
             } else if socket.is_none() && endpoints != [0; 2] {
                 self.tell(&agent, Notice::RollCall);
             }

@@ -3,9 +3,7 @@
 //! **Invariant:** the stage changes only when every agent that could notice has reported the present one. So no two of them
 //! are ever more than one stage apart.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::AgentId;
@@ -24,20 +22,12 @@ const SILENT: &str = "it does not report; start or upgrade it, or remove its mac
 const BEHIND: &str = "it has not taken the last step yet";
 const UNPROVEN: &str = "it has not shaken hands with all other agents yet";
 
-/// A balancer reaches the containers only if the agent on its machine is on the network.
-#[derive(Debug, Default)]
-pub(super) struct Balancers {
-    addresses: BTreeMap<Arc<str>, IpAddr>,
-    /// Whether their agents have to be looked up again.
-    pub(super) are_stale: bool,
-}
-
 impl Network {
     /// Begins the way to WireGuard, or back.
     pub fn encrypt(&mut self, is_wanted: bool, apps: &dyn Apps) {
         self.set_encryption(Encryption { is_wanted, ..self.snapshot.encryption });
-        self.balancers.are_stale = true;
-        if self.is_founded {
+        self.are_invitations_stale = true;
+        if self.is_founded || self.serves_balancers() {
             self.publish(apps);
         } else {
             self.advance_encryption();
@@ -46,20 +36,25 @@ impl Network {
 
     /// Notes where a balancer is, or that it has gone.
     pub fn balancer_at(&mut self, name: &str, address: Option<IpAddr>) {
-        let all = &mut self.balancers.addresses;
+        let all = &mut self.snapshot.balancers;
         if all.get(name).copied() != address {
             all.remove(name);
-            all.extend(address.map(|it| (name.into(), it)));
+            all.extend(address.map(|it| (name.to_owned(), it)));
             self.agents_changed();
         }
     }
 
     /// Notes that [`Apps::agents`] may have changed.
     pub fn agents_changed(&mut self) {
-        if self.is_founded && self.snapshot.encryption != Encryption::default() {
-            self.balancers.are_stale = true;
+        if self.serves_balancers() || !self.snapshot.invited.is_empty() {
+            self.are_invitations_stale = true;
             self.publish_soon();
         }
+    }
+
+    /// A balancer may be sent to any agent, so all of them have to be on an encrypted network.
+    fn serves_balancers(&self) -> bool {
+        self.snapshot.encryption != Encryption::default() && !self.snapshot.balancers.is_empty()
     }
 
     /// Takes agents off the network at once, so that no other accepts their packets any more.
@@ -72,14 +67,12 @@ impl Network {
     }
 
     pub(super) fn review_invitations(&mut self, apps: &dyn Apps) {
-        if !std::mem::take(&mut self.balancers.are_stale) {
+        if !std::mem::take(&mut self.are_invitations_stale) {
             return;
         }
         let mut invited = OrdMap::new();
-        if self.has_clients() && self.snapshot.encryption != Encryption::default() {
-            let has_balancer =
-                |address: &IpAddr| self.balancers.addresses.values().any(|it| it == address);
-            invited.extend(apps.agents().into_iter().filter(|(_, it)| has_balancer(it)));
+        if self.serves_balancers() {
+            invited.extend(apps.agents().into_iter().filter(|(_, it)| !it.is_loopback()));
         }
         for agent in
             Vec::from_iter(invited.keys().filter(|it| self.feed.map().subnet_of(it).is_none()))
@@ -88,6 +81,18 @@ impl Network {
         }
         if invited != self.snapshot.invited {
             self.snapshot.invited = invited;
+            self.effects.push(Effect::Reroute);
+        }
+    }
+
+    pub(super) fn alias_reported(&mut self, agent: &AgentId, has_alias: bool) {
+        let unaliased = &mut self.snapshot.unaliased;
+        let is_news = if has_alias {
+            unaliased.remove(agent).is_some()
+        } else {
+            unaliased.insert(agent.clone()).is_none()
+        };
+        if is_news && self.snapshot.encryption.stage.encrypts() {
             self.effects.push(Effect::Reroute);
         }
     }

@@ -36,7 +36,7 @@ impl Network {
                 is_wanted: true,
                 stage: stage.max(self.snapshot.encryption.stage),
             });
-            self.balancers.are_stale = true;
+            self.are_invitations_stale = true;
             self.effects.push(Effect::Reroute);
         }
         if theirs.revisions.is_ahead_of(own) {

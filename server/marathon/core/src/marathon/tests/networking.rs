@@ -49,6 +49,7 @@ impl World {
                 position: replica.position(),
                 condition: condition.clone(),
                 knows_zones: true,
+                has_alias: true,
                 revisions: replica.map().settings().revisions,
                 tunnel: Some(Default::default()),
             };

@@ -29,13 +29,34 @@ impl World {
         self.report_from(
             agent,
             ip,
-            Some(Progress { knows_zones: true, tunnel, ..Progress::default() }),
+            Some(Progress { knows_zones: true, has_alias: true, tunnel, ..Progress::default() }),
         );
         self.advance(MOMENT);
     }
 
     fn waiting(&self) -> String {
         self.network()["encryption"]["waitingFor"].to_string()
+    }
+
+    fn list_machines(&mut self, all: &[(&'static str, [u8; 4])]) {
+        let agent = |address: [u8; 4]| crate::roster::Agent {
+            host: "front".into(),
+            address: Some(address.into()),
+            presence: model::roster::Presence::Present,
+            attributes: Default::default(),
+            is_deactivated: false,
+            is_emptying: false,
+            unavailability: None,
+        };
+        let agents =
+            all.iter().map(|(id, address)| ((*id).into(), Some(agent(*address)))).collect();
+        self.send(Command::AgentsListed { agents, is_complete: true });
+    }
+
+    fn balancer_at(&mut self, address: [u8; 4]) {
+        let report = BalancerReport::Alive { drained: Vec::new(), address: Some(address.into()) };
+        self.send_request(|request| Command::Balancer { request, name: "lb".to_owned(), report });
+        self.advance(MOMENT);
     }
 
     fn routes(&self) -> Routes {
@@ -115,29 +136,66 @@ fn an_agent_that_cannot_encrypt_is_refused_and_a_removed_one_loses_its_key() {
 fn the_agent_beside_a_balancer_is_invited_and_that_balancer_must_use_the_network_even_before_it_has_joined()
  {
     let mut world = encrypted();
-    let agent = crate::roster::Agent {
-        host: "front".into(),
-        address: Some(S1.into()),
-        presence: model::roster::Presence::Present,
-        attributes: Default::default(),
-        is_deactivated: false,
-        is_emptying: false,
-        unavailability: None,
-    };
-    world.send(Command::AgentsListed {
-        agents: vec![("S1".into(), Some(agent))],
-        is_complete: true,
-    });
-    let (before, report) =
-        (world.routes(), BalancerReport::Alive { drained: Vec::new(), address: Some(S1.into()) });
-    world.send_request(|request| Command::Balancer { request, name: "lb".to_owned(), report });
-    world.advance(MOMENT);
+    world.list_machines(&[("S1", S1)]);
+    let before = world.routes();
+    world.balancer_at(S1);
     assert!(world.notices().contains(&Notice::Invite));
     assert_ne!(world.routes().revision, before.revision);
     assert_eq!(world.routes().encrypting, [S0, S1].map(std::net::IpAddr::from));
 
     world.confirm("S1", Stage::Encrypted, true);
     assert_eq!(world.core.state.network.map.key_of(&"S1".into()), Some(&key('1')));
+}
+
+#[test]
+fn a_balancer_reaches_an_app_outside_of_the_network_only_by_its_machines_alias() {
+    let mut world = world(1);
+    world.list_machines(&[("S0", S0), ("S1", S1)]);
+    world.put(app("/web", 1, json!({}))).unwrap();
+    world.settle();
+    world.encrypt(true);
+    let targets = |world: &World| world.routes().apps.remove(0).ports.remove(0).targets;
+    assert_eq!(targets(&world), []);
+
+    world.balancer_at(S1);
+    world.confirm("S0", Stage::Encrypted, true);
+    let alias = world.core.state.network.map.subnet_of(&"S0".into()).unwrap().alias();
+    let expected = Some(wire::routes::Alias { machine: S0.into(), address: alias });
+    assert_eq!(targets(&world)[0].alias, expected);
+    world.restart();
+    world.advance(Duration::from_secs(30));
+    assert_eq!(targets(&world)[0].alias, expected);
+}
+
+#[test]
+fn a_cluster_with_tls_switches_once_all_can_unless_somebody_has_chosen() {
+    let survey = |world: &mut World, balancer, able: &[&'static str]| {
+        for _ in 0..13 {
+            world.balancer_at(balancer);
+            world.advance(Duration::from_secs(5));
+            for agent in able {
+                world.send(Command::NetworkReported((*agent).into(), Report::CanEncrypt));
+            }
+        }
+        world.core.state.network.encryption.is_wanted
+    };
+    let with = |has_tls| {
+        let mut world = world(1);
+        world.settings.has_tls = has_tls;
+        world.restart();
+        world.list_machines(&[("S0", S0), ("S1", S1)]);
+        world
+    };
+    assert!(!survey(&mut with(false), S1, &["S0", "S1"]));
+    let mut world = with(true);
+    assert!(!survey(&mut world, S1, &["S0"]) && world.notices().contains(&Notice::Survey));
+    assert!(!survey(&mut world, [192, 0, 2, 9], &["S1"]));
+    assert!(survey(&mut world, S1, &[]));
+
+    world.encrypt(false);
+    world.restart();
+    world.list_machines(&[("S0", S0), ("S1", S1)]);
+    assert!(!survey(&mut world, S1, &["S0", "S1"]));
 }
 
 #[test]
