@@ -80,8 +80,8 @@ fn reason(lang: Lang, obstacle: Obstacle) -> String {
         ),
         Obstacle::Occupied => say!(
             lang,
-            "The volume that it would mount has older data, from an earlier deploy; delete that volume to take this data along.",
-            "将要挂载的卷中有较早一次部署留下的旧数据；删除那个卷之后才能带上这些数据。"
+            "The volume that it would mount has older data, from an earlier deploy; to take this data along, delete that one with `ekiden volume remove`.",
+            "将要挂载的卷中有较早一次部署留下的旧数据；请先用 `ekiden volume remove` 删除那个卷，才能带上这些数据。"
         ),
         Obstacle::Busy => say!(
             lang,

@@ -110,8 +110,8 @@ pub fn doubted(lang: Lang, doubt: Doubt) -> String {
         ),
         Doubt::Outdated | Doubt::Superseded => say!(
             lang,
-            "Newer data has existed. Bring back its disk or agent, restore a snapshot, or accept the older data.",
-            "曾有更新的数据。请找回其磁盘或节点、恢复快照，或接受较旧的数据。"
+            "Newer data has existed. Bring back its disk or agent, deploy the definition that mounts it, restore a snapshot, or accept the older data.",
+            "曾有更新的数据。请找回其磁盘或节点、部署挂载它的定义、恢复快照，或接受较旧的数据。"
         ),
     }
 }

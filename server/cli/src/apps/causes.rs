@@ -54,7 +54,7 @@ fn decision(cause: &Cause, app: &str) -> Option<String> {
     Some(match cause {
         Cause::VolumeDoubted { doubt: Doubt::Outdated | Doubt::Superseded, .. } => {
             format!(
-                "ekiden volume restore {app}, or ekiden volume accept {app}, if the newer data is gone"
+                "ekiden deploy, with the newest definition, if `ekiden volume list` shows the newer data under another name; if that is gone, ekiden volume restore {app}, or ekiden volume accept {app}"
             )
         }
         Cause::CopyFailed { of: Activity::Check, .. } => {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::copying::Stamp;
-use model::{AgentId, FrameworkId, InstanceId, Role, Timestamp, VolumeId};
+use model::{AgentId, AppId, FrameworkId, InstanceId, Role, Timestamp, VolumeId};
 use serde::{Deserialize, Serialize};
 use wire::volumes::{Doubt, Protection, Reason};
 
@@ -24,6 +24,9 @@ pub struct Lineage {
     /// The names that this set has had. Restored masters tell a rename from a gift by them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub former_owners: BTreeSet<Owner>,
+    /// The apps that have gone on with other data in its place. Restored masters would start them on this older one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub left_by: BTreeSet<AppId>,
 }
 
 impl Lineage {

@@ -11,6 +11,7 @@ mod host_paths;
 mod inspections;
 mod instances;
 mod launches;
+mod leaving;
 mod lifecycle;
 mod mounting;
 mod promotion;

@@ -15,13 +15,13 @@ use crate::change::{Change, Outcome};
 use crate::deployment::{Deployment, Intent};
 use crate::left_behind::pairs;
 use crate::records::Path;
-use crate::run_spec::VersionedRunSpec;
+use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 impl Marathon {
     /// Runs after the writes that commit `change` have been queued.
     pub(super) fn apply_project(&mut self, change: &Change) {
         let Change { project, version, .. } = change;
-        self.leave_ruled_out_paths(change);
+        self.note_left_data(change);
         if project.is_empty() {
             return;
         }
@@ -46,16 +46,16 @@ impl Marathon {
     }
 
     /// If a crash comes before these writes, the services wait for their earlier machines until somebody releases them.
-    fn leave_ruled_out_paths(&mut self, change: &Change) {
+    fn note_left_data(&mut self, change: &Change) {
         let spec =
             |id, version: Option<Timestamp>| Some(&self.state.version_of(id, version?)?.spec);
         let apps = change.apps.iter().map(|(id, it)| (spec(id, it.before), spec(id, it.after)));
-        let pinned = apps.chain(pairs(&[], &change.project)).filter_map(|(old, new)| {
-            let new = new.filter(|it| it.follows_paths() && !it.constraints().is_empty())?;
-            Some((old.cloned(), new.clone()))
-        });
-        for (old, new) in Vec::from_iter(pinned) {
-            self.with_volumes(|it| it.leave_ruled_out(old.as_ref(), &new));
+        let has_data = |it: &&RunSpec| it.has_mounts() || it.follows_paths();
+        let all = apps.chain(pairs(&[], &change.project)).map(|(old, new)| [old, new]);
+        let all = all.filter(|pair| pair.iter().flatten().any(has_data));
+        let all = Vec::from_iter(all.map(|pair| pair.map(Option::<&RunSpec>::cloned)));
+        if !all.is_empty() {
+            self.with_volumes(|it| it.note_change(&all));
         }
     }
 

@@ -129,6 +129,7 @@ impl Volumes {
 
     /// Takes over a description that is newer than the record.
     fn learn(&mut self, mut set: VolumeSet, description: Description) {
+        let has_been_left = self.has_been_left(&set, &description.lineage);
         let Description {
             label,
             mut owner,
@@ -169,7 +170,7 @@ impl Volumes {
             let line = lineage.line.as_ref().unwrap_or(&set.label);
             let is_taken = self.inventory.of(&owner).any(|it| it.is_held() && it.line() == line);
             let is_same = owner == set.owner && (line == set.line() || !is_taken);
-            let reason = if is_same { given_up } else { Some(Reason::Replaced) };
+            let reason = if is_same && !has_been_left { given_up } else { Some(Reason::Replaced) };
             set.disk.conflict = reason.map(Conflict::Superseded);
             set.lineage = if is_same { lineage } else { set.lineage };
         } else {

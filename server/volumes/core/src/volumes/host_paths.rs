@@ -40,7 +40,10 @@ impl Volumes {
                 None => has_requested |= self.request_host_volume(spec.id(), site, path.clone()),
                 // One-off jobs come and go, and would each leave their name.
                 Some(volume) if writer.known.is_job || volume.host != site.host => {}
-                Some(volume) => self.note_writer(&volume, spec.id(), true),
+                Some(volume) => {
+                    self.note_writer(&volume, spec.id(), true);
+                    self.note_left(&(&volume.name).into(), spec.id(), false);
+                }
             }
         }
         has_requested
@@ -48,7 +51,7 @@ impl Volumes {
 
     /// A change has given `new` constraints that rule out machines on which it has written. Once they are gone again, it
     /// must stay with its newer data.
-    pub fn leave_ruled_out(&mut self, old: Option<&RunSpec>, new: &RunSpec) {
+    pub(super) fn leave_ruled_out(&mut self, old: Option<&RunSpec>, new: &RunSpec) {
         let Some(group) = new.id().parent().filter(|_| !new.constraints().is_empty()) else {
             return;
         };
@@ -57,6 +60,7 @@ impl Volumes {
             let left = all.filter(|it| !it.suits(new) && old.is_none_or(|old| it.suits(old)));
             for volume in Vec::from_iter(left.cloned()) {
                 self.note_writer(&volume, new.id(), false);
+                self.note_left(&(&volume.name).into(), new.id(), true);
             }
         }
     }

@@ -43,6 +43,7 @@ impl Volumes {
             let mut set = Arc::unwrap_or_clone(set);
             (set.owner, set.instance) = (to.clone(), self.new_label(to));
             set.lineage.note_rename(from, to);
+            set.lineage.left_by.clear();
             if let Some(path) = to.path() {
                 set.volumes.iter_mut().for_each(|volume| volume.name = path.name().to_owned());
             }

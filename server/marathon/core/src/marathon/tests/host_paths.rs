@@ -403,6 +403,28 @@ fn a_rollback_does_not_take_a_service_to_the_machine_that_its_path_has_left() {
 }
 
 #[test]
+fn restored_constraints_do_not_start_a_service_on_the_path_that_it_has_left_for_an_empty_one() {
+    let pinned = |host| up([on(host, "/shop/db", &["/srv/db"])]);
+    for (hosts, is_running) in [(&["host1"][..], false), (&["host1", "host2"], true)] {
+        let mut world = World::with_disks();
+        world.group("/shop", pinned("host2")).unwrap();
+        world.rest();
+        let backup = world.records.clone();
+        for host in hosts {
+            world.group("/shop", pinned(host)).unwrap();
+            world.wait(60);
+        }
+        world.restore_masters(&backup);
+        world.wait(120);
+        assert_eq!(
+            world.running_hosts("/shop/db").contains(&"host2".to_owned()),
+            is_running,
+            "{hosts:?}"
+        );
+    }
+}
+
+#[test]
 fn restored_constraints_do_not_take_a_service_to_the_machine_that_its_path_has_left() {
     let (pinned, free) = (
         || up([on("host2", "/shop/db", &["/srv/db"])]),

@@ -161,6 +161,32 @@ fn masters_from_before_a_rename_go_on_with_the_data_and_know_its_later_name() {
 }
 
 #[test]
+fn masters_from_before_a_start_on_other_data_start_nothing_on_the_older_unless_it_was_returned_to()
+{
+    for successor in ["/shop/db", "/shop/pg"] {
+        for returns in [false, true] {
+            let mut world = World::with_project([service("/shop/db", "volume:a")]);
+            let (older, backup) = (world.in_use(), world.records.clone());
+            world.group("/shop", up([service(successor, "volume:b")])).unwrap();
+            world.rest();
+            if returns {
+                world.group("/shop", up([service("/shop/db", "volume:a")])).unwrap();
+                world.rest();
+            }
+            world.restore_masters(&backup);
+            world.wait(120);
+            if !returns {
+                assert_eq!(world.named("a").doubt(), Some(wire::volumes::Doubt::Superseded));
+                assert!(world.in_use() != older, "{successor}");
+                world.asks("a", VolumeChange::Accept);
+                world.wait(120);
+            }
+            assert_eq!((world.named("a").doubt(), world.in_use()), (None, older), "{successor}");
+        }
+    }
+}
+
+#[test]
 fn masters_from_before_a_rename_and_a_move_go_on_with_the_moved_data() {
     let mut world = World::with_project([service("/shop/db", "volume:a")]);
     let backup = world.records.clone();
