@@ -123,6 +123,11 @@ pub enum Subject {
         /// Its name.
         name: String,
     },
+    /// A user's token.
+    Token {
+        /// The user's name and the token's label, with a slash between them.
+        name: String,
+    },
 }
 crate::tagged!(Subject, "type");
 
@@ -272,6 +277,11 @@ pub enum Cause {
     ReceiverFailing,
     /// A certificate is about to expire, or has expired.
     CertificateExpiring {
+        /// When.
+        expires_ms: u64,
+    },
+    /// A token is about to expire.
+    TokenExpiring {
         /// When.
         expires_ms: u64,
     },

@@ -78,6 +78,7 @@ pub fn subject(lang: Lang, subject: &Subject) -> String {
         Subject::Role { name } => say!(lang, "Role {name}", "角色 {name}"),
         Subject::Receiver { name } => say!(lang, "Receiver {name}", "接收方 {name}"),
         Subject::Certificate { name } => say!(lang, "Certificate {name}", "证书 {name}"),
+        Subject::Token { name } => say!(lang, "Token {name}", "令牌 {name}"),
     }
 }
 
@@ -158,10 +159,12 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
         Cause::ReceiverFailing => say!(lang, "does not get its messages", "收不到消息"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
-        Cause::CertificateExpiring { expires_ms } if *expires_ms <= now_ms => {
+        Cause::CertificateExpiring { expires_ms } | Cause::TokenExpiring { expires_ms }
+            if *expires_ms <= now_ms =>
+        {
             say!(lang, "has expired", "已过期")
         }
-        Cause::CertificateExpiring { expires_ms } => {
+        Cause::CertificateExpiring { expires_ms } | Cause::TokenExpiring { expires_ms } => {
             let left = roughly(lang, expires_ms - now_ms);
             say!(lang, "expires in {left}", "将在 {left}后过期")
         }
@@ -390,6 +393,11 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "它仍按最后一次有效的路由转发流量。详情见它的日志。"
             )
         }
+        Cause::TokenExpiring { .. } => say!(
+            lang,
+            "Whatever uses it will be refused. Give that a new token, and revoke this one.",
+            "使用它的程序将被拒绝。请换用新令牌，并吊销此令牌。"
+        ),
         Cause::CertificateExpiring { .. } => {
             say!(
                 lang,

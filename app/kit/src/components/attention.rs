@@ -120,6 +120,7 @@ fn key(concern: &Concern) -> String {
         Subject::Role { name } => format!("role-{name}"),
         Subject::Receiver { name } => format!("receiver-{name}"),
         Subject::Certificate { name } => format!("certificate-{name}"),
+        Subject::Token { name } => format!("token-{name}"),
     };
     let aspect = match &concern.cause {
         Cause::CopyFailed { of, .. } => return format!("{name} copy-{}", *of as u8),

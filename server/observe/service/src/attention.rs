@@ -131,6 +131,10 @@ pub(crate) fn may_see(caller: &Caller, subject: &Subject, touches_apps: bool) ->
         Subject::Balancer { .. } | Subject::Certificate { .. } | Subject::Receiver { .. } => {
             caller.check_operator().is_ok()
         }
+        Subject::Token { name } => {
+            caller.check_operator().is_ok()
+                || name.split_once('/').is_some_and(|(user, _)| caller.owns(user))
+        }
         Subject::Role { name } => {
             touches_apps
                 && [Action::ViewRole, Action::GetQuota]

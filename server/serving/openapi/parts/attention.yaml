@@ -65,10 +65,10 @@ components:
       type: object
       required: [type]
       properties:
-        type: {type: string, enum: [master, agent, app, job, balancer, certificate, role, receiver]}
+        type: {type: string, enum: [master, agent, app, job, balancer, certificate, role, receiver, token]}
         id: {type: [string, integer], description: "The id of an agent, an app or a job, or the number of a master."}
         host: {type: string, description: The host name of a master or an agent.}
-        name: {type: string, description: "The name of a balancer, a certificate, a role or a receiver."}
+        name: {type: string, description: "The name of a balancer, a certificate, a role or a receiver, or `USER/LABEL` of a token."}
         running: {type: integer, description: How many instances of an app run.}
         wanted: {type: integer, description: How many instances of an app should run.}
     ConcernTask:
@@ -92,7 +92,7 @@ components:
             [out_of_memory, exit_status, signal, ended_with_zero, image_not_found, pull_failed, fetch_failed, launch_failed,
              failed, check_failing, check_in_grace, no_place, at_maximum, load_unknown, kept_free, unreachable, agent_lost,
              drain_stuck, rolled_back, timed_out, missed, rescheduled, output_deleted, balancer_silent, balancer_failing,
-             receiver_failing, certificate_expiring, network_failing, disk_nearly_full, volume_nearly_full, volume_lost,
+             receiver_failing, certificate_expiring, token_expiring, network_failing, disk_nearly_full, volume_nearly_full, volume_lost,
              copy_failed, volume_doubted, volume_left_over, snapshot_overdue, moving, may_leave_data, rehearsal, backup_failed,
              master_down]
         limit: {type: [number, "null"], description: "`out_of_memory`: the limit in MiB, if it is still known."}
@@ -120,7 +120,7 @@ components:
           description: "`rolled_back`: what happened to the new instance. It is null if the instance was not ready in time."
           oneOf: [{$ref: "#/components/schemas/ConcernCause"}, {type: "null"}]
         task: {type: string, description: "`output_deleted`: the task that had the most output."}
-        expires_ms: {type: integer, description: "`certificate_expiring`: when the certificate expires."}
+        expires_ms: {type: integer, description: "`certificate_expiring`, `token_expiring`: when it expires."}
         reason: {type: string, description: "`network_failing`: what the agent cannot set up, and the cure."}
         used_percent: {type: integer, description: "`disk_nearly_full`, `volume_nearly_full`: how much is in use."}
         volume: {type: [string, "null"], description: "`volume_nearly_full`: the volume's name. `volume_left_over`: its id."}

@@ -22,6 +22,11 @@ impl Link {
                 Some(Self::to(boot, ConsoleKind::Cluster, &format!("/roles?q={}", escape(name))))
             }
             Subject::Receiver { .. } => Some(Self::to(boot, ConsoleKind::Apps, "/alerts")),
+            Subject::Token { name } => Some(Self::to(
+                boot,
+                boot.accounts_in,
+                &format!("/users/{}", escape(name.split_once('/')?.0)),
+            )),
             Subject::Master { .. } | Subject::Balancer { .. } | Subject::Certificate { .. } => None,
         }
     }

@@ -211,6 +211,7 @@ fn name_of(subject: &Subject) -> String {
         Subject::Master { id, .. } => format!("master {id}"),
         Subject::Balancer { name } => format!("balancer {name}"),
         Subject::Certificate { name } => format!("certificate {name}"),
+        Subject::Token { name } => format!("token {name}"),
         Subject::Role { name } => format!("role {name}"),
         Subject::Receiver { name } => format!("receiver {name}"),
     }

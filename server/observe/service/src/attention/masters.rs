@@ -1,7 +1,9 @@
 //! The concerns about masters, which every master knows.
 
+use host::clock::Clock;
 use observe_core::attention::full_disk;
 use tokio::sync::watch;
+use web::auth::EndingToken;
 use web::offsite::KeyRecord;
 use wire::attention::{Cause, Concern, Fix, Leader, NEARLY_FULL, Severity, Subject};
 use wire::members::{Member, Role};
@@ -15,7 +17,7 @@ pub struct Masters {
 }
 
 impl Masters {
-    /// Masters that are down or whose disk is full, and the state of their backups.
+    /// Masters that are down or whose disk is full, the state of their backups, and the tokens that end soon.
     pub fn concerns(&self) -> Vec<Concern> {
         let members = driver::members::describe(&self.cluster);
         let leader = members.iter().find(|it| it.leads_mesos);
@@ -25,6 +27,11 @@ impl Masters {
             .into_iter()
             .chain(offsite.and_then(|(leader, it)| of_offsite(leader, it)))
             .chain(key.and_then(|(leader, it)| of_key(leader, it)))
+            .chain(
+                web::auth::ending_tokens(&self.cluster.state(), Clock.wall())
+                    .into_iter()
+                    .map(of_token),
+            )
             .collect()
     }
 
@@ -82,6 +89,14 @@ fn of_key(leader: &Member, record: KeyRecord) -> Option<Concern> {
         fixes: vec![Fix::Run { command: command.to_owned() }],
         ..Concern::new(Severity::Warning, subject(leader), Cause::BackupFailed)
     })
+}
+
+fn of_token(EndingToken { user, label, expires_ms }: EndingToken) -> Concern {
+    let cause = Cause::TokenExpiring { expires_ms: expires_ms.unsigned_abs() };
+    Concern {
+        fixes: vec![Fix::Run { command: format!("ekiden user token {user}") }],
+        ..Concern::new(Severity::Warning, Subject::Token { name: format!("{user}/{label}") }, cause)
+    }
 }
 
 fn subject(member: &Member) -> Subject {

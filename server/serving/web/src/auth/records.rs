@@ -18,6 +18,8 @@ use super::{Identity, Redacted, Role};
 pub(super) const PREFIX: &str = "/accounts";
 pub(super) const SESSION_SECONDS: i64 = 12 * 60 * 60;
 pub(super) const DAY_MS: i64 = 86_400_000;
+/// How long before its end a token needs attention.
+pub(super) const NOTICE_MS: i64 = 14 * DAY_MS;
 /// How many sessions one user may have.
 const MAX_SESSIONS: usize = 32;
 
@@ -54,6 +56,9 @@ pub(super) struct Account {
     /// The labels of the tokens that `ekiden login` has made. They end with the password.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) logins: BTreeSet<String>,
+    /// The labels of the tokens whose end needs attention. One that was made for a short time is meant to end.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) lasting: BTreeSet<String>,
     /// Tells it from an earlier account of the same name.
     #[serde(default)]
     pub(super) created_ms: i64,
@@ -62,6 +67,7 @@ pub(super) struct Account {
 impl Account {
     fn remove_token(&mut self, label: &str) -> Option<String> {
         self.logins.remove(label);
+        self.lasting.remove(label);
         self.expires_ms.remove(label);
         self.tokens.remove(label)
     }
@@ -254,8 +260,8 @@ impl Records {
         if self.users.len() >= MAX_USERS {
             return Err(Problem::TooManyUsers);
         }
-        let (tokens, expires_ms, logins) = Default::default();
-        Ok(store(name, Account { role, hash, tokens, expires_ms, logins, created_ms }))
+        let (tokens, expires_ms, logins, lasting) = Default::default();
+        Ok(store(name, Account { role, hash, tokens, expires_ms, logins, lasting, created_ms }))
     }
 
     pub(super) fn remove(&self, name: &str, may_open_cluster: bool, now_ms: i64) -> Writes {
@@ -319,6 +325,8 @@ impl Records {
         let mut account = self.account(name)?;
         account.make_room(label, now_ms);
         account.logins.extend(is_login.then(|| label.to_owned()));
+        let is_lasting = !is_login && new.expires_ms.is_some_and(|it| it - now_ms > 2 * NOTICE_MS);
+        account.lasting.extend(is_lasting.then(|| label.to_owned()));
         account.expires_ms.extend(new.expires_ms.map(|it| (label.to_owned(), it)));
         if account.tokens.insert(label.to_owned(), new.token.digest()).is_some() {
             return Err(Problem::TokenExists { name: name.to_owned(), label: label.to_owned() });

@@ -124,3 +124,19 @@ fn only_a_login_that_is_used_in_time_is_prolonged() {
     let is_valid = |now| records.identity(&Basis::Token("a".into()), now).is_some();
     assert!(is_valid(2 * end - 2) && !is_valid(2 * end));
 }
+
+#[tokio::test]
+async fn a_lasting_token_needs_attention_in_its_last_two_weeks_and_a_short_one_never() {
+    let (master, now_ms) = (Master::with_users().await, Clock.wall().as_millis());
+    let day = |count: i64| now_ms + count * DAY_MS;
+    for (label, days) in [("short", 7), ("pipeline", 90)] {
+        let new = NewToken { token: Redacted::random(), expires_ms: Some(day(days)) };
+        let plan = |it: &Records| Ok(it.add_token("bob", label, (&new, false), now_ms)?);
+        master.accounts.change(Election::Mesos, plan).await.unwrap();
+        master.accounts.until(|it| it.users["bob"].tokens.contains_key(label)).await;
+    }
+    for (days, expected) in [(1, &[][..]), (75, &[]), (77, &["pipeline"]), (90, &[])] {
+        let ending = overview::ending_among(&master.accounts.records().users, day(days));
+        assert_eq!(Vec::from_iter(ending.iter().map(|it| &*it.label)), expected, "{days}");
+    }
+}
