@@ -18,6 +18,10 @@ pub const PATH: &str = "/ekiden/v1/volumes";
 pub struct List {
     /// The volumes.
     pub volumes: Vec<Volume>,
+    /// The lists of groups that deployers have, as far as the caller sees those groups. A compose file's `name` finds a
+    /// volume by itself only in a group that is on the same lists as its project.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub teams: Vec<Vec<String>>,
 }
 
 /// One volume.

@@ -56,7 +56,7 @@ const fn has_declined(Volume { copies, .. }: &Volume) -> bool {
     copies.protection.onsite_only || copies.protection.manual_only
 }
 
-fn left_out(List { volumes }: &List, ties: &[Tie]) -> BTreeSet<String> {
+fn left_out(List { volumes, .. }: &List, ties: &[Tie]) -> BTreeSet<String> {
     let declined = volumes.iter().filter(|it| it.state.is_held() && has_declined(it));
     let declined = declined.filter_map(|volume| {
         let name = name(volume);

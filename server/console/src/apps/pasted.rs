@@ -48,12 +48,19 @@ impl AppsConsole {
         images: Images,
     ) -> Result<(Plan, Vec<Lookup>), ConsoleError> {
         let ((snapshot, _), settings) = (self.state()?, self.observer.marathon.settings());
-        let state = Arc::clone(&snapshot);
+        let (state, teams) = (Arc::clone(&snapshot), self.teams());
         let planning = self.forecasts.run(move || {
             let lang = Lang::from_tag(&pasted.lang).unwrap_or_default();
             let (plan, open) = Default::default();
-            let mut planner =
-                Planner { state: &state, settings: &settings, images, lang, plan, open };
+            let mut planner = Planner {
+                state: &state,
+                settings: &settings,
+                teams: &teams,
+                images,
+                lang,
+                plan,
+                open,
+            };
             let specs = planner.translate(pasted).and_then(|(project, source)| {
                 let specs = planner.check(&project)?;
                 planner.send_as_one(&project, source);
@@ -90,6 +97,7 @@ fn refused(plan: Plan, refusal: Remark) -> Plan {
 struct Planner<'a> {
     state: &'a Snapshot,
     settings: &'a Settings,
+    teams: &'a [Vec<String>],
     images: Images,
     lang: Lang,
     plan: Plan,
@@ -145,6 +153,7 @@ impl Planner<'_> {
             let jobs = self.state.jobs.jobs.iter().map(|(id, it)| (id, it.definition.spec()));
             (input.deployed, input.deployed_jobs) = (members(group, apps), members(group, jobs));
             input.volumes = self.state.volumes.names_for(group);
+            input.teams = self.teams.to_vec();
             input.ties = ties(self.state, group);
             Attempt { translation, open: self.open } = self.images.translate(&mut input);
         }

@@ -59,7 +59,17 @@ impl AppsConsole {
         }
         let (snapshot, _) = self.state()?;
         let volumes = self.listing(&snapshot, Reader::Script).await.within(&within)?;
-        Ok(List { volumes })
+        Ok(List { volumes, teams: self.teams() })
+    }
+
+    /// See [`List::teams`].
+    pub(super) fn teams(&self) -> Vec<Vec<String>> {
+        let Some(masters) = &self.observer.masters else { return Vec::new() };
+        let sees =
+            |group: &String| PathId::parse(group).is_ok_and(|it| self.observer.caller.may_see(&it));
+        let all = web::auth::teams(&masters.cluster.state()).into_iter();
+        let seen = all.map(|groups| Vec::from_iter(groups.into_iter().filter(sees)));
+        Vec::from_iter(BTreeSet::from_iter(seen.filter(|it| !it.is_empty())))
     }
 
     pub(super) async fn volume_page(

@@ -161,6 +161,11 @@ impl Problem {
                 "the project has a volume with this key already, and keeps it; other projects find it as `{name}`, not by its `name`",
                 "本项目已有使用此键的卷，并将继续使用它；其他项目要用 `{name}` 而不是它的 `name` 才能找到它"
             ),
+            Self::OtherTeamsVolume(path) => say!(
+                lang,
+                "is the volume {path}, whose project has other deployers than this one; choose another `name`, or add `external: true` to share its data with them",
+                "即卷 {path}，而它所在项目的部署人员与本项目不同；请改用其他 `name`，或添加 `external: true` 以与他们共用其中的数据"
+            ),
             Self::SharedVolume(path) => say!(
                 lang,
                 "is the existing volume {path}, and shares its data; for another volume, choose another `name`",

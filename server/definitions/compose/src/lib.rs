@@ -85,6 +85,8 @@ pub struct Input<'a> {
     pub ties: Vec<Tie>,
     /// The named volumes that the user may see: all of the group, and those of other groups that can be mounted.
     pub volumes: Vec<VolumePath>,
+    /// The lists of groups that deployers have.
+    pub teams: Vec<Vec<String>>,
 }
 
 impl<'a> Input<'a> {
@@ -106,6 +108,7 @@ impl<'a> Input<'a> {
             images: BTreeMap::new(),
             ties: Vec::new(),
             volumes: Vec::new(),
+            teams: Vec::new(),
         }
     }
 }

@@ -92,6 +92,8 @@ pub enum Problem {
     NotSharedByName(String),
     /// The id of the volume that a name means.
     SharedVolume(String),
+    /// The same, in a group that other deployers may change.
+    OtherTeamsVolume(String),
     OtherProfile,
     LeftOut(String),
     EmptyFolder(String),

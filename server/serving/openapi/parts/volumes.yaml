@@ -117,6 +117,10 @@ components:
       required: [volumes]
       properties:
         volumes: {type: array, items: {$ref: "#/components/schemas/Volume"}}
+        teams:
+          description: The lists of groups that deployers have, as far as the caller sees those groups.
+          type: array
+          items: {type: array, items: {type: string}}
     Volume:
       type: object
       required: [id, name, persistence_id, app, instance, agent, host, size, used, state, copies]

@@ -64,15 +64,18 @@ pub(super) async fn jobs(api: &Api, group: &PathId) -> Result<BTreeMap<String, V
 }
 
 /// The named volumes that a name in the file may mean. One of `group` counts also while it is only kept, so that its data
-/// can be given back.
-pub(super) async fn volumes(api: &Api, group: &PathId) -> Result<Vec<VolumePath>> {
-    let all = api.get::<volumes::List>(volumes::PATH).await?.volumes;
+/// can be given back. The deployers' groups come with them.
+pub(super) async fn volumes(
+    api: &Api,
+    group: &PathId,
+) -> Result<(Vec<VolumePath>, Vec<Vec<String>>)> {
+    let volumes::List { volumes: all, teams } = api.get(volumes::PATH).await?;
     let paths = all.iter().filter_map(|it| {
         let path = VolumePath::parse(it.path.as_deref()?).ok()?;
         let is_own = path.group() == group && it.state != State::Deleting;
         (is_own || it.state.is_held()).then_some(path)
     });
-    Ok(paths.collect())
+    Ok((paths.collect(), teams))
 }
 
 /// Refuses a project that would take the place of something else.

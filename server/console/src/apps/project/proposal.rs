@@ -27,6 +27,7 @@ const MAX_EDITS: usize = 2_000;
 pub(super) struct Ground<'a> {
     pub(super) state: &'a Snapshot,
     pub(super) settings: &'a Settings,
+    pub(super) teams: &'a [Vec<String>],
     pub(super) group: &'a PathId,
     pub(super) now: Instant,
     pub(super) lang: Lang,
@@ -60,9 +61,17 @@ impl AppsConsole {
         // The revision must be that of the very state from which the request is made.
         let state = self.observer.scope.as_ref().map(|it| it.view(&whole).into()).unwrap_or(whole);
         let (seen, settings) = (std::sync::Arc::clone(&state), self.observer.marathon.settings());
+        let teams = self.teams();
         let planning = self.forecasts.run(move || {
             let lang = Lang::from_tag(&draft.lang).unwrap_or_default();
-            let ground = Ground { state: &seen, settings: &settings, group: &group, now, lang };
+            let ground = Ground {
+                state: &seen,
+                settings: &settings,
+                teams: &teams,
+                group: &group,
+                now,
+                lang,
+            };
             let mut proposal = Proposal { revision, ..Proposal::default() };
             let apps = match &draft.change {
                 DraftChange::Edits(edits) => {
@@ -96,7 +105,7 @@ fn of_edits(
     all: &[FieldEdit],
     proposal: &mut Proposal,
 ) -> Result<Vec<RunSpec>, Remark> {
-    let Ground { state, settings, group, now, lang } = *ground;
+    let Ground { state, settings, group, now, lang, .. } = *ground;
     let refused = |text| Remark { text, ..Remark::default() };
     let count = all.len();
     if count > MAX_EDITS {

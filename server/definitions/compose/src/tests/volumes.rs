@@ -100,6 +100,25 @@ fn the_projects_of_one_group_have_the_names_of_volumes_in_common() {
 }
 
 #[test]
+fn a_name_finds_another_teams_volume_only_if_the_file_calls_it_external() {
+    let theirs = "/blog/name.n";
+    let with = |teams: &[&[&str]], volume| {
+        let teams = Vec::from_iter(
+            teams.iter().map(|it| Vec::from_iter(it.iter().map(|&it| it.to_owned()))),
+        );
+        among(&[theirs], volume, |input| input.teams.clone_from(&teams))
+    };
+    for teams in [&[&["/blog"][..]][..], &[&["/shop"]], &[&["/blog", "/shop"], &["/blog"]]] {
+        let refusal = with(teams, "name: n").project.unwrap_err().problem;
+        assert_eq!(refusal, Problem::OtherTeamsVolume(theirs.to_owned()));
+        assert_eq!(source(&with(teams, "name: n, external: true")), "volume:/blog/name.n");
+    }
+    for teams in [&[&["/blog", "/shop"][..]][..], &[&["/"], &["/wiki"]]] {
+        assert_eq!(source(&with(teams, "name: n")), "volume:/blog/name.n");
+    }
+}
+
+#[test]
 fn a_project_keeps_its_data_whatever_another_calls_a_volume() {
     let (theirs, external) = ("/blog/name.n", "name: n, external: true");
     let after_down = among(&[theirs, "/shop/v"], "name: n", |_| ());

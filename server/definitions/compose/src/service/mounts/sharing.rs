@@ -50,6 +50,9 @@ impl Reader<'_, '_> {
         match (found, own_key) {
             (Some(path), _) if is_external || *path.group() != group => {
                 if !mounted.contains(path) {
+                    if !is_external && !have_same_deployers(&input.teams, [&group, path.group()]) {
+                        return Err(volume.place.has(Problem::OtherTeamsVolume(path.to_string())));
+                    }
                     self.cx.warn(volume, Problem::SharedVolume(path.to_string()));
                 }
                 // Without a size it is never made from here, and `down` leaves it.
@@ -68,6 +71,15 @@ impl Reader<'_, '_> {
         }
         Ok(true)
     }
+}
+
+/// Whoever may change one of the groups may read what the other writes to a volume that they share.
+fn have_same_deployers(teams: &[Vec<String>], groups: [&PathId; 2]) -> bool {
+    teams.iter().all(|team| {
+        let own = Vec::from_iter(team.iter().filter_map(|it| PathId::parse(it).ok()));
+        let [first, second] = groups.map(|group| own.iter().any(|it| group.is_within(it)));
+        first == second
+    })
 }
 
 fn is_called(path: &VolumePath, flat: &str) -> bool {
