@@ -2,7 +2,7 @@
 //!
 //! Each is a network namespace with its own settings and data. They share a switch that has no route out.
 
-use std::{fs, net::Ipv4Addr, path::PathBuf, process::Stdio};
+use std::{fs, net::Ipv4Addr, os::unix::fs::PermissionsExt as _, path::PathBuf, process::Stdio};
 
 use anyhow::{Context as _, Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
@@ -66,6 +66,7 @@ impl Switch {
         self.connect(host.machine.pid(), last).await?;
         // The engine of the real machine would start containers outside of the namespace.
         host.write("etc/mesos-slave/docker_socket", "/nowhere")?;
+        host.keep_wireguard_apart()?;
         Ok(host)
     }
 }
@@ -76,6 +77,27 @@ impl Host {
         let path = self.machine.path(name);
         fs::create_dir_all(path.parent().context("the file has no folder")?)?;
         Ok(fs::write(&path, text).map(|()| path)?)
+    }
+
+    /// `wireguard-go` has a socket in `/run` that is named after the host's address, and other tests have the same addresses.
+    fn keep_wireguard_apart(&self) -> Result<()> {
+        let sockets = self.machine.path("run/wireguard");
+        fs::create_dir_all(&sockets)?;
+        fs::create_dir_all("/run/wireguard")?;
+        for name in ["wg", "wireguard-go"] {
+            let inside = format!(
+                r#"/bin/mount --bind {} /run/wireguard && exec /usr/bin/{name} "$@""#,
+                sockets.display()
+            );
+            let script = format!(
+                "#!/bin/sh\nexec /usr/bin/unshare --mount /bin/sh -c '{inside}' sh \"$@\"\n"
+            );
+            fs::set_permissions(
+                self.write(&format!("bin/{name}"), &script)?,
+                fs::Permissions::from_mode(0o755),
+            )?;
+        }
+        Ok(())
     }
 
     /// Makes the cluster that this host founds keep its leaders on a busy machine.
@@ -194,7 +216,10 @@ impl Host {
             .env("HOME", &root);
         // Otherwise `ekiden deploy` would find the images of the real machine's engine.
         shell.env("DOCKER_HOST", "unix:///nowhere");
-        shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH")?));
+        shell.env(
+            "PATH",
+            format!("{}:{}/bin:{}", programs.display(), root.display(), std::env::var("PATH")?),
+        );
         Ok(shell)
     }
 }

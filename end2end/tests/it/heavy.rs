@@ -2,6 +2,7 @@
 //! `cargo xtask test --all` runs them, and CI has a cheaper test of each behaviour.
 
 mod adding;
+mod closed;
 mod comparison;
 mod compose_tutorial;
 mod databases;

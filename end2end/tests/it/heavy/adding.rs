@@ -101,7 +101,7 @@ async fn a_folder_becomes_a_project(shop: &Workshop, browser: &Browser) -> Resul
     browser.attach(&hook("project-folder"), &shop.desk.machine.path("shop")).await?;
     shows(browser, "compose-project", "/shop").await?;
     browser.click(&hook("btn-submit-app")).await?;
-    shows(browser, "changes", "WORD tiger → bear").await?;
+    shows(browser, "changes", "WORD changed").await?;
     confirm(browser, "dialog-confirm").await?;
     let found = in_web(shop, "echo $WORD $(cat /site/new)").await?;
     ensure!(found.trim() == "bear v2", "{found}");

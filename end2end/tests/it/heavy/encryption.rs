@@ -80,10 +80,16 @@ async fn is_served(front: &Host) -> Result<()> {
     until("the balancer serves the shop", TIMEOUT, async || front.run(line).await.map(drop)).await
 }
 
-/// What passes between the agents during some work.
 async fn wire(cluster: &TwoAgents, work: impl AsyncFn() -> Result<()>) -> Result<String> {
+    capture(cluster.agents.each_ref().map(|it| &it.host), work).await
+}
+
+/// What passes between the hosts at 192.0.2.11 and .12 during some work.
+pub(super) async fn capture(
+    [one, two]: [&Host; 2],
+    work: impl AsyncFn() -> Result<()>,
+) -> Result<String> {
     const END: &str = "the-end-of-the-capture";
-    let [one, two] = cluster.agents.each_ref().map(|it| &it.host);
     two.run("rm -f wire tcpdump.log").await?;
     let _capture = two.spawn(
         "tcpdump -Z root -U --immediate-mode -i eth0 -w wire host 192.0.2.11 2>tcpdump.log",
