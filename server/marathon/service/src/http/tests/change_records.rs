@@ -52,12 +52,16 @@ async fn a_rollback_does_what_its_preview_says_and_keeps_matching_instances() {
     assert_eq!(
         get(&api, &path_of(&upgrade)).await.json()["apps"][0]["diff"],
         json!([{"path": "cmd", "before": "old", "after": "new"},
-            {"path": "env.TOKEN", "before": "•••", "after": "•••"}])
+            {"path": "env.TOKEN", "before": "old", "after": "new"}])
     );
     let rollback = format!("{}/rollback?scope=/&to=before", path_of(&upgrade));
     let preview = accepted(&api, "GET", &rollback, None).await;
     let shown = ["id", "kind", "kept", "restarted"].map(|name| &preview["apps"][0][name]);
     assert_eq!(json!(shown), json!(["/web", "update", 1, 0]));
+    assert_eq!(
+        preview["apps"][0]["diff"][1],
+        json!({"path": "env.TOKEN", "before": "•••", "after": "•••"})
+    );
     assert_eq!(preview["locked_by"], json!([upgrade["deploymentId"]]));
     assert_eq!(send(&api, "POST", &rollback, None).await.status, 409);
     accepted(&api, "POST", &format!("{rollback}&force=true"), None).await;
