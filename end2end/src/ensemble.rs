@@ -272,14 +272,16 @@ impl Ensemble {
         agreed.await.with_context(|| self.logs())
     }
 
-    /// Runs `ekiden` against the cluster and returns its output. On failure, the error contains the output.
+    /// Runs a command on the machine of the last master that serves, which is not the first in the list that the command has.
     pub async fn ekiden(&self, args: &[&str]) -> Result<String> {
-        let output = self.machines[0]
-            .command(self.machines[0].program())
-            .args(args)
-            .env("MESOS_MASTER", ZK)
-            .output()
-            .await?;
+        let mut machine = &self.machines[0];
+        for master in MASTERS {
+            if get(master, 5050, wire::members::PATH).await.is_ok() {
+                machine = &self.machines[master];
+            }
+        }
+        let output =
+            machine.command(machine.program()).args(args).env("MESOS_MASTER", ZK).output().await?;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         Ok(String::from_utf8(output.stdout)?)
     }

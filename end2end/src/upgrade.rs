@@ -13,12 +13,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
-use tokio::net::TcpStream;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use wire::members::BACKUP_PATH;
 
 use crate::ensemble::{Ensemble, Fault, MASTERS, TIMEOUT, address, call, get, next};
-use crate::plain_http;
 use crate::waiting::until;
 use crate::zookeeper::four_letter_word;
 
@@ -57,7 +55,9 @@ pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
             never = load.write() => match never {},
         };
         restarted.with_context(|| format!("{step}: {}", cluster.logs()))?;
-        compare_states().await.with_context(|| format!("after {step}: {}", cluster.logs()))?;
+        compare_states(&cluster)
+            .await
+            .with_context(|| format!("after {step}: {}", cluster.logs()))?;
     }
     let acknowledged = load.acknowledged.into_inner();
     check_outcome(&acknowledged, &tasks).await.with_context(|| cluster.logs())?;
@@ -125,12 +125,13 @@ impl Backup {
     const HEADER: usize = 24;
     const FRAME_HEADER: usize = 12;
 
-    async fn of(master: usize) -> Result<Self> {
-        let host = address(master, 5050);
-        let (stream, line) =
-            (TcpStream::connect(&host).await?, format!("GET {BACKUP_PATH} HTTP/1.1"));
-        let (status, bytes) = plain_http::send(stream, &host, &line, "").await?;
-        ensure!(status == 200, "master {master} returned {status}: {}", bytes.escape_ascii());
+    async fn of(cluster: &Ensemble, master: usize) -> Result<Self> {
+        let url = format!("http://{}{BACKUP_PATH}", address(master, 5050));
+        let mut curl = cluster.machine(master).command("curl");
+        let output =
+            curl.args(["--silent", "--fail-with-body", "--noproxy", "*", &url]).output().await?;
+        let bytes = output.stdout;
+        ensure!(output.status.success(), "master {master} returned {}", bytes.escape_ascii());
         Self::split(&bytes).with_context(|| format!("the backup of master {master} is truncated"))
     }
 
@@ -142,9 +143,10 @@ impl Backup {
     }
 }
 
-async fn compare_states() -> Result<()> {
+async fn compare_states(cluster: &Ensemble) -> Result<()> {
     let backups = until("all masters are at the same log position", TIMEOUT, async || {
-        let backups = timeout(TIMEOUT, try_join_all(MASTERS.map(Backup::of))).await??;
+        let backups =
+            timeout(TIMEOUT, try_join_all(MASTERS.map(|it| Backup::of(cluster, it)))).await??;
         let positions: BTreeSet<_> = backups.iter().map(|it| it.position.clone()).collect();
         ensure!(positions.len() == 1, "the encoded positions are {positions:?}");
         Ok(backups)

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use bytes::Bytes;
+use futures_util::future::join_all;
 use host::address::MasterAddress;
 use http::header::{ACCEPT, CONTENT_TYPE, LOCATION};
 use http::{Method, Request, Response, StatusCode};
@@ -190,6 +191,15 @@ impl Client {
     async fn available(&self) -> Result<&str> {
         let probe = request(Method::GET, self.probe, Vec::new())?;
         let mut problems = String::new();
+        // Without credentials, only the master on this machine knows that its owner is asking.
+        if matches!(self.login, Login::None)
+            && self.addresses.len() > 1
+            && !self.had_contact.load(Relaxed)
+        {
+            let own =
+                join_all(self.addresses.iter().map(|it| timeout(PROBE_TIMEOUT, is_own(it)))).await;
+            self.preferred.store(own.iter().position(|it| *it == Ok(true)).unwrap_or(0), Relaxed);
+        }
         let turn = self.addresses.iter().enumerate().cycle().skip(self.preferred.load(Relaxed));
         for (at, address) in turn.take(self.addresses.len()) {
             let problem = match self.exchange(address, probe.clone(), PROBE_TIMEOUT).await {
@@ -227,6 +237,12 @@ impl Client {
         self.had_contact.store(true, Relaxed);
         Ok(response)
     }
+}
+
+/// Whether `HOST:PORT` is on this machine.
+async fn is_own(address: &str) -> bool {
+    let mut all = tokio::net::lookup_host(address).await.into_iter().flatten();
+    all.any(|it| std::net::UdpSocket::bind((it.ip(), 0)).is_ok())
 }
 
 /// A request whose body is JSON or empty.

@@ -29,7 +29,8 @@ async fn the_last_master_goes_on_alone_while_tasks_run_and_the_former_ones_are_r
     put(SURVIVOR, "web", &app).await?;
     let tasks = running(SURVIVOR, "web", 2).await?;
     // A download waits until this master has everything that was acknowledged.
-    curl::get(&format!("http://{}/ekiden/v1/backup", address(SURVIVOR, 5050))).await?;
+    let backup = format!("http://{}/ekiden/v1/backup", address(SURVIVOR, 5050));
+    ensure!(cluster.machine(SURVIVOR).curl(&backup, &["--output", "/dev/null"]).await?.0 == "200");
     until(
         "one master takes backups by itself, and another says that it cannot",
         TIMEOUT,
@@ -101,4 +102,44 @@ async fn the_last_master_goes_on_alone_while_tasks_run_and_the_former_ones_are_r
     ensure!(running(1, "web", 3).await? == all);
     ensure!(fs::read_to_string(starts)?.lines().count() == 3, "a task was started again");
     Ok(())
+}
+
+#[tokio::test]
+async fn a_recovered_master_that_has_missed_a_revocation_learns_it_from_the_agent() -> Result<()> {
+    let mut cluster = Ensemble::prepare_steady().await?;
+    cluster.start_all("mesos").await?;
+    let url = |master, path: &str| format!("http://{}/ekiden/v1/{path}", address(master, 5050));
+    let user =
+        |name| json!({"name": name, "role": "operator", "password": "long enough"}).to_string();
+    let as_ann = ["-u", "ann:long enough", "-H", "Content-Type: application/json"];
+    for (name, login) in [("ann", &as_ann[2..]), ("bob", &as_ann[..])] {
+        let (body, users) = (user(name), url(SURVIVOR, "users"));
+        let answer =
+            cluster.machine(SURVIVOR).curl(&users, &[login, &["-d", &body]].concat()).await?;
+        ensure!(answer.0 == "201", "{answer:?}");
+    }
+    let bob_gets = async |wanted: u16| {
+        until(&format!("bob gets {wanted}"), TIMEOUT, async || {
+            curl::curl(&["-u", "bob:long enough", &url(SURVIVOR, "whoami")]).await?.expect(wanted)
+        })
+        .await
+    };
+    bob_gets(200).await?;
+    cluster.inject(Fault::Stop, SURVIVOR).await?;
+    let heard = cluster.work_dir(0).join("meta/revocations.json");
+    until("the agent has heard that bob is removed", TIMEOUT, async || {
+        curl::curl(&[&as_ann[..], &["-X", "DELETE", &url(LOST[0], "users/bob")]].concat()).await?;
+        ensure!(fs::read_to_string(&heard)?.contains("bob"));
+        Ok(())
+    })
+    .await?;
+    for node in [0, LOST[0], LOST[1]] {
+        cluster.inject(Fault::Kill, node).await?;
+    }
+    let work_dir = format!("--work_dir={}", cluster.work_dir(SURVIVOR).display());
+    cluster.ekiden(&["recover", &work_dir, "--others_are_gone"]).await?;
+    cluster.start_master(SURVIVOR)?;
+    bob_gets(200).await?;
+    cluster.start_agent("mesos")?;
+    bob_gets(401).await.map(drop).with_context(|| cluster.logs())
 }
