@@ -43,6 +43,9 @@ impl Copier {
         let mut failing = None;
         loop {
             match self.try_to_advance(api, task, is_last_read).await {
+                Err(error) if Failure::has_status(&error, StatusCode::FORBIDDEN) => {
+                    return Err(error);
+                }
                 Err(error) if error.is::<Failure>() && is_last_read => {
                     if !Failure::is_passing(&error)
                         || failing.get_or_insert_with(Instant::now).elapsed() > FAILOVER

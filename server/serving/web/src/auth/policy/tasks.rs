@@ -102,9 +102,12 @@ fn is_of_job(task: &str) -> bool {
     TaskId::named(task).and_then(|it| instance_of(&it)).is_some_and(|(it, _)| is_run(&it))
 }
 
-/// Whether a path within a sandbox is a stream of output, a rotated part of one, or that of a task in a group.
+/// Whether a path within a sandbox is a stream of output, a rotated part of one, the mark of a gap in one, or that of a task
+/// in a group.
 fn is_output(path: &[&str]) -> bool {
     let (["tasks", _, file] | [file]) = path else { return false };
     let (stream, part) = file.split_once('.').unwrap_or((file, "0"));
-    !path.contains(&"..") && matches!(stream, "stdout" | "stderr") && part.parse::<u32>().is_ok()
+    !path.contains(&"..")
+        && matches!(stream, "stdout" | "stderr")
+        && (part == "incomplete" || part.parse::<u32>().is_ok())
 }

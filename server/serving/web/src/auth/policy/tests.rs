@@ -148,6 +148,7 @@ fn of_a_sandbox_a_viewer_reads_only_the_output_of_an_app() {
     for (task, file, is_allowed) in [
         (app, "stdout", true),
         (app, "stderr.2", true),
+        (app, "stdout.incomplete", true),
         (app, "tasks/member/stdout", true),
         (app, "", false),
         (app, "app.conf", false),
