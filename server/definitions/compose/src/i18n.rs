@@ -163,8 +163,8 @@ impl Problem {
             ),
             Self::OtherTeamsVolume(path) => say!(
                 lang,
-                "is the volume {path}, whose project has other deployers than this one; choose another `name`, or add `external: true` to share its data with them",
-                "即卷 {path}，而它所在项目的部署人员与本项目不同；请改用其他 `name`，或添加 `external: true` 以与他们共用其中的数据"
+                "is the volume {path}, whose project has other deployers than this one; choose another `name`, or have someone who may deploy both add `external: true` to share its data",
+                "即卷 {path}，而它所在项目的部署人员与本项目不同；请改用其他 `name`，或请有权部署这两个项目的人添加 `external: true` 以共用其中的数据"
             ),
             Self::SharedVolume(path) => say!(
                 lang,
