@@ -59,7 +59,7 @@ pub use crate::losses::{Verdicts, run_with_losses};
 pub use crate::machine::settings as agent_settings;
 pub use crate::mixed::{Tally, run_mixed};
 pub use crate::names::run_with_disks;
-pub use crate::operator::{Deeds, run_with_mounting, run_with_operator};
+pub use crate::operator::{Deeds, run_with_mounting, run_with_operator, run_with_protections};
 pub use crate::pods::run_with_pods;
 pub use crate::ports::run_with_ports;
 pub use crate::projects::run_with_projects;

@@ -50,6 +50,7 @@ fn main() -> ExitCode {
         ["names", rest @ ..] => (|seed, options| Ok(sim::run_with_disks(seed, options)?.0), rest),
         ["ports", rest @ ..] => (|seed, options| Ok(sim::run_with_ports(seed, options)?.0), rest),
         ["losses", rest @ ..] => (|seed, options| Ok(sim::run_with_losses(seed, options)?.0), rest),
+        ["protections", rest @ ..] => (sim::run_with_protections, rest),
         ["ties", rest @ ..] => (|seed, options| Ok(sim::run_with_ties(seed, options)?.0), rest),
         ["replicas", rest @ ..] => {
             (|seed, options| Ok(sim::run_with_replicas(seed, options)?.0), rest)
@@ -92,7 +93,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | host-path | own-volumes | folder | borrower | pods | names | ports | ties | replicas | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | alerts | apps | copies | operator | host-path | own-volumes | folder | borrower | pods | names | ports | protections | ties | replicas | losses | endings | every-agent | autoscale | jobs | projects | content] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -6,6 +6,7 @@
 
 mod deploys;
 mod machines;
+mod protections;
 mod requests;
 
 use std::collections::BTreeMap;
@@ -25,6 +26,8 @@ use crate::node::Node;
 use crate::random::Random;
 use crate::world::World;
 use crate::{CONVERGENCE_TIMEOUT, Failure, Options, Report};
+
+pub use self::protections::run_with_protections;
 
 const TURNS: usize = 60;
 const MACHINES: usize = 3;
@@ -61,13 +64,7 @@ pub fn run_with_mounting(
         operator.act();
     }
     let healing = operator.settle();
-    let Operator { world, deeds, .. } = operator;
-    match world.violation {
-        Some(violation) => {
-            Err(Box::new(Failure { seed, violation, trace: world.trace.into_lines() }))
-        }
-        None => Ok((Report { events: world.events, healing }, deeds)),
-    }
+    operator.finish(seed, healing)
 }
 
 /// The same with persistent volumes or a named one, by the seed.
@@ -104,6 +101,16 @@ impl Operator {
             hearing_until,
             folders,
             deeds,
+        }
+    }
+
+    fn finish(self, seed: u64, healing: Duration) -> Result<(Report, Deeds), Box<Failure>> {
+        let Self { world, deeds, .. } = self;
+        match world.violation {
+            Some(violation) => {
+                Err(Box::new(Failure { seed, violation, trace: world.trace.into_lines() }))
+            }
+            None => Ok((Report { events: world.events, healing }, deeds)),
         }
     }
 

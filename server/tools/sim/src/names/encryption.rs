@@ -3,6 +3,7 @@
 //! No machine with a running container may be more than one stage from the map, or its neighbours could not hear it.
 
 use model::RequestId;
+use overlay::Map;
 use overlay::encryption::{Stage, Tunnel};
 use overlay::messages::Condition;
 
@@ -42,7 +43,10 @@ impl World {
             it == stage || [true, false].into_iter().any(|way| it.towards(way) == Some(stage))
         };
         let far = (0..self.machines.len()).find_map(|machine| {
-            let own = self.machines[machine].kernel.as_ref()?.map.stage();
+            let kernel = self.machines[machine].kernel.as_ref();
+            // Restored masters send nothing to a machine that is ahead of them.
+            let is_ahead = |it: &Map| it.settings().revisions.is_ahead_of(map.settings().revisions);
+            let own = kernel.filter(|it| !is_ahead(&it.map))?.map.stage();
             let is_served =
                 self.attached_on(machine).into_iter().any(|it| map.tenant_of(it).is_some());
             (is_served && !is_near(own))

@@ -31,7 +31,7 @@ impl Operator {
     pub(super) fn meddle(&mut self, state: &Snapshot) -> Option<&'static str> {
         let machine = self.random.index(MACHINES);
         Some(match self.random.below(100) {
-            0..25 => self.back_up(state)?,
+            0..25 => state.volumes.all().next().map(|_| self.back_up())?,
             25..45 => self.restore()?,
             _ if self.world.machines[machine].disk.hides_any() => {
                 self.mount(machine);
@@ -51,15 +51,15 @@ impl Operator {
                 self.world.crash_machine(machine, OUTAGE);
                 "switch a machine off"
             }
-            _ => {
-                let [agent, master] =
-                    [ProcessId::Agent(machine), ProcessId::Node(0)].map(Fault::Kill);
-                let all =
-                    [agent, master, Fault::Isolate(machine), Fault::Depose(0, Election::Marathon)];
-                self.world.fault(self.random.pick(&all)?);
-                "cause a fault"
-            }
+            _ => self.cause_fault(machine)?,
         })
+    }
+
+    pub(super) fn cause_fault(&mut self, machine: usize) -> Option<&'static str> {
+        let [agent, master] = [ProcessId::Agent(machine), ProcessId::Node(0)].map(Fault::Kill);
+        let all = [agent, master, Fault::Isolate(machine), Fault::Depose(0, Election::Marathon)];
+        self.world.fault(self.random.pick(&all)?);
+        Some("cause a fault")
     }
 
     pub(super) fn mount(&mut self, machine: usize) {
@@ -86,16 +86,15 @@ impl Operator {
         Some("remove a machine")
     }
 
-    fn back_up(&mut self, state: &Snapshot) -> Option<&'static str> {
-        state.volumes.all().next()?;
+    pub(super) fn back_up(&mut self) -> &'static str {
         self.world.crash_node(0, RESTART);
         let (file, may_start_empty) =
             (self.world.masters.back_up(0), self.data().may_start_empty.clone());
         self.backups.push(Backup { file, generation: self.generation, may_start_empty });
-        Some("take a backup")
+        "take a backup"
     }
 
-    fn restore(&mut self) -> Option<&'static str> {
+    pub(super) fn restore(&mut self) -> Option<&'static str> {
         let backup = self.random.pick(&self.backups)?;
         self.world.crash_node(0, RESTART);
         self.generation += 1;

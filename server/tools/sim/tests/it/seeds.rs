@@ -35,6 +35,15 @@ fn seeds_pass_with_jobs_volumes_pods_and_the_network_mixed() {
     assert_mixed_seeds_pass((0..16).chain([31, 47, 63, 79, 95]));
 }
 
+#[test]
+fn no_restore_of_the_masters_opens_or_decrypts_a_machine() {
+    for seed in 0..8 {
+        sim::run_with_protections(seed, Options::default()).unwrap_or_else(|failure| {
+            panic!("{failure} (cargo xtask sim protections --seed {seed})")
+        });
+    }
+}
+
 fn assert_data_survives(seeds: Range<u64>) {
     let run = |seed| match run_with_operator(seed, Options::default()) {
         Ok((_, deeds)) => deeds.into_keys(),
