@@ -108,6 +108,26 @@ async fn a_cluster_on_loopback_serves_its_tasks_and_no_other_user() -> Result<()
 }
 
 #[tokio::test]
+async fn a_cluster_on_loopback_serves_the_group_docker_our_units_and_the_caller_of_sudo()
+-> Result<()> {
+    let mut host = Switch::start().await?.host(1).await?;
+    let users = [("docker", 200), ("ekiden-lb", 200), ("sudoer", 200), ("stranger", 403)];
+    let lines = |line: fn(u32, &str) -> String| {
+        String::from_iter((7_001..).zip(users).map(|(id, it)| line(id, it.0)))
+    };
+    host.write("passwd", &lines(|id, name| format!("{name}:x:{id}:{id}::/:/bin/sh\n")))?;
+    host.write("group", &lines(|id, name| format!("{name}:x:{id}:\n")))?;
+    let accounts = r#"for it in passwd group; do mount --bind $it /etc/$it; done; exec "$@""#;
+    let settings = "SUDO_UID=7003 MESOS_IP=127.0.0.1 MESOS_WORK_DIR=$PWD/master";
+    host.start(&format!("{settings} unshare --mount sh -ec '{accounts}' sh ekiden master"))?;
+    for (id, (name, wanted)) in (7_001..).zip(users) {
+        let curl = format!("setpriv --reuid={id} --regid={id} --clear-groups curl");
+        answers(&host, &curl, "127.0.0.1:8080/v2/apps", wanted).await.context(name)?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn restored_masters_remove_again_the_user_and_the_token_that_were_removed() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &["--containerizers=mesos"])?;
     cluster.run().await?;

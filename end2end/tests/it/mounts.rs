@@ -80,6 +80,7 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     ensure!(desk.run("prod/outer", "cat /all/files/uploads/a").await? == "order");
     cluster.manage(&["app", "rollback", "/prod"]).await?;
     ensure!(desk.run("prod/outer", "cat /all/data/uploads/a").await? == "order");
+    Box::pin(a_rollback_to_older_data_needs_a_choice(&desk)).await?;
 
     let unknown = json!({"name": "db", "services": {"db": service(&["gone:/data"])}, "volumes": {"gone": {"external": true}}});
     let refusal = desk.refusal(&unknown).await?;
@@ -90,6 +91,24 @@ async fn nested_paths_show_the_same_files_and_a_rename_needs_a_choice() -> Resul
     Box::pin(the_volume_of_a_plain_apps_image_lasts(&desk)).await?;
     a_drain_finds_a_write_that_was_not_reported(&desk).await?;
     cluster.stop().await
+}
+
+async fn a_rollback_to_older_data_needs_a_choice(desk: &Desk<'_>) -> Result<()> {
+    for (volume, flags) in [("older", &[][..]), ("newer", &["--start-empty"])] {
+        let db = service(&[&format!("{volume}:/rows")]);
+        desk.deploy(
+            &json!({"name": "till", "services": {"db": db}, "volumes": {volume: {}}}),
+            flags,
+        )
+        .await?;
+        desk.run("till/db", &format!("echo {volume} >> /rows/all")).await?;
+    }
+    let refusal = format!("{:?}", desk.cluster.manage(&["app", "rollback", "/till"]).await.err());
+    ensure!(refusal.contains("/till/newer") && refusal.contains("--start-empty"), "{refusal}");
+    ensure!(desk.run("till/db", "cat /rows/all").await? == "newer");
+    desk.cluster.manage(&["app", "rollback", "/till", "--start-empty"]).await?;
+    ensure!(desk.run("till/db", "cat /rows/all").await? == "older");
+    desk.cluster.manage(&["down", "till", "--volumes", "--yes"]).await.map(drop)
 }
 
 async fn replicas_keep_their_own_folders(desk: &Desk<'_>) -> Result<()> {

@@ -281,5 +281,17 @@ async fn values_depend_on_the_reader(operator: &Caller<'_>, viewer: &Caller<'_>)
     ensure!(faults.is_empty(), "{}", faults.join("\n"));
     let output = viewer.send(&[Request::new("get", file("stdout"), "viewer")]).await?.remove(0).1;
     ensure!(output.text.contains("started"), "{output}");
+    let agent = state["id"].as_str().context("the agent has no id")?;
+    for (port, (caller, has_files)) in [5_050, 8_080]
+        .into_iter()
+        .flat_map(|port| [(port, (operator, true)), (port, (viewer, false))])
+    {
+        let url = format!("{MASTER}:{port}/ui/api/v1/agents/{agent}/files/folder?path={sandbox}");
+        let names = caller.json(&url).await?.to_string();
+        ensure!(
+            names.contains("/stdout") && names.contains("/upload") == has_files,
+            "{caller}: {names}"
+        );
+    }
     Ok(())
 }

@@ -71,7 +71,20 @@ async fn a_live_network_is_encrypted_with_its_balancers_requests_and_breaks_no_c
     cluster.start_master().await?;
     let status = cluster.master.run(&format!("{EKIDEN} network status")).await?;
     ensure!(status.contains("is encrypted") && !status.contains("problem"), "{status}");
-    Ok(())
+    a_balancer_without_an_agent_is_refused(&mut cluster.master).await
+}
+
+async fn a_balancer_without_an_agent_is_refused(master: &mut Host) -> Result<()> {
+    let flags = "EKIDEN_LB_MARATHON=http://192.0.2.1:8080 EKIDEN_LB_IP=192.0.2.1 EKIDEN_LB_WORK_DIR=$PWD/lb";
+    master.start(&format!("{flags} ekiden lb"))?;
+    until("the balancer is named", TIMEOUT, async || {
+        let (is_done, _, errors) = master.attempt(&format!("{EKIDEN} network encrypt")).await?;
+        ensure!(!is_done && errors.contains("has no agent on its machine"), "{errors}");
+        let config = master.run("curl -fs --noproxy '*' 192.0.2.1:9090/_haproxy_getconfig").await?;
+        ensure!(!config.contains("server shop"), "{config}");
+        Ok(())
+    })
+    .await
 }
 
 async fn is_served(front: &Host) -> Result<()> {

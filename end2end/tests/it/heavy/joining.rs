@@ -195,6 +195,7 @@ async fn bad_tokens_are_refused(
         .refuses(revoked["command"].as_str().context("no command")?, "has been revoked")
         .await?;
     newcomer.refuses(&format!("{for_agents} --master"), "cannot make a master").await?;
+    newcomer.refuses(&format!("{for_agents} --lb --no-agent"), "leave out --no-agent").await?;
     until("only the tokens of `ekiden init` are left", TIMEOUT, async || {
         let listed = master.run("ekiden token list").await?;
         ensure!(listed.lines().count() == 3, "{listed}");
