@@ -144,7 +144,8 @@ impl Finder<'_> {
             }
         }
         found.retain(|(source, fresh)| {
-            self.has_data(&source.data)
+            source.data != fresh.data
+                && self.has_data(&source.data)
                 && self.matters(source, fresh)
                 && !self.is_same_folder(source, fresh)
         });

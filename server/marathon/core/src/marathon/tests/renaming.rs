@@ -120,6 +120,15 @@ fn a_new_name_at_the_place_of_data_is_found_with_what_can_be_done_about_it() {
 }
 
 #[test]
+fn a_service_returns_to_its_earlier_name_with_the_volume_that_it_has_kept() {
+    let named = |id| up([service(id, "volume:a")]);
+    let mut world = World::with_project([service("/shop/db", "volume:a")]);
+    world.group("/shop", named("/shop/pg")).unwrap();
+    world.rest();
+    assert_eq!(world.left_by("/shop", &named("/shop/db")), json!([]));
+}
+
+#[test]
 fn a_rollback_takes_back_the_choice_to_start_empty() {
     let (mut world, other) = (
         World::with_project([service("/shop/db", "volume:a")]),
