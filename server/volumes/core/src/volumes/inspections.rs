@@ -235,13 +235,16 @@ impl Volumes {
         let Some(Open { sent: Some((_, asked)), .. }) = known.open.take_if(is_answered) else {
             return;
         };
-        known.has_answered = true;
+        let is_first = !std::mem::replace(&mut known.has_answered, true);
         let is_regular = known.is_regular;
         let room = self.note_fitness(agent, findings.fitness.as_ref());
         if let Place::Agent(address) = &findings.place {
             self.inventory.addresses.insert(agent.clone(), address.clone());
         }
         self.reconcile_disks(agent, &asked, findings);
+        if is_first {
+            self.forget_vanished_copies(agent, findings);
+        }
         self.promote_newest_sets();
         self.note_answer(agent);
         let sets = self.sets.on(agent);

@@ -158,9 +158,25 @@ fn an_unchanged_volume_is_copied_again_when_its_holder_is_lost() {
     let mut world = World::written();
     let first = world.holders();
     world.switch_off(&first[0].replace("host", "S"));
-    world.wait(16 * MINUTE);
+    world.wait(6 * MINUTE);
     assert!(world.holders().len() == 1 && world.holders() != first);
     assert_eq!(world.copies().problems, Vec::new());
+}
+
+#[test]
+fn a_holder_that_returns_with_an_empty_disk_no_longer_counts_for_its_snapshots() {
+    let mut world = World::written();
+    let first = world.copies().latest.unwrap();
+    let holder = first.hosts[0].replace("host", "S");
+    ["S1", "S2"].into_iter().for_each(|it| world.switch_off(it));
+    world.rename_agent(&holder, "S9");
+    world.errands.disks.successors.insert("S9", holder);
+    world.set_reachable("S9", true);
+    world.list_agents();
+    world.wait(6 * MINUTE);
+    let copies = world.copies();
+    assert_eq!((copies.snapshots, world.holders()), (1, first.hosts.clone()));
+    assert_ne!(copies.latest, Some(first));
 }
 
 #[test]

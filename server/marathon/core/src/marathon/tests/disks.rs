@@ -31,6 +31,8 @@ pub(super) struct Disks {
     pub(super) used_bytes: Option<u64>,
     /// Of the agents that lack something.
     pub(super) fitness: BTreeMap<&'static str, Fitness>,
+    /// The agents that have the address of an earlier one, with its id.
+    pub(super) successors: BTreeMap<&'static str, String>,
 }
 
 impl World {
@@ -61,7 +63,9 @@ impl World {
                 is_paused: false,
             }
         });
-        let (volumes, place) = (volumes.collect(), Place::Agent(agent.to_string()));
+        let volumes = volumes.collect();
+        let earlier = self.errands.disks.successors.get(agent.as_str()).cloned();
+        let place = Place::Agent(earlier.unwrap_or_else(|| agent.to_string()));
         let held =
             self.copy_jobs().filter(|(of, it)| *of == agent.as_str() && it.id.contains("/hold"));
         let repositories = held.map(|(_, it)| it.repository.clone()).collect();

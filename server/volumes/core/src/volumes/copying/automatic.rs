@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::content::messages::{Seeded, Writes};
-use model::copying::{Fingerprint, Job, Order, Outcome, Room};
+use model::copying::{Fingerprint, Job, Order, Outcome};
 use model::{AgentId, InstanceId, Instant, VolumeId, VolumePath};
 use wire::volumes::Activity;
 
@@ -137,8 +137,8 @@ impl Volumes {
             return if has_problem { failed } else { Urgency::Unprotected };
         };
         let mut holders = series.into_iter().flat_map(|it| it.holders_of(latest));
-        let is_at_risk =
-            set.is_exposed() || holders.any(|it| self.room_of(&it.agent) != Room::Ample);
+        let is_at_risk = set.is_exposed()
+            || (self.inspections.is_complete && holders.any(|it| !self.is_good_holder(&it.agent)));
         let lacks_a_place = (is_at_risk && !self.is_well_placed(set))
             || (self.inventory.goes_offsite(&set.owner) && !latest.is_offsite());
         if has_problem && series.is_some_and(Series::has_failed) {

@@ -37,6 +37,31 @@ impl Volumes {
         }
     }
 
+    /// A machine that has been set up anew has a new agent at the place of a holder, without its repositories. The records of
+    /// a lost volume stay, since the old disk may yet return with the only copy.
+    pub(in crate::volumes) fn forget_vanished_copies(
+        &mut self,
+        agent: &AgentId,
+        findings: &Findings,
+    ) {
+        let place = &findings.place;
+        let is_replaced = |it: &Holder| it.agent != *agent && it.place.as_ref() == Some(place);
+        let has_vanished = |it: &Series| {
+            it.holders.iter().any(is_replaced) && !findings.repositories.contains(&it.id)
+        };
+        let concerned = self.sets.all().filter(|set| {
+            set.copies.series.as_ref().is_some_and(has_vanished)
+                && set.is_held()
+                && !self.inventory.is_lost(set)
+        });
+        for set in Vec::from_iter(concerned.cloned()) {
+            self.change_series(&set, |series| {
+                adopt(series, place, Vec::new());
+                series.holders.retain(|it| !is_replaced(it));
+            });
+        }
+    }
+
     /// Returns whether the set has to wait for a listing.
     pub(super) fn begin_due_listing(&mut self, set: &VolumeSet) -> bool {
         let Some(mut series) = set.copies.series.clone() else { return false };
