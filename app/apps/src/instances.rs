@@ -262,7 +262,7 @@ fn Cells(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
     let log = move |file: &'static str| {
         view! {
             <span class="logs nowrap">
-                <a href=move || task.with(|task| urls::download(task, file)) rel="external"><Icon name="download"/>{file}</a>
+                <a href=move || task.with(|task| urls::download(task, file)) rel="external" download=""><Icon name="download"/>{file}</a>
                 <a href=move || task.with(|task| urls::view(task, file)) rel="external" aria-label=format!("{} {file}", words.view_log)>{words.view_log}</a>
             </span>
         }

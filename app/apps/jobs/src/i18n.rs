@@ -15,6 +15,7 @@ words! {
         last_runs: "Last 20 runs", "最近 20 次";
         last_run: "Last run", "上次运行";
         height: "Height is duration", "高度表示耗时";
+        output_withheld: "A viewer cannot read what a job prints, since that may be a dump of data.", "只读用户不能读取作业的输出，因为其中可能有导出的数据。";
         paused: "Paused", "已暂停";
         idle: "Idle", "空闲";
         active: "Active", "进行中";

@@ -134,7 +134,7 @@ fn detail(job: StoredValue<String>, number: u64, run: Memo<Run>) -> AnyView {
         view! {
             {[("", words.both), ("stdout", "stdout"), ("stderr", "stderr")].map(choice)}
             <a class="btn quiet sm" rel="external" href=move || attempts.with(|it| it.last().map(sandbox))>{words.sandbox}</a>
-            <a class="btn quiet sm" rel="external" href=move || query.with(logs::as_text)>{words.download}</a>
+            <a class="btn quiet sm" rel="external" download="" href=move || query.with(logs::as_text)>{words.download}</a>
         }
     };
     let can_stop = Memo::new(move |_| {
@@ -151,6 +151,7 @@ fn detail(job: StoredValue<String>, number: u64, run: Memo<Run>) -> AnyView {
             </div>
         </div>
         {move || has_log.get().then(|| logs::of_run(query, events))}
+        {(!may_read).then(|| view! { <p class="panel-body muted" data-testid="output-withheld">{words.output_withheld}</p> })}
     }
     .into_any()
 }

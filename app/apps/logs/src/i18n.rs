@@ -37,6 +37,7 @@ words! {
         paused: "Not following.", "未跟随。";
         latest: "Jump to latest", "跳到最新";
         copy_link: "Copy link", "复制链接";
+        no_lines_for_viewer: "No app has written anything that is still kept. A viewer cannot read what jobs print.", "没有应用的输出，或输出已被清理。只读用户不能读取作业的输出。";
         no_lines: "No instance has written anything that is still kept.", "没有实例的输出，或输出已被清理。";
         no_match: "No line matches.", "没有符合条件的行。";
         search_all: "Search all that is kept", "搜索保留的全部日志";
@@ -102,4 +103,11 @@ pub fn zone(lang: Lang, minutes: i64) -> String {
         (hours, minutes) => format!("{hours:+}:{minutes:02}"),
     };
     say!(lang, "Times in UTC{offset}", "时区 UTC{offset}")
+}
+
+impl LogWords {
+    /// What an empty log means, which for a viewer has no lines of jobs.
+    pub(crate) fn nothing_written(&self) -> &'static str {
+        if kit::viewer::may_deploy_any() { self.no_lines } else { self.no_lines_for_viewer }
+    }
 }

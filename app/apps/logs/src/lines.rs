@@ -199,7 +199,7 @@ fn nothing(reader: Reader) -> impl IntoView {
         };
         let link = (query != all)
             .then(|| view! { <a href=urls::logs(wider) data-noscroll="">{label}</a> });
-        let text = if query == all { words.no_lines } else { words.no_match };
+        let text = if query == all { words.nothing_written() } else { words.no_match };
         Some(view! { <p class="none" data-testid="empty">{text}" "{link}</p> })
     }
 }

@@ -43,7 +43,7 @@ pub fn tail(group: String) -> AnyView {
             view! { <p class="none">{words.failed}" "{reason(&error)}</p> }.into_any()
         }
         Some(Ok(all)) if all.is_empty() => {
-            view! { <p class="none">{words.no_lines}</p> }.into_any()
+            view! { <p class="none">{words.nothing_written()}</p> }.into_any()
         }
         Some(Ok(all)) => view! { <ol>{all.into_iter().map(line).collect_view()}</ol> }.into_any(),
     };
