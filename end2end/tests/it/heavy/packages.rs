@@ -249,6 +249,9 @@ async fn init_and_join_start_the_units_and_leave_undoes_it() -> Result<()> {
     ensure!(format!("{refusal:#}").contains("apt install haproxy"), "{refusal:#}");
     ensure!(format!("{refusal:#}").contains("dnf install haproxy"), "{refusal:#}");
     install_haproxy(&second).await?;
+    let refusal = second.run(&join).await.err().context("it has joined without WireGuard")?;
+    ensure!(format!("{refusal:#}").contains("run `ekiden network decrypt`"), "{refusal:#}");
+    first.run("ekiden network decrypt").await?;
     second.run(&join).await?;
 
     // Nothing here waits, because the commands have.
