@@ -179,11 +179,11 @@ fn port_lines(lang: Lang, all: &Addresses, port: &PortAddresses) -> Vec<Line> {
         lines.push(Line { domain, ..Line::open("vhost", words.virtual_host, &port.served_hosts) });
     }
     let endpoints: Vec<String> = port.endpoints.iter().map(|it| direct(port, it)).collect();
-    lines.push(Line {
+    lines.extend((!port.is_undeclared).then(|| Line {
         more: port.endpoint_count.saturating_sub(LISTED),
         note: if endpoints.is_empty() { words.no_endpoint } else { "" }.to_owned(),
         ..Line::open("endpoint", words.endpoint, &endpoints)
-    });
+    }));
     if let Some(number) = port.service_port.filter(|_| port.served_ports.is_empty()) {
         let note = match all.served_groups.as_slice() {
             _ if port.is_blocked => words.blocked.to_owned(),

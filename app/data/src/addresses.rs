@@ -61,6 +61,9 @@ pub struct PortAddresses {
     /// Whether a balancer of its group cannot serve the service port.
     #[serde(default)]
     pub is_blocked: bool,
+    /// Whether nothing but domains leads to it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_undeclared: bool,
     /// Whether it is published on the machine of each instance, so that `endpoints` are its addresses.
     #[serde(default)]
     pub is_on_machine: bool,

@@ -4,7 +4,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 use wire::domains::checks::{Checks, Leg};
-use wire::domains::{Authority, Https, Source};
+use wire::domains::requests::{Figures, Request};
+use wire::domains::{Authority, Https, RouteSettings, Source};
 
 use crate::{ListQuery, Page, Spark, escape, query_pairs};
 
@@ -20,6 +21,8 @@ pub struct DomainsQuery {
     pub is_fresh: bool,
     /// Whether to list the ports to which a domain can lead, and of which app or group.
     pub targets: Option<String>,
+    /// Whether to list the latest requests to the chosen domain, and above which number.
+    pub requests: Option<u64>,
 }
 
 impl DomainsQuery {
@@ -34,6 +37,7 @@ impl DomainsQuery {
                 "domain" => found.domain = value,
                 "fresh" => found.is_fresh = value == "true",
                 "targets" => found.targets = Some(value),
+                "requests" => found.requests = Some(value.parse().unwrap_or(0)),
                 _ => {}
             }
         }
@@ -47,7 +51,8 @@ impl DomainsQuery {
         let given = given.chain(self.targets.iter().map(|it| ("targets", it)));
         let given: String = given.map(|(name, it)| format!("&{name}={}", escape(it))).collect();
         let fresh = if self.is_fresh { "&fresh=true" } else { "" };
-        format!("{}?{}{given}{fresh}", wire::domains::PATH, self.list.to_query(""))
+        let requests = self.requests.map(|it| format!("&requests={it}")).unwrap_or_default();
+        format!("{}?{}{given}{fresh}{requests}", wire::domains::PATH, self.list.to_query(""))
     }
 }
 
@@ -68,6 +73,12 @@ pub struct Domains {
     pub public_addresses: Vec<IpAddr>,
     /// Only if they were asked for, and at most [`Self::MAX_TARGETS`].
     pub targets: Vec<Target>,
+    /// Only if they were asked for. The oldest comes first.
+    #[serde(default)]
+    pub requests: Vec<Request>,
+    /// Whether every balancer reaches the containers on the cluster's network, so that a domain needs no host port.
+    #[serde(default)]
+    pub reaches_containers: bool,
 }
 
 impl Domains {
@@ -90,6 +101,12 @@ pub struct DomainRow {
     pub https: Https,
     pub redirect: bool,
     pub proxied: bool,
+    /// A viewer gets a mask for the password.
+    #[serde(default)]
+    pub settings: RouteSettings,
+    /// The domain to which it redirects.
+    #[serde(default)]
+    pub alias_of: Option<String>,
     /// Where a browser reaches it; `None` for a wildcard.
     pub url: Option<String>,
     pub checks: Checks,
@@ -99,6 +116,28 @@ pub struct DomainRow {
     pub records: Vec<Record>,
     /// That of its whole app.
     pub traffic: Option<RecentTraffic>,
+    /// Its own requests; `None` if it has had none for five minutes.
+    #[serde(default)]
+    pub answers: Option<Answers>,
+}
+
+/// The requests to a domain in the last five minutes, through all balancers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Answers {
+    pub requests: u64,
+    /// Those that the app has answered with a status from 500 on, or not at all.
+    pub errors: u32,
+    /// Half of the answers have begun within this time.
+    pub median_ms: u32,
+    /// The same for 95 %.
+    pub p95_ms: u32,
+}
+
+impl From<Figures> for Answers {
+    fn from(Figures { all, .. }: Figures) -> Self {
+        let [median_ms, p95_ms] = [50, 95].map(|it| all.percentile_ms(it));
+        Self { requests: all.requests(), errors: all.errors, median_ms, p95_ms }
+    }
 }
 
 /// A port to which a domain can lead.
@@ -108,6 +147,9 @@ pub struct Target {
     pub port_index: usize,
     /// The container's port, if it has one of its own.
     pub port: Option<u16>,
+    /// Whether it stands for any port of an app that declares none.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_any: bool,
 }
 
 /// An address for a name.
@@ -147,6 +189,7 @@ mod tests {
             domain: "*.test/a".to_owned(),
             is_fresh: true,
             targets: Some(String::new()),
+            requests: Some(7),
         };
         assert_eq!(DomainsQuery::from_query(query.path().split_once('?').unwrap().1), query);
     }

@@ -6,6 +6,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::domains::requests::{Figures, Request};
+
 /// `GET` returns [`Consumers`], on both ports. Below it, `PUT KIND/NAME` takes a [`Heartbeat`], and `DELETE` forgets.
 pub const PATH: &str = "/ekiden/v1/consumers";
 
@@ -99,6 +101,12 @@ pub struct Balancer {
     /// What has passed through it since it began to serve each app.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub totals: BTreeMap<String, Totals>,
+    /// The figures of the domains that have had requests.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub domains: BTreeMap<String, Figures>,
+    /// The latest requests to domains since the last heartbeat, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests: Vec<Request>,
 }
 
 /// What a balancer can do for domains.
@@ -115,6 +123,8 @@ pub struct Abilities {
     pub has_https: bool,
     /// Whether something else has that port.
     pub is_https_taken: bool,
+    /// Whether some apps are reached only on the cluster's network, and its machine is not on that.
+    pub is_detached: bool,
 }
 
 /// Running totals for one app, in this order: its HTTP requests, how many of those got a 5xx, the sum of their response
@@ -162,6 +172,8 @@ impl Balancer {
             self.refused.len(),
             self.published.as_ref().map_or(0, BTreeMap::len),
             self.upgrades.len(),
+            self.domains.len(),
+            self.requests.len(),
         ]
         .iter()
         .all(|length| *length <= Self::MAX_ENTRIES)

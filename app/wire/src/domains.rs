@@ -5,12 +5,15 @@
 
 pub mod checks;
 mod name;
+pub mod requests;
+mod settings;
 
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::name::{InvalidName, Name, covers};
+pub use self::settings::{InvalidSetting, RouteSettings, is_network, is_quick_hash};
 
 /// `GET` lists all domains with their checks. Below it, `PUT NAME` takes an [`Addition`], and `DELETE NAME` removes one.
 pub const PATH: &str = "/ekiden/v1/domains";
@@ -46,6 +49,9 @@ pub struct Domain {
     /// Whether the name leads to a proxy in front of the balancers, so that its addresses say nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub proxied: bool,
+    /// What balancers do with its requests.
+    #[serde(default, skip_serializing_if = "RouteSettings::is_empty")]
+    pub settings: RouteSettings,
 }
 
 fn yes() -> bool {
@@ -55,8 +61,14 @@ fn yes() -> bool {
 impl Domain {
     /// With the defaults.
     pub fn named(name: Name) -> Self {
-        let (port, port_index, https) = Default::default();
-        Self { name, port, port_index, https, redirect: true, proxied: false }
+        let (port, port_index, https, settings) = Default::default();
+        Self { name, port, port_index, https, redirect: true, proxied: false, settings }
+    }
+
+    /// Its own name, and those of its aliases.
+    pub fn names(&self) -> impl Iterator<Item = Name> {
+        let aliases = self.settings.aliases.iter().map(|it| self.name.at(it));
+        [self.name.clone()].into_iter().chain(aliases)
     }
 
     /// What is wrong with it, whatever its app.
@@ -66,12 +78,11 @@ impl Domain {
             Some(format!(
                 "the domain {name} has both a port and the index of one; give one of them"
             ))
-        } else if self.https == Https::Auto && name.is_wildcard() {
-            Some(format!(
-                "no certificate can be ordered for the wildcard {name}; upload one and set `https` to `own`, or set it to `none`"
-            ))
         } else {
-            None
+            self.settings
+                .check(name)
+                .err()
+                .map(|why| format!("in the settings of the domain {name}, {why}"))
         }
     }
 
@@ -142,13 +153,16 @@ pub struct Addition {
     /// See [`Domain::proxied`].
     #[serde(default)]
     pub proxied: bool,
+    /// See [`Domain::settings`].
+    #[serde(default, skip_serializing_if = "RouteSettings::is_empty")]
+    pub settings: RouteSettings,
 }
 
 impl Addition {
     /// The domain that it asks for.
-    pub fn domain(&self, name: Name) -> Domain {
-        let Self { port, port_index, https, redirect, proxied, .. } = *self;
-        Domain { name, port, port_index, https, redirect, proxied }
+    pub fn domain(self, name: Name) -> Domain {
+        let Self { port, port_index, https, redirect, proxied, settings, .. } = self;
+        Domain { name, port, port_index, https, redirect, proxied, settings }
     }
 }
 

@@ -27,6 +27,8 @@ enum Content {
     /// Objects with a `name` and a `value`, as Chronos has them.
     Pairs,
     Value,
+    /// The settings of a domain.
+    Settings,
     /// Command lines, options of `docker run`, or URLs.
     Commands,
 }
@@ -36,15 +38,16 @@ impl Content {
         match (self, name) {
             // A reference to a secret has only its name.
             (Self::Values, _) if !member.is_object() => Self::Value,
-            (Self::Pairs, "value") => Self::Value,
+            (Self::Pairs, "value") | (Self::Settings, "password") => Self::Value,
             (Self::Names | Self::Values | Self::Pairs | Self::Value, _)
             | (_, "labels" | "secrets") => Self::Names,
             (_, "env" | "environment" | "configFiles") if member.is_object() => Self::Values,
+            (_, "settings") => Self::Settings,
             (_, "environmentVariables") => Self::Pairs,
             (_, "cmd" | "command" | "args" | "arguments" | "parameters" | "uri" | "uris") => {
                 Self::Commands
             }
-            (Self::Other | Self::Commands, _) => self,
+            (Self::Other | Self::Settings | Self::Commands, _) => self,
         }
     }
 }

@@ -27,16 +27,19 @@ pub struct Routes {
     /// [`Target::alias`]. A balancer on any other machine must reach no target.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub encrypting: Vec<IpAddr>,
+    /// Otherwise, while some port is [undeclared](Port::undeclared), the machines that are on that network.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attached: Vec<IpAddr>,
 }
 
 /// An app that has ports.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct App {
     /// Its absolute id.
     pub id: String,
     /// Its labels that start with `HAPROXY_`.
     pub labels: BTreeMap<String, String>,
-    /// Its ports, in the order of the definition.
+    /// Its ports, in the order of the definition, and then the undeclared ones.
     pub ports: Vec<Port>,
     /// Present during a canary or blue/green upgrade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -47,6 +50,16 @@ pub struct App {
     /// Its domains, apart from those in its labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<Domain>,
+    /// Those with a password or with allowed networks. A balancer that knows nothing of these does not serve them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restricted_domains: Vec<Domain>,
+}
+
+impl App {
+    /// The domains in both lists.
+    pub fn all_domains(&self) -> impl Iterator<Item = &Domain> {
+        self.domains.iter().chain(&self.restricted_domains)
+    }
 }
 
 /// A domain that leads to a port of an app.
@@ -60,6 +73,9 @@ pub struct Domain {
     pub https: Https,
     /// Whether HTTP is redirected once there is a certificate.
     pub redirect: bool,
+    /// Its [`RouteSettings`](crate::domains::RouteSettings), unread for the same reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<serde_json::Value>,
 }
 
 /// An upgrade during which balancers count the requests to the old and the new tasks apart.
@@ -71,8 +87,8 @@ pub struct Upgrade {
     pub new_tasks: Vec<String>,
 }
 
-/// A declared port of an app.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// A port of an app.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Port {
     /// The port on which balancers expose this app port.
     pub service_port: u16,
@@ -86,6 +102,10 @@ pub struct Port {
     /// The further number under which it is published.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub claim: Option<Claim>,
+    /// The container's port, if only domains lead to it. It has no service port, and its targets are addresses on the
+    /// cluster's network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undeclared: Option<u16>,
     /// The tasks that traffic is currently routed to.
     pub targets: Vec<Target>,
 }

@@ -159,6 +159,16 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
         Cause::ReceiverFailing => say!(lang, "does not get its messages", "收不到消息"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
+        Cause::DomainBroken { domain, .. } => {
+            say!(lang, "is not served properly as {domain}", "的域名 {domain} 无法正常访问")
+        }
+        Cause::RequestsFailing { domain, percent } => {
+            say!(
+                lang,
+                "fails {percent} % of the requests to {domain}",
+                "对 {domain} 的请求有 {percent} % 失败"
+            )
+        }
         Cause::CertificateExpiring { expires_ms } | Cause::TokenExpiring { expires_ms }
             if *expires_ms <= now_ms =>
         {
@@ -393,6 +403,15 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "它仍按最后一次有效的路由转发流量。详情见它的日志。"
             )
         }
+        Cause::DomainBroken { leg, .. } => {
+            let leg = crate::domains::title(lang, *leg);
+            say!(lang, "The check “{leg}” of the domain fails.", "该域名的“{leg}”检查未通过。")
+        }
+        Cause::RequestsFailing { .. } => say!(
+            lang,
+            "Visitors get a status from 500 on. The requests to the domain and the app's logs say more.",
+            "访客收到了 5xx 状态码。详情见该域名的请求记录和应用日志。"
+        ),
         Cause::TokenExpiring { .. } => say!(
             lang,
             "Whatever uses it will be refused. Give that a new token, and revoke this one.",

@@ -105,10 +105,22 @@ pub fn invalid(lang: Lang, why: InvalidName) -> String {
     }
 }
 
-/// The names in one side of a difference, if its `path` is that of the whole list of domains.
+/// The names in one side of a difference, each with those of its settings, if its `path` is that of the whole list of domains.
 pub fn names(path: &str, side: &Value) -> Option<String> {
     let all = side.as_array().filter(|_| path == "domains")?;
-    Some(Vec::from_iter(all.iter().filter_map(|it| it["name"].as_str())).join(", "))
+    let named = |it: &Value| {
+        let mut settings = Vec::from_iter(
+            it["settings"].as_object().into_iter().flatten().map(|it| it.0.as_str()),
+        );
+        settings.sort_unstable();
+        let name = it["name"].as_str()?;
+        Some(if settings.is_empty() {
+            name.to_owned()
+        } else {
+            format!("{name} ({})", settings.join(", "))
+        })
+    };
+    Some(Vec::from_iter(all.iter().filter_map(named)).join(", "))
 }
 
 /// For a certificate in a binary file, as Windows exports it.

@@ -34,7 +34,9 @@ pub use self::daily::DailyCommand;
 pub(crate) use self::daily::{
     AppCommand, Changing, ComposeFlags, DeployFlags, FolderFlags, LogsFlags, Waiting,
 };
-pub(crate) use self::domain::{AddFlags, AuthorityFlags, DomainCommand, SettingsFlags};
+pub(crate) use self::domain::{
+    AddFlags, AuthorityFlags, DomainCommand, RouteFlags, RouteSetting, SetFlags, SettingsFlags,
+};
 pub use self::examples::with_examples;
 pub(crate) use self::image::{ImageCommand, ImageFlags};
 pub(crate) use self::job::JobCommand;

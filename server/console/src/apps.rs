@@ -53,7 +53,6 @@ use marathon_core::Snapshot;
 use model::{AppId, Instant, PathId, TaskId};
 use observe::Observer;
 use observe::attention::Reader;
-use observe::names::Names;
 use observe::output::LastLines;
 use observe::sandboxes::DownloadRequest;
 use observe::usage::{Traffic, Usage};
@@ -84,7 +83,6 @@ pub struct AppsConsole {
     api: Router,
     usage: Option<Usage>,
     traffic: Option<Traffic>,
-    names: Option<Names>,
     offers: Option<PossibleOffers>,
     forecasts: forecast::Worker,
     live_output: LastLines,
@@ -105,7 +103,6 @@ impl AppsConsole {
             api: Router::new(),
             usage: None,
             traffic: None,
-            names: None,
             forecasts: forecast::Worker::default(),
             live_output: LastLines::live(),
         }
@@ -121,9 +118,9 @@ impl AppsConsole {
         Self { usage, ..self }
     }
 
-    /// Adds the charts of traffic, and what looks up the names of domains.
-    pub fn with_traffic(self, traffic: Option<Traffic>, names: Names) -> Self {
-        Self { traffic, names: Some(names), ..self }
+    /// Adds the charts of traffic.
+    pub fn with_traffic(self, traffic: Option<Traffic>) -> Self {
+        Self { traffic, ..self }
     }
 
     pub(super) fn observer(&self) -> &Observer {

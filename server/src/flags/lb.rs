@@ -68,6 +68,11 @@ trusted_proxies: CommaSeparated<String> = "";
         /// PEM file that contains the root certificate of the ACME server. Needed if this machine does not already
         /// trust that certificate.
         acme_ca_file: Option<PathBuf> => guard();
+        /// Port on which the DNS challenge of a wildcard is answered; open only during an order.
+        acme_dns_port: u16 = "53";
+        /// Program that sets the TXT record for a wildcard in place of that. It gets `present` or `cleanup`, the name
+        /// and the value.
+        acme_dns_program: Option<PathBuf>;
         /// File with the cluster secret, which gives access to the certificates that the masters store.
         cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Folder in which `ekiden init` or `ekiden join` has put this node's identity. The node renews its certificate
@@ -159,6 +164,8 @@ impl LbFlags {
             acme_directory: self.acme_directory.clone(),
             acme_email: self.acme_email.clone(),
             acme_ca_file: self.acme_ca_file.clone(),
+            acme_dns_port: self.acme_dns_port,
+            acme_dns_program: self.acme_dns_program.clone(),
             cluster_secret_file: self.cluster_secret_file.clone(),
             folder: PathBuf::new(),
         }
@@ -172,7 +179,7 @@ impl LbFlags {
         if self.group.0.is_empty() {
             problems.push("`--group` is empty: name a group, or give `*` for all apps".to_owned());
         }
-        for other in self.trusted_proxies.0.iter().filter(|it| !lb::is_network(it)) {
+        for other in self.trusted_proxies.0.iter().filter(|it| !wire::domains::is_network(it)) {
             problems.push(format!("`{other}` in `--trusted_proxies`: expected an address, or a network such as 10.0.0.0/8"));
         }
         if self.ip.0.is_empty() {

@@ -8,7 +8,7 @@ use dns::{Server, Settings, follow, http, sockets};
 use net::detector::Detector;
 use tokio::net::UdpSocket;
 use tracing::{info, warn};
-use web::auth::Login;
+use web::auth::{Login, SidePort};
 use web::{Access, Site, listen};
 
 use super::Process;
@@ -43,6 +43,10 @@ pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
     let zk = flags.master.url().cloned();
     let detector = Detector::start(masters, zk, &process.tracker, &process.stop);
     let login = Login::following(flags.credentials_file.as_deref());
+    let following = Arc::clone(&server);
+    let (side_port, watching) =
+        SidePort::start(move || Vec::from_iter(following.master()), login.clone(), "/health");
+    process.spawn(watching);
     let listed_at =
         web::consumers::path_of(wire::consumers::Kind::NameServer, flags.ip, socket.port());
     let stop = process.stop.clone().cancelled_owned();
@@ -52,5 +56,5 @@ pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
     let (dns, http_port) = (SocketAddr::new(flags.ip, flags.port), flags.http_port);
     let router = http::router(server, &http::Addresses { masters: flags.master, dns, http_port });
     let access = Access::new(flags.ip, flags.allowed_hosts.0, Vec::new());
-    process.serve(vec![(api, Site::new(router, access))]).await
+    process.serve(vec![(api, Site::new(side_port.guard(router), access))]).await
 }

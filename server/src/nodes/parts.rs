@@ -399,7 +399,8 @@ impl<'a> Parts<'a> {
         }
         config.webhooks.consumers = self.consumers.clone();
         let origin = format!("{}://{address}", net::tls::marathon_scheme());
-        let edge = Edge::new(self.consumers.clone(), config.seal.clone(), origin);
+        let edge = Edge::new(self.consumers.clone(), config.seal.clone(), origin)
+            .with_names(self.look_up_names());
         let board = Board::default();
         config.more_metrics = Some(board.metrics());
         let backups = Backups::new(node.cluster(), self.work_dir);
@@ -433,7 +434,7 @@ impl<'a> Parts<'a> {
         let apps = AppsConsole::new(observer)
             .with_api(router.clone())
             .with_usage(self.usage.clone())
-            .with_traffic(self.watch_traffic(&handle), self.look_up_names());
+            .with_traffic(self.watch_traffic(&handle));
         let apps = Arc::new(apps);
         process.spawn(attention::mark_changes(Arc::clone(&apps), feed.clone()));
         process.spawn(board.follow(move || feed.mark(&[Topic::Alert])));

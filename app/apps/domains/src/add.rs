@@ -15,7 +15,7 @@ use wire::domains::Https;
 use crate::fields::{Fields, hidden};
 use crate::i18n::{self, DomainWords};
 use crate::page::Page;
-use crate::{Form, settings};
+use crate::{Form, route, settings};
 
 pub(crate) fn panel(page: Page) -> AnyView {
     let (words, lang, fields) = (DomainWords::here(), Boot::here().lang, Fields::new("add"));
@@ -109,10 +109,12 @@ pub(crate) fn inputs(page: Page, fields: Fields, present: Option<&DomainRow>) ->
     };
     let mut all = vec![
         target(page, fields, present.and_then(|it| it.target.clone())),
+        fields.text("port", words.other_port, String::new(), words.other_port_help),
         https.into_any(),
         fields.check("redirect", words.redirect.into_any(), redirects),
     ];
     all.extend(present.map(|it| fields.check("proxied", words.proxied.into_any(), it.proxied)));
+    all.push(route::inputs(fields, present.map(|it| &it.settings)));
     all
 }
 
@@ -130,7 +132,11 @@ fn target(page: Page, fields: Fields, present: Option<Target>) -> AnyView {
         let is_mixed = all.with(|all| all.iter().any(|it| it.app != all[0].app));
         is_new && (is_mixed || has_asked == Some(&true))
     });
-    let value = |it: &Target| format!("{} {}", it.app, it.port_index);
+    let value = |it: &Target| match it.port {
+        Some(port) => format!("{} :{port}", it.app),
+        None if it.is_any => format!("{} :", it.app),
+        None => format!("{} {}", it.app, it.port_index),
+    };
     let option = move |it: Target| {
         let is_chosen = present.as_ref() == Some(&it);
         view! { <option value=value(&it) selected=is_chosen>{i18n::target(lang, &it)}</option> }

@@ -41,8 +41,12 @@ pub(crate) fn host(page: Page) -> AnyView {
 fn dialog(page: Page, form: Form, subject: &str, data: &Domains) -> Option<AnyView> {
     let (words, fields) = (DomainWords::here(), Fields::new("dialog"));
     let mut rows = data.chosen.iter().chain(&data.page.rows);
-    let added = rows
-        .find(|it| it.name == subject && it.source == Source::Added && viewer::may_deploy(&it.app));
+    let added = rows.find(|it| {
+        it.name == subject
+            && it.source == Source::Added
+            && it.alias_of.is_none()
+            && viewer::may_deploy(&it.app)
+    });
     let named = |text: &'static str| {
         let name = view! { <p><b>{subject.to_owned()}</b></p> }.into_any();
         vec![name, view! { <p>{text}</p> }.into_any()]

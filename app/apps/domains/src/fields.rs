@@ -49,6 +49,16 @@ impl Fields {
         self.field(name, label, help, input.into_any())
     }
 
+    /// It is always empty at first.
+    pub(crate) fn password(self, label: &'static str, help: &'static str) -> AnyView {
+        let name = "password";
+        let input = view! {
+            <input class="in" type="password" id=self.id(name) name=name autocomplete="new-password"
+                aria-describedby=self.note_id(name) aria-invalid=move || self.is_invalid(name)/>
+        };
+        self.field(name, label, help, input.into_any())
+    }
+
     /// For PEM text, which can also be taken from files. `value` may not have a key.
     pub(crate) fn pem(
         self,

@@ -1,10 +1,10 @@
 //! The words of the page and its forms.
 
-use console_data::domains::{DomainRow, Domains, Target};
+use console_data::domains::{Answers, DomainRow, Domains, Target};
 use kit::boot::Lang;
 use kit::{format, say, words};
 use wire::domains::checks::{AppCheck, Verdict};
-use wire::domains::{Https, LETS_ENCRYPT};
+use wire::domains::{Https, InvalidSetting, LETS_ENCRYPT};
 pub use wording::domains::invalid;
 
 words! {
@@ -111,7 +111,6 @@ words! {
         addresses_help: "Only if clients reach the balancers through NAT or another balancer. Separate them by commas.", "仅当客户端经由 NAT 或其他负载均衡器访问时才需填写，用逗号分隔。";
         needs_target: "Choose the application and its port.", "请选择应用及其端口。";
         needs_terms: "No certificate is issued without your agreement.", "不同意条款则无法签发证书。";
-        wildcard_needs_own: "No certificate can be ordered for a wildcard. Use your own, or none.", "无法为通配域名自动申请证书。请使用自己的证书，或不启用 HTTPS。";
         bad_directory: "Enter a URL that begins with https://.", "请输入以 https:// 开头的 URL。";
         bad_email: "Enter one address such as ops@example.com.", "请输入一个邮箱地址，例如 ops@example.com。";
         bad_root: "Enter one certificate in PEM format, without a key.", "请输入一份 PEM 格式的证书，不要包含私钥。";
@@ -120,11 +119,59 @@ words! {
         not_covered: "No earlier upload covers this name. Enter its certificate and key, or choose None for now.", "已上传的证书均不覆盖此域名。请提供其证书和私钥，或暂时选择“不启用”。";
         other_key: "The private key does not belong to this certificate.", "私钥与证书不匹配。";
         expired: "This certificate has expired.", "此证书已过期。";
+        other_port: "Another port", "其他端口";
+        other_port_help: "Any port on which a container of the cluster's network listens.", "集群网络中的容器所监听的任意端口。";
+        bad_port: "Enter the port on which the application listens, from 1 to 65535.", "请输入应用监听的端口（1 至 65535）。";
+        any_port: "the port below", "下方填写的端口";
+        route: "Settings of the domain", "域名设置";
+        no_route: "No password, limit or redirect is set.", "未设置密码、限制或重定向。";
+        alias_of: "This name redirects to", "此域名重定向至";
+        aliases: "Redirect from", "重定向来源";
+        aliases_help: "Other hosts that lead here, such as www.example.com.", "重定向到此域名的其他主机名，例如 www.example.com。";
+        bad_aliases: "Enter at most 10 other hosts, without paths or wildcards. A wildcard has none.", "请输入最多 10 个其他主机名，不含路径或通配符。通配符域名不能设置此项。";
+        user: "Visitors' user name", "访客用户名";
+        user_help: "With a name, visitors are asked for it and for the password.", "填写后，访客须输入此用户名和密码。";
+        password: "Password", "密码";
+        password_kept: "Leave it empty to keep the present one.", "留空则保留当前密码。";
+        bad_password: "Enter a user name of letters, digits and -._@, and a password of at most 128 bytes.", "请输入由字母、数字和 -._@ 组成的用户名，以及不超过 128 字节的密码。";
+        allow: "Allowed networks", "允许的网络";
+        allow_help: "Visitors from anywhere else are refused.", "来自其他地址的访客将被拒绝。";
+        bad_allow: "Enter at most 100 addresses or networks, such as 203.0.113.0/24.", "请输入最多 100 个地址或网段，例如 203.0.113.0/24。";
+        strip_prefix: "Strip the domain's path, so that /api/orders arrives as /orders", "去除域名中的路径前缀，使 /api/orders 以 /orders 到达应用";
+        bad_strip_prefix: "Only a domain with a path, such as example.com/api, has a prefix.", "只有带路径的域名（例如 example.com/api）才有前缀。";
+        rate_limit: "Rate limit", "速率限制";
+        rate_limit_help: "Requests a minute from one address.", "每个地址每分钟的请求数。";
+        bad_rate_limit: "Enter a whole number from 1 on.", "请输入不小于 1 的整数。";
+        maintenance: "Maintenance notice", "维护公告";
+        maintenance_help: "With a text, all visitors get that in place of the site. The application goes on running.", "填写后，所有访客将看到此公告而非网站。应用继续运行。";
+        bad_maintenance: "The notice may have at most 200 characters.", "公告最多 200 个字符。";
+        h2c: "The application speaks HTTP/2, as for gRPC", "应用使用 HTTP/2（例如 gRPC）";
+        requests: "Recent requests", "最近的请求";
+        only_failed: "Only failed ones", "仅显示失败";
+        no_requests: "No requests yet. Balancers report them every few seconds.", "暂无请求。负载均衡器每隔几秒上报一次。";
+        not_kept: "Queries, headers and bodies are not kept.", "不保存查询参数、请求头和请求体。";
+        time: "Time (UTC)", "时间（UTC）";
+        request: "Request", "请求";
+        answer: "Answer", "响应";
+        took: "Took", "耗时";
+        client: "From", "来源";
+        served_by: "Served by", "处理实例";
         bad_certificate: "This certificate cannot be used:", "无法使用此证书：";
     }
 }
 
 impl DomainWords {
+    /// What to enter in its place.
+    pub fn invalid_setting(&self, why: InvalidSetting) -> &'static str {
+        match why {
+            InvalidSetting::Aliases => self.bad_aliases,
+            InvalidSetting::Password => self.bad_password,
+            InvalidSetting::Allow => self.bad_allow,
+            InvalidSetting::StripPrefix => self.bad_strip_prefix,
+            InvalidSetting::Maintenance => self.bad_maintenance,
+        }
+    }
+
     pub(crate) fn https(&self, https: Https) -> &'static str {
         [self.https_auto, self.https_own, self.https_none][https as usize]
     }
@@ -145,8 +192,20 @@ pub(crate) fn counts(lang: Lang, domains: u64, balancers: usize) -> String {
     )
 }
 
-fn port(lang: Lang, Target { port, port_index, .. }: &Target) -> String {
+/// "Last 5 minutes: 1,200 requests, 3 failed, 95 % answered within 50 ms"
+pub(crate) fn answers(lang: Lang, Answers { requests, errors, p95_ms, .. }: Answers) -> String {
+    let s = if requests == 1 { "" } else { "s" };
+    let [requests, errors, time] = [requests, errors.into(), p95_ms.into()].map(format::count);
+    say!(
+        lang,
+        "Last 5 minutes: {requests} request{s}, {errors} failed, 95 % answered within {time} ms",
+        "最近 5 分钟：{requests} 个请求，{errors} 个失败，95 % 在 {time} 毫秒内响应"
+    )
+}
+
+fn port(lang: Lang, Target { port, port_index, is_any, .. }: &Target) -> String {
     match port {
+        None if *is_any => DomainWords::of(lang).any_port.to_owned(),
         Some(port) => say!(lang, "port {port}", "端口 {port}"),
         None => format!("$PORT{port_index}"),
     }

@@ -11,6 +11,8 @@ mod fields;
 mod form;
 pub mod i18n;
 mod page;
+mod requests;
+mod route;
 mod settings;
 mod table;
 mod way;

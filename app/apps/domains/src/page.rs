@@ -15,7 +15,7 @@ use wire::domains::PAGE;
 use wire::domains::checks::{BalancerCheck, CertificateCheck};
 
 use crate::i18n::{self, DomainWords};
-use crate::{Form, add, api, dialog, settings, table, way};
+use crate::{Form, add, api, dialog, requests, settings, table, way};
 
 /// Resolvers, balancers and authorities send no events, so the page asks this often while it waits for one of them.
 const POLL: Duration = Duration::from_secs(1);
@@ -69,7 +69,13 @@ pub fn domains_page() -> AnyView {
         );
         let (is_fresh, targets) = (fresh.is_some(), may_add.then(|| place.get()));
         (
-            DomainsQuery { is_fresh, domain: fresh.unwrap_or(given.domain), targets, ..given },
+            DomainsQuery {
+                is_fresh,
+                domain: fresh.unwrap_or(given.domain),
+                targets,
+                requests: Some(0),
+                ..given
+            },
             asking.round.get(),
         )
     });
@@ -134,7 +140,9 @@ fn content(page: Page) -> AnyView {
     let is_long = page.live.pick(|it| it.page.total > 10);
     // Below a long list, nobody would see that a link has chosen a domain.
     let panels = move || {
-        let mut both = untrack(|| vec![table::panel(page), way::panel(page)]);
+        let mut both = untrack(|| {
+            vec![table::panel(page), vec![way::panel(page), requests::panel(page)].into_any()]
+        });
         both.rotate_left(is_long.get().into());
         both
     };

@@ -68,7 +68,9 @@ pub(crate) fn no_balancer(page: Page) -> AnyView {
 pub(crate) fn panel(page: Page) -> AnyView {
     let words = DomainWords::here();
     // Its traffic changes all the time, and would take the focus from the links.
-    let row = Memo::new(move |_| page.shown.get().map(|it| DomainRow { traffic: None, ..it }));
+    let row = Memo::new(move |_| {
+        page.shown.get().map(|it| DomainRow { traffic: None, answers: None, ..it })
+    });
     let (exists, wanted) =
         (Memo::new(move |_| row.with(Option::is_some)), Modal::here().value("domain"));
     let part = move |of: fn(&DomainRow) -> AnyView| move || row.with(|it| it.as_ref().map(of));
@@ -90,6 +92,7 @@ pub(crate) fn panel(page: Page) -> AnyView {
                 <ol class="way" aria-label=words.way>{part(|it| Vec::from(Leg::ALL.map(|at| leg(&it.checks, at))).into_any())}</ol>
                 {part(records)}
                 {part(certificate)}
+                {part(crate::route::summary)}
                 {part(source)}
             </section>
         }
@@ -107,7 +110,7 @@ fn title(row: &DomainRow) -> AnyView {
 }
 
 fn may_change(row: &DomainRow) -> bool {
-    row.source == Source::Added && viewer::may_deploy(&row.app)
+    row.source == Source::Added && row.alias_of.is_none() && viewer::may_deploy(&row.app)
 }
 
 fn actions(row: &DomainRow) -> AnyView {

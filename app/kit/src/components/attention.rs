@@ -134,6 +134,8 @@ fn key(concern: &Concern) -> String {
             " unreachable"
         }
         Cause::RolledBack { .. } => " rollback",
+        Cause::DomainBroken { .. } => " domain",
+        Cause::RequestsFailing { .. } => " requests",
         Cause::VolumeNearlyFull { .. } | Cause::MayLeaveData { .. } => " data",
         Cause::DrainStuck { .. } => " drain",
         Cause::DiskNearlyFull { .. } | Cause::KeptFree { resource: Resource::Disk, .. } => " disk",

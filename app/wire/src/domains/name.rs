@@ -94,6 +94,12 @@ impl Name {
         &self.0[self.host().len()..]
     }
 
+    /// The same path on the host of `other`.
+    #[must_use]
+    pub fn at(&self, other: &Self) -> Self {
+        Self([other.host(), self.path()].concat())
+    }
+
     /// Whether it stands for all hosts below a name.
     pub fn is_wildcard(&self) -> bool {
         self.0.starts_with('*')

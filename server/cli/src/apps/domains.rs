@@ -1,5 +1,8 @@
 //! `ekiden domain`.
 
+mod requests;
+mod route;
+
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -36,6 +39,13 @@ pub(crate) async fn run(api: &Api, command: DomainCommand) -> Result<()> {
             print(&format.show(&list(api, &id).await?[..], table)?)
         }
         DomainCommand::Add(flags) => Box::pin(add(api, *flags)).await,
+        DomainCommand::Set(flags) => Box::pin(route::set(api, *flags)).await,
+        DomainCommand::Status { subject, format } => {
+            Box::pin(requests::status(api, &subject, format)).await
+        }
+        DomainCommand::Logs { domain, follow, format } => {
+            Box::pin(requests::logs(api, &domain, follow, format)).await
+        }
         DomainCommand::Check { domain, format } => {
             let row = check(api, &domain).await?;
             print(&format.show(&row, way)?)?;
@@ -51,6 +61,16 @@ pub(crate) async fn run(api: &Api, command: DomainCommand) -> Result<()> {
         DomainCommand::Upload { files } => Upload::read(&files)?.send(api).await,
         DomainCommand::Settings(flags) => settings(api, *flags).await,
     }
+}
+
+/// See [`Domains::reaches_containers`].
+pub(super) async fn reaches_containers(api: &Api) -> Result<bool> {
+    // No domain has this in its name, so none is looked up.
+    let list = ListQuery { q: "?".to_owned(), ..ListQuery::default() };
+    Ok(api
+        .get::<Domains>(&DomainsQuery { list, ..Default::default() }.path())
+        .await?
+        .reaches_containers)
 }
 
 /// The answer to `query`, once all its names have been looked up or the time is over.
@@ -93,9 +113,11 @@ async fn find(api: &Api, domain: &str) -> Result<Option<DomainRow>> {
 }
 
 async fn check(api: &Api, domain: &str) -> Result<DomainRow> {
-    find(api, domain).await?.with_context(|| {
-        format!("there is no domain {domain}; `ekiden domain list` shows those that you may see")
-    })
+    find(api, domain).await?.with_context(|| unknown(domain))
+}
+
+fn unknown(domain: &str) -> String {
+    format!("there is no domain {domain}; `ekiden domain list` shows those that you may see")
 }
 
 /// Everything is read and checked before anything is changed.
@@ -121,6 +143,11 @@ async fn add(api: &Api, flags: AddFlags) -> Result<()> {
     api.find_app(id).await?;
     let present = find(api, domain.as_str()).await?.filter(|it| it.source == Source::Added);
     let https = flags.https.or(present.as_ref().map(|it| it.https)).unwrap_or_default();
+    let route = route::changed(
+        present.as_ref().map(|it| it.settings.clone()).unwrap_or_default(),
+        domain,
+        &flags.route,
+    )?;
     // The two flags have no opposites, so for the same app their absence turns them off.
     let moved = present.filter(|it| it.app != id.as_str());
     let addition = Addition {
@@ -131,6 +158,7 @@ async fn add(api: &Api, flags: AddFlags) -> Result<()> {
         redirect: !flags.no_redirect
             && moved.as_ref().is_none_or(|it| it.redirect || it.https == Https::None),
         proxied: *proxied || moved.is_some_and(|it| it.proxied),
+        settings: route,
     };
     api.client.send(Method::PUT, &format!("{PATH}/{domain}?force={force}"), &addition).await?;
     if let Some(settings) = settings {
@@ -259,6 +287,7 @@ fn table(rows: &[DomainRow]) -> String {
             .as_ref()
             .map(|it| it.port.map_or(format!("$PORT{}", it.port_index), |it| it.to_string()));
         let source = match it.source {
+            _ if it.alias_of.is_some() => "alias",
             Source::Added => "added",
             Source::Definition => "definition",
             Source::Label => "label",
@@ -314,7 +343,11 @@ fn way(row: &DomainRow) -> String {
         }
         _ => {}
     }
-    let head = format!("{} -> {}\n", row.url.as_ref().unwrap_or(&row.name), row.app);
+    let head = format!(
+        "{} -> {}\n",
+        row.url.as_ref().unwrap_or(&row.name),
+        row.alias_of.as_ref().unwrap_or(&row.app)
+    ) + &route::lines(&row.settings);
     let hints: String = hints.into_iter().map(|it| it + "\n").collect();
     inert_lines(&head)
         + &styled(["LEG", "STATE", "FINDING"], Leg::ALL.into_iter().map(leg))

@@ -1,9 +1,10 @@
 //! Flags of `ekiden domain`.
 
 use std::net::IpAddr;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use model::PathId;
 use wire::domains::{Https, Name};
 
@@ -22,6 +23,25 @@ pub enum DomainCommand {
     },
     /// Gives an app a domain, or changes one that was added. No instance restarts.
     Add(Box<AddFlags>),
+    /// Changes the settings of a domain that was added, and keeps the others. No instance restarts.
+    Set(Box<SetFlags>),
+    /// Shows the requests, errors and response times of the last five minutes.
+    Status {
+        /// Only this domain, or those of this app or group.
+        #[arg(default_value = "/", value_name = "DOMAIN|ID")]
+        subject: String,
+        #[command(flatten)]
+        format: Format,
+    },
+    /// Prints the latest requests to a domain.
+    Logs {
+        domain: String,
+        /// Goes on with new requests.
+        #[arg(short, long)]
+        follow: bool,
+        #[command(flatten)]
+        format: Format,
+    },
     /// Checks the name, the balancers, the certificate and the app, and fails if one of them is broken.
     Check {
         domain: String,
@@ -52,7 +72,7 @@ pub struct AddFlags {
     /// The app or pod.
     #[arg(value_parser = PathId::parse)]
     pub(crate) id: PathId,
-    /// The container's port. By default it is the first that balancers reach.
+    /// Any port on which the container listens. By default it is the first that the app declares.
     #[arg(long)]
     pub(crate) port: Option<u16>,
     /// In place of --port: which of the app's ports it is, counted from 0.
@@ -75,7 +95,58 @@ pub struct AddFlags {
     #[arg(long)]
     pub(crate) force: bool,
     #[command(flatten)]
+    pub(crate) route: RouteFlags,
+    #[command(flatten)]
     pub(crate) authority: AuthorityFlags,
+}
+
+#[derive(Debug, Args)]
+pub struct SetFlags {
+    #[arg(value_parser = Name::parse)]
+    pub(crate) domain: Name,
+    #[command(flatten)]
+    pub(crate) route: RouteFlags,
+    /// Turns these settings off.
+    #[arg(long, value_name = "SETTING", value_delimiter = ',')]
+    pub(crate) unset: Vec<RouteSetting>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum RouteSetting {
+    Aliases,
+    Password,
+    Allow,
+    #[value(alias = "strip_prefix")]
+    StripPrefix,
+    #[value(alias = "rate_limit")]
+    RateLimit,
+    Maintenance,
+    H2c,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RouteFlags {
+    /// Redirects these other hosts to the domain, such as www.example.com.
+    #[arg(long, value_name = "HOST", value_delimiter = ',', value_parser = Name::parse)]
+    pub(crate) aliases: Option<Vec<Name>>,
+    /// Asks visitors for this name and a password, which is read from the terminal or from standard input.
+    #[arg(long, value_name = "USER")]
+    pub(crate) password: Option<String>,
+    /// Serves only these addresses and networks.
+    #[arg(long, value_name = "NETWORK", value_delimiter = ',')]
+    pub(crate) allow: Option<Vec<String>>,
+    /// Passes requests on without the domain's path.
+    #[arg(long, alias = "strip_prefix")]
+    pub(crate) strip_prefix: bool,
+    /// The most requests a minute from one address.
+    #[arg(long, alias = "rate_limit", value_name = "REQUESTS")]
+    pub(crate) rate_limit: Option<NonZeroU32>,
+    /// Shows visitors this notice in place of the app.
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) maintenance: Option<String>,
+    /// Speaks HTTP/2 to the app, as gRPC needs.
+    #[arg(long)]
+    pub(crate) h2c: bool,
 }
 
 #[derive(Debug, Args)]

@@ -34,7 +34,9 @@ impl AppsConsole {
         let (spec, mut balanced) =
             (&snapshot.apps.get(id)?.definition.spec, lb::addresses(&routes, &balancers));
         balanced.warnings.extend(snapshot.network.problems_of(spec));
-        for row in self.domains_of(snapshot, id).into_iter().rev() {
+        for row in
+            self.domains_of(snapshot, id).into_iter().filter(|it| it.alias_of.is_none()).rev()
+        {
             let Some(port) = row.target.and_then(|it| balanced.ports.get_mut(it.port_index)) else {
                 continue;
             };
@@ -48,7 +50,7 @@ impl AppsConsole {
         }
         let mut mappings = spec.networking().port_mappings().into_iter().flatten();
         if spec.is_attached() && mappings.all(|it| it.host_port.is_none()) {
-            balanced.ports.clear();
+            balanced.ports.retain(|it| it.is_undeclared);
         }
         Some(Addresses {
             dns_name: dns::app_name(id, &self.observer.marathon.framework_name()),

@@ -1,10 +1,7 @@
 //! The list of domains, each with the state of its legs.
 
-mod checks;
-
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use console_data::domains::{DomainRow, Domains, DomainsQuery, Entrance, Target};
@@ -13,10 +10,13 @@ use kit::backend::ConsoleError;
 use marathon_core::domains::Entry;
 use marathon_core::{Snapshot, render};
 use model::{AppId, PathId};
-use wire::consumers::Kind;
+use observe::attention::edge::Edge;
+use observe::domains::{Heard, Surroundings, logged_as, looked_up};
+use observe::names::Names;
+use wire::domains::requests::Request;
 use wire::domains::{Authority, Name};
+use wire::hidden::HIDDEN;
 
-use self::checks::{Heard, Surroundings};
 use super::AppsConsole;
 use crate::lists::page_start;
 
@@ -45,15 +45,16 @@ impl AppsConsole {
         let (matching, size) = (found.len() as u64, query.list.page_size());
         let (page, before) = page_start(matching, &query.list);
         let shown = Vec::from_iter(found.into_iter().skip(before).take(size as usize));
-        if let Some(names) = &self.names {
-            let own = Vec::from_iter(chosen.and_then(checks::looked_up));
-            let listed = Vec::from_iter(shown.iter().copied().filter_map(checks::looked_up));
+        if let Some(names) = self.names() {
+            let own = Vec::from_iter(chosen.and_then(looked_up));
+            let listed = Vec::from_iter(shown.iter().copied().filter_map(looked_up));
             tokio::join!(
                 names.refresh(&own, query.is_fresh, PATIENCE),
                 names.refresh(&listed, false, PATIENCE)
             );
         }
         let mut rows = self.rows(&snapshot, &around, shown.into_iter().chain(chosen));
+        let requests = chosen.zip(query.requests).map(|(entry, after)| self.requests(entry, after));
         let chosen = chosen.and_then(|_| rows.pop());
         let entrance = |it: &Heard| Entrance {
             name: it.name.clone(),
@@ -70,6 +71,8 @@ impl AppsConsole {
             silent: around.silent,
             authority: around.settings.authority.map(discreet),
             public_addresses: around.settings.public_addresses,
+            requests: requests.unwrap_or_default(),
+            reaches_containers: snapshot.balancers_reach_containers(),
             targets: match &query.targets {
                 Some(scope) => targets(&snapshot, &parse_scope(scope)?),
                 None => Vec::new(),
@@ -92,7 +95,8 @@ impl AppsConsole {
             let own = AppId::parse(&row.id).map(|it| snapshot.domains_of(&it)).unwrap_or_default();
             let around = own.first().and_then(|_| around.as_ref());
             let first = around.map(|it| self.rows(snapshot, it, own.iter().take(CANDIDATES)));
-            let open = first.into_iter().flatten().filter(|it| it.url.is_some());
+            let open =
+                first.into_iter().flatten().filter(|it| it.url.is_some() && it.alias_of.is_none());
             row.site = open.min_by_key(|it| it.broken.is_some()).and_then(|it| it.url);
         }
     }
@@ -109,9 +113,13 @@ impl AppsConsole {
                 .entry(&entry.app)
                 .or_insert_with(|| render::app_routes(snapshot, &entry.app));
             let app = snapshot.apps.get(&entry.app).map(|it| &**it).zip(routes.as_ref());
-            let addresses = self.names.as_ref().and_then(|it| it.addresses(entry.host()));
+            let addresses = self.names().and_then(|it| it.addresses(entry.host()));
             let traffic = self.traffic.as_ref().and_then(|it| it.recent(entry.app.as_str()));
-            around.row(entry, app, addresses, traffic)
+            let mut row = around.row(entry, app, addresses, traffic);
+            if !self.observer.caller.sees_values() {
+                row.settings.password = row.settings.password.map(|_| HIDDEN.to_owned());
+            }
+            row
         });
         rows.collect()
     }
@@ -119,20 +127,27 @@ impl AppsConsole {
     /// Reads the whole state, since a deployer too learns of the certificates for its own domains.
     fn surroundings(&self) -> Result<Surroundings, ConsoleError> {
         let (whole, now) = self.observer.for_caller(&Default::default()).state()?;
-        let edge = self.observer.edge.as_ref();
-        let heard = |(name, balancer): (String, Arc<_>)| {
-            let problem = edge.and_then(|it| it.consumers().problem(Kind::Balancer, &name));
-            Heard { name, balancer, problem }
-        };
-        let balancers = Vec::from_iter(self.balancers().into_iter().map(heard));
-        let listed = edge.into_iter().flat_map(|it| it.consumers().latest_words().into_keys());
-        Ok(Surroundings {
-            silent: listed.filter(|name| balancers.iter().all(|it| it.name != *name)).collect(),
-            balancers,
-            certificates: edge.map(|it| it.certificates(&whole)).unwrap_or_default(),
-            settings: whole.domain_settings(),
-            now_ms: whole.wall(now).as_millis(),
-        })
+        let edge = self
+            .observer
+            .edge
+            .clone()
+            .unwrap_or_else(|| Edge::new(Default::default(), None, String::new()));
+        Ok(edge.surroundings(&whole, whole.wall(now)))
+    }
+
+    fn names(&self) -> Option<&Names> {
+        self.observer.edge.as_ref()?.names()
+    }
+
+    /// Another team may have had the domain before.
+    fn requests(&self, entry: &Entry, after: u64) -> Vec<Request> {
+        let all = self
+            .observer
+            .edge
+            .iter()
+            .flat_map(|it| it.consumers().requests(logged_as(entry), after));
+        all.filter(|it| PathId::parse(&it.app).is_ok_and(|app| self.observer.caller.may_see(&app)))
+            .collect()
     }
 }
 
@@ -144,8 +159,15 @@ fn parse_scope(text: &str) -> Result<PathId, ConsoleError> {
 
 fn targets(snapshot: &Snapshot, scope: &PathId) -> Vec<Target> {
     let all = snapshot.tree.apps_within(scope).flat_map(|(app, definition)| {
-        let ports = definition.spec.web_ports().into_iter();
-        ports.map(move |(port_index, port)| Target { app: app.to_string(), port_index, port })
+        let ports = definition.spec.web_ports();
+        let is_any = ports.is_empty() && definition.spec.is_attached();
+        let ports = ports.into_iter().chain(is_any.then_some((0, None)));
+        ports.map(move |(port_index, port)| Target {
+            app: app.to_string(),
+            port_index,
+            port,
+            is_any,
+        })
     });
     all.take(Domains::MAX_TARGETS).collect()
 }

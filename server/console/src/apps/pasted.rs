@@ -154,6 +154,7 @@ impl Planner<'_> {
             (input.deployed, input.deployed_jobs) = (members(group, apps), members(group, jobs));
             input.volumes = self.state.volumes.names_for(group);
             input.teams = self.teams.to_vec();
+            input.reaches_containers = self.state.balancers_reach_containers();
             input.ties = ties(self.state, group);
             Attempt { translation, open: self.open } = self.images.translate(&mut input);
         }

@@ -312,7 +312,7 @@ async fn an_application_shows_instances_definition_and_reasons() {
             "data-testid=\"btn-scale\"",
             "data-testid=\"btn-gear\"",
             "data-testid=\"cell-stdout\"",
-            "/download/stdout",
+            "/download/stdout\" rel=\"external\" download",
             "(1 of 2 instances)",
         ],
     );

@@ -1,6 +1,6 @@
 //! Handles the forms of the Domains page. Each is checked as a whole, and then becomes requests to the public API.
 //!
-//! Invariant: no answer has a private key that was submitted, so a refused form is never sent back.
+//! Invariant: no answer has a private key or a password that was submitted, so a refused form is never sent back.
 
 use axum::http::StatusCode;
 use axum::http::request::Parts;
@@ -11,12 +11,13 @@ use console_data::forms::{Accepted, Rejected};
 use domain_pages::Form;
 use domain_pages::i18n::{self, DomainWords};
 use kit::boot::{Boot, Lang};
+use marathon_core::run_spec::hashed_login;
 use net::certificate::authority::{self, Invalid};
 use net::certificate::{names, pem};
 use serde_json::json;
 use wire::certificates;
 use wire::domains::{
-    Addition, Authority, Https, Name, PAGE, PATH, SETTINGS_PATH, Settings, covers,
+    Addition, Authority, Https, Name, PAGE, PATH, RouteSettings, SETTINGS_PATH, Settings, covers,
 };
 
 use super::{Fields, exchange, is_scripted, reject};
@@ -85,12 +86,8 @@ impl Sender<'_> {
             }
             Form::Settings => {
                 let authority = self.is_on("terms").then(|| self.authority());
-                let typed = self
-                    .fields
-                    .get("addresses")
-                    .split([',', ' ', '，'])
-                    .filter(|it| !it.is_empty());
-                let public_addresses = typed.map(str::parse).collect::<Result<_, _>>();
+                let public_addresses =
+                    self.items("addresses").map(str::parse).collect::<Result<_, _>>();
                 let public_addresses =
                     public_addresses.map_err(|_| fault("addresses", self.words().bad_addresses))?;
                 if authority.is_none() && self.is_on("orders") {
@@ -109,16 +106,24 @@ impl Sender<'_> {
     /// The domain comes first, because only it can still be refused.
     async fn addition(&self, force: bool) -> Result<Vec<Call>, Failure> {
         let (name, words) = (self.name()?, self.words());
-        let target = self.fields.get("target").rsplit_once(' ');
-        let target = target.and_then(|(app, index)| Some((app.to_owned(), index.parse().ok()?)));
-        let (app, index) = target.ok_or_else(|| fault("target", words.needs_target))?;
-        let https = Https::named(self.fields.get("https")).unwrap_or_default();
-        if https == Https::Auto && name.is_wildcard() {
-            return Err(fault("name", words.wildcard_needs_own));
+        let (app, given) = self
+            .fields
+            .get("target")
+            .rsplit_once(' ')
+            .ok_or_else(|| fault("target", words.needs_target))?;
+        let typed = self.given("port").map(|it| {
+            it.parse().ok().filter(|it| *it != 0).ok_or_else(|| fault("port", words.bad_port))
+        });
+        let port = typed.transpose()?.or(given.strip_prefix(':').and_then(|it| it.parse().ok()));
+        let port_index = given.parse().ok().filter(|_| port.is_none());
+        if port.is_none() && port_index.is_none() {
+            return Err(fault("port", words.bad_port));
         }
-        let (redirect, proxied) = (self.is_on("redirect"), self.is_on("proxied"));
+        let https = Https::named(self.fields.get("https")).unwrap_or_default();
+        let (redirect, proxied, settings) =
+            (self.is_on("redirect"), self.is_on("proxied"), self.route_settings(&name)?);
         let addition =
-            Addition { app, port: None, port_index: Some(index), https, redirect, proxied };
+            Addition { app: app.to_owned(), port, port_index, https, redirect, proxied, settings };
         let path = format!("{}?force={force}", path_of(&name));
         let mut calls = vec![("PUT", path, Some(json!(addition).to_string()))];
         if https == Https::Auto && self.is_on("orders") {
@@ -136,6 +141,36 @@ impl Sender<'_> {
             return Err(fault("pem", words.not_covered));
         }
         Ok(calls)
+    }
+
+    fn route_settings(&self, name: &Name) -> Result<RouteSettings, Failure> {
+        let words = self.words();
+        let aliases = self.items("aliases").map(Name::parse).collect::<Result<_, _>>();
+        let rate_limit = self.given("rate_limit").map(|it| it.parse()).transpose();
+        let password = self.given("user").map(|user| match self.fields.get("password") {
+            // The form has only the hash of the present one.
+            "" => self.given("login").filter(|it| it.starts_with(&format!("{user}:"))),
+            typed => hashed_login(name, &user, typed),
+        });
+        if password == Some(None) || (password.is_none() && !self.fields.get("password").is_empty())
+        {
+            return Err(fault("password", words.bad_password));
+        }
+        let settings = RouteSettings {
+            aliases: aliases.map_err(|_| fault("aliases", words.bad_aliases))?,
+            password: password.flatten(),
+            allow: self.items("allow").map(str::to_owned).collect(),
+            strip_prefix: self.is_on("strip_prefix"),
+            rate_limit: rate_limit.map_err(|_| fault("rate_limit", words.bad_rate_limit))?,
+            maintenance: self.given("maintenance"),
+            h2c: self.is_on("h2c"),
+        };
+        settings.check(name).map_err(|why| fault(why.name(), words.invalid_setting(why)))?;
+        Ok(settings)
+    }
+
+    fn items(&self, field: &str) -> impl Iterator<Item = &str> {
+        self.fields.get(field).split([',', ' ', '，']).filter(|it| !it.is_empty())
     }
 
     async fn is_covered(&self, name: &Name) -> Result<bool, Failure> {

@@ -87,6 +87,8 @@ pub struct Input<'a> {
     pub volumes: Vec<VolumePath>,
     /// The lists of groups that deployers have.
     pub teams: Vec<Vec<String>>,
+    /// Whether every balancer reaches the containers on the cluster's network, so that a domain needs no host port.
+    pub reaches_containers: bool,
 }
 
 impl<'a> Input<'a> {
@@ -109,6 +111,7 @@ impl<'a> Input<'a> {
             ties: Vec::new(),
             volumes: Vec::new(),
             teams: Vec::new(),
+            reaches_containers: true,
         }
     }
 }

@@ -143,6 +143,8 @@ impl RunSpec {
 
     fn has_tcp_port(&self) -> bool {
         match &self.networking {
+            // A domain can lead to any port of its containers.
+            _ if self.is_attached() => true,
             Networking::Host { port_definitions, .. } => {
                 port_definitions.iter().any(|it| it.protocol != Protocol::Udp)
             }

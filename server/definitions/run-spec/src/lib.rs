@@ -65,7 +65,7 @@ pub use container::{
 };
 pub use content::{MAY_START_EMPTY_LABEL, OwnCopy, Root, Tree};
 pub use default_network::{name_networks, name_pod_networks};
-pub use domains::VirtualHost;
+pub use domains::{VirtualHost, WebPort, hashed_login};
 pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};
 pub use fetch::Fetch;
 pub use file_permissions::FilePermissions;

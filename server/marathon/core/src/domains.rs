@@ -5,71 +5,14 @@
 
 use bytes::Bytes;
 use model::AppId;
+use network_core::domains::entries;
+pub use network_core::domains::{DomainChange, DomainRefusal, Entry, bare_host, declared_in};
 use serde::Serialize;
-use wire::domains::{Domain, Https, Name, Settings, Source};
+use wire::domains::{Domain, Name, Settings};
 
 use crate::document::{Collection, Document, DocumentKey};
-use crate::run_spec::RunSpec;
+use crate::instance::Instance;
 use crate::snapshot::Snapshot;
-
-/// A label has a domain for each of its hosts with each of its paths. So many are listed.
-const MAX_LABELLED: usize = 1_000;
-
-/// A request about a domain that is added.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DomainChange {
-    /// Adds it, or changes it. With `force`, it is taken from another app to which it was added.
-    Put {
-        app: AppId,
-        domain: Domain,
-        force: bool,
-    },
-    Remove(Name),
-}
-
-/// Why a domain cannot be added, declared or removed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum DomainRefusal {
-    /// HTTP 422.
-    #[error("{0}")]
-    Invalid(String),
-    /// HTTP 404.
-    #[error("there is no domain {0}; `ekiden domain list` shows those that you may see")]
-    Unknown(Name),
-    /// HTTP 409.
-    #[error(
-        "the domain {0} leads to '{1}' already; move it with Change on the Domains page, or with `ekiden domain add --force`"
-    )]
-    Taken(Name, AppId),
-    /// HTTP 409.
-    #[error("the domain {0} is in the definition of '{1}'; change it there")]
-    Declared(Name, AppId),
-}
-
-/// A domain of an app.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry {
-    pub app: AppId,
-    /// A [`Name`], unless it is from a label: that may also have a port, and further characters.
-    pub name: String,
-    pub source: Source,
-    /// The index of its port; `None` if the app lacks that, or does not exist.
-    pub port: Option<usize>,
-    pub https: Https,
-    pub redirect: bool,
-    pub proxied: bool,
-}
-
-impl Entry {
-    /// Without a port or a path.
-    pub fn host(&self) -> &str {
-        bare_host(&self.name)
-    }
-}
-
-pub(crate) fn bare_host(name: &str) -> &str {
-    name.split([':', '/']).next().unwrap_or_default().trim_end_matches('.')
-}
 
 pub(crate) fn encode<T: Serialize>(value: T) -> Bytes {
     serde_json::to_vec(&value).expect("domains serialise to JSON").into()
@@ -90,43 +33,6 @@ pub fn settings_document(settings: &Settings) -> (DocumentKey, Bytes) {
 
 fn settings_key() -> DocumentKey {
     DocumentKey { collection: Collection::DomainSettings, name: "all".to_owned() }
-}
-
-/// Those in a definition: in its member `domains`, and then in its labels.
-pub fn declared_in(spec: &RunSpec) -> Vec<Entry> {
-    let own = spec.domains().iter().map(|it| entry(spec.id(), Some(spec), it, Source::Definition));
-    let ports = spec.service_ports().len();
-    let labelled = spec.virtual_hosts().flat_map(|it| {
-        let label = |name| spec.labels().get(&format!("HAPROXY_{}_{name}", it.index));
-        let paths = label("PATH").into_iter().flat_map(|it| it.split([',', ' ', '\t']));
-        let mut paths = Vec::from_iter(paths.filter(|it| it.starts_with('/')));
-        paths.extend(paths.is_empty().then_some(""));
-        let redirect = label("REDIRECT_TO_HTTPS").is_some_and(|it| {
-            matches!(&*it.trim().to_ascii_lowercase(), "true" | "t" | "yes" | "y")
-        });
-        paths.into_iter().map(move |path| Entry {
-            app: spec.id().clone(),
-            name: format!("{}{}", it.host, path.trim_end_matches('/')),
-            source: Source::Label,
-            port: (it.index < ports).then_some(it.index),
-            https: Https::Auto,
-            redirect,
-            proxied: false,
-        })
-    });
-    own.chain(labelled.take(MAX_LABELLED)).collect()
-}
-
-fn entry(app: &AppId, spec: Option<&RunSpec>, domain: &Domain, source: Source) -> Entry {
-    Entry {
-        app: app.clone(),
-        name: domain.name.to_string(),
-        source,
-        port: spec.and_then(|it| it.port_of(domain)).map(|(index, _)| index),
-        https: domain.https,
-        redirect: domain.redirects(),
-        proxied: domain.proxied,
-    }
 }
 
 impl Snapshot {
@@ -152,12 +58,21 @@ impl Snapshot {
         all.find(|(_, own)| own.iter().any(|it| it.name == *name)).map(|(app, _)| app)
     }
 
-    /// The domains of an app or a pod, in the order of their [`Source`].
+    /// The domains of an app or a pod, in the order of their sources.
     pub fn domains_of(&self, app: &AppId) -> Vec<Entry> {
-        let spec = self.tree.get(app).map(|it| &it.spec);
-        let added = self.added_domains(app);
-        let added = added.iter().map(|it| entry(app, spec, it, Source::Added));
-        added.chain(spec.into_iter().flat_map(declared_in)).collect()
+        entries(app, self.tree.get(app).map(|it| &it.spec), &self.added_domains(app))
+    }
+
+    /// Whether a domain leads to `instance`, or did until its app was changed or destroyed.
+    pub(crate) fn may_have_domain(&self, instance: &Instance) -> bool {
+        self.definition_of(instance).is_some_and(|it| !it.spec.domains().is_empty())
+            || !self.domains_of(&instance.app).is_empty()
+    }
+
+    /// Whether every balancer reaches the containers on the cluster's network, so that a domain needs no host port.
+    pub fn balancers_reach_containers(&self) -> bool {
+        let count = self.documents_in(Collection::Balancers).count();
+        self.network.reaches_containers(count, &network_core::Apps::agents(self))
     }
 
     /// All domains, by name.

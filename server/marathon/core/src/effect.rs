@@ -178,6 +178,9 @@ pub enum Refusal {
     /// The same.
     #[error(transparent)]
     Domain(#[from] crate::domains::DomainRefusal),
+    /// HTTP 409.
+    #[error(transparent)]
+    Port(#[from] network_core::claims::PortTaken),
     /// HTTP 422.
     #[error("'{0}' may have the role {2}, got `{1}`")]
     Role(AppId, Role, String),
@@ -372,6 +375,7 @@ impl Refusal {
             | Self::Copy(_) | Self::Job(_)
             | Self::Content(_)
             | Self::Domain(_)
+            | Self::Port(_)
             | Self::Forbidden(_)
             | Self::GroupCreated(_)
             | Self::GroupUnknown(_)

@@ -35,9 +35,12 @@ impl network_core::Apps for Snapshot {
     }
 
     fn endpoints_of(&self, app: &AppId, map: &Map) -> BTreeMap<InstanceId, Endpoint> {
-        // A balancer has checks of its own, and so is also given instances that are known not to be ready.
-        let ready =
-            self.traffic_of(app).into_iter().filter(|it| !it.instance.checks.blocks_traffic());
+        // A balancer has checks of its own, and so is also given instances that are known not to be ready. A program may
+        // need its name before it opens a port.
+        let ready = self
+            .traffic_of(app)
+            .into_iter()
+            .filter(|it| !it.instance.checks.fails_readiness_check());
         let weights: BTreeMap<_, _> = ready.map(|it| (it.instance.id.clone(), it.weight)).collect();
         let all = self.launched(app).map(|(instance, run, spec)| {
             let endpoint = Endpoint {
@@ -113,7 +116,7 @@ impl Snapshot {
 }
 
 /// The address of a container within its agent's subnet.
-fn own_address(map: &Map, agent: &AgentId, all: &[IpAddr]) -> Option<Ipv4Addr> {
+pub(crate) fn own_address(map: &Map, agent: &AgentId, all: &[IpAddr]) -> Option<Ipv4Addr> {
     let subnet = map.subnet_of(agent)?;
     all.iter().find_map(|it| match *it {
         IpAddr::V4(address) => subnet.contains(address).then_some(address),

@@ -14,6 +14,9 @@ pub use model::probe::{Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeRespons
 
 use run_spec::{HealthCheck, RunSpec};
 
+/// How long an instance is given to open its ports. A service may publish one on which it never listens.
+pub const PORT_PATIENCE: Duration = Duration::from_secs(120);
+
 /// Identifies one of the checks in an instance's app definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CheckId {
@@ -182,6 +185,8 @@ pub struct Checks {
     /// The result of the readiness check; `None` if there is no such check or no result yet.
     pub readiness: Option<Readiness>,
     needs_readiness: bool,
+    /// The ports of its container that have yet to accept a connection before it is ready.
+    pub awaited_ports: Vec<u16>,
     /// Whether traffic is withheld until the instance is ready. True if the instance was launched during a deployment
     /// or while an agent was being vacated. False for an ordinary relaunch.
     is_gated: bool,
@@ -200,6 +205,7 @@ impl Checks {
             results: vec![None; spec.health_checks().len()],
             readiness: None,
             needs_readiness: spec.readiness_check().is_some(),
+            awaited_ports: Vec::new(),
             is_gated: false,
             was_ever_ready: false,
             condemned_for: None,
@@ -211,6 +217,7 @@ impl Checks {
     pub fn clear(&mut self) {
         self.results.fill(None);
         self.readiness = None;
+        self.awaited_ports.clear();
         self.was_ever_ready = false;
         self.condemned_for = None;
     }
@@ -245,8 +252,24 @@ impl Checks {
         self.results.iter().flatten().any(|health| !health.is_alive) && self.failure().is_none()
     }
 
-    /// Whether a deployment has to wait for the readiness check.
+    /// Takes the result for the first of [`Self::awaited_ports`]. Returns whether those have changed.
+    pub fn port_probed(&mut self, outcome: &Outcome, uptime: Duration) -> bool {
+        let count = self.awaited_ports.len();
+        let done = if uptime >= PORT_PATIENCE {
+            count
+        } else {
+            usize::from(*outcome == Outcome::Connected).min(count)
+        };
+        self.awaited_ports.drain(..done);
+        done > 0
+    }
+
+    /// Whether a deployment has to wait for the readiness check, or for a port.
     pub fn waits_for_readiness(&self) -> bool {
+        self.lacks_readiness() || !self.awaited_ports.is_empty()
+    }
+
+    fn lacks_readiness(&self) -> bool {
         self.needs_readiness && !self.readiness.as_ref().is_some_and(|readiness| readiness.is_ready)
     }
 
@@ -258,8 +281,13 @@ impl Checks {
     /// Whether traffic is withheld because the readiness check has not passed. The `is_gated` flag is not stored, so a
     /// new leader does not know after a failover that traffic was being withheld. The new leader withholds traffic only
     /// after one of its own readiness probes has failed.
+    pub fn fails_readiness_check(&self) -> bool {
+        self.lacks_readiness() && (self.is_gated || self.readiness.is_some())
+    }
+
+    /// Whether traffic is withheld for that, or for a port.
     pub fn blocks_traffic(&self) -> bool {
-        self.waits_for_readiness() && (self.is_gated || self.readiness.is_some())
+        self.fails_readiness_check() || !self.awaited_ports.is_empty()
     }
 
     /// Treats the instance as ready without a check. Used for instances that became ready before this process started.

@@ -101,6 +101,37 @@ impl Claims {
     }
 }
 
+/// A change asks for a published port that it cannot have.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "'{app}' cannot publish port {port}, which another app has; publish another port, or none if only other services need it"
+)]
+pub struct PortTaken {
+    app: AppId,
+    port: String,
+}
+
+/// Refuses a decided definition whose clients would reach another app. One that has got its spare before keeps that.
+///
+/// # Errors
+/// With the first such port.
+pub fn check((new, old): Posted<'_>) -> Result<(), PortTaken> {
+    let was_taken = |socket| {
+        old.iter()
+            .flat_map(|it| it.claimed_ports())
+            .any(|it| it.claim.is_taken && it.socket == socket)
+    };
+    let Some(Claimed { socket, .. }) =
+        new.claimed_ports().find(|it| it.claim.is_taken && !was_taken(it.socket))
+    else {
+        return Ok(());
+    };
+    Err(PortTaken {
+        app: new.id().clone(),
+        port: format!("{}{}", socket.port, if socket.is_udp { "/udp" } else { "" }),
+    })
+}
+
 /// The service ports that the definitions of a change name or may keep.
 fn service_ports<'a>(
     posted: &[Posted<'a>],
@@ -124,7 +155,11 @@ fn has_had(old: &RunSpec, socket: Socket) -> bool {
 
 /// Says where the port is opened, unless the definition does. It keeps its spare even if its mapping moves in the list.
 fn placed<F>(mut new: Claimed, (spec, old): Posted<'_>, facts: &Circumstances<F>) -> Claimed {
-    let is_balanced = facts.has_balancers && new.suits_balancers();
+    // Balancers carry no UDP, and clients expect both protocols of a number at one address. But 80 and 443 are shared with
+    // the domains, and a browser that finds no HTTP/3 goes on by TCP.
+    let has_udp = spec.claimed_ports().any(|it| it.socket == Socket { is_udp: true, ..new.socket });
+    let is_paired = has_udp && new.claim.port != 0 && !Claimed::WEB.contains(&new.claim.port);
+    let is_balanced = facts.has_balancers && new.suits_balancers() && !is_paired;
     new.claim.on.get_or_insert(if is_balanced { PortPlace::Balancers } else { PortPlace::Machine });
     let is_only = spec.claimed_ports().filter(|it| it.socket == new.socket).count() == 1;
     let before = old.and_then(|old| old.claimed_ports().find(|it| it.socket == new.socket));

@@ -8,6 +8,7 @@
 
 mod apps;
 pub mod claims;
+pub mod domains;
 mod effect;
 mod network;
 mod records;

@@ -215,6 +215,7 @@ impl Network {
 
     /// Brings the map up to date, and tells the agents that wait for news.
     fn publish(&mut self, apps: &dyn Apps) {
+        let had_containers = self.has_containers_to_reach();
         self.update_map(apps);
         let (wanted, map) = (self.wanted_ranges, self.feed.map());
         // A container cannot change its address, so other ranges have to wait until there is none.
@@ -222,6 +223,7 @@ impl Network {
         if !self.is_founded || (map.ranges() != wanted && is_vacant()) {
             self.found(wanted, apps);
         }
+        self.are_invitations_stale |= self.has_containers_to_reach() != had_containers;
         self.review_invitations(apps);
         self.advance_encryption();
         for (slot, claim) in self.subnets.take_writes() {
@@ -229,6 +231,11 @@ impl Network {
         }
         for (slot, claim) in self.addresses.take_writes() {
             self.persist(Path::Address(slot).write(claim));
+        }
+        if !self.snapshot.balancers.is_empty()
+            && self.snapshot.map.machines() != self.feed.map().machines()
+        {
+            self.effects.push(Effect::Reroute);
         }
         self.snapshot.map = self.feed.map().clone();
         self.send_news();

@@ -74,12 +74,25 @@ impl Snapshot {
 
     /// The machines on which a balancer has to reach the apps through the network, so that its requests are encrypted too.
     pub fn encrypting(&self) -> Vec<IpAddr> {
-        if !self.encryption.stage.encrypts() {
-            return Vec::new();
-        }
+        let mut all = if self.encryption.stage.encrypts() { self.attached() } else { Vec::new() };
+        all.retain(|it| !it.is_loopback());
+        all
+    }
+
+    /// The machines that are on the network, or about to be.
+    pub fn attached(&self) -> Vec<IpAddr> {
         let members = self.map.machines().values().filter(|it| it.subnet.is_some());
         let all = members.map(|it| it.address).chain(self.invited.values().copied());
-        Vec::from_iter(BTreeSet::from_iter(all.filter(|it| !it.is_loopback())))
+        Vec::from_iter(BTreeSet::from_iter(all))
+    }
+
+    /// Whether each of the `count` balancers that are registered is known to have one of `agents` on its machine. On an
+    /// encrypted network and on loopback, no other serves anything.
+    pub fn reaches_containers(&self, count: usize, agents: &[(AgentId, IpAddr)]) -> bool {
+        let has_agent = |own: &IpAddr| agents.iter().any(|(_, it)| it == own);
+        self.encryption.stage.encrypts()
+            || agents.iter().all(|(_, it)| it.is_loopback())
+            || (self.balancers.len() == count && self.balancers.values().all(has_agent))
     }
 
     /// The way to the ports of `agent`, which has announced `address`. An alias cannot stand for an IPv6 address.

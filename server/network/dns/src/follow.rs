@@ -93,6 +93,7 @@ impl Follower<'_> {
     async fn run(mut self, mut detector: Detector) {
         loop {
             let master = detector.next_address();
+            self.server.health().master = Some(master.clone());
             let outcome = tokio::select! {
                 outcome = self.read(&master) => outcome,
                 () = detector.leader_other_than(&master) => continue,

@@ -38,6 +38,8 @@ pub struct Server {
 /// What the server knows about the masters.
 #[derive(Debug, Default)]
 struct Health {
+    /// The master that it has turned to last.
+    master: Option<String>,
     /// Why no updates arrive.
     master_problem: Option<String>,
     /// Whether the masters refuse this server's credentials.
@@ -53,6 +55,11 @@ impl Server {
             zone,
             health: Mutex::default(),
         }
+    }
+
+    /// The master that it follows, or tries to.
+    pub fn master(&self) -> Option<String> {
+        self.health().master.clone()
     }
 
     fn problem(&self) -> Option<String> {

@@ -29,6 +29,13 @@ pub fn addresses(app: &App, balancers: &[(&str, &Balancer)]) -> Addresses {
     plan.warn_about_stray_labels(app);
     for (index, port) in app.ports.iter().enumerate() {
         let groups = plan::groups(app, index);
+        if port.undeclared.is_some() {
+            if let Err(reason) = plan.service(&settings, app, index) {
+                plan.warn(&app.id, format!("port {index} is not served: {reason}"));
+            }
+            ports.push(PortAddresses { is_undeclared: true, ..PortAddresses::default() });
+            continue;
+        }
         let service = plan.service(&settings, app, index).unwrap_or_else(|reason| {
             // An app without labels has not asked for load balancing, so do not warn about its UDP ports.
             if !app.labels.is_empty() {
@@ -168,28 +175,12 @@ mod tests {
             inside: None,
             alias: None,
         };
-        let port = Port {
-            service_port: 10000,
-            is_tcp: true,
-            health_check: None,
-            is_of_service: false,
-            claim: None,
-            targets: vec![target],
-        };
+        let port =
+            Port { service_port: 10000, is_tcp: true, targets: vec![target], ..Port::default() };
         let labels =
             labels.iter().map(|&(name, value)| (format!("HAPROXY_{name}"), value.to_owned()));
         let (id, labels) = ("/web".to_owned(), labels.collect());
-        addresses(
-            &App {
-                id,
-                labels,
-                ports: vec![port],
-                upgrade: None,
-                is_counted: false,
-                domains: Vec::new(),
-            },
-            balancers,
-        )
+        addresses(&App { id, labels, ports: vec![port], ..App::default() }, balancers)
     }
 
     fn balancer(ip: &str, group: &str) -> Balancer {

@@ -16,6 +16,8 @@ use super::control::Control;
 use super::plan::{Plan, Settings};
 use super::{config, haproxy};
 
+pub(super) const HEALTH_PATH: &str = "/_haproxy_health_check";
+
 /// The balancer's current status.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Status {
@@ -60,7 +62,7 @@ impl Admin {
     pub(super) fn router(self) -> Router {
         Router::new()
             .route("/ekiden/v1/status", get(status))
-            .route("/_haproxy_health_check", get(health))
+            .route(HEALTH_PATH, get(health))
             .route("/_haproxy_getconfig", get(configuration))
             .route("/_haproxy_getvhostmap", get(vhost_map))
             .route("/_haproxy_getappmap", get(app_map))
@@ -105,6 +107,9 @@ async fn configuration(State(admin): State<Admin>) -> String {
     for [_, _, hash] in plan.services.iter_mut().filter_map(|service| service.options.auth.as_mut())
     {
         *hash = "***".to_owned();
+    }
+    for domain in plan.services.iter_mut().flat_map(|it| &mut it.options.domains) {
+        domain.settings.password = domain.settings.login().map(|(user, _)| format!("{user}:***"));
     }
     config::text(&admin.settings, &plan, haproxy::CERTIFICATES)
 }

@@ -15,6 +15,7 @@ use wire::routes::{Report, Routes};
 use super::admin::Status;
 use super::certificates::{Certificates, Served};
 use super::control::Control;
+use super::domains::Domain;
 use super::feed::Latest;
 use super::haproxy::{Haproxy, Refused};
 use super::machine::{self, Machine};
@@ -145,13 +146,20 @@ impl<'a> Balancer<'a> {
             (self.loaded, self.must_reload) = (Loaded::default(), true);
             self.haproxy.inherited.clear();
         }
-        let own = self.machine.own_among(&routes.encrypting).await;
-        let inside = (!routes.encrypting.is_empty()).then(|| tunnel::through(routes, &own));
+        let members =
+            if routes.encrypting.is_empty() { &routes.attached } else { &routes.encrypting };
+        let own = self.machine.own_among(members).await;
+        let inside = (!members.is_empty()).then(|| tunnel::through(routes, &own));
         let routes = inside.as_ref().unwrap_or(routes);
         let mut plan =
             Plan::new(&self.settings, routes, self.machine.resolve(&self.settings, routes).await);
-        if own.is_empty() && inside.is_some() {
-            plan.warn("network", tunnel::OUTSIDE.to_owned());
+        plan.is_detached = own.is_empty() && inside.is_some();
+        if plan.is_detached {
+            plan.warn(
+                "network",
+                if routes.encrypting.is_empty() { tunnel::DETACHED } else { tunnel::OUTSIDE }
+                    .to_owned(),
+            );
         }
         plan.certificates = certificates.iter().map(|it| self.haproxy.relative(it)).collect();
         plan.lacks_authority = !self.certificates.has_authority();
@@ -169,7 +177,7 @@ impl<'a> Balancer<'a> {
         // Marathon waits only a limited time before it kills a draining task, and HAProxy must stop using the task by
         // then.
         if outcome.is_err()
-            && let Some((commands, after)) = self.loaded.change_towards(&plan)
+            && let Some((commands, after)) = self.loaded.change_towards(&self.settings, &plan)
         {
             match self.haproxy.control.change(&commands).await {
                 Ok(()) => self.loaded = after,
@@ -194,14 +202,25 @@ impl<'a> Balancer<'a> {
 
     /// Tries to apply `plan` without a reload, and returns whether that worked.
     async fn change_servers(&mut self, plan: &Plan) -> bool {
-        let change = self.loaded.change_to(plan).filter(|_| !self.must_reload);
-        let Some((commands, after)) = change else { return false };
-        match self.haproxy.control.change(&commands).await {
+        let change = self.loaded.change_to(&self.settings, plan).filter(|_| !self.must_reload);
+        let Some((commands, mut after)) = change else { return false };
+        let control = &self.haproxy.control;
+        let outcome = async {
+            for certificate in self.loaded.new_certificates(plan) {
+                control.load_certificate(&certificate).await?;
+            }
+            control.change(&commands).await?;
+            for server in after.surplus().into_iter().filter(|_| !commands.is_empty()) {
+                if control.delete_server(&server).await? {
+                    after.forget(&server);
+                }
+            }
+            anyhow::Ok(())
+        };
+        match outcome.await {
             Ok(()) => self.loaded = after,
             Err(error) => {
-                warn!(
-                    "could not update HAProxy's servers in place; reloading HAProxy instead: {error:#}"
-                );
+                warn!("could not update HAProxy in place; reloading HAProxy instead: {error:#}");
                 self.must_reload = true;
             }
         }
@@ -221,7 +240,11 @@ impl<'a> Balancer<'a> {
             let ordering = plan.services.iter().filter(|_| !plan.lacks_authority);
             let hosts = ordering.flat_map(|Service { options, .. }| {
                 let ordered = options.domains.iter().filter(|it| it.https == Https::Auto);
-                options.vhosts.iter().cloned().chain(ordered.map(|it| it.name.host().to_owned()))
+                options
+                    .vhosts
+                    .iter()
+                    .cloned()
+                    .chain(ordered.flat_map(Domain::hosts).map(str::to_owned))
             });
             self.certificates.routes_changed(hosts.collect());
         }

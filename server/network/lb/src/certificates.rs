@@ -7,12 +7,14 @@
 mod acme;
 mod advice;
 mod certificate_file;
+mod dns_challenge;
 mod folder;
 mod follower;
 mod policy;
 mod store;
 
 use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +33,7 @@ use tracing::info;
 use wire::certificates::State;
 
 use self::acme::{Authority, Choice};
+use self::dns_challenge::Publisher;
 use self::follower::Follower;
 use self::store::Store;
 use super::client::Client;
@@ -50,6 +53,10 @@ pub struct Config {
     pub acme_email: Option<String>,
     /// `--acme_ca_file`.
     pub acme_ca_file: Option<PathBuf>,
+    /// `--acme_dns_port`.
+    pub acme_dns_port: u16,
+    /// `--acme_dns_program`.
+    pub acme_dns_program: Option<PathBuf>,
     /// `--cluster_secret_file`; without it, certificates are not shared between balancers.
     pub cluster_secret_file: Option<PathBuf>,
     /// Where the files for HAProxy are kept.
@@ -99,6 +106,7 @@ impl Certificates {
     /// unreachable.
     pub(crate) async fn start(
         config: Config,
+        ips: &[IpAddr],
         marathon: Client,
         tracker: &TaskTracker,
         stop: CancellationToken,
@@ -116,7 +124,12 @@ impl Certificates {
         );
         if let Some(store) = store {
             let choice = Choice::new(authority, config.folder);
-            let orders = acme::run(choice, store, state.clone(), vhosts.subscribe());
+            let addresses =
+                ips.iter().map(|ip| SocketAddr::new(*ip, config.acme_dns_port)).collect();
+            let (publisher, name_server) =
+                Publisher::start(config.acme_dns_program, addresses, state.clone());
+            tracker.spawn(stop.clone().run_until_cancelled_owned(Box::pin(name_server)));
+            let orders = acme::run(choice, store, publisher, state.clone(), vhosts.subscribe());
             tracker.spawn(stop.clone().run_until_cancelled_owned(Box::pin(orders)));
         } else {
             info!(

@@ -75,6 +75,11 @@ impl Client {
         (Self { masters, ..self }, work)
     }
 
+    /// The masters that it knows of.
+    pub(crate) fn masters(&self) -> Known {
+        self.masters.clone()
+    }
+
     /// The address from which this machine reaches Marathon; `None` if that is a loopback address.
     pub(crate) async fn own_ip(&self) -> Option<IpAddr> {
         let masters = self.masters.addresses();

@@ -66,8 +66,12 @@ fn started_at(app: &App) -> Option<Timestamp> {
 }
 
 fn take_over(old: &mut App, new: &App) {
-    let further = new.domains.iter().filter(|it| old.domains.iter().all(|own| own.name != it.name));
-    old.domains.extend(Vec::from_iter(further.cloned()));
+    let known = Vec::from_iter(old.all_domains().map(|it| it.name.clone()));
+    for (own, more) in
+        [(&mut old.domains, &new.domains), (&mut old.restricted_domains, &new.restricted_domains)]
+    {
+        own.extend(more.iter().filter(|it| !known.contains(&it.name)).cloned());
+    }
     let wanted = new.labels.get(TARGET).and_then(|count| count.trim().parse().ok()).unwrap_or(1);
     for (old, new) in old.ports.iter_mut().zip(&new.ports) {
         let (serving, ready) = (old.targets.len(), new.targets.len());

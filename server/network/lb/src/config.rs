@@ -5,16 +5,17 @@
 //! forwards any further request to the current worker through `handover.sock`, and closes the connection after the
 //! response.
 
+mod domains;
 mod published;
+pub(super) mod routing;
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::{self, Formatter};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 
-use super::domains::{Domain, Rule};
 use super::plan::{Plan, Server, Service, Settings};
 use super::published::Door;
+use super::requests;
 
 const HEAD: &str =
     "  # Otherwise a second HAProxy on the same port would silently get a share of the connections.
@@ -25,12 +26,19 @@ const HEAD: &str =
   set-var proc.leaving int(0)
   stats socket unix@worker.sock mode 600 level admin
   ssl-default-bind-options ssl-min-ver TLSv1.2
+  # Room for 60 KB of headers, as the cookies of a single sign-on can have.
+  tune.bufsize 65536
+  tune.http.maxhdr 256
+.if version_atleast(3.5-dev0)
+  # Otherwise the workers move into an empty folder, and no longer find our sockets.
+  set-dumpable
+.endif
 
 defaults
   mode http
   retries 5
   option redispatch 1
-  option http-server-close
+  http-reuse always
   option clitcpka
   hash-type consistent
   # Long enough for a lost packet to be sent again.
@@ -51,7 +59,11 @@ frontend from_old_workers
   bind unix@handover.sock mode 600 accept-proxy
   option idle-close-on-response
   http-request set-var(txn.backend) req.hdr(x-ekiden-backend)
+  http-request set-var(txn.domain) req.hdr(x-ekiden-domain)
+  http-request set-var(txn.client) req.hdr_ip(x-ekiden-client)
   http-request del-header x-ekiden-backend
+  http-request del-header x-ekiden-domain
+  http-request del-header x-ekiden-client
   use_backend %[var(txn.backend)]
 
 backend current_worker
@@ -59,22 +71,48 @@ backend current_worker
   timeout server 24d
   timeout tunnel 24d
   http-request set-header x-ekiden-backend %[var(txn.backend)]
-  server current unix@handover.sock send-proxy-v2
+  http-request set-header x-ekiden-domain %[var(txn.domain)]
+  http-request set-header x-ekiden-client %[var(txn.client)]
+  # A kept connection could lead to a worker that has been replaced too. Only HTTP/2 carries the trailers of gRPC.
+  option http-server-close
+  http-reuse never
+  server current unix@handover.sock send-proxy-v2 proto h2
+
+backend rates
+  stick-table type binary len 20 size 200k expire 1m store http_req_rate(1m)
+
+backend logins
+  stick-table type binary len 32 size 10k expire 10m store gpc0
 ";
 
-/// The last lines of every public HTTP frontend. They replace the forwarding headers, unless a trusted proxy sent them.
-const FORWARD: &str = "  option idle-close-on-response
+/// Sets `txn.client` to the visitor's address. Behind a trusted proxy, that is the last one which the proxy has named.
+const CLIENT: &str = "  http-request set-var(txn.client) src
+  http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-1) if trusted
+";
+/// Replaces the forwarding headers, unless a trusted proxy sent them.
+const HEADERS: &str = "  option idle-close-on-response
   http-request del-header '^(forwarded|x.real.ip|x.forwarded.(for|host|port|proto))$' -m reg unless trusted
   http-request add-header X-Forwarded-For %[src]
   http-request set-header X-Forwarded-Port %[dst_port] unless { req.hdr(x-forwarded-port) -m found }
   http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)] unless { req.hdr(x-forwarded-proto) -m found }
-  use_backend current_worker if { stopping } { var(proc.leaving) -m int 0 }
+  http-request set-header X-Forwarded-Host %[req.fhdr(host)] unless { req.hdr(x-forwarded-host) -m found }
+  http-request set-header X-Real-IP %[var(txn.client)] unless { req.hdr(x-real-ip) -m found }
+.if version_atleast(2.9)
+  # These versions end a silent stream after `timeout client`.
+  http-request set-timeout client 1d if { req.hdr(content-type) -m beg application/grpc }
+.endif
+";
+/// The last lines of every public HTTP frontend.
+const FORWARD: &str = "  use_backend current_worker if { stopping } { var(proc.leaving) -m int 0 }
   use_backend %[var(txn.backend)]
 ";
 /// Health check options for a backend server. HAProxy also marks the server as down when connections for real requests
 /// fail. Otherwise retries could keep alternating between dead servers.
 const CHECK: &str =
     " check inter 2s downinter 500ms fall 2 rise 1 observe layer4 error-limit 2 on-error mark-down";
+/// An app may close an idle connection just as it is reused, which loses a request. None does so within a second, and with
+/// this delay no connection rests longer. On 2.6, a server that is added later reuses nothing without both options.
+const POOL: &str = " pool-max-conn -1 pool-purge-delay 100ms";
 /// For the backend of a service. HAProxy's longest timeout is 24 days, and keep-alive probes find the peers that are gone.
 const PATIENCE: &str = "  timeout server 1d\n  timeout tunnel 24d\n  option srvtcpka\n";
 /// Ends the connections of a server whose machine has been silent for four seconds.
@@ -85,16 +123,39 @@ const REPETITION: &str =
     "  retry-on conn-failure empty-response\n  http-request disable-l7-retry unless METH_GET\n";
 const CHOOSE: &str = "  http-request set-var(txn.backend)";
 const UNDECIDED: &str = "!{ var(txn.backend) -m found }";
+/// Stands for any server, where only the options count.
+const ANY_SERVER: Server = Server {
+    id: 1,
+    address: SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 1),
+    weight: 1,
+};
 /// HAProxy reads at most 64 words from a line.
 const WORDS_PER_LINE: usize = 50;
 
 /// Renders HAProxy's configuration. `list` is the name of the file that lists the plan's certificates.
 pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
+    render(settings, plan, list, |f, service| {
+        let mut servers = plan.servers.get(&service.backend).into_iter().flatten();
+        servers.try_for_each(|(name, to)| writeln!(f, "  server {name} {}", server(service, to)))
+    })
+}
+
+/// The part of the configuration that only a reload can change.
+pub(super) fn frame(settings: &Settings, plan: &Plan) -> String {
+    render(settings, plan, "", |f, service| writeln!(f, "{}", server(service, &ANY_SERVER)))
+}
+
+fn render(
+    settings: &Settings,
+    plan: &Plan,
+    list: &str,
+    servers: impl Fn(&mut Formatter<'_>, &Service) -> fmt::Result,
+) -> String {
     let text = fmt::from_fn(|f| {
         // A reload must not end the WebSockets of a service.
         let is_patient = plan.services.iter().any(|it| it.is_patient);
         writeln!(f, "global\n  hard-stop-after {}", if is_patient { "24d" } else { "1h" })?;
-        f.write_str(HEAD)?;
+        write!(f, "{HEAD}{}", requests::RING)?;
         if !plan.lacks_http {
             http(f, settings, plan)?;
         }
@@ -112,13 +173,11 @@ pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
                 "{CHOOSE} str({backend}) if {{ req.hdr(x-marathon-app-id) -m str {app} }}"
             )?;
         }
-        f.write_str(FORWARD)?;
+        write!(f, "{HEADERS}{FORWARD}")?;
         for service in &plan.services {
             service_port(f, settings, service)?;
             backend(f, service)?;
-            for (name, to) in plan.servers.get(&service.backend).into_iter().flatten() {
-                writeln!(f, "  server {name} {}", server(service, to))?;
-            }
+            servers(f, service)?;
         }
         Ok(())
     });
@@ -139,7 +198,9 @@ pub(super) fn server(service: &Service, Server { id, address, weight }: &Server)
     let check = if service.is_checked { CHECK } else { "" };
     let options: String =
         service.options.server_options.iter().flat_map(|option| [" ", option]).collect();
-    format!("{address} id {id} weight {weight}{check}{options}")
+    let pool = if service.is_http && !service.options.closes_connections { POOL } else { "" };
+    let protocol = if service.is_http && service.options.speaks_h2c { " proto h2" } else { "" };
+    format!("{address} id {id} weight {weight}{check}{pool}{protocol}{options}")
 }
 
 fn frontend(f: &mut Formatter<'_>, name: &str, binds: &[SocketAddr], options: &str) -> fmt::Result {
@@ -165,9 +226,10 @@ fn http_frontend(
 
 fn trusted(f: &mut Formatter<'_>, settings: &Settings) -> fmt::Result {
     if settings.trusted_proxies.is_empty() {
-        return writeln!(f, "  acl trusted always_false");
+        writeln!(f, "  acl trusted always_false")?;
     }
-    acl(f, "trusted src", &settings.trusted_proxies)
+    acl(f, "trusted src", &settings.trusted_proxies)?;
+    f.write_str(CLIENT)
 }
 
 /// Declares an ACL, given with its name and its way of matching, if it has any patterns.
@@ -186,7 +248,8 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
         )?;
     }
     http_frontend(f, settings, "marathon_http_in", &settings.addresses(settings.http_port), "")?;
-    site(f, plan)?;
+    f.write_str(requests::LOG)?;
+    routing::site(f, plan)?;
     let publisher = plan.behind(&Door::Http).map(|at| &plan.services[at].backend);
     if challenges.is_some() {
         let is_ours = if publisher.is_some() { published::own_challenges(f, plan)? } else { "" };
@@ -195,12 +258,8 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
             "{CHOOSE} str(acme_challenges) if {{ path_beg /.well-known/acme-challenge/ }}{is_ours}"
         )?;
     }
-    virtual_hosts(f, plan)?;
-    let port = if settings.https_port == 443 {
-        String::new()
-    } else {
-        format!(":{}", settings.https_port)
-    };
+    routing::choose(f, plan)?;
+    let port = routing::port(settings.https_port, 443);
     // A trusted proxy may have ended TLS already.
     writeln!(
         f,
@@ -211,27 +270,28 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
     {
         // A domain has its own say.
         let of_label =
-            if options.domains.is_empty() { "" } else { " !{ var(txn.redirects) -m found }" };
+            if options.domains.is_empty() { "" } else { " !{ var(txn.route) -m found }" };
         writeln!(
             f,
             "  http-request redirect prefix https://%[var(txn.host)]{port} code 301 if {{ var(txn.backend) -m str {backend} }} !{{ var(txn.secure) -m found }}{of_label}"
         )?;
     }
-    if plan.services.iter().any(|it| !it.options.domains.is_empty()) {
-        writeln!(
-            f,
-            "  http-request redirect prefix https://%[var(txn.host)]{port} code 308 if {{ var(txn.redirects) -m bool }} !{{ var(txn.secure) -m found }}"
-        )?;
-    }
-    if let Some(backend) = publisher {
-        writeln!(f, "{CHOOSE} str({backend}) if {UNDECIDED}")?;
-    }
+    routing::answer(f, settings, plan)?;
+    let Some(backend) = publisher else { return write!(f, "{HEADERS}{FORWARD}") };
+    // Under Docker, the service would get this header from the user's own proxy.
+    writeln!(f, "  http-request set-var(txn.proto) req.hdr(x-forwarded-proto) if {UNDECIDED}")?;
+    write!(f, "{CHOOSE} str({backend}) if {UNDECIDED}\n{HEADERS}")?;
+    writeln!(
+        f,
+        "  http-request set-header X-Forwarded-Proto %[var(txn.proto)] if {{ var(txn.proto) -m found }}"
+    )?;
     f.write_str(FORWARD)
 }
 
 fn https(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan, list: &str) -> fmt::Result {
     let publisher = plan.behind(&Door::Https).map(|at| &plan.services[at]);
-    let (binds, tls) = (settings.addresses(settings.https_port), format!(" ssl crt-list {list}"));
+    let (binds, tls) =
+        (settings.addresses(settings.https_port), format!(" ssl crt-list {list} alpn h2,http/1.1"));
     if let Some(publisher) = publisher {
         published::pass_through(f, &binds, plan, publisher)?;
     }
@@ -243,65 +303,15 @@ fn https(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan, list: &str) ->
         writeln!(f, "  bind {} mode 600 accept-proxy{tls}", published::OWN_TLS)?;
     }
     trusted(f, settings)?;
-    site(f, plan)?;
-    virtual_hosts(f, plan)?;
-    f.write_str(FORWARD)
-}
-
-/// Chooses the backend, after [`site`].
-fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
-    for Service { backend, options, .. } in &plan.services {
-        acl(f, &format!("{backend} var(txn.site) -m str"), &options.vhosts)?;
+    writeln!(f, "{}  http-request set-var(txn.secure) bool(1)", requests::LOG)?;
+    routing::site(f, plan)?;
+    routing::choose(f, plan)?;
+    routing::answer(f, settings, plan)?;
+    if publisher.is_some() {
+        // A browser shares a connection among the names of a certificate, and this makes it open another for the service.
+        writeln!(f, "  http-request return status 421 if {UNDECIDED}")?;
     }
-    for Rule { path, service: Service { backend, options, .. }, domain } in plan.rules() {
-        if let Some(domain) = domain {
-            domain_rule(f, plan, backend, domain)?;
-            continue;
-        }
-        write!(f, "{CHOOSE} str({backend}) if {UNDECIDED} {backend}")?;
-        if !path.is_empty() {
-            let case = if options.paths.ignores_case { " -i" } else { "" };
-            let method = options.paths.method.as_deref().unwrap_or("beg");
-            write!(f, " {{ path{case} -m {method} '{path}' }}")?;
-        }
-        writeln!(f)?;
-    }
-    Ok(())
-}
-
-/// Also sets `txn.redirects`. Nobody is sent to HTTPS before there is a certificate.
-fn domain_rule(f: &mut Formatter<'_>, plan: &Plan, backend: &str, domain: &Domain) -> fmt::Result {
-    let (host, path) = (domain.name.host(), domain.name.path());
-    let mut fits = format!("{UNDECIDED} {{ var(txn.site) -m str {host} }}");
-    if !path.is_empty() {
-        // `/api` has `/api/orders`, but not `/apis`.
-        fits += &format!(" {{ path,concat(/) -m beg {path}/ }}");
-    }
-    let redirects = u8::from(domain.redirects && plan.has_certificate(host));
-    writeln!(f, "  http-request set-var(txn.redirects) bool({redirects}) if {fits}")?;
-    writeln!(f, "{CHOOSE} str({backend}) if {fits}")
-}
-
-/// Sets `txn.site` to the virtual host that fits a request best: one with its port, one without, or the longest wildcard.
-fn site(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
-    writeln!(f, "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.)")?;
-    writeln!(f, "  http-request set-var(txn.site) var(txn.host)")?;
-    let hosts = Vec::from_iter(BTreeSet::from_iter(
-        plan.services.iter().flat_map(|it| it.options.hosts()).map(str::to_owned),
-    ));
-    let with_port: Vec<_> = hosts.iter().filter(|host| host.contains(':')).cloned().collect();
-    if !with_port.is_empty() {
-        acl(f, "has_port req.fhdr(host) -i -m str", &with_port)?;
-        writeln!(f, "  http-request set-var(txn.site) req.fhdr(host),lower if has_port")?;
-    }
-    let mut suffixes: Vec<_> = hosts.iter().filter_map(|host| host.strip_prefix('*')).collect();
-    suffixes.sort_by_key(|suffix| Reverse(suffix.len()));
-    if !suffixes.is_empty() {
-        acl(f, "is_known var(txn.site) -m str", &hosts)?;
-    }
-    suffixes.into_iter().try_for_each(|suffix| {
-        writeln!(f, "  http-request set-var(txn.site) str(*{suffix}) if {{ var(txn.site) -m end {suffix} }} !is_known")
-    })
+    write!(f, "{HEADERS}{FORWARD}")
 }
 
 fn service_port(f: &mut Formatter<'_>, settings: &Settings, service: &Service) -> fmt::Result {
@@ -318,7 +328,7 @@ fn service_port(f: &mut Formatter<'_>, settings: &Settings, service: &Service) -
     let name = format!("{backend}_in");
     if service.is_http {
         http_frontend(f, settings, &name, binds, &bind_options)?;
-        write!(f, "{CHOOSE} str({backend})\n{FORWARD}")
+        write!(f, "{CHOOSE} str({backend})\n{HEADERS}{FORWARD}")
     } else {
         frontend(f, &name, binds, &bind_options)?;
         writeln!(f, "  mode tcp\n  default_backend {backend}")
@@ -330,11 +340,15 @@ fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     if let Some([_, user, hash]) = &options.auth {
         writeln!(f, "\nuserlist user_{backend}\n  user '{user}' password '{hash}'")?;
     }
+    domains::users(f, service)?;
     let head = raw(service, "BACKEND_HEAD").unwrap_or_else(|| {
         format!("backend {backend}\n  balance {}\n  mode {}", balance(service), mode(service))
     });
     writeln!(f, "\n{head}")?;
     f.write_str(if service.is_patient { PATIENCE } else { "" })?;
+    if options.closes_connections && service.is_http {
+        writeln!(f, "  option http-server-close\n  http-reuse never")?;
+    }
     if options.retries_lost {
         write!(f, "{PROBES}{}", if service.is_http { REPETITION } else { "" })?;
     }
@@ -347,6 +361,7 @@ fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     if let Some([realm, ..]) = &options.auth {
         writeln!(f, "  http-request auth realm '{realm}' unless {{ http_auth(user_{backend}) }}")?;
     }
+    domains::rules(f, service)?;
     if options.is_sticky {
         // With `dynamic`, HAProxy derives the cookie from the server's address, so all balancers recognise the same
         // cookie.
@@ -368,8 +383,7 @@ fn rewrites(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
         writeln!(f, "  http-request redirect location '{path}' code 301 if {{ path / }}")?;
     }
     if let Some(path) = &options.stripped_path {
-        let prefix = escaped(path.trim_end_matches('/'));
-        writeln!(f, r"  http-request replace-path '^{prefix}/?(.*)' '/\1'")?;
+        writeln!(f, "{}", without_prefix(path))?;
     }
     if let Some(path) = &options.location_path {
         let prefix = literal(path.trim_end_matches('/'));
@@ -384,6 +398,11 @@ fn rewrites(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
         writeln!(f, "  http-response set-header Strict-Transport-Security max-age=15768000")?;
     }
     raw(service, "BACKEND_HTTP_OPTIONS").map_or(Ok(()), |lines| writeln!(f, "  {lines}"))
+}
+
+/// The rule that removes `prefix` from the path of a request.
+fn without_prefix(prefix: &str) -> String {
+    format!(r"  http-request replace-path '^{}/?(.*)' '/\1'", escaped(prefix.trim_end_matches('/')))
 }
 
 /// `text` in a place where HAProxy expands `%`.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
 use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,14 +19,17 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::haproxy::CERTIFICATES;
+use super::servers::NewCertificate;
+
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the last balancer may take to end. HAProxy's watcher takes the lock too, for moments.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the socket of HAProxy's master may be closed during a reload.
 const RELOAD_GAP: Duration = Duration::from_millis(300);
 const POLL: Duration = Duration::from_millis(10);
-/// Maximum number of commands per line, so that a line fits into HAProxy's 16 KiB buffer.
-const COMMANDS_PER_LINE: usize = 24;
+/// Maximum number of commands per line, so that a line fits into HAProxy's buffer of 64 KiB.
+const COMMANDS_PER_LINE: usize = 16;
 
 /// The open and locked work directory; cheap to clone.
 #[derive(Debug, Clone)]
@@ -132,6 +135,34 @@ impl Control {
         Ok(())
     }
 
+    /// Deletes a disabled server of the current worker, unless it still has a connection.
+    pub(super) async fn delete_server(&self, server: &str) -> Result<bool> {
+        let answer = self.exchange("worker.sock", &format!("del server {server}\n"), false).await?;
+        Ok(answer.contains("Server deleted"))
+    }
+
+    /// Gives the current worker a certificate.
+    pub(super) async fn load_certificate(&self, new: &NewCertificate<'_>) -> Result<()> {
+        let pem = tokio::fs::read_to_string(self.path(&new.served.file)).await?;
+        // An empty line would end the payload.
+        let pem = Vec::from_iter(pem.lines().filter(|it| !it.trim().is_empty())).join("\n");
+        let name = new.replaces.as_ref().unwrap_or(&new.served.file).display();
+        let is_first = new.replaces.is_none();
+        let steps = [
+            is_first.then(|| (format!("new ssl cert {name}"), "New empty certificate")),
+            Some((format!("set ssl cert {name} <<\n{pem}\n"), "Transaction")),
+            Some((format!("commit ssl cert {name}"), "Success!")),
+            is_first.then(|| {
+                (format!("add ssl crt-list {CERTIFICATES} <<\n{}", new.served.line()), "Success!")
+            }),
+        ];
+        for (command, wanted) in steps.into_iter().flatten() {
+            let answer = self.exchange("worker.sock", &format!("{command}\n"), false).await?;
+            ensure!(answer.contains(wanted), "HAProxy answered {:.200?}", answer.trim());
+        }
+        Ok(())
+    }
+
     /// Names of the servers for which any worker has an open connection or a queued request.
     pub(super) async fn busy_servers(&self) -> Result<BTreeSet<String>> {
         let mut busy = BTreeSet::new();
@@ -191,10 +222,13 @@ impl Control {
         Ok(timeout(SOCKET_TIMEOUT, client::exchange(stream, request)).await??)
     }
 
+    /// A file in the work directory. Socket paths are limited to 107 bytes, and the directory's own path could be longer.
+    pub(super) fn path(&self, name: impl AsRef<Path>) -> PathBuf {
+        Path::new(&format!("/proc/self/fd/{}", self.0.as_raw_fd())).join(name)
+    }
+
     async fn connect(&self, socket: &str) -> std::io::Result<UnixStream> {
-        // Connect through `/proc`: socket paths are limited to 107 bytes, and the work directory's path could be
-        // longer.
-        UnixStream::connect(format!("/proc/self/fd/{}/{socket}", self.0.as_raw_fd())).await
+        UnixStream::connect(self.path(socket)).await
     }
 
     async fn exchange(&self, socket: &str, request: &str, half_closes: bool) -> Result<String> {

@@ -2,7 +2,8 @@
 
 use std::cmp::Reverse;
 
-use wire::domains::{Https, Name};
+use serde::Deserialize as _;
+use wire::domains::{Https, Name, RouteSettings};
 use wire::routes::App;
 
 use super::plan::Service;
@@ -13,13 +14,27 @@ pub(super) struct Domain {
     pub(super) name: Name,
     pub(super) https: Https,
     pub(super) redirects: bool,
+    pub(super) settings: RouteSettings,
 }
 
-/// Those of one port. A name that this version does not understand is an error, and leaves the others alone.
+impl Domain {
+    /// Its own, and those of its aliases.
+    pub(super) fn hosts(&self) -> impl Iterator<Item = &str> {
+        [&self.name].into_iter().chain(&self.settings.aliases).map(Name::host)
+    }
+}
+
+/// Those of one port. A name or a setting that this version does not understand is an error, and leaves the others alone.
 pub(super) fn of_port(app: &App, index: usize) -> impl Iterator<Item = Result<Domain, String>> {
-    app.domains.iter().filter(move |it| it.port_index == index).map(|it| {
+    app.all_domains().filter(move |it| it.port_index == index).map(|it| {
         let name = Name::try_from(it.name.clone())?;
-        Ok(Domain { name, https: it.https, redirects: it.redirect })
+        let settings = it.settings.as_ref().map(RouteSettings::deserialize).transpose();
+        // The parser's message could quote a hash.
+        let settings = settings
+            .map_err(|_| format!("{name} has settings of a later version"))?
+            .unwrap_or_default();
+        settings.check(&name).map_err(|why| format!("in {name}, {why}"))?;
+        Ok(Domain { name, https: it.https, redirects: it.redirect, settings })
     })
 }
 

@@ -180,11 +180,12 @@ impl Haproxy {
         .await;
     }
 
-    /// Writes the configuration and the certificate list. No fsync is needed: both are rewritten before every use.
+    /// Writes the configuration and the files that it names. No fsync is needed: all are rewritten before every use.
     async fn write(&self, file: &str, list: &str, settings: &Settings, plan: &Plan) -> Result<()> {
         for (name, text) in [
             (file, config::text(settings, plan, list)),
             (list, plan.certificates.iter().map(Served::line).collect()),
+            (config::routing::MAP, config::routing::map_text(plan)),
         ] {
             let path = self.folder.join(name);
             let written = async {

@@ -2,10 +2,11 @@
 //! being upgraded answer, and how many requests those have in flight that scale themselves.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use host::clock::Clock;
+use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::debug;
@@ -17,6 +18,7 @@ use super::control::Control;
 use super::feed::Latest;
 use super::in_flight::Gauge;
 use super::plan::{Plan, Settings};
+use super::requests::{self, Journal};
 use super::totals::Tally;
 use super::traffic::Meter;
 
@@ -38,6 +40,8 @@ pub(super) struct Pulse {
     status: watch::Receiver<Status>,
     upgrades: watch::Sender<Vec<UpgradeTraffic>>,
     gauge: watch::Sender<Gauge>,
+    log: UnixListener,
+    journal: Mutex<Journal>,
 }
 
 impl Pulse {
@@ -46,8 +50,10 @@ impl Pulse {
         abilities: Abilities,
         control: Control,
         status: watch::Receiver<Status>,
-    ) -> Self {
-        Self {
+    ) -> anyhow::Result<Self> {
+        Ok(Self {
+            log: requests::listen(&control)?,
+            journal: Mutex::default(),
             settings,
             abilities,
             tally: watch::Sender::default(),
@@ -55,11 +61,12 @@ impl Pulse {
             status,
             upgrades: watch::Sender::default(),
             gauge: watch::Sender::default(),
-        }
+        })
     }
 
     pub(super) fn heartbeat(&self, own_ip: Option<std::net::IpAddr>) -> Heartbeat {
         let (status, settings) = (self.status.borrow(), &self.settings);
+        let mut journal = self.journal.lock().unwrap_or_else(PoisonError::into_inner);
         let closed = status
             .plan
             .services
@@ -83,9 +90,12 @@ impl Pulse {
                 has_http: !status.plan.lacks_http,
                 has_https: !status.plan.certificates.is_empty(),
                 is_https_taken: status.plan.warnings.iter().any(|it| it.subject == "https"),
+                is_detached: status.plan.is_detached,
                 ..self.abilities.clone()
             }),
             totals: self.tally.borrow().totals(),
+            domains: journal.figures(Clock.wall().as_millis().unsigned_abs()),
+            requests: journal.take_requests(),
         };
         Heartbeat { problem: status.problem(), balancer: Some(balancer) }
     }
@@ -93,7 +103,9 @@ impl Pulse {
     /// Resolves once the published ports or the one for HTTPS are no longer as they are now. Users wait to hear of that.
     pub(super) fn news(&self) -> impl Future<Output = ()> + use<> {
         let mut status = self.status.clone();
-        let ports = |it: &Status| (it.plan.published_ports(), it.plan.certificates.is_empty());
+        let ports = |it: &Status| {
+            (it.plan.published_ports(), it.plan.certificates.is_empty(), it.plan.is_detached)
+        };
         let known = ports(&status.borrow());
         async move {
             if status.wait_for(|it| ports(it) != known).await.is_err() {
@@ -104,7 +116,28 @@ impl Pulse {
 
     /// Never returns. It runs beside the heartbeats, so that a slow HAProxy does not make the balancer look dead.
     pub(super) async fn keep_measuring(&self, routes: watch::Receiver<Latest>) {
-        tokio::join!(self.keep_counting(&routes), self.keep_comparing(&routes), self.keep_adding());
+        tokio::join!(
+            self.keep_counting(&routes),
+            self.keep_comparing(&routes),
+            self.keep_adding(),
+            requests::follow(&self.log, &self.journal),
+            self.keep_naming()
+        );
+    }
+
+    /// Tells the journal which domains there are.
+    async fn keep_naming(&self) {
+        let (mut status, mut known) = (self.status.clone(), Arc::<Plan>::default());
+        loop {
+            let plan = Arc::clone(&status.borrow_and_update().plan);
+            if !Arc::ptr_eq(&plan, &known) && plan.services != known.services {
+                self.journal.lock().unwrap_or_else(PoisonError::into_inner).follow(&plan);
+            }
+            known = plan;
+            if status.changed().await.is_err() {
+                return;
+            }
+        }
     }
 
     async fn keep_adding(&self) {

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use std::mem::take;
 use std::net::IpAddr;
 
-pub use self::values::is_network;
 pub(crate) use self::values::{Paths, encoded};
 use self::values::{expected, needs_raw};
 use crate::domains::Domain;
@@ -16,6 +15,8 @@ use crate::domains::Domain;
 /// Labels whose value is HAProxy configuration.
 const RAW: [&str; 4] =
     ["BACKEND_HEAD", "BACKEND_HTTP_OPTIONS", "BACKEND_STICKY_OPTIONS", "BIND_OPTIONS"];
+/// Labels that keep somebody out.
+const PROTECTIVE: [&str; 2] = ["AUTH", "BACKEND_NETWORK_ALLOWED_ACL"];
 const NOT_SUPPORTED: &str = "has no effect: this label is not supported";
 
 /// The options of one port: its domains, and what its labels set.
@@ -37,6 +38,10 @@ pub(super) struct Options {
     pub(super) uses_hsts: bool,
     /// Whether requests that a lost machine had taken are repeated, and its other connections cut.
     pub(super) retries_lost: bool,
+    /// Whether each request gets a connection of its own to the app.
+    pub(super) closes_connections: bool,
+    /// Whether the app is spoken to in HTTP/2 without TLS.
+    pub(super) speaks_h2c: bool,
     pub(super) certificates: Vec<String>,
     /// Realm, user and password hash.
     pub(super) auth: Option<[String; 3]>,
@@ -68,6 +73,7 @@ impl Options {
             "REDIRECT_TO_HTTPS" => Some(&mut self.redirects_to_https),
             "USE_HSTS" => Some(&mut self.uses_hsts),
             "RETRY_LOST" => Some(&mut self.retries_lost),
+            "CLOSE_CONNECTIONS" => Some(&mut self.closes_connections),
             "ENABLED" => Some(&mut self.is_disabled),
             _ => None,
         };
@@ -132,10 +138,10 @@ impl Options {
                 self.port = Some(port.ok_or_else(|| expected("a port from 1 to 65535", text))?);
             }
             "BIND_ADDR" => self.bind_address = values::bind_address(text)?,
-            "MODE" if matches!(lower.as_str(), "http" | "tcp") => {
-                self.is_http = Some(lower == "http")
+            "MODE" if matches!(lower.as_str(), "http" | "h2c" | "tcp") => {
+                (self.is_http, self.speaks_h2c) = (Some(lower != "tcp"), lower == "h2c");
             }
-            "MODE" => return Err(expected("http or tcp", text)),
+            "MODE" => return Err(expected("http, h2c or tcp", text)),
             "BALANCE" => self.balance = Some(values::algorithm(text)?),
             "PATH" => self.paths = values::paths(text, allows_raw)?,
             "BACKEND_WEIGHT" => {
@@ -159,6 +165,15 @@ impl Options {
                 "v2" => "send-proxy-v2".to_owned(),
                 _ => return Err(expected("v1 or v2", text)),
             }),
+            _ if ["AUTH", "ALLOW", "USERLIST"]
+                .iter()
+                .any(|it| name.to_ascii_uppercase().contains(it)) =>
+            {
+                return Err(format!(
+                    "is not supported, and may be meant to keep somebody out; use {}",
+                    PROTECTIVE.join(" or ")
+                ));
+            }
             _ if name.contains("FRONTEND_ACL") => {
                 return Ok(Some(format!(
                     "{NOT_SUPPORTED}; for a wildcard, write *.example.com in the label VHOST"
@@ -215,9 +230,9 @@ impl Options {
         Self { vhosts, paths, weight, redirects_to_https: false, ..self }
     }
 
-    /// The virtual hosts and the hosts of the domains.
+    /// The virtual hosts, and the hosts of the domains and of their aliases.
     pub(super) fn hosts(&self) -> impl Iterator<Item = &str> {
-        self.vhosts.iter().map(String::as_str).chain(self.domains.iter().map(|it| it.name.host()))
+        self.vhosts.iter().map(String::as_str).chain(self.domains.iter().flat_map(Domain::hosts))
     }
 
     /// The paths of the virtual hosts; a single empty one stands for all.
@@ -225,6 +240,15 @@ impl Options {
         let patterns = &self.paths.patterns;
         patterns.iter().map(String::as_str).chain(patterns.is_empty().then_some(""))
     }
+}
+
+/// The name of a label that keeps somebody out, with the index of its port unless it lacks one.
+pub(super) fn protective(label: &str) -> Option<(Option<usize>, &str)> {
+    let (index, name) = match split(label) {
+        Some((index, name)) => (Some(index), name),
+        None => (None, label.strip_prefix("HAPROXY_")?),
+    };
+    PROTECTIVE.contains(&name).then_some((index, name))
 }
 
 /// Splits `HAPROXY_0_VHOST` into the index of the port and `VHOST`.

@@ -25,6 +25,7 @@ mod machine;
 mod plan;
 mod published;
 mod refusals;
+mod requests;
 mod servers;
 #[cfg(test)]
 mod tests;
@@ -55,10 +56,9 @@ use self::control::Control;
 use self::feed::Feed;
 use self::haproxy::Haproxy;
 use self::heartbeat::Pulse;
-pub use self::labels::is_network;
 pub use self::plan::Settings;
 use host::shutdown;
-use web::auth::Login;
+use web::auth::{Login, SidePort};
 use web::{Access, Site, listen};
 
 /// How the load balancer is set up.
@@ -107,16 +107,25 @@ async fn serve(config: Config, haproxy: &mut Haproxy) -> anyhow::Result<()> {
     let (folder, control) = (config.work_dir, haproxy.control.clone());
     let login = Login::following(config.credentials_file.as_deref());
     let (client, lookout) =
-        Client::new(&config.marathon)?.with_login(login).learning(config.masters_file);
+        Client::new(&config.marathon)?.with_login(login.clone()).learning(config.masters_file);
     tracker.spawn(stop.clone().run_until_cancelled_owned(lookout));
+    let known = client.masters();
+    let (side_port, watching) =
+        SidePort::start(move || known.addresses(), login, admin::HEALTH_PATH);
+    tracker.spawn(stop.clone().run_until_cancelled_owned(watching));
     let abilities = Abilities {
         reads_certificates: config.certificates.cluster_secret_file.is_some(),
         own_authority: config.certificates.acme_directory.clone(),
         ..Abilities::default()
     };
-    let certificates =
-        Box::pin(Certificates::start(config.certificates, client.clone(), &tracker, stop.clone()))
-            .await?;
+    let certificates = Box::pin(Certificates::start(
+        config.certificates,
+        &config.settings.ips,
+        client.clone(),
+        &tracker,
+        stop.clone(),
+    ))
+    .await?;
     let mut settings = config.settings;
     if abilities.reads_certificates {
         // Serve ACME challenges on their own listener, so that requests forwarded from the public port cannot reach the
@@ -146,7 +155,7 @@ async fn serve(config: Config, haproxy: &mut Haproxy) -> anyhow::Result<()> {
         }
         let listener = listen::bind(SocketAddr::new(ip, settings.admin_port)).await?;
         let access = Access::new(ip, config.allowed_hosts.clone(), Vec::new());
-        let site = Site::new(admin.clone().router(), access);
+        let site = Site::new(side_port.guard(admin.clone().router()), access);
         tracker.spawn(listen::serve(listener, site, tracker.clone(), stop.clone()));
     }
 
@@ -155,7 +164,7 @@ async fn serve(config: Config, haproxy: &mut Haproxy) -> anyhow::Result<()> {
         settings.ips[0],
         settings.admin_port,
     );
-    let pulse = Pulse::new(Arc::clone(&settings), abilities, control.clone(), status.subscribe());
+    let pulse = Pulse::new(Arc::clone(&settings), abilities, control.clone(), status.subscribe())?;
     let (name, closed) =
         (feed::name(&folder, haproxy.is_running()).await, CancellationToken::new());
     let feed = Feed::new(client, &folder, &name, listed_at, status.clone());

@@ -42,7 +42,9 @@ impl Machine {
         for &address in addresses {
             if let Entry::Vacant(unknown) = self.is_own.entry(address) {
                 // A bind would prove nothing where `ip_nonlocal_bind` is set, as it often is beside a shared address.
-                unknown.insert(source_for((address, 1).into()).await == Some(address));
+                unknown.insert(
+                    address.is_loopback() || source_for((address, 1).into()).await == Some(address),
+                );
             }
         }
         addresses.iter().copied().filter(|it| self.is_own[it]).collect()

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::Serialize;
-use wire::domains::{DEFAULT_GROUP, covers as certifies};
-use wire::routes::{App, Routes};
+use wire::domains::DEFAULT_GROUP;
+use wire::routes::{App, Claim, Routes};
 
 use super::certificates::Served;
 use super::colours;
@@ -46,7 +46,7 @@ impl Settings {
 
     /// Whether the port has no group, and this balancer serves its domains all the same.
     pub(super) fn serves_only_domains(&self, app: &App, index: usize) -> bool {
-        app.domains.iter().any(|it| it.port_index == index)
+        app.all_domains().any(|it| it.port_index == index)
             && groups(app, index).is_empty()
             && self.groups.iter().any(|it| it == DEFAULT_GROUP)
             && !self.serves(app, index)
@@ -134,6 +134,8 @@ pub(super) struct Plan {
     pub(super) lacks_http: bool,
     /// Whether nobody orders certificates, so that challenges belong to the apps.
     pub(super) lacks_authority: bool,
+    /// Whether some ports are reached only on the cluster's network, and this machine is not on that.
+    pub(super) is_detached: bool,
 }
 
 impl Plan {
@@ -182,11 +184,6 @@ impl Plan {
         rules(self.services.iter())
     }
 
-    /// Whether one of the certificates is for `host`.
-    pub(super) fn has_certificate(&self, host: &str) -> bool {
-        self.certificates.iter().flat_map(|it| &it.filters).any(|it| certifies(it, host))
-    }
-
     /// The backend of each app's first HTTP port.
     pub(super) fn by_app_id(&self) -> BTreeMap<&str, &str> {
         let mut backends = BTreeMap::new();
@@ -203,6 +200,9 @@ impl Plan {
         for label in app.labels.keys().filter(|label| *label != "HAPROXY_GROUP") {
             let reason = match labels::split(label) {
                 Some((index, _)) if index < app.ports.len() => continue,
+                _ if labels::protective(label).is_some() && app.all_domains().next().is_some() => {
+                    continue;
+                }
                 Some((index, _)) => {
                     format!("the app has no port {index}; ports are counted from 0")
                 }
@@ -232,7 +232,41 @@ impl Plan {
                 }
             }
         }
+        options.speaks_h2c |= options.domains.iter().any(|it| it.settings.h2c);
+        if !options.domains.is_empty() {
+            self.adopt_protections(settings, (app, index), &mut options)?;
+        }
         Ok(options)
+    }
+
+    /// A domain's port may have another index than its user thinks. So a label that would protect nothing protects that.
+    fn adopt_protections(
+        &mut self,
+        settings: &Settings,
+        (app, index): (&App, usize),
+        options: &mut Options,
+    ) -> Result<(), String> {
+        let is_read = |at: usize| {
+            let is_passed_by =
+                |it: Claim| it.address.is_some() || it.is_on_machine || it.port == 443;
+            app.all_domains().any(|it| it.port_index == at)
+                || app
+                    .ports
+                    .get(at)
+                    .is_some_and(|it| it.is_tcp && !it.claim.is_some_and(is_passed_by))
+        };
+        for (label, value) in &app.labels {
+            let Some((at, name)) = labels::protective(label) else { continue };
+            if !at.is_some_and(is_read)
+                && !app.labels.contains_key(&format!("HAPROXY_{index}_{name}"))
+            {
+                options
+                    .take(name, value, settings.allows_raw_labels)
+                    .map_err(|reason| format!("{label} {reason}"))?;
+                self.warn(&app.id, format!("{label} names no port whose requests balancers read, so it protects the domains; move it into their settings"));
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn service(
@@ -242,10 +276,10 @@ impl Plan {
         index: usize,
     ) -> Result<Option<Service>, String> {
         let (declared, mut options) = (&app.ports[index], self.options(settings, app, index)?);
-        let is_unlisted = settings.serves_only_domains(app, index);
+        let is_unlisted = declared.undeclared.is_some() || settings.serves_only_domains(app, index);
         let published =
             Published::of(settings, declared, options.bind_address).filter(|_| !is_unlisted);
-        if is_unlisted {
+        if settings.serves_only_domains(app, index) {
             options = options.without_virtual_hosts();
         }
         let is_on_machine = declared.claim.is_some_and(|it| it.is_on_machine);
@@ -303,8 +337,9 @@ impl Plan {
                 ));
             }
         };
-        let backend = format!("{}_{port}", identifier(app.id.trim_start_matches('/')));
-        if port == 0 || self.servers.contains_key(&backend) {
+        let number = declared.undeclared.map_or(port.to_string(), |it| format!("port{it}"));
+        let backend = format!("{}_{number}", identifier(app.id.trim_start_matches('/')));
+        if (port == 0 && !is_unlisted) || self.servers.contains_key(&backend) {
             return Err(format!(
                 "it needs a service port of its own, not {port}; set {prefix}PORT"
             ));

@@ -165,18 +165,10 @@ fn sample(settings: &Settings) -> Plan {
             service_port,
             is_tcp: true,
             health_check: Some(check.to_owned()),
-            is_of_service: false,
-            claim: None,
             targets: vec![target],
+            ..Port::default()
         };
-        App {
-            id: "/sample".to_owned(),
-            labels: BTreeMap::new(),
-            ports: vec![port],
-            upgrade: None,
-            is_counted: false,
-            domains: Vec::new(),
-        }
+        App { id: "/sample".to_owned(), ports: vec![port], ..App::default() }
     };
     let routes = Routes { apps: vec![app(1, "HTTP"), app(2, "TCP")], ..Routes::default() };
     let hosts = BTreeMap::from([(String::new(), [127, 0, 0, 1].into())]);

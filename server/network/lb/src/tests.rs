@@ -3,6 +3,7 @@
 mod domains;
 mod haproxy;
 mod published;
+mod settings;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -48,20 +49,16 @@ pub(crate) fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
     let labels = [("GROUP", "external")].iter().chain(labels);
     App {
         id: id.to_owned(),
-        upgrade: None,
-        is_counted: false,
-        domains: Vec::new(),
         labels: labels
             .map(|(name, value)| (format!("HAPROXY_{name}"), (*value).to_owned()))
             .collect(),
         ports: vec![Port {
             service_port,
             is_tcp: true,
-            health_check: None,
-            is_of_service: false,
-            claim: None,
             targets: vec![target("t1", 1)],
+            ..Port::default()
         }],
+        ..App::default()
     }
 }
 
@@ -184,15 +181,15 @@ fn servers_change_without_a_reload_and_new_ones_are_enabled_first() {
         plan(vec![app])
     };
     let (commands, loaded) =
-        Loaded::new(with(target("t1", 1))).change_to(&with(target("t2", 1))).unwrap();
+        Loaded::new(with(target("t1", 1))).change_to(&settings(), &with(target("t2", 1))).unwrap();
     let id = loaded.plan.servers["a_1"]["t2"].id;
     let added = format!("add server a_1/t2 [fd00::7]:31000 id {id} weight 1 send-proxy-v2");
     assert_eq!(commands, [&added, "enable server a_1/t2", "disable server a_1/t1"]);
-    let (commands, loaded) = loaded.change_to(&with(target("t1", 9))).unwrap();
+    let (commands, loaded) = loaded.change_to(&settings(), &with(target("t1", 9))).unwrap();
     assert_eq!(commands, ["set weight a_1/t1 9", "enable server a_1/t1", "disable server a_1/t2"]);
-    assert!(loaded.change_to(&loaded.plan).unwrap().0.is_empty());
-    assert!(loaded.change_to(&with(Target { port: 5, ..target("t1", 9) })).is_none());
-    assert!(loaded.change_to(&plan(vec![app("/a", 1, &[])])).is_none());
+    assert!(loaded.change_to(&settings(), &loaded.plan).unwrap().0.is_empty());
+    assert!(loaded.change_to(&settings(), &with(Target { port: 5, ..target("t1", 9) })).is_none());
+    assert!(loaded.change_to(&settings(), &plan(vec![app("/a", 1, &[])])).is_none());
 }
 
 #[test]
@@ -219,7 +216,7 @@ fn unchanged_services_follow_their_tasks_while_a_reload_is_impossible() {
     for app in &mut apps {
         app.ports[0].targets.clear();
     }
-    let (commands, loaded) = loaded.change_towards(&plan(apps)).unwrap();
+    let (commands, loaded) = loaded.change_towards(&settings(), &plan(apps)).unwrap();
     assert_eq!(commands, ["disable server a_1/t1"]);
     assert_eq!(backends(&loaded.plan), ["a_1", "b_2"]);
 }

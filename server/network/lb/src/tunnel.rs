@@ -1,4 +1,4 @@
-//! Leads requests through the cluster's encrypted network. A machine's own address would be reached outside of it.
+//! Leads requests through the cluster's network where that is encrypted, or is the only way to a port.
 
 use std::net::IpAddr;
 
@@ -6,11 +6,14 @@ use wire::routes::Routes;
 
 pub(super) const OUTSIDE: &str = "the cluster's network is encrypted, and this machine is not on it, so this balancer serves no app; \
      run an agent here, or `ekiden network decrypt` on a master";
+pub(super) const DETACHED: &str = "this machine is not on the cluster's network, so this balancer cannot serve the domains \
+     whose ports are open only there; run an agent here, or deploy their projects again";
 
 /// The same routes, with the targets' addresses on that network. `own` are those of this machine that are on it.
 pub(super) fn through(routes: &Routes, own: &[IpAddr]) -> Routes {
-    let mut routes = routes.clone();
-    for port in routes.apps.iter_mut().flat_map(|it| &mut it.ports) {
+    let (mut routes, is_encrypted) = (routes.clone(), !routes.encrypting.is_empty());
+    let ports = routes.apps.iter_mut().flat_map(|it| &mut it.ports);
+    for port in ports.filter(|it| is_encrypted || it.undeclared.is_some()) {
         port.targets.retain(|_| !own.is_empty());
         for target in &mut port.targets {
             if let Some(inside) = target.inside {
@@ -41,8 +44,11 @@ mod tests {
         app.ports[0].targets =
             serde_json::from_value(json!([target("here", 1), target("there", 2), attached]))
                 .unwrap();
-        let routes =
-            Routes { revision: 1, apps: vec![app], draining: Vec::new(), encrypting: Vec::new() };
+        let routes = Routes {
+            apps: vec![app],
+            encrypting: vec![[192, 0, 2, 1].into()],
+            ..Routes::default()
+        };
         let reached = |own: &[IpAddr]| {
             let all = through(&routes, own).apps.remove(0).ports.remove(0).targets;
             Vec::from_iter(all.iter().map(|it| format!("{}:{}", it.host, it.port)))
@@ -52,5 +58,17 @@ mod tests {
             ["name:31000", "10.64.2.255:31000", "10.64.2.7:80"]
         );
         assert_eq!(reached(&[]), [""; 0]);
+    }
+
+    #[test]
+    fn outside_of_a_plain_network_only_the_undeclared_ports_are_out_of_reach() {
+        let mut app = crate::tests::app("/web", 10_000, &[]);
+        app.ports.push(wire::routes::Port { undeclared: Some(80), ..app.ports[0].clone() });
+        let routes =
+            Routes { apps: vec![app], attached: vec![[192, 0, 2, 1].into()], ..Routes::default() };
+        let counts = |own: &[IpAddr]| {
+            Vec::from_iter(through(&routes, own).apps[0].ports.iter().map(|it| it.targets.len()))
+        };
+        assert_eq!([counts(&routes.attached), counts(&[])], [[1, 1], [1, 0]]);
     }
 }

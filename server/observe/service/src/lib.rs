@@ -9,6 +9,7 @@
 pub mod alerts;
 pub mod attention;
 pub mod bell;
+pub mod domains;
 mod error;
 pub mod history;
 pub mod logs;

@@ -17,6 +17,8 @@ use tokio::sync::{mpsc, watch};
 const KEPT: Duration = Duration::from_secs(30);
 /// The same for somebody who asks for a fresh one.
 const KEPT_AT_LEAST: Duration = Duration::from_secs(1);
+/// The same for [`Names::watch`].
+const WATCHED: Duration = Duration::from_secs(300);
 const FORGOTTEN: Duration = Duration::from_secs(3_600);
 /// Each lookup holds a thread for as long as the resolver takes.
 const AT_ONCE: usize = 8;
@@ -80,6 +82,19 @@ impl Names {
         let has_all = |(): &()| hosts.iter().all(|it| self.addresses(it).is_some());
         // Whoever finds no answer says that it is on its way.
         let _ = tokio::time::timeout(patience, answered.wait_for(has_all)).await.map(drop);
+    }
+
+    /// The last answer, for a reader who asks about many names all the time. One with addresses is renewed only seldom.
+    pub fn watch(&self, host: &str) -> Option<Vec<IpAddr>> {
+        let mut known = self.lock();
+        let lookup = known.entry(host.to_owned()).or_default();
+        let is_recent = |(at, all): &(Instant, Vec<IpAddr>)| {
+            Clock.now() < *at + if all.is_empty() { KEPT } else { WATCHED }
+        };
+        if !lookup.is_under_way && !lookup.answer.as_ref().is_some_and(is_recent) {
+            lookup.is_under_way = self.queue.try_send(host.to_owned()).is_ok();
+        }
+        lookup.answer.as_ref().map(|it| it.1.clone())
     }
 
     /// The last answer; `None` before the first.

@@ -182,6 +182,7 @@ components:
         https: {type: string, enum: [auto, own, none], description: Where the certificate comes from.}
         redirect: {type: boolean, description: Whether HTTP is redirected to HTTPS. The default is true.}
         proxied: {type: boolean, description: Whether the name leads to a proxy in front of the balancers.}
+        settings: {$ref: "#/components/schemas/RouteSettings"}
 
     AppContainer:
       type: object

@@ -94,7 +94,7 @@ components:
              drain_stuck, rolled_back, timed_out, missed, rescheduled, output_deleted, balancer_silent, balancer_failing,
              receiver_failing, certificate_expiring, token_expiring, network_failing, disk_nearly_full, volume_nearly_full, volume_lost,
              copy_failed, volume_doubted, volume_left_over, snapshot_overdue, moving, may_leave_data, rehearsal, backup_failed,
-             master_down]
+             master_down, domain_broken, requests_failing]
         limit: {type: [number, "null"], description: "`out_of_memory`: the limit in MiB, if it is still known."}
         status: {type: integer, description: "`exit_status`: the status with which the task ended."}
         signal: {type: string, description: "`signal`: its name, such as `Segmentation fault`."}
@@ -122,6 +122,9 @@ components:
         task: {type: string, description: "`output_deleted`: the task that had the most output."}
         expires_ms: {type: integer, description: "`certificate_expiring`, `token_expiring`: when it expires."}
         reason: {type: string, description: "`network_failing`: what the agent cannot set up, and the cure."}
+        domain: {type: string, description: "`domain_broken`, `requests_failing`: the first such domain of the app."}
+        leg: {type: string, enum: [name, balancers, certificate, app], description: "`domain_broken`: the check that fails."}
+        percent: {type: integer, description: "`requests_failing`: the share of the last minute's requests."}
         used_percent: {type: integer, description: "`disk_nearly_full`, `volume_nearly_full`: how much is in use."}
         volume: {type: [string, "null"], description: "`volume_nearly_full`: the volume's name. `volume_left_over`: its id."}
         size: {type: number, description: "`volume_nearly_full`: the volume's size in MiB."}

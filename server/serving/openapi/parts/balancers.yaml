@@ -77,18 +77,26 @@ components:
             target's `inside` or `alias`.
           type: array
           items: {type: string}
+        attached:
+          description: Otherwise, while some port is `undeclared`, the IP addresses of the machines that are on that network.
+          type: array
+          items: {type: string}
     RoutedApp:
       type: object
       required: [id, labels, ports]
       properties:
         id: {type: string}
         labels: {type: object, additionalProperties: {type: string}, description: The app's labels that start with `HAPROXY_`.}
-        ports: {type: array, items: {$ref: "#/components/schemas/RoutedPort"}, description: In the order of the definition.}
+        ports: {type: array, items: {$ref: "#/components/schemas/RoutedPort"}, description: "In the order of the definition, and then the undeclared ones."}
         upgrade: {$ref: "#/components/schemas/RoutedUpgrade"}
         is_counted:
           {type: boolean, description: "Whether the app scales by its requests in flight, so that balancers count them."}
         domains:
           description: The app's domains, apart from those in its labels.
+          type: array
+          items: {$ref: "#/components/schemas/RoutedDomain"}
+        restricted_domains:
+          description: Those with a password or with allowed networks, which a balancer must not serve without obeying these.
           type: array
           items: {$ref: "#/components/schemas/RoutedDomain"}
     RoutedDomain:
@@ -99,6 +107,7 @@ components:
         port_index: {type: integer, description: "Which of the app's ports the domain leads to, counted from 0."}
         https: {$ref: "#/components/schemas/DomainHttps"}
         redirect: {type: boolean, description: Whether HTTP is redirected once there is a certificate.}
+        settings: {$ref: "#/components/schemas/RouteSettings"}
     RoutedUpgrade:
       description: A canary or blue/green upgrade, during which balancers count the requests to old and new tasks apart.
       type: object
@@ -118,6 +127,9 @@ components:
           description: Whether the app has the member `service`, so that its slow answers and quiet connections are awaited.
           type: boolean
         claim: {$ref: "#/components/schemas/PublishedPort"}
+        undeclared:
+          description: The container's port, if only domains lead to it. Its targets are addresses on the cluster's network.
+          type: integer
         targets: {type: array, items: {$ref: "#/components/schemas/RouteTarget"}, description: The tasks that get traffic now.}
     PublishedPort:
       description: A further number under which a port is published.

@@ -87,6 +87,37 @@ components:
             5xx, and the sum of their milliseconds. The second has the connections to its other ports, and those that failed.
           type: object
           additionalProperties: {type: array, minItems: 2, maxItems: 2, items: {type: [array, "null"], items: {type: integer}}}
+        domains:
+          description: The figures of at most 1,000 domains that have had requests.
+          type: object
+          additionalProperties: {$ref: "#/components/schemas/ReportedFigures"}
+        requests:
+          description: The latest requests to domains since the last heartbeat, the oldest first.
+          type: array
+          items: {$ref: "#/components/schemas/DomainRequest"}
+    ReportedFigures:
+      description: What a balancer has counted for a domain.
+      type: object
+      required: [all, latest]
+      properties:
+        all:
+          description: The requests of the last five minutes.
+          type: object
+          required: [durations, errors]
+          properties:
+            durations:
+              description: How many have taken at most 1, 2, 5, 10, 20, 50, 100, 200 and 500 ms, 1, 2, 5, 10 and 30 s, or longer.
+              type: array
+              minItems: 15
+              maxItems: 15
+              items: {type: integer, minimum: 0, maximum: 4294967295}
+            errors: {type: integer, minimum: 0, maximum: 4294967295}
+        latest:
+          description: How many requests the last minute had, and how many errors.
+          type: array
+          minItems: 2
+          maxItems: 2
+          items: {type: integer, minimum: 0}
     ReportedAbilities:
       description: What a balancer can do for domains.
       type: object
@@ -96,6 +127,8 @@ components:
         has_http: {type: boolean}
         has_https: {type: boolean}
         is_https_taken: {type: boolean, description: Whether another program has the port for HTTPS.}
+        is_detached:
+          {type: boolean, description: "Whether some apps are reached only on the cluster's network, and its machine is not on that."}
     ReportedUpgrade:
       description: The requests to both versions of an app in a canary or blue/green upgrade.
       type: object

@@ -23,6 +23,10 @@ paths:
           in: query
           schema: {type: string}
           description: Also lists the ports of this app or group to which a domain can lead.
+        - name: requests
+          in: query
+          schema: {type: integer, minimum: 0}
+          description: Also lists the latest requests to the domain in `domain` whose numbers are above this one.
       responses:
         "200":
           description: One page of domains, ordered by their names.
@@ -98,7 +102,7 @@ components:
       properties:
         app: {type: string, description: The id of an app or a pod.}
         port:
-          description: The container's port. The default is the first port that balancers reach.
+          description: A port on which the container listens. The default is the first that the app declares.
           type: integer
           minimum: 0
           maximum: 65535
@@ -110,6 +114,49 @@ components:
           description: Whether the name leads to a proxy in front of the balancers, so that its addresses are not checked.
           type: boolean
           default: false
+        settings: {$ref: "#/components/schemas/RouteSettings"}
+    RouteSettings:
+      description: What balancers do with the requests to one domain.
+      type: object
+      additionalProperties: false
+      properties:
+        aliases:
+          {type: array, items: {type: string}, maxItems: 10, description: Other hosts whose requests are redirected to the domain.}
+        password:
+          description: "`USER:HASH`, with a hash from `openssl passwd -6`. A viewer gets a mask in its place."
+          type: string
+        allow:
+          {type: array, items: {type: string}, maxItems: 100, description: The only addresses and networks that are served.}
+        strip_prefix: {type: boolean, description: Whether the app gets each path without the domain's own.}
+        rate_limit:
+          {type: integer, minimum: 1, maximum: 4294967295, description: The most requests a minute from one address to one balancer.}
+        maintenance: {type: string, minLength: 1, maxLength: 200, description: The notice that visitors get in place of the app.}
+        h2c: {type: boolean, description: "Whether the app is spoken to in HTTP/2 without TLS, as gRPC needs."}
+    DomainRequest:
+      description: A request to a domain. It has no query, no header and no body.
+      type: object
+      required: [number, at_ms, domain, app, method, path, status, has_failed, took_ms, client, task]
+      properties:
+        number: {type: integer, description: Rises with each request that Marathon's leader hears of.}
+        at_ms: {type: integer, description: "When it ended, in milliseconds since 1970."}
+        domain: {type: string}
+        app: {type: string, description: The app that had the domain then.}
+        method: {type: string}
+        path: {type: string, description: Its first 200 bytes.}
+        status: {type: integer, description: 0 if the client has left without an answer.}
+        has_failed: {type: boolean, description: "Whether the app has answered with a status from 500 on, or not at all."}
+        took_ms: {type: integer, description: The time until the answer began.}
+        client: {type: string, description: The visitor's address.}
+        task: {type: [string, "null"], description: "The task that has served it, or null if the balancer has answered itself."}
+    DomainAnswers:
+      description: The requests to a domain in the last five minutes, through all balancers.
+      type: object
+      required: [requests, errors, median_ms, p95_ms]
+      properties:
+        requests: {type: integer}
+        errors: {type: integer, description: "Those that the app has answered with a status from 500 on, or not at all."}
+        median_ms: {type: integer, description: Half of the answers have begun within this time.}
+        p95_ms: {type: integer, description: 95 % of the answers have begun within this time.}
     DomainSettings:
       type: object
       additionalProperties: false
@@ -134,7 +181,7 @@ components:
         agrees_to_terms: {type: boolean, description: "Must be true, since the balancers agree in your name."}
     Domains:
       type: object
-      required: [page, chosen, balancers, silent, authority, public_addresses, targets]
+      required: [page, chosen, balancers, silent, authority, public_addresses, targets, requests, reaches_containers]
       properties:
         page: {$ref: "#/components/schemas/DomainPage"}
         chosen:
@@ -151,6 +198,13 @@ components:
           description: The first 500 ports that the parameter `targets` asks for.
           type: array
           items: {$ref: "#/components/schemas/DomainTarget"}
+        requests:
+          description: What the parameter `requests` asks for, the oldest first.
+          type: array
+          items: {$ref: "#/components/schemas/DomainRequest"}
+        reaches_containers:
+          description: Whether every balancer reaches the containers on the cluster's network, so that a domain needs no host port.
+          type: boolean
     DomainPage:
       type: object
       required: [rows, total, matching, page, size, states]
@@ -163,7 +217,7 @@ components:
         states: {type: array, items: {$ref: "#/components/schemas/RowsInState"}}
     Domain:
       type: object
-      required: [name, app, source, target, https, redirect, proxied, url, checks, broken, records, traffic]
+      required: [name, app, source, target, https, redirect, proxied, settings, alias_of, url, checks, broken, records, traffic, answers]
       properties:
         name: {type: string}
         app: {type: string}
@@ -176,6 +230,8 @@ components:
         https: {$ref: "#/components/schemas/DomainHttps"}
         redirect: {type: boolean}
         proxied: {type: boolean}
+        settings: {$ref: "#/components/schemas/RouteSettings"}
+        alias_of: {type: [string, "null"], description: The domain to which this name redirects.}
         url: {type: [string, "null"], description: "Where a browser reaches the domain, or null for a wildcard."}
         checks: {$ref: "#/components/schemas/DomainChecks"}
         broken:
@@ -186,6 +242,8 @@ components:
           {type: array, items: {$ref: "#/components/schemas/DomainRecord"}, description: The addresses that the name should have.}
         traffic:
           {oneOf: [{$ref: "#/components/schemas/DomainTraffic"}, {type: "null"}], description: The requests to the whole app.}
+        answers:
+          {oneOf: [{$ref: "#/components/schemas/DomainAnswers"}, {type: "null"}], description: Null after five minutes without a request.}
     DomainTarget:
       type: object
       required: [app, port_index, port]
@@ -193,6 +251,7 @@ components:
         app: {type: string}
         port_index: {type: integer}
         port: {type: [integer, "null"], description: "The container's port, if it has one of its own."}
+        is_any: {type: boolean, description: Whether it stands for any port of an app that declares none.}
     DomainRecord:
       type: object
       required: [address, balancer]

@@ -24,6 +24,7 @@ mod revocation;
 mod revoked;
 mod schedulers;
 mod sessions;
+mod side_port;
 pub mod task_sessions;
 #[cfg(test)]
 mod tests;
@@ -53,6 +54,7 @@ pub(crate) use self::revoked::Revoked;
 pub use self::revoked::revoked_route;
 pub use self::schedulers::{Challenge, SchedulerCheck};
 pub use self::sessions::routes as session_routes;
+pub use self::side_port::SidePort;
 pub use self::users::routes as user_routes;
 use crate::ApiError;
 

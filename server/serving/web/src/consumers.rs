@@ -3,6 +3,7 @@
 //! Heartbeats stay in the memory of the leader that gets them. Only changes are stored, so that every master can show the
 //! list, and a consumer that has fallen silent is still missed after a failover.
 
+mod request_log;
 mod roll;
 
 use std::collections::BTreeMap;
@@ -22,7 +23,9 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
 use wire::consumers::{Balancer, Consumer, Heartbeat, Kind, PATH};
+use wire::domains::requests::Request;
 
+use self::request_log::RequestLog;
 use self::roll::{Key, Roll, SILENCE, Word};
 use crate::ApiError;
 use crate::auth::{Caller, Role};
@@ -49,6 +52,7 @@ struct Lists {
     heard: BTreeMap<Key, Word>,
     /// What each balancer last said about itself, and when.
     balancers: BTreeMap<String, (Instant, Arc<Balancer>)>,
+    requests: RequestLog,
 }
 
 /// The path at which the balancer or name server that listens on `ip` and `port` reports.
@@ -83,8 +87,15 @@ impl Consumers {
     }
 
     /// Notes where the balancer `name` listens, and what passes through it.
-    pub fn describe(&self, name: &str, balancer: Balancer) {
-        self.lock().balancers.insert(name.to_owned(), (Clock.now(), Arc::new(balancer)));
+    pub fn describe(&self, name: &str, mut balancer: Balancer) {
+        let mut lists = self.lock();
+        lists.requests.add(std::mem::take(&mut balancer.requests), Clock.wall());
+        lists.balancers.insert(name.to_owned(), (Clock.now(), Arc::new(balancer)));
+    }
+
+    /// The latest requests to a domain whose numbers are above `after`, the oldest first.
+    pub fn requests(&self, domain: &str, after: u64) -> Vec<Request> {
+        self.lock().requests.of(domain).filter(|it| it.number > after).cloned().collect()
     }
 
     /// The balancers that are in contact with this process, with their names.

@@ -26,6 +26,7 @@ impl AppsConsole {
             let ports = self.addresses(snapshot, app.id()).unwrap_or_default().ports;
             let publishes = app.spec().claimed_ports().next().is_some();
             let mut domains = self.domains_of(snapshot, app.id());
+            domains.retain(|it| it.alias_of.is_none());
             domains.sort_by(|one, other| one.name.cmp(&other.name));
             domains.dedup_by(|one, other| one.name == other.name);
             let others = ports.iter().filter(|it| it.domains.is_empty());

@@ -246,6 +246,7 @@ impl Redeploy<'_> {
             name: group.name().map(str::to_owned),
             volumes: state.volumes.names_for(group),
             teams: self.ground.teams.to_vec(),
+            reaches_containers: state.balancers_reach_containers(),
             ties: pasted::ties(state, group),
             ..Input::new(given.collect(), disk)
         };

@@ -12,11 +12,12 @@ use net::certificate::seal::{Purpose, Seal};
 use observe::attention::edge::Edge;
 use observe::names::Names;
 use serde_json::json;
-use web::auth::policy::samples::deployer;
+use web::auth::policy::samples::{deployer, user};
 use web::consumers::Consumers;
 use wire::certificates::{Certificate, Confidential, Order, Record};
 use wire::consumers::{Abilities, Balancer};
 use wire::domains::checks::Leg;
+use wire::domains::requests::Figures;
 use wire::domains::{Domain, Name, PATH};
 
 use super::ended::router_for;
@@ -60,7 +61,7 @@ fn balancer() -> Balancer {
 impl Core {
     fn add_domain(&self, name: &str, app: &str) {
         let (app, domain) = (AppId::parse(app).unwrap(), Domain::named(Name::parse(name).unwrap()));
-        let change = DomainChange::Put { app, domain, force: false };
+        let change = DomainChange::Put { app, domain: Box::new(domain), force: false };
         self.apply(Command::ChangeDomain { request: RequestId(3), change });
     }
 
@@ -93,10 +94,10 @@ impl Core {
             consumers.describe(&format!("lb-{number}:9090"), balancer.clone());
         }
         let mut observer = self.observer();
-        observer.edge = Some(Edge::new(consumers, Some(seal()), String::new()));
         let (names, lookups) = Names::start(resolve);
         tokio::spawn(lookups);
-        router_for(AppsConsole::new(observer).with_traffic(None, names))
+        observer.edge = Some(Edge::new(consumers, Some(seal()), String::new()).with_names(names));
+        router_for(AppsConsole::new(observer))
     }
 }
 
@@ -308,4 +309,43 @@ async fn among_many_domains_the_broken_and_the_chosen_one_are_found() {
     let page = get(console(), "/ui/domains?domain=z.test", &[]).await.body;
     assert!(page.find("id=\"way\"").unwrap() < page.find("table-domains").unwrap());
     assert_has(&get(console(), "/ui/apps?group=/shop", &[]).await, &["13 domains"]);
+}
+
+#[tokio::test]
+async fn only_errors_and_broken_legs_that_last_need_attention() {
+    let core = shop(&json!({}));
+    core.add_domain("a.test", "/shop/web");
+    let snapshot = core.observer().state().unwrap().0;
+    let kinds_after = |seconds: i64, errors: u64| {
+        let (consumers, figures) =
+            (Consumers::default(), Figures { latest: [20, errors], ..Figures::default() });
+        consumers.describe(
+            "lb:9090",
+            Balancer { domains: [("a.test".to_owned(), figures)].into(), ..balancer() },
+        );
+        let edge = Edge::new(consumers, Some(seal()), String::new());
+        let at = |second| {
+            edge.domain_concerns(&snapshot, Timestamp::from_millis(NOW_MS + second * 1_000), |_| {
+                true
+            })
+        };
+        let all = (0..=seconds).map(at).fold(Vec::new(), |_, later| later);
+        Vec::from_iter(all.iter().map(|it| json!(it.cause)["kind"].clone()))
+    };
+    assert!(kinds_after(89, 20).is_empty());
+    // It lacks a certificate, and nobody orders one.
+    assert_eq!(kinds_after(90, 4), ["domain_broken"]);
+    assert_eq!(kinds_after(90, 5), ["domain_broken", "requests_failing"]);
+}
+
+#[tokio::test]
+async fn a_viewer_does_not_get_the_hash_of_a_password() {
+    let domain = json!({"name": "a.test", "settings": {"password": "ann:$6$salt$sesame"}});
+    let core = shop(&json!({"domains": [domain]}));
+    let viewer = || core.behind(&[balancer()]).layer(Extension(user(web::auth::Role::Viewer)));
+    for path in [&format!("{PATH}?domain=a.test"), "/ui/domains?domain=a.test", "/ui/apps/shop/web"]
+    {
+        let body = get(viewer(), path, &[]).await.body;
+        assert!(body.contains("a.test") && !body.contains("sesame"), "{path}: {body}");
+    }
 }

@@ -25,11 +25,17 @@ fn with_job(mut job: Value) -> Arc<Core> {
 #[tokio::test]
 async fn a_viewer_gets_no_passwords_or_buttons_and_another_deployer_nothing() {
     let core = with_job(json!({}));
+    let job = AppId::parse("/bank/close").unwrap();
+    core.apply(Command::Job {
+        request: RequestId(2),
+        change: Request::Run { job, user: None, arguments: None },
+    });
     for (role, shown) in [
         (auth::Role::Operator, [true; 3]),
         (auth::Role::Viewer, [true, false, false]),
         (auth::Role::Deployer { groups: vec!["/shop".to_owned()] }, [false; 3]),
     ] {
+        let is_viewer = role == auth::Role::Viewer;
         let identity = Identity::User { name: "dana".to_owned(), role };
         let page = get(
             core.router().layer(Extension(Caller { identity, acls: None })),
@@ -39,6 +45,7 @@ async fn a_viewer_gets_no_passwords_or_buttons_and_another_deployer_nothing() {
         .await;
 
         assert_eq!(["PASSWORD", "tiger", "run-job"].map(|it| page.body.contains(it)), shown);
+        assert_eq!(page.body.contains("output-withheld"), is_viewer);
     }
 }
 

@@ -1,6 +1,7 @@
 //! What a service reserves, where it runs, and how it is upgraded.
 
 use serde_json::json;
+use wire::projects::IMAGE_VOLUMES_LABEL;
 
 use super::Reader;
 use crate::node::Node;
@@ -87,7 +88,11 @@ impl Reader<'_, '_> {
         // With one instance on each agent, there may be no place for a further one.
         let is_spread =
             service.constraints.iter().any(|it| matches!(&*it[1], "UNIQUE" | "MAX_PER"));
-        let has_no_choice = !service.mounts.is_empty()
+        // Two servers on one folder destroy a database, and an image that declares a VOLUME may be one.
+        let is_exclusive = !service.task["service"]["database"].is_null()
+            || !service.own["labels"][IMAGE_VOLUMES_LABEL].is_null();
+        let shares_volumes = !service.mounts.is_empty() && order == Some(false) && !is_exclusive;
+        let has_no_choice = (!service.mounts.is_empty() && !shares_volumes)
             || service.has_copies
             || service.own.get("onEveryAgent").is_some();
         if let Some(order) = self
@@ -105,6 +110,9 @@ impl Reader<'_, '_> {
             let share = if !service.mounts.is_empty() || service.instances > 1 { 0.5 } else { 0.0 };
             service.own["upgradeStrategy"] =
                 json!({"minimumHealthCapacity": share, "maximumOverCapacity": 0});
+        } else if shares_volumes {
+            service.own["upgradeStrategy"] =
+                json!({"minimumHealthCapacity": 1, "maximumOverCapacity": 1});
         }
         Ok(())
     }

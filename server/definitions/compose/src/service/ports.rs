@@ -22,6 +22,15 @@ struct Port {
     protocol: &'static str,
 }
 
+/// What an item of `ports` says beside its port.
+#[derive(Debug, Clone, Copy, Default)]
+struct Details {
+    speaks_http: bool,
+    speaks_h2c: bool,
+    /// Whether it is opened on the machine of each instance, whatever balancers there are.
+    is_on_machine: bool,
+}
+
 impl Port {
     fn read(item: &Node) -> Result<Self> {
         if !item.is_map() {

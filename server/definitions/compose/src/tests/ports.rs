@@ -31,14 +31,18 @@ fn every_published_port_becomes_a_claim_that_the_client_does_not_judge() {
 }
 
 #[test]
-fn a_port_that_is_known_to_speak_http_is_balanced_as_such() {
+fn only_a_port_that_says_so_is_balanced_as_http_and_one_of_the_mode_host_stays_on_the_machine() {
     let all = service(
         "ports: ['81:80', '443:80', '82:82', {target: 83, app_protocol: http, mode: host, name: b}, {target: 80, app_protocol: grpc}]",
     );
     let is_http = |index| all.json("a")["labels"][format!("HAPROXY_{index}_MODE")] == "http";
     assert_eq!(
         ([0, 1, 2, 3, 4].map(is_http), all.problems()),
-        ([true, false, false, true, false], vec![])
+        ([false, false, false, true, false], vec![])
+    );
+    assert_eq!(
+        all.json("a")["service"]["ports"]["published"][3],
+        json!({"mapping": 3, "port": 0, "on": "machine"})
     );
 }
 
@@ -90,7 +94,7 @@ fn domains_find_their_ports_and_leave_the_rest_of_a_service_alone() {
     );
     let app = two.json("a");
     assert_eq!([&app["domains"][0]["port"], &app["domains"][1]["port"]], [81, 82]);
-    assert_eq!(inner_ports(app), [81, 82]);
+    assert!(inner_ports(app).is_empty() && app["labels"]["HAPROXY_GROUP"].is_null(), "{app}");
     assert_eq!(two.problems(), []);
     for (flawed, words) in [
         ("x-ekiden: {domains: a.test}", "port: 8080"),
@@ -98,5 +102,43 @@ fn domains_find_their_ports_and_leave_the_rest_of_a_service_alone() {
         ("expose: [80], x-ekiden: {domains: {name: a.test, https: yes}}", "own"),
     ] {
         assert!(service(flawed).error().contains(words), "{flawed}");
+    }
+}
+
+#[test]
+fn a_domain_has_settings_of_its_own_and_no_slip_leaves_it_open() {
+    let with = |settings: &str| {
+        service(&format!(
+            "ports: [{{target: 80, app_protocol: grpc}}], x-ekiden: {{domains: [{{name: a.test/api, {settings}}}]}}"
+        ))
+    };
+    let all = with(
+        "aliases: www.a.test, password: 'ann:ti:ger', allow: ['::1'], strip_prefix: yes, rate_limit: 60, maintenance: Soon",
+    );
+    let login =
+        run_spec::hashed_login(&"a.test/api".to_owned().try_into().unwrap(), "ann", "ti:ger");
+    let wanted = json!({"aliases": ["www.a.test"], "password": login, "allow": ["::1"], "strip_prefix": true, "rate_limit": 60,
+        "maintenance": "Soon", "h2c": true});
+    assert_eq!((&all.json("a")["domains"][0]["settings"], all.problems()), (&wanted, vec![]));
+    for (slip, words) in [
+        ("pasword: 'ann:tiger'", "password"),
+        ("password: 'ann:${UNSET}'", "ann:"),
+        ("password: null", "ann:"),
+        ("allow: []", "203.0.113.0/24"),
+        ("allow: '${UNSET}'", "203.0.113.0/24"),
+        ("rate_limit: 0", "600"),
+    ] {
+        assert!(with(slip).error().contains(words), "{slip}");
+    }
+}
+
+#[test]
+fn start_first_holds_beside_a_volume_but_not_for_a_database() {
+    for (more, extra_instances) in [("", 1), (", x-ekiden: {database: postgres}", 0)] {
+        let members = format!(
+            "volumes: ['data:/data'], deploy: {{update_config: {{order: start-first}}}}{more}"
+        );
+        let all = of(&format!("{{services: {{a: {{image: a, {members}}}}}, volumes: {{data: }}}}"));
+        assert_eq!(all.json("a")["upgradeStrategy"]["maximumOverCapacity"], extra_instances);
     }
 }

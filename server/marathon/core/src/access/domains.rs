@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use model::{AppId, PathId};
+use wire::domains::Domain;
 
 use super::{Forbidden, Scope};
 use crate::domains::{DomainChange, DomainRefusal, bare_host};
@@ -24,7 +25,7 @@ const MERGED_AS: &str = "HAPROXY_DEPLOYMENT_GROUP";
 type Claim<'a> = (String, Vec<Option<&'a String>>);
 
 fn claims(spec: &RunSpec) -> impl Iterator<Item = Claim<'_>> {
-    let own = spec.domains().iter().map(|it| (it.name.to_string(), Vec::new()));
+    let own = spec.domains().iter().flat_map(Domain::names).map(|it| (it.into(), Vec::new()));
     own.chain(spec.virtual_hosts().map(|it| {
         let of_port =
             OF_PORT.map(|name| spec.labels().get(&format!("HAPROXY_{}_{name}", it.index)));
@@ -76,9 +77,13 @@ impl Scope {
         match change {
             DomainChange::Put { app, domain, .. } => {
                 self.check_id(app)?;
-                let is_own = state.holder_of(&domain.name).is_some_and(|it| self.contains(&it));
-                let new = (!is_own).then(|| domain.name.to_string());
-                self.check_hosts(state, new.as_slice())
+                let holder = state.holder_of(&domain.name).filter(|it| self.contains(it));
+                let own = holder.iter().flat_map(|it| state.added_domains(it));
+                let had = Vec::from_iter(own.filter(|it| it.name == domain.name));
+                let new = domain
+                    .names()
+                    .filter(|name| !had.iter().flat_map(Domain::names).any(|it| it == *name));
+                self.check_hosts(state, &Vec::from_iter(new.map(String::from)))
             }
             DomainChange::Remove(name) => {
                 let mut all = state.all_domains().into_iter();
@@ -123,7 +128,8 @@ impl Scope {
         let declared = specs.filter(|it| !self.contains(it.id())).flat_map(claims).map(|it| it.0);
         let is_foreign = |it: &(AppId, _)| !self.contains(&it.0);
         let added = state.all_added_domains().filter(is_foreign).flat_map(|it| it.1);
-        let names = declared.chain(added.map(|it| it.name.to_string()));
+        let added = Vec::from_iter(added);
+        let names = declared.chain(added.iter().flat_map(Domain::names).map(String::from));
         Foreign(names.map(|it| bare_host(&it).to_owned()).collect())
     }
 }

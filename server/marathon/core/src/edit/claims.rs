@@ -3,12 +3,20 @@
 use std::collections::BTreeMap;
 
 use model::AppId;
-use network_core::claims::{Circumstances, Claims};
+use network_core::claims::{self, Circumstances, Claims, PortTaken};
 
 use crate::command::AppChange;
+use crate::deployment::Intent;
 use crate::document::Collection;
 use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
+
+pub(super) fn check(intents: &[Intent]) -> Result<(), PortTaken> {
+    let mut all = intents.iter().filter_map(|it| {
+        Some((&it.target.as_ref()?.spec, it.original.as_ref().map(|it| &it.spec)))
+    });
+    all.try_for_each(claims::check)
+}
 
 /// The published ports after an edit.
 #[derive(Debug)]

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use model::PathId;
+use network_core::domains::entries;
+use wire::domains::Domain;
 
 use crate::deployment::Intent;
-use crate::domains::{DomainRefusal, declared_in};
+use crate::domains::{DomainRefusal, Entry, declared_in};
 use crate::snapshot::Snapshot;
 use crate::tree::Tree;
 
@@ -17,28 +19,22 @@ pub(super) fn check(
 ) -> Result<(), DomainRefusal> {
     let mut new = BTreeMap::new();
     for Intent { app, original, target } in intents {
-        let had = original.as_ref().map_or(&[][..], |it| it.spec.domains());
-        let has = target.iter().flat_map(|it| it.spec.domains());
-        for domain in has.filter(|it| had.iter().all(|old| old.name != it.name)) {
-            new.insert(domain.name.as_str(), (&domain.name, app));
-        }
+        let had = Vec::from_iter(
+            original.iter().flat_map(|it| it.spec.domains()).flat_map(Domain::names),
+        );
+        let has = target.iter().flat_map(|it| it.spec.domains()).flat_map(Domain::names);
+        new.extend(has.filter(|it| !had.contains(it)).map(|it| (it.to_string(), (it, app))));
     }
     if new.is_empty() {
         return Ok(());
     }
-    let contested =
-        |name: &str, app: &PathId| new.get(name).filter(|it| it.1 != app).map(|it| it.0);
-    for (app, added) in state.all_added_domains() {
-        if let Some(name) = added.iter().find_map(|it| contested(it.name.as_str(), &app)) {
-            return Err(DomainRefusal::Taken(name.clone(), app));
-        }
-    }
-    for (app, definition) in tree.apps_within(&PathId::root()) {
-        if let Some(name) =
-            declared_in(&definition.spec).iter().find_map(|it| contested(&it.name, app))
-        {
-            return Err(DomainRefusal::Declared(name.clone(), app.clone()));
-        }
-    }
-    Ok(())
+    let added = state.all_added_domains().flat_map(|(app, own)| entries(&app, None, &own));
+    let root = PathId::root();
+    let declared = tree.apps_within(&root).flat_map(|(_, it)| declared_in(&it.spec));
+    let mut rivals = added.chain(declared).filter_map(|entry| {
+        let (name, _) = new.get(&entry.name).filter(|it| *it.1 != entry.app)?;
+        // The domain behind an alias may be none of the caller's business.
+        Some(Entry { alias_of: None, ..entry }.refusal(name.clone()))
+    });
+    rivals.next().map_or(Ok(()), Err)
 }

@@ -151,6 +151,7 @@ impl Edit {
             intents.iter().try_for_each(check_kind)?;
             intents.iter().try_for_each(|intent| tree.check_role(intent))?;
             super::domains::check(state, intents, tree)?;
+            super::claims::check(intents)?;
         }
         if let Some(taken) = intents.iter().find(is_taken) {
             return Err(jobs_core::Refusal::Exists(taken.app.clone()).into());

@@ -6,17 +6,18 @@ use wire::domains::{Domain, MAX_PER_APP, Name, Source};
 use super::Marathon;
 use crate::domains::{self, DomainChange, DomainRefusal};
 use crate::effect::Refusal;
+use crate::run_spec::WebPort;
 
 impl Marathon {
     pub(super) fn change_domain(&mut self, change: DomainChange) -> Result<(), Refusal> {
         match change {
-            DomainChange::Put { app, domain, force } => self.put_domain(&app, domain, force)?,
+            DomainChange::Put { app, domain, force } => self.put_domain(&app, *domain, force)?,
             DomainChange::Remove(name) => match self.state.holder_of(&name) {
                 Some(app) => self.drop_domain(&app, &name),
                 None => {
                     let mut all = self.state.all_domains().into_iter();
                     return Err(match all.find(|it| it.name == name.as_str()) {
-                        Some(it) => DomainRefusal::Declared(name, it.app).into(),
+                        Some(it) => it.refusal(name).into(),
                         None => DomainRefusal::Unknown(name).into(),
                     });
                 }
@@ -29,18 +30,26 @@ impl Marathon {
     fn put_domain(&mut self, app: &AppId, domain: Domain, force: bool) -> Result<(), Refusal> {
         let definition =
             self.state.tree.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?;
-        let (index, port) =
-            definition.spec.check_domain(&domain).map_err(DomainRefusal::Invalid)?;
         // A later definition may have its ports in another order, and must not expose another one by that.
-        let domain = Domain { port, port_index: port.is_none().then_some(index), ..domain };
-        let name = domain.name.clone();
-        let mut rivals = self.state.all_domains();
-        rivals.retain(|it| it.name == name.as_str() && it.app != *app);
-        if let Some(rival) = rivals.iter().find(|it| it.source != Source::Added) {
-            return Err(DomainRefusal::Declared(name, rival.app.clone()).into());
-        }
-        if let Some(rival) = rivals.first().filter(|_| !force) {
-            return Err(DomainRefusal::Taken(name, rival.app.clone()).into());
+        let domain = match definition.spec.check_domain(&domain).map_err(DomainRefusal::Invalid)? {
+            WebPort::Declared(index, None) => {
+                Domain { port: None, port_index: Some(index), ..domain }
+            }
+            port @ (WebPort::Declared(..) | WebPort::Undeclared(_)) => {
+                Domain { port: port.number(), port_index: None, ..domain }
+            }
+        };
+        let (name, mut rivals) = (domain.name.clone(), Vec::new());
+        let names = Vec::from_iter(domain.names());
+        for entry in self.state.all_domains() {
+            let Some(wanted) = names.iter().find(|it| it.as_str() == entry.name) else { continue };
+            // The domain as it has been, or as the definition of the app has it.
+            let is_same = entry.alias_of.as_ref().unwrap_or(wanted) == &name;
+            if is_same && entry.app != *app && force && entry.source == Source::Added {
+                rivals.push(entry);
+            } else if !is_same || entry.app != *app {
+                return Err(entry.refusal(wanted.clone()).into());
+            }
         }
         let mut own = self.state.added_domains(app);
         own.retain(|it| it.name != name);

@@ -47,8 +47,10 @@ impl Marathon {
         if self.state.draining.contains(run.lead()) {
             return self.drains.tasks.contains_key(run.lead());
         }
-        let awaited =
-            if run.ports.is_empty() { OrdSet::new() } else { self.drains.balancers.clone() };
+        let instance = self.state.instance_of_task(run.lead());
+        let is_served =
+            !run.ports.is_empty() || instance.is_some_and(|it| self.state.may_have_domain(it));
+        let awaited = if is_served { self.drains.balancers.clone() } else { OrdSet::new() };
         let awaits_network = self.withdraw(run.lead());
         if awaited.is_empty() && !awaits_network {
             return false;

@@ -21,7 +21,8 @@ use crate::endpoint;
 use crate::events;
 use crate::health::early::{Awaited, Pacer};
 use crate::health::{
-    CheckId, Finding, Health, Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse, Readiness,
+    CheckId, Checks, Finding, Health, Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse,
+    Readiness,
 };
 use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::{HealthCheck, Probe, Prober, ReadinessCheck, RunSpec};
@@ -32,6 +33,10 @@ const RELAY_ALLOWANCE: Duration = Duration::from_secs(2);
 
 /// How soon it is tried again while that agent has not reported, as after a failover.
 const RELAY_RETRY: Duration = Duration::from_millis(250);
+
+/// The pause between two attempts to connect to a port that a new instance has yet to open, and the time for each.
+const PORT_INTERVAL: Duration = Duration::from_millis(250);
+const PORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The outstanding probes.
 #[derive(Debug, Clone, Default)]
@@ -131,6 +136,23 @@ impl Marathon {
         }
     }
 
+    /// The ports that a new instance has to open. Waiting gains nothing unless another can serve meanwhile.
+    pub(super) fn ports_to_await(&self, spec: &RunSpec) -> Vec<u16> {
+        let is_served =
+            spec.service().is_some() && self.state.instances_of(spec.id()).any(|it| it.is_ready());
+        if !is_served {
+            return Vec::new();
+        }
+        // A service in its network may be the one that listens, and moves over only afterwards.
+        let has_guest = || {
+            let group = spec.id().parent().into_iter();
+            let mut beside = group.flat_map(|it| self.state.tree.apps_within(&it));
+            beside.any(|(_, it)| it.spec.network_of().as_ref() == Some(spec.id()))
+        };
+        let ports = spec.entry_ports(&self.state.added_domains(spec.id()));
+        if ports.is_empty() || has_guest() { Vec::new() } else { ports }
+    }
+
     /// Starts an app's readiness checks, now that a deployment is waiting for the app.
     pub(super) fn watch_readiness(&mut self, app: &model::AppId) {
         let waiting: Vec<InstanceId> = self
@@ -166,7 +188,9 @@ impl Marathon {
             return; // Its result will schedule the next one.
         }
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
-        let Some(local_check) = LocalCheck::of(&definition.spec, check) else { return };
+        let Some(local_check) = LocalCheck::of(&definition.spec, &instance.checks, check) else {
+            return;
+        };
         if check == CheckId::Readiness && !self.is_readiness_wanted(&instance) {
             return;
         }
@@ -216,7 +240,7 @@ impl Marathon {
             return;
         }
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
-        match LocalCheck::of(&definition.spec, check) {
+        match LocalCheck::of(&definition.spec, &instance.checks, check) {
             Some(LocalCheck::Health(spec)) => {
                 let mut regular = self.probes.regular_after(&id, check, sent.at);
                 if Finding::of(outcome.clone(), false) == Finding::Good {
@@ -235,6 +259,15 @@ impl Marathon {
             Some(LocalCheck::Readiness(spec)) => {
                 self.timers.arm(self.now + spec.interval, Timer::Probe(id, check));
                 self.apply_readiness_result(instance, spec, outcome);
+            }
+            Some(LocalCheck::Port(_)) => {
+                self.timers.arm(self.now + PORT_INTERVAL, Timer::Probe(id, check));
+                let uptime =
+                    self.now.duration_since(self.state.clock.instant_of(instance.since, self.now));
+                let mut instance = instance;
+                if instance.checks.port_probed(&outcome, uptime) {
+                    self.put(instance, Write::Never);
+                }
             }
             None => {}
         }
@@ -434,16 +467,21 @@ struct AppliedResult {
 enum LocalCheck<'a> {
     Health(&'a HealthCheck),
     Readiness(&'a ReadinessCheck),
+    /// Whether this port of the container accepts connections.
+    Port(u16),
 }
 
 impl<'a> LocalCheck<'a> {
-    fn of(spec: &'a RunSpec, check: CheckId) -> Option<Self> {
+    fn of(spec: &'a RunSpec, checks: &Checks, check: CheckId) -> Option<Self> {
         match check {
             CheckId::Health(number) => {
                 let check = spec.health_checks().get(number as usize);
                 check.filter(|check| check.is_run_by_marathon()).map(Self::Health)
             }
-            CheckId::Readiness => spec.readiness_check().map(Self::Readiness),
+            CheckId::Readiness => {
+                let port = checks.awaited_ports.first().copied().map(Self::Port);
+                port.or(spec.readiness_check().map(Self::Readiness))
+            }
         }
     }
 
@@ -451,6 +489,7 @@ impl<'a> LocalCheck<'a> {
         match self {
             Self::Health(check) => check.timeout,
             Self::Readiness(check) => check.timeout,
+            Self::Port(_) => PORT_TIMEOUT,
         }
     }
 
@@ -458,6 +497,7 @@ impl<'a> LocalCheck<'a> {
         match self {
             Self::Health(check) => endpoint::of_check(spec, run, check),
             Self::Readiness(check) => endpoint::of_port_name(spec, run, &check.port_name),
+            Self::Port(port) => Some((run.addresses.first()?.to_string(), *port)),
         }
     }
 
@@ -479,6 +519,7 @@ impl<'a> LocalCheck<'a> {
                 path: path(Some(&check.path)),
                 wants_body: check.preserve_last_response,
             },
+            Self::Port(_) => ProbeAction::Tcp,
         }
     }
 }

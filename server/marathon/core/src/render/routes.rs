@@ -2,7 +2,7 @@
 
 use model::AppId;
 use network_core::Way;
-use wire::routes::{App, Claim, Domain, Port, Routes, Target, Upgrade};
+use wire::routes::{App, Claim, Port, Routes, Target, Upgrade};
 use wire::scaling::Metric;
 
 use crate::endpoint;
@@ -13,11 +13,19 @@ use crate::traffic;
 /// `GET /ekiden/v1/routes`.
 pub fn routes(snapshot: &Snapshot) -> Routes {
     let apps = snapshot.apps.keys().filter_map(|app| app_routes(snapshot, app));
+    let apps = Vec::from_iter(apps.filter(|app| !app.ports.is_empty()));
+    let encrypting = snapshot.network.encrypting();
+    let has_undeclared = apps.iter().flat_map(|it| &it.ports).any(|it| it.undeclared.is_some());
     Routes {
         revision: snapshot.traffic_revision,
-        apps: apps.filter(|app| !app.ports.is_empty()).collect(),
+        apps,
         draining: snapshot.draining.iter().map(ToString::to_string).collect(),
-        encrypting: snapshot.network.encrypting(),
+        attached: if has_undeclared && encrypting.is_empty() {
+            snapshot.network.attached()
+        } else {
+            Vec::new()
+        },
+        encrypting,
     }
 }
 
@@ -32,33 +40,46 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
         health_check: health_check(spec, index),
         is_of_service: spec.service().is_some(),
         claim: claim(spec, index),
+        undeclared: None,
         targets: traffic.iter().filter_map(|to| target(snapshot, spec, to, index)).collect(),
     });
     let labels = spec.labels().iter().filter(|(name, _)| name.starts_with("HAPROXY_"));
-    Some(App {
+    let mut routes = App {
         id: spec.id().to_string(),
         labels: labels.map(|(name, value)| (name.clone(), value.clone())).collect(),
         ports: ports.collect(),
         upgrade: upgrade(snapshot, app),
-        domains: domains(snapshot, spec),
         is_counted: snapshot
             .tree
             .get(app)?
             .spec
             .autoscale()
             .is_some_and(|it| it.metric == Metric::RequestsInFlight),
-    })
+        ..App::default()
+    };
+    let undeclared = network_core::domains::route(&mut routes, spec, &snapshot.added_domains(app));
+    routes.ports.extend(undeclared.into_iter().map(|number| Port {
+        is_tcp: true,
+        is_of_service: spec.service().is_some(),
+        undeclared: Some(number),
+        targets: traffic.iter().filter_map(|to| container_target(snapshot, to, number)).collect(),
+        ..Port::default()
+    }));
+    Some(routes)
 }
 
-fn domains(snapshot: &Snapshot, spec: &RunSpec) -> Vec<Domain> {
-    let mut all = snapshot.added_domains(spec.id());
-    let declared = spec.domains().iter().filter(|it| all.iter().all(|added| added.name != it.name));
-    all.extend(Vec::from_iter(declared.cloned()));
-    let routed = all.iter().filter_map(|it| {
-        let (name, port_index) = (it.name.to_string(), spec.port_of(it)?.0);
-        Some(Domain { name, port_index, https: it.https, redirect: it.redirects() })
-    });
-    routed.collect()
+fn container_target(snapshot: &Snapshot, to: &traffic::Target, port: u16) -> Option<Target> {
+    let run = to.instance.run.as_ref()?;
+    let host =
+        crate::network::own_address(&snapshot.network.map, &run.agent, &run.addresses)?.to_string();
+    Some(Target {
+        task: run.lead().to_string(),
+        host,
+        port,
+        weight: to.weight,
+        inside: None,
+        alias: None,
+    })
 }
 
 fn claim(spec: &RunSpec, index: usize) -> Option<Claim> {

@@ -31,7 +31,7 @@ pub(super) async fn member(
         let force = Query::of(request.uri()).bool("force", false)?;
         let addition: Addition = body::json(request).await?;
         let app = change_id(&addition.app)?;
-        DomainChange::Put { app, domain: addition.domain(name), force }
+        DomainChange::Put { app, domain: Box::new(addition.domain(name)), force }
     } else {
         DomainChange::Remove(name)
     };

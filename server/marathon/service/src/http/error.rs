@@ -160,7 +160,8 @@ impl From<effect::Refusal> for ApiError {
             }
             R::OtherKind(_)
             | R::Content(S::InUse(..))
-            | R::Domain(D::Taken(..) | D::Declared(..))
+            | R::Domain(D::Taken(..) | D::Declared(..) | D::Alias(..))
+            | R::Port(_)
             | R::Copy(_)
             | R::Job(_)
             | R::Outdated(_)

@@ -46,7 +46,10 @@ impl Network {
 
     /// Notes that [`Apps::agents`] may have changed.
     pub fn agents_changed(&mut self) {
-        if self.serves_balancers() || !self.snapshot.invited.is_empty() {
+        if self.serves_balancers()
+            || self.has_containers_to_reach()
+            || !self.snapshot.invited.is_empty()
+        {
             self.are_invitations_stale = true;
             self.publish_soon();
         }
@@ -55,6 +58,11 @@ impl Network {
     /// A balancer may be sent to any agent, so all of them have to be on an encrypted network.
     fn serves_balancers(&self) -> bool {
         self.snapshot.encryption != Encryption::default() && !self.snapshot.balancers.is_empty()
+    }
+
+    /// A domain can lead to a container without a host port, so the agents beside the balancers have to be on any network.
+    pub(super) fn has_containers_to_reach(&self) -> bool {
+        !self.snapshot.balancers.is_empty() && !self.feed.map().services().is_empty()
     }
 
     /// Takes agents off the network at once, so that no other accepts their packets any more.
@@ -73,6 +81,12 @@ impl Network {
         let mut invited = OrdMap::new();
         if self.serves_balancers() {
             invited.extend(apps.agents().into_iter().filter(|(_, it)| !it.is_loopback()));
+        } else if self.has_containers_to_reach() {
+            let is_beside =
+                |address: &IpAddr| self.snapshot.balancers.values().any(|it| it == address);
+            invited.extend(
+                apps.agents().into_iter().filter(|(_, it)| !it.is_loopback() && is_beside(it)),
+            );
         }
         for agent in
             Vec::from_iter(invited.keys().filter(|it| self.feed.map().subnet_of(it).is_none()))

@@ -40,6 +40,14 @@ pub fn serving(
         Some(_) if balancer.abilities.as_ref().is_some_and(|it| !it.has_http) => {
             because(&format!("another program has port {}", balancer.http_port))
         }
+        Some(_)
+            if app.ports[index].undeclared.is_some()
+                && balancer.abilities.as_ref().is_some_and(|it| it.is_detached) =>
+        {
+            because(
+                "it reaches this port only through an agent on its machine; run one there, or deploy the project again",
+            )
+        }
         Some(_) => Ok(()),
     }
 }

@@ -1,4 +1,4 @@
-//! Orders certificates via ACME with HTTP-01 challenges, one host at a time.
+//! Orders certificates via ACME, one host at a time: with an HTTP-01 challenge, or with DNS-01 for a wildcard.
 //!
 //! Each host has a shared order record. Before ordering, a balancer takes a lease on the host by doing a
 //! compare-and-swap on that record. If the lease holder dies, the lease expires. The record is kept after a successful
@@ -24,6 +24,7 @@ use tracing::{info, warn};
 use wire::certificates::{Certificate, Confidential, Order, Record, State};
 
 use super::advice::{self, Advice};
+use super::dns_challenge::{Publisher, record_for};
 use super::store::{self, Store};
 use super::{Config, folder, policy};
 
@@ -120,6 +121,7 @@ impl Choice {
 pub(super) async fn run(
     mut choice: Choice,
     store: Store,
+    publisher: Publisher,
     mut states: watch::Receiver<Arc<State>>,
     hosts: watch::Receiver<BTreeSet<String>>,
 ) {
@@ -128,8 +130,12 @@ pub(super) async fn run(
         let state = Arc::clone(&states.borrow_and_update());
         match choice.authority(&state).await.map_err(|error| format!("{error:#}")) {
             Ok(Some(authority)) => {
-                Box::pin(Orderer { authority, store: &store }.step(&state, &hosts, &mut advice))
-                    .await;
+                Box::pin(Orderer { authority, store: &store, publisher: &publisher }.step(
+                    &state,
+                    &hosts,
+                    &mut advice,
+                ))
+                .await;
             }
             Err(problem) if trouble.failed(&problem) => {
                 warn!("cannot order certificates: {problem}")
@@ -144,6 +150,7 @@ pub(super) async fn run(
 struct Orderer<'a> {
     authority: Authority,
     store: &'a Store,
+    publisher: &'a Publisher,
 }
 
 impl Orderer<'_> {
@@ -199,7 +206,7 @@ impl Orderer<'_> {
     async fn order(&self, host: &str, state: &State, lease: Order) -> Result<Certificate> {
         ensure!(
             policy::is_orderable(host),
-            "only plain DNS names are ordered, not wildcards or addresses; upload a certificate"
+            "only DNS names are ordered, not addresses; upload a certificate"
         );
         let account = Box::pin(self.account(state)).await;
         let account = account.with_context(|| {
@@ -263,20 +270,37 @@ impl Orderer<'_> {
         order: &mut instant_acme::Order,
         mut lease: Order,
     ) -> Result<()> {
+        let (record, mut presented) = (record_for(host), None);
         let mut authorizations = order.authorizations();
         while let Some(authorization) = authorizations.next().await {
             let mut authorization = authorization?;
             if authorization.status == AuthorizationStatus::Valid {
                 continue;
             }
-            let challenge = authorization.challenge(ChallengeType::Http01);
-            let mut challenge = challenge.context("the authority offers no HTTP-01 challenge")?;
-            let answer = challenge.key_authorization().as_str().to_owned();
-            lease.challenges.insert(challenge.token.clone(), answer);
+            let kind = if record.is_some() { ChallengeType::Dns01 } else { ChallengeType::Http01 };
+            let challenge = authorization.challenge(kind.clone());
+            let mut challenge =
+                challenge.with_context(|| format!("the authority offers no challenge {kind:?}"))?;
+            let (key, answer) = match &record {
+                Some(name) => (name.clone(), challenge.key_authorization().dns_value()),
+                None => {
+                    (challenge.token.clone(), challenge.key_authorization().as_str().to_owned())
+                }
+            };
+            lease.challenges.insert(key, answer.clone());
             self.store.overwrite(names::of_order(host), Some(Record::Order(lease.clone()))).await?;
+            if let Some(name) = &record {
+                self.publisher.present(name, &answer).await?;
+                presented = Some((name, answer));
+            }
             challenge.set_ready().await?;
         }
         let verdict = order.poll_ready(&POLLING).await;
+        if let Some((name, value)) = presented
+            && let Err(error) = self.publisher.clean_up(name, &value).await
+        {
+            warn!("cannot remove the record {name}: {error:#}");
+        }
         if matches!(verdict, Ok(OrderStatus::Ready)) {
             return Ok(());
         }
@@ -288,9 +312,11 @@ impl Orderer<'_> {
             let challenges = &authorization.refresh().await?.challenges;
             if let Some(problem) = challenges.iter().find_map(|challenge| challenge.error.as_ref())
             {
-                bail!(
-                    "validation failed; port 80 of `{host}` must be routed to a load balancer: {problem}"
-                );
+                let condition = match &record {
+                    Some(name) => self.publisher.condition(name),
+                    None => format!("port 80 of `{host}` must be routed to a load balancer"),
+                };
+                bail!("validation failed; {condition}: {problem}");
             }
         }
         verdict?;

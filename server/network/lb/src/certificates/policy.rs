@@ -26,10 +26,13 @@ pub(super) fn host_of(vhost: &str) -> String {
     authority.as_ref().map_or(vhost, Authority::host).trim_end_matches('.').to_ascii_lowercase()
 }
 
-/// Whether an HTTP-01 challenge can prove control of this host name.
+/// Whether a challenge can prove control of this host name.
 pub(super) fn is_orderable(host: &str) -> bool {
     host.parse::<IpAddr>().is_err()
-        && host.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-'))
+        && host
+            .trim_prefix("*.")
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-'))
 }
 
 fn wildcard_for(host: &str) -> Option<String> {
@@ -268,8 +271,8 @@ mod tests {
     #[test]
     fn only_plain_names_are_ordered() {
         assert_eq!(host_of("Shop.Test.:8443"), "shop.test");
-        assert!(is_orderable("shop-1.test"));
-        assert!(!["*.test", "192.0.2.1", "[::1]"].into_iter().any(is_orderable));
+        assert!(is_orderable("shop-1.test") && is_orderable("*.test"));
+        assert!(!["a.*.test", "192.0.2.1", "[::1]"].into_iter().any(is_orderable));
     }
 
     fn filters(own: &[&Certificate], state: &State, millis: i64) -> Vec<String> {

@@ -5,6 +5,8 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
+use wire::domains::{is_network, is_quick_hash};
+
 const MAX_ITEMS: usize = 1_000;
 const MAX_WORD_LENGTH: usize = 253;
 const ALGORITHMS: [&str; 10] = [
@@ -149,15 +151,6 @@ pub(super) fn network(text: &str, allows_raw: bool) -> Result<String, String> {
     }
 }
 
-/// Whether `text` is an address, alone or with a number of bits or a mask.
-pub fn is_network(text: &str) -> bool {
-    let (address, mask) = text.split_once('/').unwrap_or((text, "0"));
-    address.parse::<IpAddr>().is_ok_and(|address| match mask.parse::<u8>() {
-        Ok(bits) => bits <= if address.is_ipv4() { 32 } else { 128 },
-        Err(_) => address.is_ipv4() && mask.parse::<Ipv4Addr>().is_ok(),
-    })
-}
-
 /// Files with certificates, as in `a.pem crt b.pem`.
 pub(super) fn certificates(text: &str) -> Result<Vec<String>, String> {
     let file = |file: &str| word(file).ok().filter(|file| file.starts_with('/'));
@@ -175,28 +168,11 @@ pub(super) fn auth(text: &str) -> Result<[String; 3], String> {
         {
             let cure = "must have a hash that HAProxy knows and can check quickly; make one with `openssl passwd -6`";
             let realm = if realm.is_empty() { user } else { realm };
-            is_quick(hash)
+            is_quick_hash(hash)
                 .then(|| [realm, user, hash].map(str::to_owned))
                 .ok_or_else(|| cure.to_owned())
         }
         _ => Err("must be REALM:USER:HASH, with a hash from `openssl passwd -6`".to_owned()),
-    }
-}
-
-/// Whether crypt(3) knows the hash, and needs at most about 20 ms for it. HAProxy computes it for each request, on the
-/// threads that carry the traffic of all apps.
-fn is_quick(hash: &str) -> bool {
-    let at_most = |digits: &str, limit: u32| digits.parse().is_ok_and(|cost: u32| cost <= limit);
-    match hash.split('$').collect::<Vec<_>>()[..] {
-        [des] => des.len() == 13,
-        ["", "1" | "5" | "6", salt, _] => !salt.starts_with("rounds="),
-        ["", "5" | "6", rounds, _, _] => {
-            rounds.strip_prefix("rounds=").is_some_and(|it| at_most(it, 20_000))
-        }
-        ["", "2a" | "2b" | "2y", cost, _] => at_most(cost, 8),
-        // The default of `mkpasswd`.
-        ["", "y", cost, _, _] => cost == "j9T",
-        _ => false,
     }
 }
 

@@ -11,12 +11,13 @@ use crate::haproxy::Haproxy;
 use crate::totals::Tally;
 
 /// An app without labels.
-fn with_domains(id: &str, port: u16, names: &[&str]) -> App {
+pub(super) fn with_domains(id: &str, port: u16, names: &[&str]) -> App {
     let domain = |name: &&str| Domain {
         name: (*name).to_owned(),
         port_index: 0,
         https: Https::Auto,
         redirect: true,
+        settings: None,
     };
     App {
         labels: BTreeMap::new(),
@@ -30,8 +31,8 @@ fn a_domain_opens_nothing_else_of_an_app_without_a_group() {
     let mut app = with_domains("/a", 10_000, &["a.test", "a'b"]);
     app.labels.insert("HAPROXY_0_VHOST".to_owned(), "label.test".to_owned());
     let served = plan(vec![app.clone()]);
-    let text = config::text(&settings(), &served, "list");
-    assert!(text.contains("-m str a.test") && served.by_app_id().is_empty(), "{text}");
+    let text = config::text(&settings(), &served, "list") + &config::routing::map_text(&served);
+    assert!(text.contains("a.test|a_10000") && served.by_app_id().is_empty(), "{text}");
     assert!(["a'b", "label.test", ":10000"].iter().all(|it| !text.contains(it)), "{text}");
     assert_eq!(warnings(&served).len(), 1);
     let internal = Settings { groups: vec!["internal".to_owned()], ..settings() };
@@ -47,7 +48,7 @@ fn challenges_belong_to_the_apps_until_there_is_an_authority() {
     let without = Plan { lacks_authority: true, ..with.clone() };
     let takes = |plan| config::text(&settings(), plan, "list").contains("acme-challenge");
     assert_eq!([takes(&with), takes(&without)], [true, false]);
-    assert!(Loaded::new(without).change_to(&with).is_none());
+    assert!(Loaded::new(without).change_to(&settings(), &with).is_none());
 }
 
 #[tokio::test]

@@ -217,7 +217,11 @@ async fn requests_follow_wildcards_ports_proxies_and_certificates() {
     let servers = next.servers.get_mut("tls_10001").unwrap();
     let server = servers.remove("t1").unwrap();
     servers.insert("t2".to_owned(), crate::plan::Server { id: server.id + 1, ..server });
-    haproxy.control.change(&Loaded::new(plan).change_to(&next).unwrap().0).await.unwrap();
+    haproxy
+        .control
+        .change(&Loaded::new(plan).change_to(&settings, &next).unwrap().0)
+        .await
+        .unwrap();
     assert_eq!(
         curl(&["-H", &format!("Host: 127.0.0.1:{tls}"), &format!("http://{ip}:10001/")]).await,
         " 204"

@@ -112,6 +112,13 @@ impl Observer {
         );
         let of_jobs = snapshot.jobs.jobs.values().filter(|it| about.has_app(it.id().as_str()));
         all.extend(of_jobs.filter_map(|it| jobs::concern(it, snapshot.wall(now))));
+        if let (Some(edge), Ok((whole, _))) =
+            (&self.edge, self.for_caller(&Default::default()).state())
+        {
+            let is_wanted =
+                |app: &AppId| snapshot.apps.contains_key(app) && about.has_app(app.as_str());
+            all.extend(edge.domain_concerns(&whole, snapshot.wall(now), is_wanted));
+        }
         all.sort_by_key(|concern| concern.severity);
         all.extend(network::concerns(&snapshot.network));
         if *about == About::Cluster {

@@ -1,4 +1,6 @@
-//! The concerns about what stands between users and apps: balancers, and the certificates that they serve.
+//! The concerns about what stands between users and apps: balancers, their certificates, and domains.
+
+mod domains;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,6 +17,10 @@ use wire::attention::{Cause, Concern, Fix, Severity, Subject};
 use wire::certificates::{Order, PATH, Record, Source};
 use wire::consumers::{Consumer, Kind, SILENT};
 
+use self::domains::Troubles;
+use crate::domains::{Heard, Surroundings};
+use crate::names::Names;
+
 /// The longest time before its end at which a certificate needs attention.
 const EXPIRY_NOTICE_MS: i64 = 14 * 86_400_000;
 
@@ -26,6 +32,8 @@ pub struct Edge {
     /// Marathon's URL, for the command that replaces a certificate.
     origin: String,
     opened: Arc<Mutex<Opened>>,
+    names: Option<Names>,
+    troubles: Arc<Mutex<Troubles>>,
 }
 
 #[derive(Default)]
@@ -69,7 +77,41 @@ impl std::fmt::Debug for Edge {
 
 impl Edge {
     pub fn new(consumers: Consumers, seal: Option<Seal>, origin: String) -> Self {
-        Self { consumers, seal, origin, opened: Arc::default() }
+        Self {
+            consumers,
+            seal,
+            origin,
+            opened: Arc::default(),
+            names: None,
+            troubles: Arc::default(),
+        }
+    }
+
+    /// Adds what looks up the names of domains.
+    pub fn with_names(self, names: Names) -> Self {
+        Self { names: Some(names), ..self }
+    }
+
+    pub fn names(&self) -> Option<&Names> {
+        self.names.as_ref()
+    }
+
+    /// What the checks of all domains rest on. `snapshot` must not be a deployer's view.
+    pub fn surroundings(&self, snapshot: &Snapshot, now: Timestamp) -> Surroundings {
+        let heard = |(name, balancer): (String, Arc<_>)| Heard {
+            problem: self.consumers.problem(Kind::Balancer, &name),
+            name,
+            balancer,
+        };
+        let balancers = Vec::from_iter(self.consumers.balancers().into_iter().map(heard));
+        let listed = self.consumers.latest_words().into_keys();
+        Surroundings {
+            silent: listed.filter(|name| balancers.iter().all(|it| it.name != *name)).collect(),
+            balancers,
+            certificates: self.certificates(snapshot),
+            settings: snapshot.domain_settings(),
+            now_ms: now.as_millis(),
+        }
     }
 
     pub fn consumers(&self) -> &Consumers {

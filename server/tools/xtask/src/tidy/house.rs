@@ -97,11 +97,11 @@ const MAY_USE: [(&str, &[&str]); 72] = [
     ("marathon-service", &["driver", "jobs-service", "marathon-messages", "migrations"]),
     ("master-service", &["driver", "master-core", "migrations"]),
     ("dns", &["nameserver", "web"]),
-    ("lb", &["web"]),
+    ("lb", &["nameserver", "web"]),
     ("cli", &["compose", "content-store", "marathon-core", "web", "wording"]),
     // It watches the services, which do not know it.
-    ("observe", &["marathon-service", "master-service", "observe-core"]),
-    ("console", &["app", "compose", "content-store", "dns", "lb", "observe"]),
+    ("observe", &["lb", "marathon-service", "master-service", "observe-core"]),
+    ("console", &["app", "compose", "content-store", "dns", "observe"]),
     ("program", &["agent-service", "cli", "console"]),
     ("ekiden", &["program"]),
     // It runs in other people's processes.

@@ -31,7 +31,7 @@ const PURE: [&str; 22] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 50] = [
+const ALLOWED: [&str; 51] = [
     "agent-core",
     "allocator",
     "console-data",
@@ -75,6 +75,7 @@ const ALLOWED: [&str; 50] = [
     "serde",
     "serde_json",
     "serde_path_to_error",
+    "sha-crypt",
     "sha1",
     "sha2",
     "shlex",

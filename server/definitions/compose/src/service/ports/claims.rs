@@ -1,9 +1,9 @@
 //! Turns published ports into claims. Who gets a port, and where it is opened, only the cluster can decide.
 
-use indexmap::IndexSet;
+use indexmap::{IndexMap, IndexSet};
 use serde_json::{Value, json};
 
-use super::{Port, Reader};
+use super::{Details, Port, Reader};
 use crate::node::Node;
 use crate::{Problem, Published, Result};
 
@@ -31,12 +31,39 @@ impl Port {
         self.protocol == "tcp" && self.address.is_none() && self.number() != Some(443)
     }
 
-    fn claim(&self, index: usize) -> Option<Value> {
+    fn claim(&self, index: usize, is_on_machine: bool) -> Option<Value> {
         let mut claim = json!({"mapping": index, "port": self.number().unwrap_or(0)});
         if let Some(address) = self.address {
             claim["address"] = address.to_string().into();
         }
-        (self.outer.is_some() || self.address.is_some() || self.protocol == "udp").then_some(claim)
+        if is_on_machine {
+            claim["on"] = "machine".into();
+        }
+        (self.outer.is_some() || self.address.is_some() || self.protocol == "udp" || is_on_machine)
+            .then_some(claim)
+    }
+}
+
+impl Details {
+    fn read(item: &Node) -> Result<Self> {
+        let mode = item.detail("mode")?.map(|it| {
+            it.parsed("ingress | host", |it| {
+                ["ingress", "host"].contains(&it).then_some(it == "host")
+            })
+        });
+        // Docker ignores it too.
+        item.detail("name")?;
+        let protocol = item
+            .detail("app_protocol")?
+            .map(Node::text)
+            .transpose()?
+            .unwrap_or_default()
+            .to_ascii_lowercase();
+        Ok(Self {
+            speaks_http: protocol == "http",
+            speaks_h2c: matches!(&*protocol, "grpc" | "h2c"),
+            is_on_machine: mode.transpose()?.unwrap_or(false),
+        })
     }
 }
 
@@ -45,31 +72,49 @@ impl Reader<'_, '_> {
         if !self.service.is_attached {
             return Ok(());
         }
-        let (mut singles, mut long, mut web) = (IndexSet::new(), IndexSet::new(), IndexSet::new());
+        let (mut singles, mut long) = (IndexMap::new(), IndexSet::new());
         for item in self.node.list("ports")? {
-            let port = Port::read(item)?;
+            let (port, details) = (Port::read(item)?, Details::read(item)?);
             if port.is_long() {
                 long.insert(port);
             } else {
-                singles.extend(port.singles());
-            }
-            if speaks_http(item, &port)? {
-                web.insert(port);
+                singles.extend(port.singles().map(|it| (it, details)));
             }
         }
-        let mut mapped = Vec::from_iter(singles);
+        let mut mapped = Vec::from_iter(singles.keys().copied());
         if self.is_only_internal() {
             long.clear();
             self.withhold(&mut mapped)?;
         }
         self.virtual_host(&mut mapped)?;
-        self.domains(&mut mapped)?;
-        let claims = Vec::from_iter(mapped.iter().enumerate().filter_map(|(at, it)| it.claim(at)));
+        let h2c = Vec::from_iter(singles.iter().filter(|it| it.1.speaks_h2c).map(|it| *it.0));
+        let further = self.domains(&mapped, &h2c)?;
+        let details = |port: &Port| singles.get(port).copied().unwrap_or_default();
+        let claims = Vec::from_iter(
+            mapped
+                .iter()
+                .enumerate()
+                .filter_map(|(at, it)| it.claim(at, details(it).is_on_machine)),
+        );
         if !claims.is_empty() {
             self.service.task["service"]["ports"]["published"] = claims.into();
         }
-        let mappings = mapped.iter().enumerate().map(|(at, it)| self.map(at, it, web.contains(it)));
-        let mappings = Vec::from_iter(mappings);
+        let mappings = mapped.iter().enumerate().map(|(at, it)| self.map(at, it, details(it)));
+        let mut mappings = Vec::from_iter(mappings);
+        for (index, Port { inner: (number, _), .. }) in (mapped.len()..).zip(further) {
+            self.service.published.push(Published::Claimed {
+                index,
+                inner: number.to_string(),
+                outer: None,
+            });
+            if !self.cx.input.reaches_containers {
+                // Without a group, balancers open no service port for it.
+                if self.service.own["labels"]["HAPROXY_GROUP"] == "external" {
+                    self.default_label(format!("HAPROXY_{index}_GROUP"), "");
+                }
+                mappings.push(json!({"containerPort": number, "hostPort": 0, "servicePort": 0, "protocol": "tcp"}));
+            }
+        }
         self.service.task["container"]["portMappings"] = mappings.into();
         self.publish_directly(Vec::from_iter(long));
         Ok(())
@@ -93,30 +138,24 @@ impl Reader<'_, '_> {
     }
 
     /// Returns the port mapping at `index`.
-    fn map(&mut self, index: usize, port: &Port, is_http: bool) -> Value {
+    fn map(&mut self, index: usize, port: &Port, details: Details) -> Value {
         let Port { inner: (number, _), protocol, .. } = *port;
-        let mut default = |label: String, value: &str| {
-            let given = &mut self.service.own["labels"][label];
-            *given = given.as_str().unwrap_or(value).into();
-        };
-        default("HAPROXY_GROUP".to_owned(), "external");
-        if is_http && port.can_be_http() {
-            default(format!("HAPROXY_{index}_MODE"), "http");
+        self.default_label("HAPROXY_GROUP".to_owned(), "external");
+        // Balancers read the requests on port 80 in any case, and pass the bytes of any other unless they are told.
+        let is_h2c = details.speaks_h2c && port.number() == Some(80);
+        if (details.speaks_http || is_h2c) && port.can_be_http() {
+            self.default_label(
+                format!("HAPROXY_{index}_MODE"),
+                if is_h2c { "h2c" } else { "http" },
+            );
         }
         let inner = if protocol == "tcp" { number.to_string() } else { format!("{number}/udp") };
         self.service.published.push(Published::Claimed { index, inner, outer: port.number() });
         json!({"containerPort": number, "hostPort": 0, "servicePort": 0, "protocol": protocol})
     }
-}
 
-/// Only HTTP has a header for the client's address. Guessing it for more ports than 80 would break gRPC and TLS.
-fn speaks_http(item: &Node, port: &Port) -> Result<bool> {
-    if !item.is_map() {
-        return Ok(port.inner == (80, 80));
+    fn default_label(&mut self, label: String, value: &str) {
+        let given = &mut self.service.own["labels"][label];
+        *given = given.as_str().unwrap_or(value).into();
     }
-    // Outside Swarm, Docker ignores these too.
-    item.at("mode")?;
-    item.at("name")?;
-    let protocol = item.read("app_protocol", Node::text)?;
-    Ok(protocol.map_or(port.inner == (80, 80), |it| it.eq_ignore_ascii_case("http")))
 }

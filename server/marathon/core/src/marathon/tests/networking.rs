@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::world::{World, app, healthy, id, update, world};
 use crate::command::{AppChange, StatusUpdate};
 use crate::effect::Call;
+use crate::health::Outcome;
 use crate::queue::RejectReason;
 use crate::run_spec::RunSpec;
 use crate::{Command, render};
@@ -153,6 +154,63 @@ fn an_address_is_kept_through_a_failover_and_for_an_app_that_returns() {
 }
 
 #[test]
+fn a_new_instance_of_a_service_gets_the_requests_to_a_domain_once_its_port_is_open_or_in_the_end() {
+    let web = |version: &str| {
+        let domains = json!([{"name": "a.test", "port": 81}]);
+        attached(
+            "/a",
+            1,
+            json!({"service": {"dockerDefaults": true}, "domains": domains, "env": {"VERSION": version}}),
+        )
+    };
+    let targets = |world: &World| {
+        let routes = render::app_routes(&world.core.state, &id("/a")).unwrap();
+        let port = routes.ports.iter().find(|it| it.undeclared == Some(81)).unwrap();
+        Vec::from_iter(port.targets.iter().map(|it| it.task.clone()))
+    };
+    for opens in [true, false] {
+        let mut world = world(1);
+        world.attach(web("1"));
+        let old = targets(&world);
+        world.attach(web("2"));
+        let mut seconds = 0;
+        while targets(&world) == old {
+            let is_open = opens && seconds >= 10;
+            for notice in world.notices() {
+                let Notice::Probe(term, probe) = notice else { continue };
+                let outcome =
+                    if is_open { Outcome::Connected } else { Outcome::Failed(String::new()) };
+                world.send(Command::NetworkReported(
+                    "S0".into(),
+                    Report::Probed(term, probe.id, outcome),
+                ));
+            }
+            world.follow(&Condition::Working);
+            world.advance(Duration::from_secs(1).saturating_sub(MOMENT));
+            seconds += 1;
+            assert!(seconds < 125, "the upgrade waits for ever");
+        }
+        let expected = if opens { 10..13 } else { 119..125 };
+        assert!(old.len() == 1 && expected.contains(&seconds), "{old:?} after {seconds} s");
+    }
+}
+
+#[test]
+fn an_instance_without_a_host_port_is_drained_if_a_domain_leads_to_it() {
+    let mut world = world(1);
+    world.attach(attached("/a", 1, json!({"domains": [{"name": "a.test", "port": 81}]})));
+    let tasks = world.live_tasks();
+    world.report("lb", &[]);
+    world.change(vec![AppChange::Delete(id("/a"))], true).unwrap();
+    world.follow(&Condition::Working);
+    world.wait(5);
+    assert_eq!(world.live_tasks(), tasks);
+    world.report("lb", &tasks);
+    world.wait(1);
+    assert_eq!(world.live_tasks(), []);
+}
+
+#[test]
 fn an_instance_gets_traffic_once_its_agent_has_found_it_ready() {
     let mut world = world(1);
     world.attach(attached("/a", 1, json!({"readinessChecks": [{"timeoutSeconds": 1}]})));
@@ -166,7 +224,7 @@ fn an_instance_gets_traffic_once_its_agent_has_found_it_ready() {
     world.advance(MOMENT);
     let Some(Notice::Probe(term, repeated)) = world.notices().pop() else { panic!("no probe") };
     assert_eq!((&*repeated.host, repeated.port), ("10.66.7.2", 80));
-    let failed = crate::health::Outcome::Failed(String::new());
+    let failed = Outcome::Failed(String::new());
     for (leader, outcome) in [(term + 1, failed), (term, healthy())] {
         world.send(Command::NetworkReported(
             "S0".into(),

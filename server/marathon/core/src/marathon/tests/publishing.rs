@@ -50,6 +50,11 @@ impl World {
         self.taken_ports.extend(agents.iter().map(|it| ((*it).into(), port)));
     }
 
+    fn assert_taken(&mut self, spec: RunSpec, port: u16) {
+        let refusal = self.change(vec![put(spec)], true).unwrap_err().to_string();
+        assert!(refusal.contains(&format!("cannot publish port {port},")), "{refusal}");
+    }
+
     fn publish(&mut self, spec: RunSpec) {
         self.change(vec![put(spec)], true).unwrap();
         self.wait(10);
@@ -60,16 +65,15 @@ impl World {
 fn the_first_claim_wins_through_redeploys_and_failovers_until_it_is_given_up() {
     let mut world = world(1);
     world.publish(plain("/z", &["80"]));
-    world.publish(plain("/a", &["80", "80/udp"]));
+    world.publish(plain("/a", &["80/udp"]));
     world.restart();
     let versions = world.core.state.root_version;
-    world
-        .change(vec![put(plain("/a", &["80", "80/udp"])), put(plain("/z", &["80"]))], true)
-        .unwrap();
+    world.assert_taken(plain("/a", &["80", "80/udp"]), 80);
+    world.change(vec![put(plain("/a", &["80/udp"])), put(plain("/z", &["80"]))], true).unwrap();
     assert_eq!(world.core.state.root_version, versions, "the same claims change nothing");
     assert_eq!(world.granted("/z"), [(Machine, 80)]);
-    assert_eq!(world.granted("/a"), [(Machine, 10_001), (Machine, 80)]);
-    assert_eq!([world.reached("/z"), world.reached("/a")], [["host0:80"], ["host0:10001"]]);
+    assert_eq!(world.granted("/a"), [(Machine, 80)]);
+    assert_eq!(world.reached("/z"), ["host0:80"]);
 
     world.change(vec![put(plain("/a", &["80"])), put(plain("/z", &["81"]))], true).unwrap();
     assert_eq!([world.granted("/a"), world.granted("/z")], [[(Machine, 80)], [(Machine, 81)]]);
@@ -84,13 +88,24 @@ fn claims_and_service_ports_keep_out_of_each_others_way() {
     };
     world.publish(former("/old", 8088));
     world.publish(former("/unserved", 80));
-    world.publish(plain("/new", &["8088", "80", "10000"]));
-    assert_eq!(world.granted("/new"), [(Machine, 10_001), (Machine, 80), (Machine, 10_000)]);
+    world.assert_taken(plain("/new", &["8088", "80", "10000"]), 8088);
+    world.publish(plain("/new", &["8089", "80", "10000"]));
+    assert_eq!(world.granted("/new"), [(Machine, 8089), (Machine, 80), (Machine, 10_000)]);
     world.publish(plain("/old", &["8088"]));
     assert_eq!(world.granted("/old"), [(Machine, 8088)]);
 
-    world.publish(plain("/new", &["1", "8088"]));
-    assert_eq!(world.granted("/new")[1], (Machine, 10_001), "a claim keeps its spare");
+    world.publish(plain("/new", &["1", "8089"]));
+    let ports = world.core.state.tree.get(&id("/new")).unwrap().spec.service_ports();
+    assert_eq!(ports[1], 10_001, "a claim keeps its spare");
+}
+
+#[test]
+fn tcp_and_udp_of_one_number_are_at_one_address_unless_domains_share_it() {
+    let mut world = world(1);
+    world.report("lb", &[]);
+    world.put(plain("/a", &["53", "53/udp", "54", "443", "443/udp"])).unwrap();
+    let places = Vec::from_iter(world.granted("/a").into_iter().map(|it| it.0));
+    assert_eq!(places, [Machine, Machine, Balancers, Balancers, Machine]);
 }
 
 #[test]

@@ -119,7 +119,14 @@ async fn a_name_leads_to_one_app_and_a_refusal_changes_nothing() {
     add(&api, "b.test", "/c", 404).await;
     add(&api, "b.test:80", "/b", 422).await;
     expect(&api, "PUT /ekiden/v1/domains/b.test", json!({"app": "/b", "port": 81}), 422).await;
-    expect(&api, "PUT /ekiden/v1/domains/*.test", json!({"app": "/b"}), 422).await;
+    for (settings, status) in [
+        (json!({"aliases": ["a.test"]}), 409),
+        (json!({"password": "ann:tiger"}), 422),
+        (json!({"strip_prefix": true}), 422),
+    ] {
+        let body = json!({"app": "/b", "settings": settings});
+        expect(&api, "PUT /ekiden/v1/domains/b.test", body, status).await;
+    }
     expect(&api, "DELETE /ekiden/v1/domains/b.test", Value::Null, 404).await;
     assert_eq!(routed(&api).await, ["a.test /a 0"]);
     add(&api, "a.test?force=true", "/b", 204).await;
@@ -170,6 +177,8 @@ async fn a_deployer_cannot_take_the_domain_of_another_group() {
             );
         }
     }
+    let alias = json!({"app": "/shop/web", "settings": {"aliases": ["a.wild.test"]}});
+    expect(&dana, "PUT /ekiden/v1/domains/free.test", alias, 403).await;
     expect(&dana, "DELETE /ekiden/v1/domains/added.test", Value::Null, 404).await;
     add(&dana, "free.test", "/bank/vault", 403).await;
     add(&dana, "free.test", "/shop/web", 204).await;

@@ -148,6 +148,21 @@ fn the_agent_beside_a_balancer_is_invited_and_that_balancer_must_use_the_network
 }
 
 #[test]
+fn without_encryption_a_domain_needs_no_host_port_only_if_an_agent_joins_beside_each_balancer() {
+    let mut world = world(1);
+    world.list_machines(&[("S0", S0), ("S1", S1)]);
+    world.attach(attached("/a", 1, json!({"domains": [{"name": "a.test", "port": 81}]})));
+    world.balancer_at([192, 0, 2, 99]);
+    assert!(!world.core.state.balancers_reach_containers());
+    world.calls.clear();
+    world.balancer_at(S1);
+    assert!(
+        world.notices().contains(&Notice::Invite) && world.core.state.balancers_reach_containers()
+    );
+    assert_eq!(world.routes().attached, [S0, S1].map(std::net::IpAddr::from));
+}
+
+#[test]
 fn a_balancer_reaches_an_app_outside_of_the_network_only_by_its_machines_alias() {
     let mut world = world(1);
     world.list_machines(&[("S0", S0), ("S1", S1)]);

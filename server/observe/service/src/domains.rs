@@ -7,54 +7,77 @@ use std::sync::Arc;
 use console_data::domains::{DomainRow, RecentTraffic, Record, Target};
 use lb::Unserved;
 use marathon_core::domains::Entry;
+use marathon_core::run_spec::WebPort;
 use marathon_core::snapshot::App;
 use net::certificate::names;
-use observe::attention::edge::{Certificates, Validity};
 use wire::certificates::Source as Origin;
 use wire::consumers::Balancer;
 use wire::domains::checks::{AppCheck, BalancerCheck, CertificateCheck, Checks, NameCheck};
+use wire::domains::requests::Figures;
 use wire::domains::{Https, Name, Settings, Source, covers};
 use wire::routes;
+
+use crate::attention::edge::{Certificates, Validity};
 
 const DAY_MS: i64 = 86_400_000;
 
 /// A balancer that is in contact.
-pub(super) struct Heard {
-    pub(super) name: String,
-    pub(super) balancer: Arc<Balancer>,
+#[derive(Debug)]
+pub struct Heard {
+    pub name: String,
+    pub balancer: Arc<Balancer>,
     /// Why it cannot do its work.
-    pub(super) problem: Option<String>,
+    pub problem: Option<String>,
 }
 
 /// What all domains have in common.
-pub(super) struct Surroundings {
-    pub(super) balancers: Vec<Heard>,
+#[derive(Debug)]
+pub struct Surroundings {
+    pub balancers: Vec<Heard>,
     /// The names of those that are listed, but not in contact.
-    pub(super) silent: Vec<String>,
-    pub(super) certificates: Arc<Certificates>,
-    pub(super) settings: Settings,
-    pub(super) now_ms: i64,
+    pub silent: Vec<String>,
+    pub certificates: Arc<Certificates>,
+    pub settings: Settings,
+    pub now_ms: i64,
 }
 
 /// The host to look up for a domain, if that tells anything.
-pub(super) fn looked_up(entry: &Entry) -> Option<&str> {
+pub fn looked_up(entry: &Entry) -> Option<&str> {
     let is_plain = Name::parse(entry.host()).is_ok_and(|it| !it.is_wildcard());
     (is_plain && !entry.proxied).then(|| entry.host())
+}
+
+/// The name under which balancers count and log its requests.
+pub fn logged_as(entry: &Entry) -> &str {
+    let host = entry.name.split('/').next().filter(|_| entry.source == Source::Label);
+    host.unwrap_or(&entry.name)
 }
 
 /// The balancers that are meant to serve a domain, each with why it does not.
 type Responsible<'a> = Vec<(&'a Heard, Result<(), String>)>;
 
 impl Surroundings {
+    /// Those of all balancers together.
+    pub fn figures(&self, entry: &Entry) -> Option<Figures> {
+        let all = self.balancers.iter().filter_map(|it| it.balancer.domains.get(logged_as(entry)));
+        all.copied().reduce(Figures::plus)
+    }
+
     /// `addresses` are those of its host, once they are known.
-    pub(super) fn row(
+    pub fn row(
         &self,
         entry: &Entry,
         app: Option<(&App, &routes::App)>,
         addresses: Option<Vec<IpAddr>>,
         traffic: Option<RecentTraffic>,
     ) -> DomainRow {
-        let port = app.zip(entry.port).filter(|((_, routes), index)| *index < routes.ports.len());
+        let index = app.zip(entry.port).and_then(|((_, routes), port)| match port {
+            WebPort::Declared(index, _) => (index < routes.ports.len()).then_some(index),
+            WebPort::Undeclared(number) => {
+                routes.ports.iter().position(|it| it.undeclared == Some(number))
+            }
+        });
+        let port = app.zip(index);
         let (responsible, balancers) =
             self.balancers(entry, port.map(|((_, it), index)| (it, index)));
         let own = responsible.iter().flat_map(|(it, _)| records_of(it));
@@ -78,8 +101,11 @@ impl Surroundings {
         };
         let target = port.map(|((app, _), port_index)| {
             let mut ports = app.definition.spec.web_ports().into_iter();
-            let port = ports.find(|it| it.0 == port_index).and_then(|it| it.1);
-            Target { app: entry.app.to_string(), port_index, port }
+            let port = entry
+                .port
+                .and_then(WebPort::number)
+                .or_else(|| ports.find(|it| it.0 == port_index)?.1);
+            Target { app: entry.app.to_string(), port_index, port, is_any: false }
         });
         DomainRow {
             name: entry.name.clone(),
@@ -89,6 +115,8 @@ impl Surroundings {
             https: entry.https,
             redirect: entry.redirect,
             proxied: entry.proxied,
+            settings: entry.settings.clone(),
+            alias_of: entry.alias_of.as_ref().map(Name::to_string),
             url: url(
                 entry,
                 &checks,
@@ -98,6 +126,7 @@ impl Surroundings {
             checks,
             records: if public.is_empty() { own } else { public },
             traffic,
+            answers: self.figures(entry).map(Into::into),
         }
     }
 
@@ -144,8 +173,7 @@ impl Surroundings {
         let (host, stored) = (entry.host(), self.best_certificate(entry.host()));
         let abilities =
             || responsible.iter().filter_map(|(it, _)| Some((it, it.balancer.abilities.as_ref()?)));
-        let is_ordered =
-            entry.https == Https::Auto && Name::parse(host).is_ok_and(|it| !it.is_wildcard());
+        let is_ordered = entry.https == Https::Auto && Name::parse(host).is_ok();
         let has_authority =
             self.settings.authority.is_some() || abilities().any(|it| it.1.own_authority.is_some());
         let order = self.certificates.orders.get(host);
