@@ -32,6 +32,16 @@ impl Pebble {
     /// Starts the certificate authority on `ip`. The authority sends all challenge requests to `entry`, and issues
     /// certificates that are valid for `lifetime`.
     pub async fn start(ip: Ipv4Addr, entry: SocketAddrV4, lifetime: Duration) -> Result<Self> {
+        Self::start_with_resolver(ip, entry, lifetime, SocketAddrV4::new(ip, 8_053)).await
+    }
+
+    /// The same with an authority that sends all its DNS queries to `resolver`.
+    pub async fn start_with_resolver(
+        ip: Ipv4Addr,
+        entry: SocketAddrV4,
+        lifetime: Duration,
+        resolver: SocketAddrV4,
+    ) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let server_pem = folder.path().join("own.pem");
         self_signed(&server_pem, &format!("IP:{ip}")).await?;
@@ -60,7 +70,7 @@ impl Pebble {
         );
         let processes = [
             spawn("pebble-challtestsrv", &dns)?,
-            spawn("pebble", &format!("-config=config.json -dnsserver={ip}:8053"))?,
+            spawn("pebble", &format!("-config=config.json -dnsserver={resolver}"))?,
         ];
         let pebble = Self { ip, _processes: processes, folder };
         let (trusted, url) =

@@ -29,7 +29,7 @@ services:
   web:
     <<: *client
     scale: 3
-    ports: ["8088:80"]
+    ports: [{published: 8088, target: 80, app_protocol: http}]
     healthcheck: {test: wget -qO- http://127.0.0.1/alive, interval: 5s, timeout: 30s}
     x-ekiden: {constraints: ["hostname:UNIQUE"]}
     command:

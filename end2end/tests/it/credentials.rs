@@ -167,10 +167,36 @@ async fn a_balancer_and_a_name_server_that_are_locked_out_say_so_and_are_missed(
     let token = token["token"].as_str().context("no token")?;
     fs::write(&file, token)?;
     both_are(200).await?;
-    for url in [nodes.marathon("/v2/apps"), nodes.mesos("/state"), users] {
+    for url in [nodes.marathon("/v2/apps"), nodes.mesos("/state"), users.clone()] {
         curl(&["-H", &format!("Authorization: Bearer {token}"), &url]).await?.expect(403)?;
     }
+
+    let user = json!({"name": "vera", "password": "password3", "role": "viewer"}).to_string();
+    ensure!(operator(&["-d", &user, &users]).await?.status == 201);
+    let made = operator(&["-X", "POST", &format!("{users}/vera/tokens/a")]).await?.expect(201)?;
+    let of_viewer = made["token"].as_str().context("no token")?;
+    for (url, method, token, wanted) in [
+        (format!("{balancer}/_haproxy_health_check"), "GET", "none", "OK\n200"),
+        (format!("{dns}/health"), "GET", "none", "OK\n200"),
+        (format!("{balancer}/_haproxy_getconfig"), "GET", "none", "401"),
+        (format!("{dns}/v1/enumerate"), "GET", "none", "401"),
+        (format!("{balancer}/metrics"), "GET", token, "403"),
+        (format!("{balancer}/metrics"), "GET", of_viewer, "200"),
+        (format!("{dns}/v1/enumerate"), "GET", of_viewer, "200"),
+        (format!("{balancer}/_mlb_signal/hup"), "POST", of_viewer, "403"),
+    ] {
+        let answer = as_another_user(method, &url, token).await?;
+        ensure!(answer.ends_with(wanted), "{method} {url}: {answer}");
+    }
     Ok(())
+}
+
+/// Returns the body with the status after it. This machine's root would pass without a token.
+async fn as_another_user(method: &str, url: &str, token: &str) -> Result<String> {
+    let mut curl = tokio::process::Command::new("curl");
+    curl.uid(65_534).gid(65_534).env_clear();
+    curl.args(["-s", "-w", "%{http_code}", "-X", method, "--oauth2-bearer", token, url]);
+    Ok(String::from_utf8(curl.output().await?.stdout)?)
 }
 
 #[tokio::test]

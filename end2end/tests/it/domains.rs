@@ -53,6 +53,7 @@ async fn a_site_gets_a_domain_with_https_without_a_restart() -> Result<()> {
         Box::pin(site.find_the_broken_leg(browser)).await?;
         Box::pin(site.use_the_command_line()).await.with_context(|| balancer.log())?;
         Box::pin(site.see_the_traffic(browser)).await?;
+        Box::pin(site.set_a_password(browser)).await.with_context(|| balancer.log())?;
         ensure!(tasks(&site.cluster, "shop/web").await? == before, "an instance has restarted");
         let errors = browser.console_errors().await?;
         ensure!(
@@ -169,7 +170,7 @@ impl Site {
         self.pebble.break_validation("astray.test").await?;
         // After an addition the form offers all apps, and the choice stays.
         browser.find("#add-target [value^='/a ']").await?;
-        ensure!(browser.value("#add-target").await? == "/shop/web 0");
+        ensure!(browser.value("#add-target").await? == "/shop/web :80");
         browser.type_into("#add-name", "astray.test").await?;
         browser.click(&hook("btn-add-domain")).await?;
         browser.text(&hook("obstacle"), |it| it == "The name leads elsewhere").await?;
@@ -224,6 +225,28 @@ impl Site {
         .await?;
         browser.keep_screenshot("domains-traffic").await?;
         axe::check(browser).await
+    }
+
+    async fn set_a_password(&self, browser: &Browser) -> Result<()> {
+        browser.go(&self.cluster.marathon("/ui/domains?domain=cli.test")).await?;
+        browser.long_text(&hook("requests"), "GET").await?;
+        browser.click(&hook("open-domain-change")).await?;
+        browser.type_into("#dialog-user", "ann").await?;
+        browser.type_into("#dialog-password", "tiger").await?;
+        browser.click(&hook("dialog-confirm")).await?;
+        browser.text(&hook("route"), |it| it.contains("ann")).await?;
+        axe::check(browser).await?;
+        browser.keep_screenshot("domains-settings").await?;
+        let ip = self.cluster.network().address(BALANCER);
+        let url = format!("https://{ip}:{}/", Balancer::HTTPS_PORT);
+        until("only the password passes", TIMEOUT, async || {
+            for (login, status) in [("ann:lion", 401), ("ann:tiger", 200)] {
+                let reply = curl(&["-k", "-H", "Host: cli.test", "--user", login, &url]).await?;
+                ensure!(reply.status == status, "{login}: {reply:?}");
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Waits until the app answers for `host`, with a certificate that verifies against `trusted`.

@@ -29,6 +29,7 @@ mod external_zookeeper;
 mod folders;
 mod forecasts;
 mod foreign_clients;
+mod front_door;
 mod full_disk;
 mod golden_bodies;
 mod guide_files;

@@ -126,7 +126,10 @@ async fn deploy(master: &Host) -> Result<()> {
         "container": {"docker": docker, "portMappings": [{"containerPort": 0, "hostPort": 0}]},
         "networks": [{"mode": "container/bridge"}], "configFiles": {"/etc/app.conf": VALUE}, "labels": served("bridge.test"),
     });
+    let mut site = attached.clone();
+    site["domains"] = json!([{"name": "domain.test", "port": 80, "https": "none"}]);
     let apps = [
+        app("site", 12, PAGE, site),
         app("db", 12, ROWS, attached.clone()),
         app("client", 11, "", attached.clone()),
         app("web", 12, PAGE, bridged),
@@ -145,7 +148,7 @@ async fn deploy(master: &Host) -> Result<()> {
 
 async fn cables_carry_no_plain_text(first: &EngineHost, second: &EngineHost) -> Result<()> {
     let traffic = async || {
-        for host in ["bridge.test", "host.test"] {
+        for host in ["bridge.test", "host.test", "domain.test"] {
             eventually(
                 &first.host,
                 &format!("curl -fsS -m 5 --noproxy '*' -H 'Host: {host}' 192.0.2.11 | grep {PAGE}"),
@@ -202,9 +205,17 @@ async fn ports(hosts: [&Host; 2]) -> Result<Vec<Request>> {
                 "the manual does not name {socket}"
             );
             let address = if matches!(address, "*" | "0.0.0.0" | "[::]") { own } else { address };
-            let role = if [5_050, 5_051, 8_080].contains(&port) { "viewer" } else { "anyone" };
+            let role =
+                if [5_050, 5_051, 8_080, 9_090].contains(&port) { "viewer" } else { "anyone" };
             for scheme in ["http", "https"] {
-                let paths = ["/state", "/containers", "/v2/apps", "/v2/_catalog", "/files/debug"];
+                let paths = [
+                    "/state",
+                    "/containers",
+                    "/v2/apps",
+                    "/v2/_catalog",
+                    "/files/debug",
+                    "/_haproxy_getconfig",
+                ];
                 all.extend(paths.map(|it| {
                     Request::new("get", format!("{scheme}://{address}:{port}{it}"), role)
                 }));

@@ -109,8 +109,7 @@ async fn habits_work(desk: &Host, agent: &EngineHost) -> Result<()> {
     sees(desk, "curl -fs -H 'Host: habits.test' 192.0.2.9", "nginx").await?;
     sees(&agent.host, "curl -fs 127.0.0.1:8099/word", "tiger").await?;
     desk.write("compose.yaml", "services: {other: {image: nginx, ports: ['8088:80']}}")?;
-    let printed = desk.run("ekiden deploy -p other compose.yaml 2>&1; ekiden down other").await?;
-    ensure!(printed.contains("port 8088 belongs to another app"), "{printed}");
+    desk.refuses("ekiden deploy -p other compose.yaml", "cannot publish port 8088").await?;
     ensure!(
         desk.run("! ekiden deploy -p clock compose.yaml 2>&1")
             .await?

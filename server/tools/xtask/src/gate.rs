@@ -50,7 +50,7 @@ const HEAVY_PACKAGES: [&str; 12] = [
 ];
 
 /// Debian packages for the other tests.
-pub(crate) const PACKAGES: [&str; 14] = [
+pub(crate) const PACKAGES: [&str; 15] = [
     "python3-venv",
     "default-jdk-headless",
     "curl",
@@ -65,6 +65,7 @@ pub(crate) const PACKAGES: [&str; 14] = [
     "bind9-dnsutils",
     "openssl",
     "python3-aiosmtpd",
+    "python3-grpcio",
 ];
 
 /// Debian packages for the frameworks that CI leaves out. Apache's driver is linked with Subversion's library.
