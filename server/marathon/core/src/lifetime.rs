@@ -1,42 +1,13 @@
-//! When an instance of a service has ended for good, and which app holds a deployment back.
+//! Which services a deploy starts again, and which app holds a deployment back.
 
 use std::collections::BTreeSet;
 
-use model::cause::EndCause;
 use model::{AppId, PathId, Timestamp};
-use serde::{Deserialize, Serialize};
 
 use crate::instance::{Condition, Instance};
-use crate::run_spec::service::{Need, Restart};
+use crate::run_spec::service::Need;
 use crate::snapshot::Snapshot;
 use crate::tree::within;
-
-/// What the exits of an instance's program have come to. It is stored, so its fields must never change.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Exits {
-    /// How many were failures, if `restart` limits those.
-    pub(crate) failures: u32,
-    /// Whether no start follows the last one.
-    pub(crate) is_final: bool,
-}
-
-impl Exits {
-    /// With one more end of a task. Only an exit of the program counts, and neither a kill, a loss nor a failed launch.
-    pub(crate) fn after(self, restart: Restart, cause: Option<&EndCause>) -> Self {
-        let has_succeeded = cause == Some(&EndCause::Exited(0));
-        let has_exited = cause.is_some_and(EndCause::is_exit);
-        match restart {
-            _ if !has_exited => self,
-            Restart::No => Self { is_final: true, ..self },
-            Restart::OnFailure(_) if has_succeeded => Self { is_final: true, ..self },
-            Restart::OnFailure(Some(times)) => {
-                let failures = self.failures.saturating_add(1);
-                Self { failures, is_final: failures > times.get() }
-            }
-            Restart::OnFailure(None) | Restart::Always => self,
-        }
-    }
-}
 
 impl Snapshot {
     /// The apps that a deploy of the project `group` starts again because instances have ended, as a second `docker compose up` does.

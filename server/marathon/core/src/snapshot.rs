@@ -7,6 +7,7 @@ use imbl::{OrdMap, OrdSet, Vector};
 use model::cause::EndCause;
 use model::identity::instance_of;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
+use volumes_core::VolumeSet;
 
 use crate::change::Change;
 use crate::deployment::{Deployment, Intent};
@@ -157,6 +158,22 @@ impl Snapshot {
     /// The instances of `app`, in the order of their ids.
     pub fn instances_of(&self, app: &AppId) -> impl Iterator<Item = &Arc<Instance>> {
         self.instances.get(app).into_iter().flat_map(|instances| instances.values())
+    }
+
+    /// The volumes of an instance.
+    pub fn volumes_of(&self, instance: &Instance) -> Option<&Arc<VolumeSet>> {
+        self.volumes.of_instance(&instance.app, &instance.id)
+    }
+
+    /// The instance of a set, unless that has been stopped and has ended.
+    pub(crate) fn owner_of(&self, set: &VolumeSet) -> Option<&Arc<Instance>> {
+        self.instances.get(set.owner.app()?)?.get(&set.instance)
+    }
+
+    /// Compat: the API lists suspended instances too, with their last tasks. Clients wipe them by those.
+    pub fn listed_instances(&self, app: &AppId) -> impl Iterator<Item = Arc<Instance>> {
+        let suspended = self.volumes.suspended(app).map(|it| Arc::new(Instance::stopped(it)));
+        self.instances_of(app).cloned().chain(suspended)
     }
 
     /// Finds an instance by its current or last task.

@@ -11,8 +11,8 @@ use model::{AppId, InstanceId};
 use super::Marathon;
 use super::instances::Write;
 use crate::command::StatusUpdate;
+use crate::instance::Exits;
 use crate::instance::{Goal, Instance};
-use crate::lifetime::Exits;
 use crate::records::exits::{self, Counted};
 
 /// As under Docker, the back-off begins anew after a run of this length.

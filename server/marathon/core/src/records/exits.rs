@@ -4,8 +4,8 @@ use model::{InstanceId, RecordWrite};
 use serde::{Deserialize, Serialize};
 
 use super::Path;
+use crate::instance::Exits;
 use crate::instance::Instance;
-use crate::lifetime::Exits;
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Counted {

@@ -134,7 +134,7 @@ impl<'a> From<&'a Instance> for StoredInstance<'a> {
 
 impl StoredInstance<'_> {
     pub(super) fn restore(self, id: InstanceId) -> Result<Instance, String> {
-        let condition = Condition::from_name(self.condition)?;
+        let condition = condition_named(self.condition)?;
         Ok(Instance {
             id,
             app: self.app,
@@ -225,7 +225,7 @@ impl StoredTask<'_> {
 
     fn restore(self) -> Result<Task, String> {
         let state = self.state.map(task_state).transpose()?;
-        Ok(Task::new(self.id, Condition::from_name(self.condition)?, state, self.since))
+        Ok(Task::new(self.id, condition_named(self.condition)?, state, self.since))
     }
 }
 
@@ -233,27 +233,25 @@ fn task_state(name: &str) -> Result<TaskState, String> {
     TaskState::from_name(name).ok_or_else(|| format!("unknown task state `{name}`"))
 }
 
-impl Condition {
-    fn from_name(name: &str) -> Result<Self, String> {
-        [
-            Self::Scheduled,
-            Self::Provisioned,
-            Self::Staging,
-            Self::Starting,
-            Self::Running,
-            Self::Killing,
-            Self::Unreachable,
-            Self::UnreachableInactive,
-            Self::Finished,
-            Self::Killed,
-            Self::Failed,
-            Self::Error,
-            Self::Gone,
-            Self::Dropped,
-            Self::Unknown,
-        ]
-        .into_iter()
-        .find(|condition| condition.name() == name)
-        .ok_or_else(|| format!("unknown condition `{name}`"))
-    }
+fn condition_named(name: &str) -> Result<Condition, String> {
+    [
+        Condition::Scheduled,
+        Condition::Provisioned,
+        Condition::Staging,
+        Condition::Starting,
+        Condition::Running,
+        Condition::Killing,
+        Condition::Unreachable,
+        Condition::UnreachableInactive,
+        Condition::Finished,
+        Condition::Killed,
+        Condition::Failed,
+        Condition::Error,
+        Condition::Gone,
+        Condition::Dropped,
+        Condition::Unknown,
+    ]
+    .into_iter()
+    .find(|condition| condition.name() == name)
+    .ok_or_else(|| format!("unknown condition `{name}`"))
 }

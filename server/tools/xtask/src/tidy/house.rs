@@ -6,7 +6,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 72] = [
+const MAY_USE: [(&str, &[&str]); 73] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -62,17 +62,11 @@ const MAY_USE: [(&str, &[&str]); 72] = [
     ("volumes-core", &["matching"]),
     ("content-core", &["runtime", "wire"]),
     ("marathon-health", &["run-spec"]),
+    ("marathon-instance", &["marathon-health", "volumes-core"]),
     ("marathon-strategy", &["model", "wire"]),
     (
         "marathon-core",
-        &[
-            "content-core",
-            "jobs-core",
-            "marathon-health",
-            "marathon-strategy",
-            "network-core",
-            "volumes-core",
-        ],
+        &["content-core", "jobs-core", "marathon-instance", "marathon-strategy", "network-core"],
     ),
     ("marathon-messages", &["marathon-core"]),
     ("master-core", &["allocator", "runtime", "wire"]),

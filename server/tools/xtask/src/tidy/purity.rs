@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 22] = [
+const PURE: [&str; 23] = [
     "migrations",
     "server/base/runtime",
     "server/base/model",
@@ -19,6 +19,7 @@ const PURE: [&str; 22] = [
     "server/agent/core",
     "server/marathon/core",
     "server/marathon/health",
+    "server/marathon/instance",
     "server/marathon/strategy",
     "server/marathon/messages",
     "server/definitions/matching",
@@ -31,7 +32,7 @@ const PURE: [&str; 22] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 51] = [
+const ALLOWED: [&str; 52] = [
     "agent-core",
     "allocator",
     "console-data",
@@ -40,6 +41,7 @@ const ALLOWED: [&str; 51] = [
     "master-core",
     "marathon-core",
     "marathon-health",
+    "marathon-instance",
     "marathon-strategy",
     "matching",
     "model",

@@ -5,11 +5,11 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use marathon_health::CheckResult;
 use model::standing::Standing;
 use model::{AgentId, Attributes, Role, TaskId, TaskState, Timestamp};
 
 use super::{Condition, Instance};
-use crate::health::CheckResult;
 
 /// One run of an instance.
 #[derive(Debug, Clone, PartialEq)]
@@ -117,7 +117,7 @@ impl Run {
     }
 
     /// Whether one task has ended without success, so that those which still run have to follow.
-    pub(crate) fn is_broken(&self) -> bool {
+    pub fn is_broken(&self) -> bool {
         let has_failed =
             |it: &Task| it.condition.is_terminal() && it.condition != Condition::Finished;
         self.decisive().condition.life_stage().is_some() && self.tasks.iter().any(has_failed)

@@ -2,17 +2,16 @@
 
 use std::sync::Arc;
 
+use marathon_health::Checks;
+use model::TaskState;
 use model::identity::task_of;
-use model::{AppId, TaskState};
 use volumes_core::{Attachment, Presence, VolumeSet};
 
 use super::{Condition, Goal, Instance, Run, Task};
-use crate::health::Checks;
-use crate::snapshot::Snapshot;
 
 impl Instance {
     /// The instance of `set` after it has been stopped.
-    pub(crate) fn stopped(set: &VolumeSet) -> Self {
+    pub fn stopped(set: &VolumeSet) -> Self {
         let id = task_of(&set.instance, set.incarnation);
         let run = Run {
             agent: set.agent.clone(),
@@ -44,12 +43,12 @@ impl Instance {
     }
 
     /// What the core of volumes knows of this instance; `None` if it has no volumes.
-    pub(crate) fn attachment(&self) -> Option<Attachment> {
+    pub fn attachment(&self) -> Option<Attachment> {
         self.is_resident()
             .then(|| Attachment { is_wanted: self.goal == Goal::Running, task: self.presence() })
     }
 
-    pub(crate) fn presence(&self) -> Presence {
+    pub fn presence(&self) -> Presence {
         if self.condition.is_unreachable() {
             Presence::Unreachable
         } else if self.condition == Condition::Running {
@@ -59,23 +58,5 @@ impl Instance {
         } else {
             Presence::Absent
         }
-    }
-}
-
-impl Snapshot {
-    /// The volumes of an instance.
-    pub fn volumes_of(&self, instance: &Instance) -> Option<&Arc<VolumeSet>> {
-        self.volumes.of_instance(&instance.app, &instance.id)
-    }
-
-    /// The instance of a set, unless that has been stopped and has ended.
-    pub(crate) fn owner_of(&self, set: &VolumeSet) -> Option<&Arc<Instance>> {
-        self.instances.get(set.owner.app()?)?.get(&set.instance)
-    }
-
-    /// Compat: the API lists suspended instances too, with their last tasks. Clients wipe them by those.
-    pub fn listed_instances(&self, app: &AppId) -> impl Iterator<Item = Arc<Instance>> {
-        let suspended = self.volumes.suspended(app).map(|it| Arc::new(Instance::stopped(it)));
-        self.instances_of(app).cloned().chain(suspended)
     }
 }

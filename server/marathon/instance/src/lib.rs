@@ -1,14 +1,16 @@
 //! One running copy of an app or a pod: its goal, its condition, and its current or last run.
+#![forbid(unsafe_code)]
 
+mod exits;
 mod resident;
 mod run;
 
+use marathon_health::Checks;
 use model::{AgentId, AppId, InstanceId, TaskState, Timestamp};
 use volumes_core::LocalVolume;
 
+pub use self::exits::Exits;
 pub use self::run::{Run, Task};
-use crate::health::Checks;
-use crate::lifetime::Exits;
 
 /// The state of an instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -95,7 +97,7 @@ impl Condition {
     }
 
     /// The position of a live task in its life cycle; `None` if the task has ended or is unreachable.
-    pub(crate) const fn life_stage(self) -> Option<u8> {
+    pub const fn life_stage(self) -> Option<u8> {
         match self {
             Self::Scheduled => Some(0),
             Self::Provisioned => Some(1),
@@ -198,7 +200,7 @@ impl Instance {
     }
 
     /// Whether the instance is healthy and is not waiting to pass its readiness check.
-    pub(crate) fn is_available(&self) -> bool {
+    pub fn is_available(&self) -> bool {
         self.is_healthy() && !self.checks.blocks_traffic()
     }
 
@@ -308,7 +310,7 @@ impl Counts {
         self.ended += other.ended;
     }
 
-    pub(crate) fn sub(&mut self, other: Self) {
+    pub fn sub(&mut self, other: Self) {
         self.staged -= other.staged;
         self.running -= other.running;
         self.healthy -= other.healthy;
