@@ -3,6 +3,7 @@
 //! **Invariant:** an app keeps a port for as long as its definition asks for it. Nothing is stored but the definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv6Addr;
 use std::ops::RangeInclusive;
 
 use imbl::OrdMap;
@@ -155,10 +156,14 @@ fn has_had(old: &RunSpec, socket: Socket) -> bool {
 
 /// Says where the port is opened, unless the definition does. It keeps its spare even if its mapping moves in the list.
 fn placed<F>(mut new: Claimed, (spec, old): Posted<'_>, facts: &Circumstances<F>) -> Claimed {
-    // Balancers carry no UDP, and clients expect both protocols of a number at one address. But 80 and 443 are shared with
+    // UDP and IPv6 are opened on the machine, and clients expect all of a number at one place. But 80 and 443 are shared with
     // the domains, and a browser that finds no HTTP/3 goes on by TCP.
-    let has_udp = spec.claimed_ports().any(|it| it.socket == Socket { is_udp: true, ..new.socket });
-    let is_paired = has_udp && new.claim.port != 0 && !Claimed::WEB.contains(&new.claim.port);
+    let partners = [
+        Socket { is_udp: true, ..new.socket },
+        Socket { address: Some(Ipv6Addr::UNSPECIFIED.into()), ..new.socket },
+    ];
+    let has_partner = spec.claimed_ports().any(|it| partners.contains(&it.socket));
+    let is_paired = has_partner && new.claim.port != 0 && !Claimed::WEB.contains(&new.claim.port);
     let is_balanced = facts.has_balancers && new.suits_balancers() && !is_paired;
     new.claim.on.get_or_insert(if is_balanced { PortPlace::Balancers } else { PortPlace::Machine });
     let is_only = spec.claimed_ports().filter(|it| it.socket == new.socket).count() == 1;

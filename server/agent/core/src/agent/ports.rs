@@ -1,6 +1,6 @@
 //! Finds out for Marathon which ports of the machine are taken.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use model::FrameworkId;
 use overlay::messages::Report;
@@ -16,10 +16,13 @@ pub(crate) fn widest(own: &str) -> &str {
 }
 
 impl Agent {
-    /// A port without an address is tried where a container's would be opened.
+    /// A port without an address is tried where a container's would be opened. One for all of IPv6 is tried on loopback,
+    /// since a trial on `::` would find the ports of IPv4 too.
     pub(super) fn try_ports(&self, asker: FrameworkId, mut question: Question) -> Effect {
         let own = widest(&self.settings.ip).parse().ok();
-        question.sockets.iter_mut().for_each(|it| it.address = it.address.or(own));
+        let tried =
+            |it: IpAddr| if it == Ipv6Addr::UNSPECIFIED { Ipv6Addr::LOCALHOST.into() } else { it };
+        question.sockets.iter_mut().for_each(|it| it.address = it.address.map(tried).or(own));
         Effect::TryPorts(asker, question)
     }
 

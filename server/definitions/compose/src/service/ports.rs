@@ -66,7 +66,7 @@ impl Port {
             .next()
             .filter(|it| !it.is_empty())
             .map(|it| it.trim_matches(['[', ']']).parse::<IpAddr>());
-        let address = address.transpose().ok()?.filter(|it| !it.is_unspecified());
+        let address = address.transpose().ok()?.filter(|it| it.is_ipv6() || !it.is_unspecified());
         Some(Self { address, outer, inner, protocol })
     }
 

@@ -16,7 +16,7 @@ fn every_published_port_becomes_a_claim_that_the_client_does_not_judge() {
     let all = service(
         "ports: ['80:81', '443:443/udp', '127.0.0.1:5432:5432', '82', '9090-9091:90-91', '[::]:80:81', '1-99:1-99']",
     );
-    assert_eq!(inner_ports(all.json("a")), [81, 443, 5432, 82, 90, 91]);
+    assert_eq!(inner_ports(all.json("a")), [81, 443, 5432, 82, 90, 91, 81]);
     assert_eq!(
         all.json("a")["service"]["ports"]["published"],
         json!([
@@ -25,6 +25,7 @@ fn every_published_port_becomes_a_claim_that_the_client_does_not_judge() {
             {"mapping": 2, "port": 5432, "address": "127.0.0.1"},
             {"mapping": 4, "port": 9090},
             {"mapping": 5, "port": 9091},
+            {"mapping": 6, "port": 80, "address": "::"},
         ])
     );
     assert_eq!((all.parameters("a", "publish"), all.problems()), (vec!["*:1-99:1-99/tcp"], vec![]));

@@ -31,7 +31,7 @@ pub struct PortClaim {
     pub mapping: usize,
     /// 0 asks only for the spare.
     pub port: u16,
-    /// The only address of the machine on which it is opened.
+    /// The only address of the machine on which it is opened; `::` stands for all of IPv6.
     #[serde(default, skip_serializing_if = "is_default")]
     pub address: Option<IpAddr>,
     /// Where it is opened. Marathon fills this in when it plans the change.
@@ -171,8 +171,11 @@ fn flaw(
         ))
     } else if mapping.protocol == Protocol::UdpAndTcp {
         Some(("mapping", format!("port mapping {index} has two protocols; give each its own")))
-    } else if claim.address.is_some_and(|it| it.is_unspecified()) {
-        Some(("address", "must be one address of the machine; leave it out for all".to_owned()))
+    } else if claim.address.is_some_and(|it| it.is_ipv4() && it.is_unspecified()) {
+        Some((
+            "address",
+            "must be one address of the machine, or `::`; leave it out for all of IPv4".to_owned(),
+        ))
     } else if is_local && claim.on == Some(PortPlace::Balancers) {
         Some(("on", "balancers open neither UDP nor a single address; leave it out".to_owned()))
     } else {
@@ -201,7 +204,7 @@ mod tests {
         for (mapping, published, words) in [
             (of("tcp"), json!([{"mapping": 1, "port": 81}]), "from 0, got 1"),
             (of("tcp"), json!([claim, claim]), "published already"),
-            (of("tcp"), json!([{"mapping": 0, "port": 1, "address": "::"}]), "one address"),
+            (of("tcp"), json!([{"mapping": 0, "port": 1, "address": "0.0.0.0"}]), "one address"),
             (of("udp"), json!([{"mapping": 0, "port": 1, "on": "balancers"}]), "neither UDP"),
             (of("udp,tcp"), json!([claim]), "two protocols"),
             (json!({"containerPort": 80}), json!([claim]), "hostPort"),

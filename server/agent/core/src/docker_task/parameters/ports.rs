@@ -23,6 +23,7 @@ pub(super) fn published(value: &str, address: &str) -> Result<Vec<PublishedPort>
     let host_ip = match host_ip {
         "" => address,
         "*" => widest(address),
+        "::" if address.parse().is_ok_and(|it: std::net::IpAddr| it.is_loopback()) => "::1",
         named => named,
     };
     if host_ip.parse::<std::net::IpAddr>().is_err() {
@@ -93,8 +94,14 @@ mod tests {
 
     #[test]
     fn a_star_is_every_address_of_the_machine_unless_the_agent_keeps_to_loopback() {
-        for (agent, opened) in [("10.0.0.1", "0.0.0.0"), ("127.0.0.11", "127.0.0.11")] {
-            assert_eq!(published("*:8080:80", agent).unwrap()[0].host_ip, opened);
+        for (agent, opened) in
+            [("10.0.0.1", ["0.0.0.0", "::"]), ("127.0.0.11", ["127.0.0.11", "::1"])]
+        {
+            assert_eq!(
+                ["*:8080:80", "[::]:8080:80"]
+                    .map(|it| published(it, agent).unwrap().remove(0).host_ip),
+                opened
+            );
         }
     }
 
