@@ -13,6 +13,8 @@ pub mod parameter {
     pub const WORKDIR: &str = "workdir";
     /// With the value `true`, it has the streams of a one-off container's own program.
     pub const ATTACH: &str = "attach";
+    /// Its input and output are those of a connection to this TCP port of the container.
+    pub const CONNECT: &str = "connect";
     /// Its output is the [`super::PathFacts`] of this path, or `null`.
     pub const STAT: &str = "stat";
     /// Its output is a tar archive of this path.

@@ -21,6 +21,7 @@ pub(crate) mod logs;
 pub(crate) mod network;
 pub(crate) mod one_off;
 mod order;
+pub(crate) mod port_forward;
 pub(crate) mod project;
 pub(crate) mod reads;
 mod release;

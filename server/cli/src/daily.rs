@@ -77,6 +77,9 @@ async fn run(command: DailyCommand) -> Result<ExitCode> {
         DailyCommand::Run { flags, target } => {
             return Box::pin(apps::one_off::run(&Api::connect(target).await?, &flags)).await;
         }
+        DailyCommand::PortForward { flags, target } => {
+            Box::pin(apps::port_forward::run(&Api::connect(target).await?, &flags)).await
+        }
         DailyCommand::Cp { flags, target } => {
             Box::pin(apps::cp::run(&Api::connect(target).await?, &flags)).await
         }

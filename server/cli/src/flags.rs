@@ -29,7 +29,9 @@ pub(crate) use self::alert::{AlertCommand, Muted, ReceiverCommand, ReceiverFlags
 pub use self::ca::CaFlags;
 pub(crate) use self::ca::ClientTls;
 pub use self::cluster::{ClusterCommand, MarathonTarget, MemberCommand, Target};
-pub(crate) use self::containers::{Choice, CpFlags, ExecFlags, ProgramFlags, RunFlags};
+pub(crate) use self::containers::{
+    Choice, CpFlags, ExecFlags, ForwardFlags, ProgramFlags, RunFlags,
+};
 pub use self::daily::DailyCommand;
 pub(crate) use self::daily::{
     AppCommand, Changing, ComposeFlags, DeployFlags, FolderFlags, LogsFlags, Waiting,

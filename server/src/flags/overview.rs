@@ -7,7 +7,20 @@ use clap::Command;
 const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Deploy and inspect",
-        &["deploy", "status", "app", "logs", "exec", "run", "cp", "top", "job", "down", "source"],
+        &[
+            "deploy",
+            "status",
+            "app",
+            "logs",
+            "exec",
+            "run",
+            "cp",
+            "port-forward",
+            "top",
+            "job",
+            "down",
+            "source",
+        ],
     ),
     ("What apps need", &["domain", "secret", "volume", "image", "network", "alert"]),
     ("Choose a cluster", &["login", "context", "local"]),

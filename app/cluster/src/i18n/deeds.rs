@@ -79,6 +79,7 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("RUN_CONTAINER", App, "ran", "run a one-off container of {}", "运行{}的一次性容器"),
     ("ATTACH_TO_CONTAINER", App, "attached", "attach to {}", "连接到{}"),
     ("LOOK_INTO_CONTAINER", App, "looked", "look up a path in {}", "在{}中查找路径"),
+    ("CONNECT_TO_CONTAINER", App, "connected", "connect to a port of {}", "连接{}的端口"),
     ("COPY_FROM_CONTAINER", App, "copied", "copy files from {}", "从{}复制文件"),
     ("COPY_TO_CONTAINER", App, "copied", "copy files to {}", "向{}复制文件"),
     ("KILL_NESTED_CONTAINER", App, "signalled", "signal a command in {}", "向{}中的命令发送信号"),

@@ -18,6 +18,7 @@ mod noop;
 mod process;
 mod session;
 mod task_access;
+mod task_network;
 mod usage;
 mod warden;
 
@@ -39,7 +40,8 @@ pub use crate::fetcher::{FetchError, Fetcher, FetcherConfig, Owner};
 pub use crate::noop::NoOp;
 pub use crate::process::{Process, ProcessConfig};
 pub use crate::session::{Output, Session, SessionControl, Signal, WaitStatus};
-pub use crate::task_access::{TaskAccess, TaskAccessByKind, TaskNetwork};
+pub use crate::task_access::{TaskAccess, TaskAccessByKind};
+pub use crate::task_network::TaskNetwork;
 pub use crate::usage::{Meter, Usage, machine_traffic};
 pub use crate::warden::{Pause, Warden};
 pub use executor::sandbox;

@@ -4,9 +4,11 @@ use std::fmt;
 
 use agent_core::session::WindowSize;
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
 use tokio::io::AsyncWrite;
+use tokio_util::sync::CancellationToken;
 
 use crate::Error;
 
@@ -57,4 +59,18 @@ pub trait SessionControl: Send + Sync {
 
     /// Sends a signal to its program; succeeds if the program has ended.
     fn signal(&self, signal: Signal) -> BoxFuture<'_, Result<(), Error>>;
+}
+
+/// For a session without a program, which any signal ends.
+pub(crate) struct Stop(pub(crate) CancellationToken);
+
+impl SessionControl for Stop {
+    fn resize(&self, _: WindowSize) -> BoxFuture<'_, Result<(), Error>> {
+        ready(Ok(())).boxed()
+    }
+
+    fn signal(&self, _: Signal) -> BoxFuture<'_, Result<(), Error>> {
+        self.0.cancel();
+        ready(Ok(())).boxed()
+    }
 }

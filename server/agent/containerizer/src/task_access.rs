@@ -3,23 +3,13 @@
 //! The default methods suit tasks that share everything with the agent; engines that isolate tasks override them.
 //! [`TaskAccessByKind`] forwards each call to the engine that runs the container.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use agent_core::container::{ContainerName, Kind};
 use agent_core::session::SessionSpec;
 use futures_util::future::BoxFuture;
 
-use crate::{Error, Session};
-
-/// The network of a task.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct TaskNetwork {
-    /// The task's own network namespace; `None` if it uses the host's network.
-    pub namespace: Option<PathBuf>,
-    /// Addresses at which the host can reach the task.
-    pub addresses: Vec<String>,
-}
+use crate::{Error, Session, TaskNetwork};
 
 /// Access to the running containers of an engine.
 pub trait TaskAccess: std::fmt::Debug + Send + Sync + 'static {

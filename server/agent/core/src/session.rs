@@ -43,6 +43,8 @@ pub enum Purpose {
     Attach,
     /// The files of the container.
     Copy(Transfer),
+    /// A connection to this TCP port of the container.
+    Connect(u16),
 }
 
 /// What a session does with the files of a container. Each has a path there.
@@ -121,11 +123,11 @@ pub enum InvalidSession {
     Field(&'static str),
     /// A parameter is unknown, or its value is of no use.
     #[error(
-        "a session cannot have the parameter `{0}` with the value `{1}`; it takes `workdir` with an absolute path, or else one of `attach`, `stat`, `read`, `write` and `write-as-user`"
+        "a session cannot have the parameter `{0}` with the value `{1}`; it takes `workdir` with an absolute path, or else one of `attach`, `connect`, `stat`, `read`, `write` and `write-as-user`"
     )]
     Parameter(String, String),
     /// It has a command, but starts none.
-    #[error("a session that attaches or copies starts no program; leave out 'command'")]
+    #[error("a session that attaches, connects or copies starts no program; leave out 'command'")]
     Unused,
     /// No terminal is that large.
     #[error("a terminal can have at most 65535 rows and columns, not {0} and {1}")]
@@ -230,6 +232,7 @@ impl Purpose {
         match self {
             Self::Program => None,
             Self::Attach => Some("ATTACH_TO_CONTAINER"),
+            Self::Connect(_) => Some("CONNECT_TO_CONTAINER"),
             Self::Copy(Transfer::Stat(_)) => Some("LOOK_INTO_CONTAINER"),
             Self::Copy(Transfer::Read(_)) => Some("COPY_FROM_CONTAINER"),
             Self::Copy(Transfer::Write { .. }) => Some("COPY_TO_CONTAINER"),
@@ -251,6 +254,9 @@ fn purpose_of(
     let path = first.value.clone();
     let transfer = match first.key.as_str() {
         parameter::ATTACH if path == "true" => return Ok((Purpose::Attach, None)),
+        parameter::CONNECT if let Ok(port @ 1..) = path.parse() => {
+            return Ok((Purpose::Connect(port), None));
+        }
         _ if !path.starts_with('/') || path.contains('\0') => return refused(first),
         parameter::WORKDIR => return Ok((Purpose::Program, Some(path))),
         parameter::STAT => Transfer::Stat(path),

@@ -11,11 +11,8 @@
 //! After [`PERMIT_HOLD_TIME`], a probe releases its permit and keeps running, so that unresponsive tasks do not hold
 //! up the checks of other tasks.
 
-use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::os::fd::AsFd as _;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::panic::AssertUnwindSafe;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,9 +21,7 @@ use agent_core::check::{Outcome, Probe, ProbeAction};
 use containerizer::{TaskAccess, TaskNetwork};
 use futures_util::FutureExt as _;
 use net::probe::{HttpRequest, HttpResponse};
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
-use tokio::net::TcpStream;
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::debug;
@@ -150,7 +145,7 @@ async fn with_timeout(limit: Option<Duration>, check: impl Future<Output = Outco
 /// Connects to the task inside its network, and sends the HTTP request if this is an HTTP check.
 async fn probe_network(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Probe) -> Outcome {
     let limit = probe.timeout.unwrap_or(DEFAULT_CONNECT_TIMEOUT);
-    let connected = connect(network, port, is_v6, limit).await;
+    let connected = network.connect((loopback(is_v6), port).into(), limit).await;
     let stream = match connected {
         Ok(stream) => stream,
         Err(error) => return Outcome::Failed(format!("no connection to port {port}: {error}")),
@@ -194,7 +189,7 @@ async fn follow_redirects(
         else {
             return Outcome::Responded(response.status);
         };
-        let stream = match connect(network, port, is_v6, limit).await {
+        let stream = match network.connect((loopback(is_v6), port).into(), limit).await {
             Ok(stream) => stream,
             Err(error) => return Outcome::Failed(format!("no connection to port {port}: {error}")),
         };
@@ -209,61 +204,6 @@ async fn follow_redirects(
 
 fn loopback(is_v6: bool) -> IpAddr {
     if is_v6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() }
-}
-
-/// Connects to loopback in the task's network.
-async fn connect(
-    network: &TaskNetwork,
-    port: u16,
-    is_v6: bool,
-    limit: Duration,
-) -> io::Result<TcpStream> {
-    let address = SocketAddr::new(loopback(is_v6), port);
-    let Some(namespace) = network.namespace.clone() else {
-        return TcpStream::connect(address).await;
-    };
-    let (sender, connected) = oneshot::channel();
-    std::thread::Builder::new().name("enter-network".to_owned()).spawn(move || {
-        // The receiver is gone if the check has timed out.
-        let _ = sender.send(connect_within(&namespace, address, limit));
-    })?;
-    let connected = connected.await.map_err(io::Error::other)?;
-    match connected {
-        Err(ConnectError::Namespace(error)) => {
-            debug!(
-                "could not enter the network namespace of a task; connecting to its address instead: {error}"
-            );
-            let is_usable = |address: &IpAddr| address.is_ipv6() == is_v6;
-            let addresses = network.addresses.iter().filter_map(|address| address.parse().ok());
-            let address = addresses.into_iter().find(is_usable).ok_or(error)?;
-            TcpStream::connect((address, port)).await
-        }
-        Err(ConnectError::Connect(error)) => Err(error),
-        Ok(stream) => {
-            stream.set_nonblocking(true)?;
-            TcpStream::from_std(stream)
-        }
-    }
-}
-
-/// Why a connection could not be opened.
-enum ConnectError {
-    /// The namespace could not be entered.
-    Namespace(io::Error),
-    /// The namespace was entered, but connecting failed.
-    Connect(io::Error),
-}
-
-/// Permanently moves this thread into the network namespace, then connects to `address` from inside that namespace.
-fn connect_within(
-    namespace: &Path,
-    address: SocketAddr,
-    limit: Duration,
-) -> Result<std::net::TcpStream, ConnectError> {
-    let namespace = std::fs::File::open(namespace).map_err(ConnectError::Namespace)?;
-    move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))
-        .map_err(|error| ConnectError::Namespace(error.into()))?;
-    std::net::TcpStream::connect_timeout(&address, limit).map_err(ConnectError::Connect)
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::net::IpAddr;
 
 use clap::Args;
 
@@ -93,6 +94,20 @@ pub struct CpFlags {
     pub choice: Choice,
 }
 
+#[derive(Debug, Args)]
+pub struct ForwardFlags {
+    #[command(flatten)]
+    pub of: Subject,
+    /// A TCP port of the container, such as `5432`. `15432:5432` gives it another number here, and `:5432` any free one.
+    #[arg(required = true, value_name = "[LOCAL:]PORT", value_parser = ports)]
+    pub ports: Vec<(u16, u16)>,
+    /// Listens on this address. Whoever reaches it gets through with your rights.
+    #[arg(long, default_value = "127.0.0.1", value_name = "IP")]
+    pub address: IpAddr,
+    #[command(flatten)]
+    pub choice: Choice,
+}
+
 impl ProgramFlags {
     /// The variables of `--env`. A name that is not set here is left out, as by Docker.
     pub(crate) fn variables(&self) -> BTreeMap<String, String> {
@@ -102,6 +117,15 @@ impl ProgramFlags {
         };
         self.env.iter().filter_map(pair).collect()
     }
+}
+
+/// The port here, and that of the container.
+fn ports(text: &str) -> Result<(u16, u16), &'static str> {
+    let (local, own) = text.split_once(':').unwrap_or((text, text));
+    let local = if local.is_empty() { Some(0) } else { local.parse().ok() };
+    local
+        .zip(own.parse().ok().filter(|it| *it != 0))
+        .ok_or("expected a TCP port such as 5432, or two as in 15432:5432")
 }
 
 fn absolute(text: &str) -> Result<String, &'static str> {

@@ -11,7 +11,7 @@ use host::duration::FlagDuration;
 use model::{PathId, Timestamp};
 use wire::volumes::DataChoice;
 
-use super::containers::{CpFlags, ExecFlags, RunFlags};
+use super::containers::{CpFlags, ExecFlags, ForwardFlags, RunFlags};
 use super::{
     ContextCommand, Format, ImageCommand, ImageFlags, JobCommand, LoginFlags, MarathonTarget,
     whole_number,
@@ -104,6 +104,13 @@ pub enum DailyCommand {
     Run {
         #[command(flatten)]
         flags: RunFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Makes ports of an app's instance reachable on this machine, without publishing them, until it is interrupted.
+    PortForward {
+        #[command(flatten)]
+        flags: ForwardFlags,
         #[command(flatten)]
         target: MarathonTarget,
     },

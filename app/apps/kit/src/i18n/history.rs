@@ -80,6 +80,7 @@ pub fn request(lang: Lang, entry: &Entry) -> String {
         "LAUNCH_NESTED_CONTAINER_SESSION" => ("Terminal or command", "终端或命令"),
         "RUN_CONTAINER" => ("One-off container", "一次性容器"),
         "LOOK_INTO_CONTAINER" => ("Look-up of a path", "查找路径"),
+        "CONNECT_TO_CONTAINER" => ("Connect to an instance", "连接实例端口"),
         "COPY_FROM_CONTAINER" => ("Copy from an instance", "从实例复制文件"),
         "COPY_TO_CONTAINER" => ("Copy to an instance", "向实例复制文件"),
         "KILL_NESTED_CONTAINER" | "KILL_CONTAINER" => ("Signal to a command", "向命令发送信号"),

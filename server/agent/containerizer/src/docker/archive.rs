@@ -8,10 +8,9 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use agent_core::session::{Transfer, WindowSize};
+use agent_core::session::Transfer;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, ready};
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use http::{Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt as _, StreamBody};
@@ -28,7 +27,8 @@ use wire::sessions::PathFacts;
 
 use super::exchange::{self, encoded};
 use super::{Docker, chain};
-use crate::{Error, Output, Session, SessionControl, Signal, WaitStatus};
+use crate::session::Stop;
+use crate::{Error, Output, Session, Signal, WaitStatus};
 
 /// How long the client may send or take nothing.
 const STALL: Duration = Duration::from_secs(60);
@@ -203,18 +203,4 @@ async fn send(output: &Sender<Output>, bytes: Bytes) -> Result<(), String> {
         return Ok(());
     }
     output.send_timeout(Output::Stdout(bytes), STALL).await.map_err(|_| STALLED.to_owned())
-}
-
-/// Any signal ends a copy.
-struct Stop(CancellationToken);
-
-impl SessionControl for Stop {
-    fn resize(&self, _: WindowSize) -> BoxFuture<'_, Result<(), Error>> {
-        ready(Ok(())).boxed()
-    }
-
-    fn signal(&self, _: Signal) -> BoxFuture<'_, Result<(), Error>> {
-        self.0.cancel();
-        ready(Ok(())).boxed()
-    }
 }

@@ -12,8 +12,7 @@ use model::hooks::Hook;
 
 use super::hung::ExecGuard;
 use super::{Backoff, Docker, unknown_container};
-use crate::task_access::{TaskAccess, TaskNetwork};
-use crate::{Error, Session};
+use crate::{Error, Session, TaskAccess, TaskNetwork};
 
 impl TaskAccess for Docker {
     fn run<'a>(
@@ -34,6 +33,9 @@ impl TaskAccess for Docker {
             Purpose::Program => self.open_session(name, spec).boxed(),
             Purpose::Attach => self.attach_to_one_off(name, spec.terminal).boxed(),
             Purpose::Copy(transfer) => self.open_transfer(name, transfer).boxed(),
+            &Purpose::Connect(port) => {
+                async move { self.network(name).await?.open(port).await }.boxed()
+            }
         }
     }
 

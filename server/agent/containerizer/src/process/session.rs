@@ -17,7 +17,7 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio_util::io::ReaderStream;
 
 use super::{Process, directory_account};
-use crate::{Error, Output, Session, SessionControl, Signal};
+use crate::{Error, Output, Session, SessionControl, Signal, TaskAccess as _};
 
 /// The most bytes in one piece of output.
 const PIECE: usize = 32 << 10;
@@ -28,7 +28,9 @@ impl Process {
         name: &str,
         spec: &SessionSpec,
     ) -> Result<Session, Error> {
-        if spec.purpose != Purpose::Program {
+        if let Purpose::Connect(port) = spec.purpose {
+            return self.network(name).await?.open(port).await;
+        } else if spec.purpose != Purpose::Program {
             let message = "this task is a command without an image, so it has no container to copy from or to; use a session with `tar`";
             return Err(Error::Exec { message: message.to_owned() });
         }

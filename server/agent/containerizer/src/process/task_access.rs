@@ -22,8 +22,7 @@ use tokio::process::{ChildStdout, Command};
 
 use super::Process;
 use super::task_folder::State;
-use crate::task_access::{TaskAccess, TaskNetwork};
-use crate::{Error, Session, WaitStatus};
+use crate::{Error, Session, TaskAccess, TaskNetwork, WaitStatus};
 
 impl TaskAccess for Process {
     fn run<'a>(

@@ -204,11 +204,15 @@ pub(super) fn session_target(
             sharers.filter_map(|it| all.executors.get(it)).find_map(|it| access_of(it, all));
         access.map(|it| format!("a volume in common with a task that has {it}"))
     };
+    let host_access = access_of(executor, all).or_else(shared);
+    // The agent connects as itself, and a server of its machine may trust that where it would not trust the task's user.
+    let as_agent =
+        (matches!(spec.purpose, Purpose::Connect(_)) && host_access.is_some()).then_some("root");
     SessionTarget {
         task: task_of(executor).to_owned(),
         task_user: user(Action::OpenSessionIn, executor, all).map(str::to_owned),
-        user: spec.user.as_deref().map(|user| acl_name(user).to_owned()),
-        host_access: access_of(executor, all).or_else(shared),
+        user: spec.user.as_deref().or(as_agent).map(|user| acl_name(user).to_owned()),
+        host_access,
         is_copy,
     }
 }

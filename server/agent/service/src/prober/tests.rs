@@ -99,7 +99,7 @@ async fn served_in_one_family(is_v6: bool) -> Closed {
         match Closed::at((loopback(!is_v6), port).into()) {
             Ok(closed) => return closed,
             // The port is in use in the other address family; try another port.
-            Err(error) => assert_eq!(error.kind(), io::ErrorKind::AddrInUse, "{error}"),
+            Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::AddrInUse, "{error}"),
         }
     }
 }
