@@ -55,6 +55,7 @@ use crate::task::{Task, TaskKey};
 use crate::uuids::Uuids;
 
 pub(crate) use self::link::Link;
+pub(crate) use self::mounts::app_of_task;
 pub(crate) use self::ports::widest;
 use self::recovery::Recovery;
 

@@ -61,6 +61,8 @@ pub struct Launch {
     pub content: Vec<ContentMount>,
     /// The folders of the persistent volumes that `spec` mounts.
     pub volumes: Vec<String>,
+    /// If a program has written to those, the containers of this app have to end before it starts.
+    pub yields_to: Option<model::AppId>,
     /// Folders to create in the sandbox of its default executor, for any user to write to.
     pub shared_folders: Vec<String>,
     /// What to run.
@@ -205,8 +207,10 @@ impl Launch {
             spec.set_gpus(&executor.gpus);
         }
         let needs_token = custom.is_some();
+        let yields = OwnLabel::SoleWriterOnceWritten.is_on_in(program.labels.as_ref());
         Ok(Self {
             name,
+            yields_to: crate::agent::app_of_task(&program.task_id.value).filter(|_| yields),
             fetch,
             secret_files,
             content,

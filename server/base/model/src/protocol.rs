@@ -31,6 +31,8 @@ pub enum OwnLabel {
     DockerDefaults,
     /// A task with this switch does not start while an earlier task of its app may still write to its named volumes.
     SoleWriter,
+    /// The same, but only once a program has written to one of them.
+    SoleWriterOnceWritten,
     /// The paths in the container, as JSON, of the folders that get a tree's changes although a program has written there.
     SyncedFolders,
     /// A task with this switch starts only when a client has attached to it, and is killed when that client leaves.
@@ -75,6 +77,7 @@ impl OwnLabel {
             Self::NetworkKeeper => "ekiden.network-keeper",
             Self::DockerDefaults => "EKIDEN_DOCKER_DEFAULTS",
             Self::SoleWriter => "EKIDEN_SOLE_WRITER",
+            Self::SoleWriterOnceWritten => "EKIDEN_SOLE_WRITER_ONCE_WRITTEN",
             Self::SyncedFolders => "EKIDEN_SYNCED_FOLDERS",
             Self::OneOff => "EKIDEN_ONE_OFF",
             Self::FilePermissions => "EKIDEN_FILE_PERMISSIONS",

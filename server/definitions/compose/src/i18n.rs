@@ -231,6 +231,21 @@ impl Problem {
                 "GPUs are passed in, but not reserved; choose an agent that has them with `x-ekiden.constraints`",
                 "GPU 会传入容器，但不会预留；请用 `x-ekiden.constraints` 选择带 GPU 的机器"
             ),
+            Self::ScheduleInSleep => say!(
+                lang,
+                "a job with a schedule would find the services asleep; remove `x-ekiden.sleep_after`, or put the job into a profile",
+                "定时任务运行时服务可能正在休眠；请去掉 `x-ekiden.sleep_after`，或把该任务放入 profile"
+            ),
+            Self::PassesBytes(port) => say!(
+                lang,
+                "from this deploy on, balancers pass the bytes for port {port} on unread, and add no X-Forwarded-For; `app_protocol: http` keeps that header",
+                "从本次部署起，负载均衡器原样转发发往端口 {port} 的数据，不再添加 X-Forwarded-For；写上 `app_protocol: http` 可保留该请求头"
+            ),
+            Self::MovesToMachine(port) => say!(
+                lang,
+                "with this deploy, port {port} moves from the balancers to the machine of the instance; lead its clients there",
+                "本次部署会把端口 {port} 从负载均衡器移到实例所在的机器；请让客户端改连该机器"
+            ),
             Self::NotPublished => say!(
                 lang,
                 "nothing is published, since all networks of the service are `internal`; add one that is not",

@@ -82,6 +82,7 @@ pub enum Problem {
     NetworkOf(String),
     NoNetworkToShare(String),
     OpenQuote,
+    ScheduleInSleep,
     // The warnings.
     NoEffect,
     OptionIgnored(String),
@@ -107,6 +108,10 @@ pub enum Problem {
     Undeclared(String),
     NoNames,
     NotPublished,
+    /// Balancers have read the requests on this port of the container until now.
+    PassesBytes(u16),
+    /// This published port has been on the balancers until now.
+    MovesToMachine(u16),
     NotSecret(String),
     NotReserved,
     NoHealthCheck(String),

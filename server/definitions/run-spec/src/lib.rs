@@ -320,8 +320,8 @@ impl RunSpec {
         let domains = old.domains.clone();
         Self { instances: old.instances, autoscale: old.autoscale, domains, ..self.clone() }
             .with_zones_of(old)
-            .without_database()
-            != old.clone().without_database()
+            .without_policies()
+            != old.clone().without_policies()
     }
 }
 

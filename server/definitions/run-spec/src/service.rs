@@ -8,7 +8,7 @@ mod mounts;
 mod network;
 mod ports;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use model::hooks::Hooks;
 use model::mounting::MountOptions;
@@ -60,6 +60,21 @@ pub struct Service {
     /// A fingerprint of each dependency whose change or restart restarts it.
     #[serde(skip_serializing_if = "is_default")]
     pub restarts_with: BTreeMap<String, String>,
+    /// It sleeps, together with the apps of its group that have this too, once none of them has had a request for so long.
+    #[serde(skip_serializing_if = "is_default")]
+    pub sleep_after_seconds: Option<u32>,
+    /// Whether an upgrade starts a new instance beside the old one, although both mount the same volumes.
+    #[serde(skip_serializing_if = "is_default")]
+    pub starts_first: Option<StartsFirst>,
+}
+
+/// When an old and a new instance may share their volumes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum StartsFirst {
+    Always,
+    /// Only while no program has written to any of them.
+    WhileUnwritten,
 }
 
 impl Service {
@@ -91,11 +106,55 @@ impl RunSpec {
     pub fn service(&self) -> Option<&Service> {
         self.service.as_deref()
     }
+
+    /// Its `service.startsFirst`, unless its data or its ports rule that out.
+    pub fn starts_first(&self) -> Option<StartsFirst> {
+        self.service()?
+            .starts_first
+            .filter(|_| self.machine_ports().next().is_none() && self.may_share_volumes())
+    }
+
+    /// The same for an upgrade from `old`. Data that gets another name or form has to be left by the old instance first.
+    pub fn starts_first_after(&self, old: &Self) -> Option<StartsFirst> {
+        let names = |spec: &Self| {
+            BTreeSet::from_iter(spec.mounts().map(|it| (it.app.clone(), it.name.clone())))
+        };
+        self.starts_first().filter(|_| old.may_share_volumes() && names(old) == names(self))
+    }
+
+    fn may_share_volumes(&self) -> bool {
+        let has_own = self.is_resident()
+            || self.has_own_copies()
+            || self.external_volumes().any(|it| !it.is_shared);
+        self.has_mounts()
+            && !has_own
+            && !self.is_on_every_agent
+            && self.single_writer_volumes().is_empty()
+    }
+
+    /// The same without the members that change nothing in a container.
+    pub(crate) fn without_policies(mut self) -> Self {
+        if let Some(service) = &mut self.service {
+            (service.database, service.sleep_after_seconds, service.starts_first) =
+                (None, None, None);
+        }
+        self.service.take_if(|service| is_default(&**service));
+        self
+    }
 }
 
 pub(crate) fn check(spec: &RunSpec, errors: &mut Violations) {
-    let Some(Service { hooks, identity, lifetime, machine, mounts, network, ports, .. }) =
-        spec.service()
+    let Some(Service {
+        hooks,
+        identity,
+        lifetime,
+        machine,
+        mounts,
+        network,
+        ports,
+        starts_first,
+        ..
+    }) = spec.service()
     else {
         return;
     };
@@ -106,6 +165,11 @@ pub(crate) fn check(spec: &RunSpec, errors: &mut Violations) {
     mounts::check(mounts, spec, errors);
     network.check(spec, errors);
     ports.check(spec, errors);
+    errors.forbid(
+        starts_first.is_some() && !spec.may_share_volumes(),
+        "/service/startsFirst",
+        "is only for an app whose volumes are all named ones that several instances may have; leave it out",
+    );
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

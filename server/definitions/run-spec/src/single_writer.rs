@@ -97,15 +97,6 @@ impl RunSpec {
             None => Ok(()),
         }
     }
-
-    /// The same without `service.database`, which changes nothing in a container.
-    pub(crate) fn without_database(mut self) -> Self {
-        if let Some(service) = &mut self.service {
-            service.database = None;
-        }
-        self.service.take_if(|service| **service == crate::service::Service::default());
-        self
-    }
 }
 
 /// A path in a container as the engine takes it. The root becomes empty.

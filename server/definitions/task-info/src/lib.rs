@@ -86,7 +86,14 @@ fn of_workload(
         && spec.most_instances() == 1
         && !model::identity::is_run(&launch.instance)
     {
-        own_labels.insert(OwnLabel::SoleWriter.key().to_owned(), "true".to_owned());
+        let label = match spec.starts_first() {
+            None => Some(OwnLabel::SoleWriter),
+            Some(run_spec::service::StartsFirst::WhileUnwritten) => {
+                Some(OwnLabel::SoleWriterOnceWritten)
+            }
+            Some(run_spec::service::StartsFirst::Always) => None,
+        };
+        own_labels.extend(label.map(|it| (it.key().to_owned(), "true".to_owned())));
     }
     v1::TaskInfo {
         name: workload.name.clone().unwrap_or_else(|| spec.id().hostname()),

@@ -123,6 +123,21 @@ pub(crate) fn hold(intent: &Intent, observed: &Instances) -> NextActions {
 /// Replaces old instances with new ones until `mix` is reached. Keeps at least `min` instances ready, and at most `cap`
 /// instances in total.
 pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances) -> NextActions {
+    replace_within(target, mix, observed, |healthy| capacity(target, healthy))
+}
+
+/// The same, but each old instance runs until a new one is ready, whatever the upgrade strategy says.
+pub(crate) fn replace_beside(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
+    let wanted = target.spec.instances() as usize;
+    replace_within(target, Mix { old: 0, new: wanted }, observed, |_| (wanted, 2 * wanted))
+}
+
+fn replace_within(
+    target: &VersionedRunSpec,
+    mix: Mix,
+    observed: &Instances,
+    limits: impl Fn(usize) -> (usize, usize),
+) -> NextActions {
     let wanted = mix.new;
     let is_new = |i: &Instance| i.version >= target.info.last_config_change_at;
     // Exclude the old instances that this stage keeps, and apply a rolling upgrade to the rest.
@@ -148,7 +163,7 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let unhealthy = serving.iter().filter(|instance| !instance.is_available()).count();
     let healthy =
         serving.len() - unhealthy + ready_new + staying.iter().filter(|i| i.is_available()).count();
-    let (min, cap) = capacity(target, healthy);
+    let (min, cap) = limits(healthy);
     // Raise the cap on the number of instances if necessary. A blue/green upgrade runs all old and all new instances at
     // once, even if that exceeds the limit set by the upgrade strategy.
     let cap = cap.max(mix.old + mix.new);

@@ -13,17 +13,42 @@ use model::identity::{app_of, instance_of};
 use model::protocol::OwnLabel;
 use model::standing::Standing;
 use model::v1::resources_from_v1;
-use model::{Instant, TaskId, TaskState, VolumeId};
+use model::{AppId, Instant, TaskId, TaskState, VolumeId};
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{Resource, TaskInfo};
 
-use crate::Agent;
 use crate::container::{ContainerName, FoundState, Kind};
 use crate::docker_task::Unrunnable;
 use crate::effect::Effect;
 use crate::holdings::Folder;
 use crate::record::Entry;
 use crate::task::StatusChange;
+use crate::{Agent, Launch, Snapshot};
+
+pub(crate) fn app_of_task(task: &str) -> Option<AppId> {
+    app_of(&instance_of(&TaskId::named(task)?)?.0)
+}
+
+impl Snapshot {
+    /// Whether another container of the app that `launch` yields to may have one of its volumes.
+    #[must_use]
+    pub fn has_predecessor(&self, launch: &Launch) -> bool {
+        let is_shared = |it: &Folder| launch.volumes.contains(&it.path(&self.settings.work_dir));
+        let mut others = self
+            .holdings
+            .mounts
+            .iter()
+            .filter(|(name, all)| **name != launch.name && all.iter().any(is_shared));
+        launch.yields_to.as_ref().is_some_and(|own| {
+            others.any(|(name, _)| {
+                self.executors
+                    .get(name)
+                    .and_then(|it| app_of_task(it.id.as_str()))
+                    .is_none_or(|it| it == *own)
+            })
+        })
+    }
+}
 
 impl Agent {
     /// Claims the volumes among `resources` and the `lent` ones for a container, or else returns the update that ends its launch.
@@ -105,9 +130,7 @@ impl Agent {
             .into_iter()
             .flat_map(|it| &it.info.labels)
             .flat_map(|it| &it.labels);
-        let app = |name| {
-            app_of(&instance_of(&TaskId::named(&self.own_task(name)?.info.task_id.value)?)?.0)
-        };
+        let app = |name| app_of_task(&self.own_task(name)?.info.task_id.value);
         // A folder keeps its name when the volume of an instance becomes one that all instances share.
         let number = |name| Standing::of(&self.own_task(name)?.info)?.number;
         let is_same_instance = number(name).zip(number(other)).is_none_or(|(own, it)| own == it);

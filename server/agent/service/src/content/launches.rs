@@ -76,6 +76,30 @@ impl Content {
         provided
     }
 
+    /// Lets a launch go on beside an earlier task of its app only if nobody has written to its volumes. Otherwise Marathon hears
+    /// of the writes, and ends that task.
+    pub(crate) async fn await_writers(self: &Arc<Self>, launch: &Launch) -> Result<()> {
+        if launch.yields_to.is_none() || !self.state().has_predecessor(launch) {
+            return Ok(());
+        }
+        let folders = launch.volumes.clone();
+        let look = move |it: &Self| {
+            Ok(folders
+                .iter()
+                .any(|data| it.volume(Path::new(data)).is_written(&it.store, None).unwrap_or(true)))
+        };
+        if self.blocking(look).await? {
+            self.stirred.notify_one();
+            self.agent
+                .snapshot
+                .clone()
+                .wait_for(|it| !it.has_predecessor(launch))
+                .await
+                .map(drop)?;
+        }
+        Ok(())
+    }
+
     fn mounts_of(&self, launch: &Launch) -> PathBuf {
         self.folder.join(MOUNTS).join(launch.name.as_str())
     }

@@ -86,11 +86,13 @@ impl Containers {
                 let fetches = self.prepare(launch).await;
                 let fetches = fetches
                     .map_err(|text| LaunchFailure::Failed(self.note_failure(launch, text)))?;
-                return self.fetch(launch, fetches).await;
+                self.fetch(launch, fetches).await?;
+                return self.await_writers(launch).await;
             }
             (Step::Pull, Spec::Docker(spec)) => {
                 let provided = self.provide_image(&launch.name, spec).await;
-                return provided.map_err(|error| self.pull_failure(launch, spec, error));
+                provided.map_err(|error| self.pull_failure(launch, spec, error))?;
+                return self.await_writers(launch).await;
             }
             (Step::Pull, Spec::Process(_) | Spec::Sandbox(_)) => Ok(()),
             (Step::Create, _) => {
@@ -126,6 +128,13 @@ impl Containers {
             }
             self.engine_failure(launch, &error)
         })
+    }
+
+    /// Follows each step that may take long, since a program may write meanwhile.
+    async fn await_writers(&self, launch: &Launch) -> Result<(), LaunchFailure> {
+        let waited = Box::pin(self.content.await_writers(launch)).await;
+        waited
+            .map_err(|error| LaunchFailure::Failed(self.note_failure(launch, format!("{error:#}"))))
     }
 
     fn engine_failure(&self, launch: &Launch, error: &Error) -> LaunchFailure {

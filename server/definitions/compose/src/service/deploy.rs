@@ -1,6 +1,8 @@
 //! What a service reserves, where it runs, and how it is upgraded.
 
-use serde_json::json;
+use model::content::Digest;
+use run_spec::service::StartsFirst;
+use serde_json::{Value, json};
 use wire::projects::IMAGE_VOLUMES_LABEL;
 
 use super::Reader;
@@ -91,10 +93,24 @@ impl Reader<'_, '_> {
         // Two servers on one folder destroy a database, and an image that declares a VOLUME may be one.
         let is_exclusive = !service.task["service"]["database"].is_null()
             || !service.own["labels"][IMAGE_VOLUMES_LABEL].is_null();
-        let shares_volumes = !service.mounts.is_empty() && order == Some(false) && !is_exclusive;
-        let has_no_choice = (!service.mounts.is_empty() && !shares_volumes)
-            || service.has_copies
-            || service.own.get("onEveryAgent").is_some();
+        let is_global = service.own.get("onEveryAgent").is_some();
+        let has_own =
+            service.has_copies || service.volumes.iter().any(|it| it.get("external").is_some());
+        let may_share = !service.mounts.is_empty() && !(is_exclusive || has_own || is_global);
+        let has_tree =
+            |it: &Value| it["hostPath"].as_str().is_some_and(|it| Digest::split(it).1.is_some());
+        let starts_first = match order {
+            _ if !may_share => None,
+            Some(stops_first) => (!stops_first).then_some(StartsFirst::Always),
+            None if service.stops_first || is_spread => None,
+            // Only of a folder of the project can an agent tell that it has no writes.
+            None => service.mounts.iter().all(has_tree).then_some(StartsFirst::WhileUnwritten),
+        };
+        if let Some(when) = starts_first {
+            service.task["service"]["startsFirst"] = json!(when);
+        }
+        let has_data = !service.mounts.is_empty() || service.has_copies;
+        let has_no_choice = (has_data && !may_share) || is_global;
         if let Some(order) = self
             .node
             .at("deploy.update_config.order")?
@@ -102,17 +118,15 @@ impl Reader<'_, '_> {
         {
             self.cx.warn(order, Problem::NoEffect);
         }
-        if service.own.get("onEveryAgent").is_some() {
+        if is_global {
             return Ok(());
         }
-        if has_no_choice || order.unwrap_or(service.stops_first || is_spread) {
+        // Beside `startsFirst`, this holds for drains, and where the old and the new instance cannot run together.
+        if has_data || order.unwrap_or(service.stops_first || is_spread) {
             // Half of one instance is rounded up, unless it has volumes.
             let share = if !service.mounts.is_empty() || service.instances > 1 { 0.5 } else { 0.0 };
             service.own["upgradeStrategy"] =
                 json!({"minimumHealthCapacity": share, "maximumOverCapacity": 0});
-        } else if shares_volumes {
-            service.own["upgradeStrategy"] =
-                json!({"minimumHealthCapacity": 1, "maximumOverCapacity": 1});
         }
         Ok(())
     }

@@ -134,12 +134,42 @@ fn a_domain_has_settings_of_its_own_and_no_slip_leaves_it_open() {
 }
 
 #[test]
-fn start_first_holds_beside_a_volume_but_not_for_a_database() {
-    for (more, extra_instances) in [("", 1), (", x-ekiden: {database: postgres}", 0)] {
-        let members = format!(
-            "volumes: ['data:/data'], deploy: {{update_config: {{order: start-first}}}}{more}"
-        );
-        let all = of(&format!("{{services: {{a: {{image: a, {members}}}}}, volumes: {{data: }}}}"));
-        assert_eq!(all.json("a")["upgradeStrategy"]["maximumOverCapacity"], extra_instances);
+fn a_service_starts_first_beside_a_volume_if_it_says_so_or_has_only_folders_but_no_database_does() {
+    let order = |it| format!("deploy: {{update_config: {{order: {it}-first}}}}");
+    for (members, expected) in [
+        (format!("volumes: ['data:/data'], {}", order("start")), json!("always")),
+        (
+            format!(
+                "volumes: ['data:/data'], x-ekiden: {{database: postgres}}, {}",
+                order("start")
+            ),
+            Value::Null,
+        ),
+        ("volumes: ['./site:/site']".to_owned(), json!("whileUnwritten")),
+        (format!("volumes: ['./site:/site'], {}", order("stop")), Value::Null),
+        ("volumes: ['./site:/site', 'data:/data']".to_owned(), Value::Null),
+        ("volumes: ['./site:/site', '/srv/data:/data']".to_owned(), Value::Null),
+    ] {
+        assert_eq!(service(&members).json("a")["service"]["startsFirst"], expected, "{members}");
+    }
+}
+
+#[test]
+fn a_deploy_names_each_port_whose_mode_or_place_changes() {
+    let published = json!([{"mapping": 0, "port": 8088, "on": "balancers"}]);
+    let old = json!({"container": {"portMappings": [{"containerPort": 80}]}, "labels": {"HAPROXY_0_MODE": "http"},
+        "service": {"ports": {"published": published}}});
+    let (bytes, moves) = (Problem::PassesBytes(80), Problem::MovesToMachine(8088));
+    for (members, expected) in [
+        ("ports: [{published: 8088, target: 80, app_protocol: http}]", vec![]),
+        ("ports: ['8088:80'], x-ekiden: {domains: [a.test]}", vec![]),
+        ("ports: ['8088:80']", vec![bytes.clone()]),
+        ("ports: ['8088:80', '8088:80/udp']", vec![bytes.clone(), moves.clone()]),
+        ("ports: ['[::]:8088:80']", vec![bytes, moves]),
+    ] {
+        let all = with(&file(members), &[], |input| {
+            drop(input.deployed.insert("a".to_owned(), old.clone()))
+        });
+        assert_eq!(all.problems(), expected, "{members}");
     }
 }

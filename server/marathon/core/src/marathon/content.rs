@@ -63,7 +63,15 @@ impl Marathon {
             Effect::JoinRole => self.join(&Role::from(ROLE)),
             Effect::Tell(agent, request) => self.call(Call::Content { agent, request }),
             Effect::CopiesReported => self.adopt_copies(),
-            Effect::Seeded(agent, all) => self.note_writes(&agent, &all),
+            Effect::Seeded(agent, all) => {
+                self.note_writes(&agent, &all);
+                // An upgrade may have to stop the old instance first after all.
+                let users = self.volumes.users_at(&agent);
+                users
+                    .iter()
+                    .filter(|it| self.state.locks.contains_key(*it))
+                    .for_each(|it| self.pending.touch(it));
+            }
             Effect::ReviewTies(agent) => self.review_ties(&agent),
             Effect::Surveyed(agent) => self.loosen_ties_at(&agent),
         }

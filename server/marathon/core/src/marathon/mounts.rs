@@ -127,7 +127,11 @@ impl Marathon {
         let wanted = Vec::from_iter(
             self.state.instances_of(spec.id()).map(|it| &**it).filter(|it| it.is_wanted()),
         );
-        let count = wanted.len().saturating_sub(spec.instances() as usize);
+        // An extra instance that has found no room takes nobody's place.
+        let is_extra =
+            |it: &&&Instance| it.condition == Condition::Scheduled && spec.starts_first().is_some();
+        let count = (wanted.len() - wanted.iter().filter(is_extra).count())
+            .saturating_sub(spec.instances() as usize);
         // Instances that have their own volumes are not interchangeable.
         let surplus: BTreeSet<_> = if spec.is_resident() {
             kill_order::choose(wanted, target, count).into_iter().map(|it| &it.id).collect()

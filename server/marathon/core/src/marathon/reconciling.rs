@@ -84,6 +84,11 @@ impl Marathon {
         // Once the deployment's action for this app is done, the app is reconciled against its definition like any
         // other app.
         let kind = if is_current { kind } else { ActionKind::Scale };
+        if let Some(target) =
+            target.as_ref().filter(|_| kind == ActionKind::Restart && self.starts_first(intent))
+        {
+            return rollout::replace_beside(target, &self.observe(app));
+        }
         let mut next = self.next_actions(app, kind, target.as_deref());
         if next.is_done && original.is_none() {
             // This deployment creates the app. The deployment may have superseded the deletion of an earlier app with

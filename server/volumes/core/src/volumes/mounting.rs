@@ -158,7 +158,7 @@ impl Volumes {
     }
 
     /// Whether a task is still ending that a new one of `spec` may be meant to replace. Two databases on one folder would
-    /// damage it.
+    /// damage it. An app that starts first may have a successor for each, and its agent looks for writes.
     fn has_predecessor(&self, spec: &RunSpec, set: &VolumeSet) -> bool {
         let is_in_the_way = |(id, user): &(&AppId, &Arc<User>)| {
             let alive = user.tasks_on(&set.agent).filter(|it| *it != Presence::Unreachable).count();
@@ -167,7 +167,12 @@ impl Volumes {
                     let most = if user.own.is_some() {
                         1
                     } else {
+                        let overlaps = user
+                            .earlier
+                            .iter()
+                            .all(|old| spec.starts_first_after(&old.spec).is_some());
                         it.spec.instances().max(spec.instances())
+                            * if overlaps && spec.starts_first().is_some() { 2 } else { 1 }
                     };
                     *id == spec.id() && !user.is_job && alive >= most as usize
                 })

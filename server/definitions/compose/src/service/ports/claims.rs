@@ -1,7 +1,9 @@
 //! Turns published ports into claims. Who gets a port, and where it is opened, only the cluster can decide.
 
 use indexmap::{IndexMap, IndexSet};
+use run_spec::service::Claimed;
 use serde_json::{Value, json};
+use wire::marathon::additions::DOMAINS;
 
 use super::{Details, Port, Reader};
 use crate::node::Node;
@@ -101,6 +103,7 @@ impl Reader<'_, '_> {
         }
         let mappings = mapped.iter().enumerate().map(|(at, it)| self.map(at, it, details(it)));
         let mut mappings = Vec::from_iter(mappings);
+        self.name_changes(&mapped, &details)?;
         for (index, Port { inner: (number, _), .. }) in (mapped.len()..).zip(further) {
             self.service.published.push(Published::Claimed {
                 index,
@@ -117,6 +120,38 @@ impl Reader<'_, '_> {
         }
         self.service.task["container"]["portMappings"] = mappings.into();
         self.publish_directly(Vec::from_iter(long));
+        Ok(())
+    }
+
+    /// Warns of each port that the deployed service has in another mode or at another place.
+    fn name_changes(&mut self, mapped: &[Port], details: &dyn Fn(&Port) -> Details) -> Result<()> {
+        let (Some(old), Some(node)) = (self.deployed(), self.node.at("ports")?) else {
+            return Ok(());
+        };
+        let claims = || old["service"]["ports"]["published"].as_array().into_iter().flatten();
+        for (index, port) in mapped.iter().enumerate().filter(|(_, it)| it.protocol == "tcp") {
+            let (own, inner) = (&self.service.own, port.inner.0);
+            let label = |name: &str| format!("HAPROXY_{index}_{name}");
+            let is_read = port.number() == Some(80)
+                || ["MODE", "VHOST"].iter().any(|it| !own["labels"][label(it)].is_null())
+                || own[DOMAINS].as_array().into_iter().flatten().any(|it| it["port"] == inner);
+            let is_same = old["container"]["portMappings"][index]["containerPort"] == inner;
+            if is_same && old["labels"][label("MODE")] == "http" && !is_read {
+                self.cx.warn(node, Problem::PassesBytes(inner));
+            }
+            let Some(outer) = port.number() else { continue };
+            let is_partner = |it: &Port| {
+                it.number() == Some(outer)
+                    && it.address.map_or(it.protocol == "udp", |it| it.is_unspecified())
+            };
+            let is_paired = !Claimed::WEB.contains(&outer) && mapped.iter().any(is_partner);
+            let is_alone = mapped.iter().filter(|it| it.number() == Some(outer)).count() == 1;
+            let moves = details(port).is_on_machine
+                || if port.address.is_some() { is_alone } else { is_paired };
+            if moves && claims().any(|it| it["port"] == outer && it["on"] == "balancers") {
+                self.cx.warn(node, Problem::MovesToMachine(outer));
+            }
+        }
         Ok(())
     }
 
