@@ -9,9 +9,14 @@ from http.server import BaseHTTPRequestHandler
 
 class Echo(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    # As gunicorn does by default.
+    timeout = 2 if "CLOSES_IDLE" in os.environ else None
 
     def do_GET(self):
         sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if "JOURNAL" in os.environ:
+            with open(os.environ["JOURNAL"], "ab") as journal:
+                journal.write(sent + b"\n")
         if self.path == "/slow":
             time.sleep(0.6)
         is_broken = self.path == "/shaky" and os.environ["RELEASE"] == "broken"

@@ -20,6 +20,8 @@ pub enum AppStatus {
     Deploying,
     /// Scaled to 0 instances.
     Suspended,
+    /// Without an instance until its next request.
+    Asleep,
     /// The instances of a service have exited, and are not started again.
     Ended,
     /// Instances have failed, and the next launch is delayed by the back-off.
@@ -33,7 +35,7 @@ pub enum AppStatus {
 
 impl AppStatus {
     /// Every status, in the order shown in the status filter.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Running,
         Self::Deploying,
         Self::Suspended,
@@ -41,6 +43,7 @@ impl AppStatus {
         Self::Waiting,
         Self::Unscheduled,
         Self::Ended,
+        Self::Asleep,
     ];
 
     /// Name of the status in URLs and in `data-status`.
@@ -49,6 +52,7 @@ impl AppStatus {
             Self::Running => "running",
             Self::Deploying => "deploying",
             Self::Suspended => "suspended",
+            Self::Asleep => "asleep",
             Self::Ended => "ended",
             Self::Delayed => "delayed",
             Self::Waiting => "waiting",

@@ -277,6 +277,11 @@ pub enum Cause {
     BalancerSilent,
     /// A balancer reports that it cannot do its work.
     BalancerFailing,
+    /// Only the balancers still know passwords or allowed networks, since the masters have been restored.
+    ProtectionsLost {
+        /// The first few of the domains, and of the apps with such labels.
+        names: Vec<String>,
+    },
     /// Requests to a domain of the app end before they reach it.
     DomainBroken {
         /// The first such domain.

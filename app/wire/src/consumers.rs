@@ -107,6 +107,9 @@ pub struct Balancer {
     /// The latest requests to domains since the last heartbeat, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub requests: Vec<Request>,
+    /// The domains, and the apps with labels, for which it keeps a password or allowed networks that restored masters lack.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost_protections: Vec<String>,
 }
 
 /// What a balancer can do for domains.
@@ -125,6 +128,8 @@ pub struct Abilities {
     pub is_https_taken: bool,
     /// Whether some apps are reached only on the cluster's network, and its machine is not on that.
     pub is_detached: bool,
+    /// Whether it holds the requests to an app that sleeps.
+    pub holds_requests: bool,
 }
 
 /// Running totals for one app, in this order: its HTTP requests, how many of those got a 5xx, the sum of their response
@@ -174,6 +179,7 @@ impl Balancer {
             self.upgrades.len(),
             self.domains.len(),
             self.requests.len(),
+            self.lost_protections.len(),
         ]
         .iter()
         .all(|length| *length <= Self::MAX_ENTRIES)

@@ -19,6 +19,9 @@ pub const BALANCERS_PATH: &str = "/ekiden/v1/balancers";
 pub struct Routes {
     /// Changes with every update. Revisions can only be compared for equality.
     pub revision: u64,
+    /// Changes when the masters are restored or recovered.
+    #[serde(default)]
+    pub generation: u64,
     /// The apps that have ports, sorted by id.
     pub apps: Vec<App>,
     /// Ids of the tasks that will be killed once the balancers have drained them.
@@ -44,9 +47,12 @@ pub struct App {
     /// Present during a canary or blue/green upgrade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<Upgrade>,
-    /// Whether it scales itself by its requests in flight, so that balancers count them.
+    /// Whether it sleeps, or scales itself by its requests in flight, so that balancers count them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_counted: bool,
+    /// Whether it sleeps when it is idle, so that balancers hold its requests while it has no target.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sleeps: bool,
     /// Its domains, apart from those in its labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<Domain>,
@@ -156,4 +162,7 @@ pub struct Report {
     /// Ids of the draining tasks to which this balancer no longer has any connection.
     #[serde(default)]
     pub drained: Vec<String>,
+    /// Ids of the apps that [sleep](App::sleeps), and for which it holds a request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waiting: Vec<String>,
 }

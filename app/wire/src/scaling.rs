@@ -45,7 +45,7 @@ impl Metric {
     }
 }
 
-/// The apps that scale themselves, or have done so.
+/// The apps that scale themselves or sleep, or have done so.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Scalings {
     /// Sorted by id.
@@ -77,6 +77,13 @@ pub struct Course {
     pub hindered_since_ms: Option<u64>,
 }
 
+impl Course {
+    /// Whether its latest step has put the app to sleep.
+    pub fn is_asleep(&self) -> bool {
+        self.steps.first().is_some_and(|it| it.to == 0 && it.reason.is_some())
+    }
+}
+
 /// A change of the number of instances.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -102,6 +109,11 @@ pub struct Reason {
     pub load: f64,
     /// What each instance should have.
     pub target: u32,
+}
+
+impl Reason {
+    /// That of each step to or from sleep.
+    pub const SLEEP: Self = Self { metric: Metric::RequestsInFlight, load: 0.0, target: 1 };
 }
 
 /// What keeps an app from following its load.

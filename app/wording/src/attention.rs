@@ -159,6 +159,11 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::BalancerSilent => say!(lang, "is out of contact", "已失去联系"),
         Cause::ReceiverFailing => say!(lang, "does not get its messages", "收不到消息"),
         Cause::BalancerFailing => say!(lang, "cannot follow the apps", "无法同步应用的路由"),
+        Cause::ProtectionsLost { .. } => say!(
+            lang,
+            "keeps protections that a restore has lost",
+            "保留着恢复备份时丢失的访问限制"
+        ),
         Cause::DomainBroken { domain, .. } => {
             say!(lang, "is not served properly as {domain}", "的域名 {domain} 无法正常访问")
         }
@@ -401,6 +406,14 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 lang,
                 "It sends traffic by the last routes that worked. Its log says more.",
                 "它仍按最后一次有效的路由转发流量。详情见它的日志。"
+            )
+        }
+        Cause::ProtectionsLost { names } => {
+            let names = names.join(", ");
+            say!(
+                lang,
+                "The backup lacks the password or the allowed networks of {names}. Set them again, since a new balancer would not know them.",
+                "备份中缺少 {names} 的密码或允许的网络。请重新设置，否则新的负载均衡器不会知道这些限制。"
             )
         }
         Cause::DomainBroken { leg, .. } => {

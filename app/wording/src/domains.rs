@@ -269,6 +269,11 @@ fn app(lang: Lang, check: &AppCheck) -> String {
             "All its latest requests have failed with 5xx. See that it listens on this port, and read its logs.",
             "最近的请求全部以 5xx 失败。请确认应用在此端口监听，并查看日志。"
         ),
+        AppCheck::Asleep => say!(
+            lang,
+            "It is asleep, and the next request wakes it.",
+            "应用正在休眠，下一个请求会唤醒它。"
+        ),
         AppCheck::Instances { wanted: 0, ready: 0 } => {
             say!(lang, "It is suspended.", "应用已暂停。")
         }

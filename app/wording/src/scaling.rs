@@ -20,7 +20,11 @@ pub fn rule(lang: Lang, autoscale: &Value) -> Option<String> {
 
 /// "Scaled up from 2 to 8"
 pub fn step(lang: Lang, from: u32, to: u32) -> String {
-    if to > from {
+    if to == 0 {
+        say!(lang, "Went to sleep", "进入休眠")
+    } else if from == 0 {
+        say!(lang, "Woke up", "已唤醒")
+    } else if to > from {
         say!(lang, "Scaled up from {from} to {to}", "从 {from} 个扩容到 {to} 个")
     } else {
         say!(lang, "Scaled down from {from} to {to}", "从 {from} 个缩容到 {to} 个")
@@ -30,6 +34,11 @@ pub fn step(lang: Lang, from: u32, to: u32) -> String {
 /// Why a step was taken; empty for one that a change has made.
 pub fn reason(lang: Lang, step: &Step) -> String {
     let Some(Reason { metric, load: had, target }) = step.reason else { return String::new() };
+    if step.to == 0 {
+        return say!(lang, "No request had come.", "一直没有请求。");
+    } else if step.from == 0 {
+        return say!(lang, "A request or a drain needed it.", "有请求到来，或其机器正在排空。");
+    }
     let had = load(lang, metric, &number(had));
     let had =
         if step.to > step.from { had } else { say!(lang, "at most {had}", "不超过 {had}") };
@@ -78,6 +87,8 @@ mod tests {
                 because(Metric::CpuPercent, 21.0, 70),
                 "Scaled down from 8 to 3. Each instance had at most 21 % CPU; the target is 70 %.",
             ),
+            (1, 0, Some(Reason::SLEEP), "Went to sleep. No request had come."),
+            (0, 1, Some(Reason::SLEEP), "Woke up. A request or a drain needed it."),
         ] {
             let taken = Step { at_ms: 0, version: String::new(), from, to, reason: why };
             let [en, zh] = [Lang::En, Lang::ZhCn]

@@ -39,7 +39,10 @@ async fn domains_are_the_only_way_in_and_an_upgrade_without_a_check_loses_no_req
         site.keeps_strangers_out().await?;
         site.upgrades().await?;
         site.reaches_a_port_that_the_file_lacks().await?;
-        site.carries_grpc().await
+        site.stops_first_once_its_folder_is_written().await?;
+        site.opens_a_port_for_ipv6().await?;
+        site.carries_grpc().await?;
+        site.stays_closed_after_a_restore().await
     };
     Box::pin(journey).await.with_context(|| site.balancer.log())
 }
@@ -158,6 +161,55 @@ impl Site {
         self.serves("admin.apps.test/old/", "Back at &lt;3").await?;
         succeeds(&self.shell, "ekiden domain set admin.apps.test/old --unset maintenance").await?;
         self.serves("admin.apps.test/old/", "orders").await
+    }
+
+    async fn stops_first_once_its_folder_is_written(&self) -> Result<()> {
+        let (before, is_over) = (self.cluster.running("busybox").await?.len(), Cell::new(false));
+        let watch = async {
+            while !is_over.get() {
+                ensure!(
+                    self.cluster.running("busybox").await?.len() <= before,
+                    "two containers have the folder"
+                );
+            }
+            anyhow::Ok(())
+        };
+        let upgrade = async {
+            // The deploy follows so soon that no report has told Marathon of the write.
+            succeeds(&self.shell, "ekiden exec /shop/web touch /notes/written").await?;
+            self.deploy(3).await.map(|_| is_over.set(true))
+        };
+        tokio::try_join!(watch, upgrade)?;
+        self.serves("any.apps.test", "version 3").await
+    }
+
+    async fn opens_a_port_for_ipv6(&self) -> Result<()> {
+        let port = std::net::TcpListener::bind("[::1]:0")?.local_addr()?.port();
+        let service = format!(
+            r#"{{image: busybox, command: httpd -f -p 80 -h /etc, ports: ["[::]:{port}:80"]}}"#
+        );
+        let file = format!("name: six\nservices:\n  web: {service}");
+        succeeds(&self.shell, &format!("echo '{file}' > six.yaml; ekiden deploy six.yaml")).await?;
+        self.says(&format!("curl -s --noproxy '*' http://[::1]:{port}/hosts"), "localhost")
+            .await
+            .map(drop)
+    }
+
+    async fn stays_closed_after_a_restore(&self) -> Result<()> {
+        let (backup, set) = (
+            self.cluster.data().join("open.backup"),
+            "ekiden domain set admin.apps.test --allow 192.0.2.0/24",
+        );
+        self.cluster.manage(&["backup", &backup.to_string_lossy()]).await?;
+        succeeds(&self.shell, set).await?;
+        self.serves("admin.apps.test", "403 Forbidden").await?;
+        self.cluster.restore_master(&backup).await?;
+        self.says("ekiden status", "the allowed networks of admin.apps.test.").await?;
+        ensure!(
+            self.visit("admin.apps.test", &[]).await?.status == 403,
+            "the restore has opened the domain"
+        );
+        Ok(())
     }
 
     async fn carries_grpc(&self) -> Result<()> {

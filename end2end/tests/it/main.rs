@@ -67,6 +67,7 @@ mod shell_checks;
 mod shell_tasks;
 mod sign_in;
 mod signals;
+mod sleep;
 mod slow_disk;
 mod start_counts;
 mod strategy_form;

@@ -14,7 +14,7 @@ words! {
         leads_to: "Leads to", "指向";
         rate: "Requests/s", "请求/秒";
         errors: "Errors (5xx)", "错误（5xx）";
-        of_app: "Of the whole application", "整个应用的数据";
+        lately: "In the last five minutes", "最近五分钟";
         none: "No domains yet", "还没有域名";
         none_found: "No domain matches", "没有匹配的域名";
         show_broken: "Only broken ones", "仅显示故障";

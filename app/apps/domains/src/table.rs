@@ -1,9 +1,9 @@
 //! The list of domains.
 
 use apps_kit::urls;
-use console_data::domains::{DomainRow, RecentTraffic};
+use console_data::domains::{Answers, DomainRow};
 use kit::boot::Boot;
-use kit::components::{ListLinks, Pager, Status, Tone, spark};
+use kit::components::{ListLinks, Pager, Status, Tone};
 use kit::format;
 use kit::i18n::ShellWords;
 use kit::live::Rows;
@@ -43,8 +43,8 @@ pub(crate) fn panel(page: Page) -> AnyView {
                             <th scope="col">{words.domain}</th>
                             <th scope="col">{words.leads_to}</th>
                             <th scope="col">"HTTPS"</th>
-                            <th scope="col" class="num" title=words.of_app>{words.rate}</th>
-                            <th scope="col" class="num" title=words.of_app>{words.errors}</th>
+                            <th scope="col" class="num" title=words.lately>{words.rate}</th>
+                            <th scope="col" class="num" title=words.lately>{words.errors}</th>
                         </tr>
                     </thead>
                     <tbody><Rows rows=rows key=key cells=move |row| cells(page, row)/></tbody>
@@ -80,16 +80,19 @@ fn cells(page: Page, row: Memo<DomainRow>) -> AnyView {
     let https = Signal::derive(move || row.with(|it| say::https(lang, &it.checks.certificate)));
     let https_tone =
         Signal::derive(move || row.with(|it| tone(it.checks.verdict(Leg::Certificate))));
-    let figure = move |show: fn(RecentTraffic) -> Option<AnyView>| {
-        move || {
-            row.get()
-                .traffic
-                .and_then(show)
-                .unwrap_or_else(|| view! { <span class="muted">"-"</span> }.into_any())
+    let figure = move |show: fn(Answers) -> String| {
+        move || match row.with(|it| it.answers).filter(|it| it.requests > 0) {
+            Some(answers) => show(answers).into_any(),
+            None => view! { <span class="muted">"-"</span> }.into_any(),
         }
     };
-    let rate = figure(|it| Some(spark(&it.requests, format::number)));
-    let errors = figure(|it| Some(format!("{} %", format::number(it.error_percent?)).into_any()));
+    let rate = figure(|it| format::number((it.requests as f64 / 3.0).ceil() / 100.0));
+    let errors = figure(|it| {
+        format!(
+            "{} %",
+            format::number((f64::from(it.errors) * 1_000.0 / it.requests as f64).round() / 10.0)
+        )
+    });
     view! {
         <td class="head"><a class="name" href=move || href(list, &link) aria-current=current>{name}</a>{obstacle}</td>
         <td data-l=words.leads_to><div><a href=urls::app(&app)>{app.clone()}</a><span class="sub">{move || row.with(|it| i18n::port_and_instances(lang, it))}</span></div></td>

@@ -11,6 +11,7 @@ pub fn tone_of_app(status: AppStatus) -> Tone {
         AppStatus::Running => Tone::INFO,
         AppStatus::Deploying => Tone::WARN,
         AppStatus::Suspended | AppStatus::Ended | AppStatus::Unscheduled => Tone::NEUTRAL,
+        AppStatus::Asleep => Tone { icon: "moon", ..Tone::NEUTRAL },
         AppStatus::Delayed => Tone::DANGER,
         AppStatus::Waiting => Tone { icon: "clock", ..Tone::WARN },
     }
@@ -23,6 +24,7 @@ pub fn app_status_label(status: AppStatus) -> &'static str {
         AppStatus::Running => words.running,
         AppStatus::Deploying => words.deploying,
         AppStatus::Suspended => words.suspended,
+        AppStatus::Asleep => words.asleep,
         AppStatus::Ended => words.has_ended,
         AppStatus::Delayed => words.delayed,
         AppStatus::Waiting => words.waiting,

@@ -45,6 +45,8 @@ words! {
         running: "Running", "运行中";
         deploying: "Deploying", "部署中";
         suspended: "Suspended", "已停用";
+        asleep: "Asleep", "休眠中";
+        until_request: "until the next request", "收到请求后唤醒";
         has_ended: "Ended", "已结束";
         delayed: "Delayed", "等待重试";
         waiting: "Waiting", "等待资源";

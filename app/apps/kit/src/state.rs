@@ -19,6 +19,7 @@ fn explaining_tab(status: AppStatus) -> Tab {
         AppStatus::Running
         | AppStatus::Deploying
         | AppStatus::Suspended
+        | AppStatus::Asleep
         | AppStatus::Ended
         | AppStatus::Unscheduled => Tab::Overview,
     }
@@ -45,6 +46,9 @@ pub fn AppState(
             view! { <span class="sub ind"><a href=href>{words.why_waiting}</a></span> }.into_any()
         }
         AppStatus::Delayed => view! { <span class="sub ind"><RetryIn row=row/></span> }.into_any(),
+        AppStatus::Asleep => {
+            view! { <span class="sub ind">{words.until_request}</span> }.into_any()
+        }
         AppStatus::Deploying => {
             let text = move || activity.get().map(|activity| phrases::activity(lang, activity));
             view! { <span class="sub ind">{text}</span> }.into_any()

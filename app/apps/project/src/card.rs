@@ -140,7 +140,7 @@ fn state_of_app(lang: Lang, row: &AppRow) -> (Tone, String) {
     match row.status {
         AppStatus::Running if row.tally.running < row.tally.wanted => (Tone::WARN, count),
         AppStatus::Running => (Tone::OK, count),
-        AppStatus::Suspended | AppStatus::Ended => {
+        AppStatus::Suspended | AppStatus::Asleep | AppStatus::Ended => {
             (tone_of_app(row.status), app_status_label(row.status).to_owned())
         }
         status => (tone_of_app(status), format!("{count} · {}", app_status_label(status))),

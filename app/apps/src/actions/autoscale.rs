@@ -86,6 +86,7 @@ fn number(draft: Draft, name: &'static str, label: &'static str) -> AnyView {
     let least = move || match (draft.get(AUTOMATIC) == "true", name) {
         (false, _) => String::new(),
         (true, MAX) => draft.get(MIN),
+        (true, MIN) => "0".to_owned(),
         (true, _) => "1".to_owned(),
     };
     view! {

@@ -45,6 +45,7 @@ fn chips_of(states: &[StateCount], selected: &[AppStatus]) -> Vec<(AppStatus, u6
         AppStatus::Delayed,
         AppStatus::Deploying,
         AppStatus::Running,
+        AppStatus::Asleep,
         AppStatus::Suspended,
         AppStatus::Ended,
         AppStatus::Unscheduled,

@@ -136,6 +136,7 @@ fn key(concern: &Concern) -> String {
         Cause::RolledBack { .. } => " rollback",
         Cause::DomainBroken { .. } => " domain",
         Cause::RequestsFailing { .. } => " requests",
+        Cause::ProtectionsLost { .. } => " protections",
         Cause::VolumeNearlyFull { .. } | Cause::MayLeaveData { .. } => " data",
         Cause::DrainStuck { .. } => " drain",
         Cause::DiskNearlyFull { .. } | Cause::KeptFree { resource: Resource::Disk, .. } => " disk",

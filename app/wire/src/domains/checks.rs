@@ -174,6 +174,8 @@ pub enum AppCheck {
     NoPort,
     /// Instances get its requests, but all the latest have failed.
     Failing,
+    /// It has the port, and the next request wakes it.
+    Asleep,
     /// It has the port.
     Instances {
         /// How many get requests.
@@ -209,7 +211,7 @@ impl Checks {
             },
             Leg::App => match self.app {
                 AppCheck::Instances { ready: ready @ 1.., wanted } if ready < wanted => Warning,
-                AppCheck::Instances { ready: 1.., .. } => Good,
+                AppCheck::Asleep | AppCheck::Instances { ready: 1.., .. } => Good,
                 _ => Broken,
             },
         }

@@ -1,4 +1,4 @@
-//! A session in a task, through a master, for `exec`, `run` and `cp`. Its bytes pass unchanged in both directions.
+//! A session in a task, through a master, for `exec`, `run`, `cp` and `port-forward`. Its bytes pass unchanged in both directions.
 
 pub(super) mod console;
 
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
-use console_data::{InstanceRow, escape};
+use console_data::{AppStatus, InstanceRow, escape};
 use futures_util::{Stream, StreamExt as _, stream};
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderValue, Method, Request};
@@ -70,7 +70,12 @@ pub(super) enum Input {
 
 /// The running tasks of an app that `choice` allows, the most useful first. Of a pod's instance, that is one.
 pub(super) async fn running_tasks(api: &Api, id: &PathId, choice: &Choice) -> Result<Vec<String>> {
-    let mut all = api.detail(id).await?.instances;
+    let detail = api.detail(id).await?;
+    ensure!(
+        detail.row.status != AppStatus::Asleep,
+        "{id} is asleep; a request to its domain or `ekiden app restart {id}` wakes it"
+    );
+    let mut all = detail.instances;
     all.retain(|it| it.state == "TASK_RUNNING");
     ensure!(!all.is_empty(), "{id} has no running instance; `ekiden app status {id}` says why");
     let names = Vec::from_iter(all.iter().take(10).map(|it| task_tag(&it.task)));

@@ -31,7 +31,7 @@ fn tone(status: AppStatus) -> Style {
         AppStatus::Running => GREEN,
         AppStatus::Deploying | AppStatus::Waiting => YELLOW,
         AppStatus::Delayed => RED,
-        AppStatus::Suspended | AppStatus::Ended | AppStatus::Unscheduled => DIM,
+        AppStatus::Suspended | AppStatus::Asleep | AppStatus::Ended | AppStatus::Unscheduled => DIM,
     }
 }
 

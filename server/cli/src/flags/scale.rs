@@ -14,7 +14,7 @@ pub struct ScaleFlags {
     /// The new number; 0 suspends the app. An app that scales itself goes on from there.
     #[arg(value_name = "N", value_parser = count, required_unless_present_any = RULE.iter().chain(&["fixed"]), conflicts_with_all = RULE)]
     pub instances: Option<u32>,
-    /// The fewest instances of an app that scales itself; at first 1.
+    /// The fewest instances of an app that scales itself; at first 1. With 0, it sleeps when it is idle.
     #[arg(long, value_name = "N", value_parser = count)]
     pub min: Option<u32>,
     /// The most. With a target, this makes the app scale itself.

@@ -99,6 +99,7 @@ fn is_crashing(snapshot: &Snapshot, change: &Change) -> bool {
         snapshot.apps.get(id).is_some_and(|app| {
             app.counts.running == 0
                 && app.definition.spec.instances() > 0
+                && !app.is_asleep
                 && latest_failure(app).is_some_and(|it| Some(it.version) == versions.after)
         })
     })

@@ -28,8 +28,8 @@ pub(super) fn tally(app: &App) -> Tally {
     }
 }
 
-/// Returns the first status that applies to the app, in this order: Delayed, Waiting, Deploying, Suspended, Running,
-/// Ended, Unscheduled.
+/// Returns the first status that applies to the app, in this order: Delayed, Waiting, Deploying, Asleep, Suspended,
+/// Running, Ended, Unscheduled.
 ///
 /// The launch queue takes precedence over the deployment: an app that is in launch back-off during its first deployment
 /// is Delayed. An instance that has just been matched with an offer does not give the app the status Waiting, because
@@ -46,6 +46,8 @@ pub(super) fn status(snapshot: &Snapshot, now: Instant, app: &App) -> AppStatus 
     }
     if snapshot.locks.contains_key(id) {
         AppStatus::Deploying
+    } else if app.is_asleep {
+        AppStatus::Asleep
     } else if app.definition.spec.instances() == 0 && app.counts.running == 0 {
         AppStatus::Suspended
     } else if app.counts.running > 0 {

@@ -19,7 +19,7 @@ const LINGER_MS: u64 = 5 * 60 * 1_000;
 
 /// The problem that keeps `app` from running properly, if there is one.
 pub(super) fn trouble(snapshot: &Snapshot, now: Instant, app: &App) -> Option<Trouble> {
-    if app.definition.spec.instances() == 0 {
+    if app.definition.spec.instances() == 0 || app.is_asleep {
         return None;
     }
     unhealthy(snapshot, app).or_else(|| failed(snapshot, now, app))

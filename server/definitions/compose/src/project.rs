@@ -96,6 +96,7 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     crate::service::settle_machines(&mut all, cx)?;
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
+    sleep(root, &mut all)?;
     let restarts = Restarts::read(&nodes)?;
     nodes.iter().try_for_each(|(_, node)| crate::spelling::check(node))?;
     let snapshots = snapshots(root, cx)?;
@@ -117,6 +118,21 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
         .map(|(name, value)| (within(&group, &name), value))
         .collect();
     Ok(Project { group, members, secrets, policies, snapshots })
+}
+
+/// Reads `x-ekiden: {sleep_after: 30m}`.
+fn sleep(root: &Node, all: &mut Services) -> Result<()> {
+    let Some(seconds) = root.read("x-ekiden.sleep_after", Node::seconds)? else { return Ok(()) };
+    for service in all.values_mut() {
+        match service.kind {
+            Kind::Scheduled => return Err(service.place.has(Problem::ScheduleInSleep)),
+            Kind::App if service.own.get("onEveryAgent").is_none() => {
+                service.task[SERVICE]["sleepAfterSeconds"] = seconds.into();
+            }
+            Kind::App | Kind::Once => {}
+        }
+    }
+    Ok(())
 }
 
 /// Reads `x-ekiden: {keep: [./data], sync: [./src]}`.

@@ -18,9 +18,9 @@ const MAX_DELAY: u32 = 3_600;
 /// The member `autoscale` of an app.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Autoscale {
-    /// The fewest instances; at least 1.
+    /// The fewest instances. With 0, the app sleeps when it is idle, and otherwise has at least one.
     pub min: u32,
-    /// The most; at least `min`.
+    /// The most; at least `min`, and at least 1.
     pub max: u32,
     /// The unit of `target`.
     pub metric: Metric,
@@ -72,8 +72,8 @@ impl Autoscale {
             errors.forbid(valid.is_none(), format!("{FIELD}/{name}"), error);
             valid
         };
-        let min = number(MIN, 1, MAX_INSTANCES).unwrap_or(1);
-        let max = number(MAX, min, MAX_INSTANCES);
+        let min = number(MIN, 0, MAX_INSTANCES).unwrap_or(1);
+        let max = number(MAX, min.max(1), MAX_INSTANCES);
         let delay =
             Duration::from_secs(number(DELAY, 1, MAX_DELAY).unwrap_or(DEFAULT_DELAY).into());
         let targets = Metric::ALL.map(|it| Some((it, number(it.member(), 1, MAX_TARGET)?)));
@@ -141,7 +141,7 @@ impl RunSpec {
         Ok(self.with_instances(instances))
     }
 
-    fn has_tcp_port(&self) -> bool {
+    pub(crate) fn has_tcp_port(&self) -> bool {
         match &self.networking {
             // A domain can lead to any port of its containers.
             _ if self.is_attached() => true,

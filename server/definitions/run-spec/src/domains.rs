@@ -160,6 +160,25 @@ impl RunSpec {
         if is_checked || self.service().is_none() || !self.is_attached() {
             return Vec::new();
         }
+        self.container_ports(added)
+    }
+
+    /// The ports that must accept connections before an instance gets the requests that have waited for it. On the network of
+    /// its machine, they are among its `host_ports`.
+    pub fn waking_ports(&self, added: &[Domain], host_ports: &[u16]) -> Vec<u16> {
+        if !matches!(self.networking, Networking::Host { .. }) {
+            return if self.is_attached() { self.container_ports(added) } else { Vec::new() };
+        }
+        let led_to = self.domains.iter().chain(added).filter_map(|it| match self.port_of(it)? {
+            WebPort::Declared(index, _) => Some(index),
+            WebPort::Undeclared(_) => None,
+        });
+        let mut indexes = BTreeSet::from_iter(led_to);
+        indexes.extend(self.web_ports().first().map(|it| it.0).filter(|_| indexes.is_empty()));
+        indexes.into_iter().filter_map(|it| host_ports.get(it).copied()).collect()
+    }
+
+    fn container_ports(&self, added: &[Domain]) -> Vec<u16> {
         let ports = self.domains.iter().chain(added).filter_map(|it| self.port_of(it)?.number());
         let ports = BTreeSet::from_iter(ports);
         let mappings = self.networking.port_mappings().into_iter().flatten();

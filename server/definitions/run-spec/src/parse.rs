@@ -164,6 +164,7 @@ fn check_whole(spec: &RunSpec, posted: &PostedApp, errors: &mut Violations) {
     config_files::check(spec.workloads(), errors);
     every_agent::check(spec, errors);
     autoscale::check(spec, errors);
+    crate::sleep::check(spec, errors);
     domains::check(spec, errors);
     volumes::check(spec, posted, errors);
     content::check_own_copies(spec, errors);

@@ -40,6 +40,8 @@ pub enum Command {
     ChangeDomain { request: RequestId, change: crate::domains::DomainChange },
     /// The watcher of the load scales apps that scale themselves. Answered by `Reply::Done`.
     Autoscale { request: RequestId, orders: Vec<crate::scaling::Order> },
+    /// That watcher finds apps idle, or a balancer holds a request for them. Answered by `Reply::Done`.
+    SetAsleep { request: RequestId, apps: Vec<AppId>, is_asleep: bool },
     /// A client sets an app's protection, or for the root group the default. Answered by `Reply::Done` or `Reply::Refused`.
     SetProtection { request: RequestId, app: AppId, protection: Protection },
     /// An operator closes projects and top-level groups to each other, or opens them. Answered by `Reply::Done`.

@@ -7,6 +7,7 @@ mod claims;
 mod domains;
 mod planning;
 mod preview;
+mod sleep;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -181,6 +181,9 @@ pub enum Refusal {
     /// HTTP 409.
     #[error(transparent)]
     Port(#[from] network_core::claims::PortTaken),
+    /// The same.
+    #[error(transparent)]
+    Sleep(#[from] run_spec::CannotSleep),
     /// HTTP 422.
     #[error("'{0}' may have the role {2}, got `{1}`")]
     Role(AppId, Role, String),
@@ -376,6 +379,7 @@ impl Refusal {
             | Self::Content(_)
             | Self::Domain(_)
             | Self::Port(_)
+            | Self::Sleep(_)
             | Self::Forbidden(_)
             | Self::GroupCreated(_)
             | Self::GroupUnknown(_)

@@ -40,6 +40,7 @@ mod recovery;
 mod redo;
 mod retention;
 mod rollouts;
+mod sleeping;
 mod stages;
 mod start_order;
 mod statuses;
@@ -180,6 +181,10 @@ impl Marathon {
                 orders.into_iter().for_each(|it| self.autoscale(it));
                 self.reply(request, Reply::Done);
             }
+            Command::SetAsleep { request, apps, is_asleep } => {
+                apps.iter().for_each(|it| self.set_asleep(it, is_asleep));
+                self.reply(request, Reply::Done);
+            }
             Command::SetProtection { request, app, protection } => {
                 self.confirm(request, |core| {
                     Ok(core.with_volumes(|it| it.protect(&app, protection))?)
@@ -290,6 +295,7 @@ impl Marathon {
         self.volumes.review_copies(app);
         self.review_role(app);
         self.release_dependants(app);
+        self.wake_dependants(app);
         self.review_network_of(app);
         self.review_content_of(app);
     }

@@ -6,8 +6,8 @@
 use model::{AppId, PathId};
 use wire::scaling::{Course, Hindrance, Reason, Scaling, Scalings, Step};
 
-use crate::run_spec::{Autoscale, VersionedRunSpec};
-use crate::snapshot::Snapshot;
+use crate::run_spec::{Autoscale, RunSpec, VersionedRunSpec};
+use crate::snapshot::{App, Snapshot};
 use crate::tree::within;
 
 /// What the watcher of the load asks for one app.
@@ -42,9 +42,41 @@ impl Snapshot {
         }
         let version = after.version.to_rfc3339_millis();
         let mut steps = self.steps_of(before.spec.id()).iter();
-        let set = steps.find(|it| it.reason.is_none() && it.version == version).map(|it| it.from);
+        let set = steps
+            .find(|it| it.reason.is_none() && it.version == version)
+            .map(|it| it.from)
+            .filter(|it| *it > 0);
         let kept = Some(after.spec.instances()).filter(|it| *it > 0);
         with_number(before, set.or(kept).unwrap_or(before.spec.instances()))
+    }
+
+    pub fn is_asleep(&self, app: &AppId) -> bool {
+        self.apps.get(app).is_some_and(|it| it.is_asleep)
+    }
+
+    /// The apps that sleep and wake together with `app`, which is among them unless it is suspended or never sleeps.
+    pub fn sleeping_with(&self, app: &AppId) -> Vec<&App> {
+        let way =
+            |it: &App| it.definition.spec.sleep().filter(|_| it.definition.spec.instances() > 0);
+        match self.apps.get(app).and_then(|it| Some((it, way(it)?))) {
+            Some((_, sleep)) if sleep.is_with_group => {
+                self.sleeping_in(&app.parent().unwrap_or_else(AppId::root))
+            }
+            alone => Vec::from_iter(alone.map(|it| &**it.0)),
+        }
+    }
+
+    /// The apps that sleep with `group`.
+    pub fn sleeping_in(&self, group: &PathId) -> Vec<&App> {
+        let members =
+            within(&self.courses, group).filter(|(id, _)| id.parent().as_ref() == Some(group));
+        let is_with_group = |spec: &RunSpec| {
+            spec.instances() > 0 && spec.sleep().is_some_and(|it| it.is_with_group)
+        };
+        members
+            .filter_map(|(id, _)| Some(&**self.apps.get(id)?))
+            .filter(|it| is_with_group(&it.definition.spec))
+            .collect()
     }
 
     /// `GET /ekiden/v1/scaling`.
@@ -53,7 +85,7 @@ impl Snapshot {
             let spec = &self.tree.get(id)?.spec;
             Some(Scaling {
                 id: id.to_string(),
-                instances: spec.instances(),
+                instances: if course.is_asleep() { 0 } else { spec.instances() },
                 autoscale: spec.autoscale().map(Autoscale::to_json),
                 course: Course::clone(course),
             })

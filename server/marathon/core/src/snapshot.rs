@@ -42,7 +42,7 @@ pub struct Snapshot {
     pub changes: OrdMap<Timestamp, Arc<Change>>,
     /// The strategy of each app that does not use the default strategy.
     pub strategies: OrdMap<AppId, Strategy>,
-    /// One for each app that scales itself, or has done so.
+    /// One for each app that scales itself or sleeps, or has done so.
     pub courses: OrdMap<AppId, Arc<wire::scaling::Course>>,
     /// Stored definitions of each app by version.
     pub versions: OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>,
@@ -64,6 +64,8 @@ pub struct Snapshot {
     pub departures: OrdMap<AppId, Vec<Departure>>,
     /// Changes whenever the load balancers' routes may have changed, including after a leader change.
     pub traffic_revision: u64,
+    /// The cluster's generation, which rises when the masters are restored or recovered.
+    pub generation: u64,
     /// The agents. Kept in memory only.
     pub roster: Roster,
     /// The cluster's network.
@@ -95,12 +97,15 @@ pub struct App {
     pub failures: u32,
     /// Only if it runs on every agent. Kept in memory only.
     pub coverage: Option<Coverage>,
+    /// As its course says. Its definition then has the number of instances with which it wakes.
+    pub is_asleep: bool,
 }
 
 impl App {
     /// How many instances it should have in all.
     pub fn wanted(&self) -> u32 {
-        self.coverage.as_ref().map_or(self.definition.spec.instances(), |it| it.wanted)
+        let own = if self.is_asleep { 0 } else { self.definition.spec.instances() };
+        self.coverage.as_ref().map_or(own, |it| it.wanted)
     }
 }
 

@@ -132,6 +132,11 @@ impl Handle {
         let _ = self.ask(|request| Command::Autoscale { request, orders }).await;
     }
 
+    /// The same to put apps to sleep, each with those that sleep with it.
+    pub async fn put_to_sleep(&self, apps: Vec<model::AppId>) {
+        let _ = self.ask(|request| Command::SetAsleep { request, apps, is_asleep: true }).await;
+    }
+
     /// Subscribes to future events.
     pub fn events(&self) -> EventStream {
         self.0.events.subscribe()

@@ -30,6 +30,8 @@ pub(super) struct Status {
     pub(super) haproxy_problem: Option<String>,
     /// Whether that problem is that HAProxy refuses its configuration.
     pub(super) is_refused: bool,
+    /// The domains and apps whose protections only balancers still know.
+    pub(super) lost_protections: Vec<String>,
 }
 
 impl Status {

@@ -273,7 +273,7 @@ async fn report_drained(
     }
     let all_drained = drained.len() == draining.len();
     if report.borrow().drained != drained {
-        report.send_replace(Report { drained });
+        report.send_replace(Report { drained, ..Report::default() });
     }
     all_drained
 }

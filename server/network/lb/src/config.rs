@@ -6,6 +6,7 @@
 //! response.
 
 mod domains;
+pub(super) mod holding;
 mod published;
 pub(super) mod routing;
 
@@ -155,6 +156,7 @@ fn render(
         // A reload must not end the WebSockets of a service.
         let is_patient = plan.services.iter().any(|it| it.is_patient);
         writeln!(f, "global\n  hard-stop-after {}", if is_patient { "24d" } else { "1h" })?;
+        f.write_str(if plan.services.iter().any(|it| it.sleeps) { holding::LOAD } else { "" })?;
         write!(f, "{HEAD}{}", requests::RING)?;
         if !plan.lacks_http {
             http(f, settings, plan)?;
@@ -177,6 +179,7 @@ fn render(
         for service in &plan.services {
             service_port(f, settings, service)?;
             backend(f, service)?;
+            holding::server(f, service)?;
             servers(f, service)?;
         }
         Ok(())
@@ -361,7 +364,9 @@ fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     if let Some([realm, ..]) = &options.auth {
         writeln!(f, "  http-request auth realm '{realm}' unless {{ http_auth(user_{backend}) }}")?;
     }
-    domains::rules(f, service)?;
+    domains::refusals(f, service)?;
+    holding::rules(f, service)?;
+    domains::rewrites(f, service)?;
     if options.is_sticky {
         // With `dynamic`, HAProxy derives the cookie from the server's address, so all balancers recognise the same
         // cookie.

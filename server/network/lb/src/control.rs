@@ -2,21 +2,22 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::fs::{DirBuilder, File};
+use std::fs::{DirBuilder, File, Permissions};
 use std::os::fd::AsRawFd as _;
-use std::os::unix::fs::DirBuilderExt as _;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
+use host::durable;
 use http::header::HOST;
 use http::{Request, Response};
 use net::client;
 use rustix::process::Pid;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::UnixStream;
+use tokio::net::{UnixListener, UnixStream};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::haproxy::CERTIFICATES;
@@ -225,6 +226,18 @@ impl Control {
     /// A file in the work directory. Socket paths are limited to 107 bytes, and the directory's own path could be longer.
     pub(super) fn path(&self, name: impl AsRef<Path>) -> PathBuf {
         Path::new(&format!("/proc/self/fd/{}", self.0.as_raw_fd())).join(name)
+    }
+
+    /// Opens a socket for HAProxy's workers.
+    pub(super) fn listen(&self, socket: &str) -> Result<UnixListener> {
+        let path = self.path(socket);
+        let open = || {
+            durable::remove_if_exists(&path)?;
+            let listener = UnixListener::bind(&path)?;
+            std::fs::set_permissions(&path, Permissions::from_mode(durable::PRIVATE))?;
+            anyhow::Ok(listener)
+        };
+        open().with_context(|| format!("cannot open {socket} in the work directory"))
     }
 
     async fn connect(&self, socket: &str) -> std::io::Result<UnixStream> {

@@ -11,22 +11,29 @@ use bytes::Bytes;
 use host::durable;
 use host::trouble::Trouble;
 use http::{HeaderMap, Method};
+use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
+use wire::consumers::Balancer;
 use wire::routes::{BALANCERS_PATH, ROUTES_PATH, Report, Routes};
 
 use super::admin::Status;
 use super::client::{Client, Unauthorized};
 use super::heartbeat::Pulse;
+use super::protections::Protections;
+use super::waiting;
 
 /// Interval between reports to Marathon. A new leader does not know this balancer until the balancer's next report.
 const HEARTBEAT: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_millis(250);
 /// Shortest pause between two requests for routes.
 const PAUSE: Duration = Duration::from_millis(20);
+
+const ROUTES_FILE: &str = "routes.json";
+const PROTECTIONS_FILE: &str = "protections.json";
 
 /// The latest routes, or `None` while no routes are known. The first value is published when the first request to
 /// Marathon completes. If that request fails, the first value is read from the cache file instead.
@@ -38,7 +45,7 @@ pub(super) struct Feed {
     own_path: String,
     /// Where this balancer stands in the masters' list of consumers, under a name that outlasts restarts.
     listed_at: String,
-    file: PathBuf,
+    folder: PathBuf,
     status: watch::Sender<Status>,
 }
 
@@ -62,26 +69,27 @@ impl Feed {
         status: watch::Sender<Status>,
     ) -> Self {
         let own_path = format!("{BALANCERS_PATH}/{name}");
-        Self { client, own_path, listed_at, file: folder.join("routes.json"), status }
+        Self { client, own_path, listed_at, folder: folder.to_owned(), status }
     }
 
     /// Starts a task that watches Marathon's routes and sends this load balancer's reports. When `stop` is cancelled,
     /// the task deregisters the load balancer, provided that `closed` has been cancelled too.
     pub(super) fn start(
         self,
-        pulse: Pulse,
+        (pulse, held): (Pulse, UnixListener),
         tracker: &TaskTracker,
         stop: &CancellationToken,
         closed: CancellationToken,
     ) -> (watch::Receiver<Latest>, watch::Sender<Report>) {
         let (publish, routes) = watch::channel(None);
         let (drained, reports) = watch::channel(Report::default());
-        let (stop, measured) = (stop.clone(), routes.clone());
+        let (stop, measured, status) = (stop.clone(), routes.clone(), self.status.subscribe());
         tracker.spawn(async move {
             tokio::select! {
                 () = stop.cancelled() => {}
                 () = self.follow(publish) => {}
                 () = self.keep_reporting(reports) => {}
+                () = waiting::answer(&held, &status, |app| self.wake(app)) => {}
                 () = self.keep_beating(&pulse) => {}
                 () = pulse.keep_measuring(measured) => {}
             }
@@ -97,15 +105,19 @@ impl Feed {
 
     async fn follow(&self, publish: watch::Sender<Latest>) {
         let (mut known, mut trouble) = (None, Trouble::default());
+        let mut protections = self.stored(PROTECTIONS_FILE).await.unwrap_or_default();
         loop {
-            let error = self.poll(&mut known, &publish).await.err();
+            let error = self.poll(&mut known, &mut protections, &publish).await.err();
             let problem = error.as_ref().map(|error| format!("{error:#}"));
             match &problem {
                 Some(problem) if trouble.failed(problem) => {
                     warn!("cannot update the routes; still using the last known ones: {problem}");
                     if publish.borrow().is_none() {
-                        let stored = tokio::fs::read(&self.file).await.unwrap_or_default();
-                        publish.send_replace(serde_json::from_slice(&stored).ok().map(Arc::new));
+                        let mut routes = self.stored(ROUTES_FILE).await;
+                        if let Some(routes) = &mut routes {
+                            self.protect(routes, &mut protections).await;
+                        }
+                        publish.send_replace(routes.map(Arc::new));
                     }
                 }
                 None if trouble.ended() => info!("Marathon is reachable again"),
@@ -124,7 +136,12 @@ impl Feed {
 
     /// Waits until Marathon has routes with a revision other than `known`, and publishes those routes. If the request
     /// fails, `known` is reset to `None`.
-    async fn poll(&self, known: &mut Option<u64>, publish: &watch::Sender<Latest>) -> Result<()> {
+    async fn poll(
+        &self,
+        known: &mut Option<u64>,
+        protections: &mut Protections,
+        publish: &watch::Sender<Latest>,
+    ) -> Result<()> {
         let after = known.take();
         if after.is_none() {
             // Register with Marathon (by sending an empty report) before fetching the routes. Otherwise Marathon would
@@ -144,16 +161,47 @@ impl Feed {
             *known = after;
             return Ok(());
         }
-        let routes: Routes =
+        let mut routes: Routes =
             serde_json::from_slice(&body).context("Marathon's routes cannot be read")?;
         *known = Some(routes.revision);
+        self.protect(&mut routes, protections).await;
         publish.send_replace(Some(Arc::new(routes)));
-        let file = self.file.clone();
-        let store = move || durable::replace(&file, &body, durable::PRIVATE);
-        if let Err(error) = tokio::task::spawn_blocking(store).await? {
-            warn!("could not cache the routes in {}: {error}", self.file.display());
-        }
+        self.store(ROUTES_FILE, body).await;
         Ok(())
+    }
+
+    async fn protect(&self, routes: &mut Routes, protections: &mut Protections) {
+        if protections.follow(routes) {
+            self.store(PROTECTIONS_FILE, serde_json::json!(protections).to_string().into()).await;
+        }
+        let lost = Vec::from_iter(protections.lost().take(Balancer::MAX_ENTRIES).cloned());
+        if !lost.is_empty() && lost != self.status.borrow().lost_protections {
+            warn!(
+                "keeping the passwords and allowed networks that the restored masters lack: {}",
+                lost.join(", ")
+            );
+        }
+        self.status.send_modify(|status| status.lost_protections = lost);
+    }
+
+    async fn stored<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
+        serde_json::from_slice(&tokio::fs::read(self.folder.join(name)).await.ok()?).ok()
+    }
+
+    async fn store(&self, name: &str, bytes: Bytes) {
+        let file = self.folder.join(name);
+        let store = move || durable::replace(&file, &bytes, durable::PRIVATE);
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(store).await {
+            warn!("could not write {name} in {}: {error}", self.folder.display());
+        }
+    }
+
+    async fn wake(&self, app: String) {
+        if let Err(error) =
+            self.report(&Report { waiting: vec![app.clone()], ..Report::default() }).await
+        {
+            debug!("could not ask Marathon to wake {app}: {error:#}");
+        }
     }
 
     async fn keep_reporting(&self, mut reports: watch::Receiver<Report>) {

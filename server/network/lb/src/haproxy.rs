@@ -186,6 +186,7 @@ impl Haproxy {
             (file, config::text(settings, plan, list)),
             (list, plan.certificates.iter().map(Served::line).collect()),
             (config::routing::MAP, config::routing::map_text(plan)),
+            (config::holding::SCRIPT.0, config::holding::SCRIPT.1.to_owned()),
         ] {
             let path = self.folder.join(name);
             let written = async {

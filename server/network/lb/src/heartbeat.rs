@@ -96,6 +96,7 @@ impl Pulse {
             totals: self.tally.borrow().totals(),
             domains: journal.figures(Clock.wall().as_millis().unsigned_abs()),
             requests: journal.take_requests(),
+            lost_protections: status.lost_protections.clone(),
         };
         Heartbeat { problem: status.problem(), balancer: Some(balancer) }
     }

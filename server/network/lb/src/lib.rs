@@ -23,6 +23,7 @@ mod in_flight;
 mod labels;
 mod machine;
 mod plan;
+mod protections;
 mod published;
 mod refusals;
 mod requests;
@@ -32,6 +33,7 @@ mod tests;
 mod totals;
 mod traffic;
 mod tunnel;
+mod waiting;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
@@ -116,6 +118,7 @@ async fn serve(config: Config, haproxy: &mut Haproxy) -> anyhow::Result<()> {
     let abilities = Abilities {
         reads_certificates: config.certificates.cluster_secret_file.is_some(),
         own_authority: config.certificates.acme_directory.clone(),
+        holds_requests: true,
         ..Abilities::default()
     };
     let certificates = Box::pin(Certificates::start(
@@ -168,7 +171,8 @@ async fn serve(config: Config, haproxy: &mut Haproxy) -> anyhow::Result<()> {
     let (name, closed) =
         (feed::name(&folder, haproxy.is_running()).await, CancellationToken::new());
     let feed = Feed::new(client, &folder, &name, listed_at, status.clone());
-    let (routes, drained) = feed.start(pulse, &tracker, &stop, closed.clone());
+    let waiting = control.listen(config::holding::SOCKET)?;
+    let (routes, drained) = feed.start((pulse, waiting), &tracker, &stop, closed.clone());
     let mut balancer = Balancer::new(settings, haproxy, certificates);
     let outcome = tokio::select! {
         outcome = Box::pin(balancer.run(Channels { routes, drained, status, reload })) => outcome.map(|()| None),

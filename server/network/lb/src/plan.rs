@@ -98,6 +98,8 @@ pub(super) struct Service {
     pub(super) is_patient: bool,
     pub(super) is_http: bool,
     pub(super) is_checked: bool,
+    /// Whether its app sleeps when it is idle.
+    pub(super) sleeps: bool,
     pub(super) options: Options,
 }
 
@@ -357,6 +359,7 @@ impl Plan {
             is_patient: declared.is_of_service,
             is_http,
             is_checked,
+            sleeps: app.sleeps,
             options,
         }))
     }

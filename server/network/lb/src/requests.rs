@@ -2,16 +2,13 @@
 
 mod journal;
 
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt as _;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use host::clock::Clock;
-use host::durable;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{UnixListener, UnixStream};
 use tokio::time::sleep;
@@ -42,14 +39,7 @@ const READ_BYTES: usize = 256 << 10;
 
 /// Opens the socket to which the workers send their logs.
 pub(super) fn listen(control: &Control) -> Result<UnixListener> {
-    let path = control.path(SOCKET);
-    let open = || {
-        durable::remove_if_exists(&path)?;
-        let listener = UnixListener::bind(&path)?;
-        std::fs::set_permissions(&path, Permissions::from_mode(durable::PRIVATE))?;
-        anyhow::Ok(listener)
-    };
-    open().with_context(|| format!("cannot open {SOCKET} in the work directory"))
+    control.listen(SOCKET)
 }
 
 /// Reads from all workers. Never returns.

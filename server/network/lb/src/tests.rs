@@ -2,6 +2,7 @@
 
 mod domains;
 mod haproxy;
+mod holding;
 mod published;
 mod settings;
 

@@ -1,8 +1,10 @@
 //! How many instances the load of an app needs.
 //!
 //! `load` adds up the figures of one app, `policy` decides about it, and [`Scaler`] chooses the apps to look at. A quiet app
-//! is looked at only when new figures of CPU arrive, and an app without `autoscale` never.
+//! is looked at only when new figures of CPU arrive, and an app without `autoscale` never. The last instance is left to
+//! [`Idleness`].
 
+mod idleness;
 mod load;
 mod policy;
 
@@ -16,6 +18,7 @@ use model::{AppId, Instant, TaskId};
 use wire::consumers::Balancer;
 use wire::scaling::Metric;
 
+pub use self::idleness::Idleness;
 use self::policy::{Situation, Watch};
 
 /// All apps are looked at this often, even if no figures of CPU arrive.
@@ -80,7 +83,7 @@ impl Scaler {
         figures: &Figures<'_>,
         id: &AppId,
     ) -> Option<Order> {
-        let app = state.apps.get(id)?;
+        let app = state.apps.get(id).filter(|it| !it.is_asleep)?;
         let (rule, from) = (app.definition.spec.active_autoscale()?, app.wanted());
         let hindrance = state.courses.get(id)?.hindrance.as_ref();
         let load = match rule.metric {
@@ -92,7 +95,7 @@ impl Scaler {
         let situation = Situation { rule, instances: from, is_waiting, load, hindrance };
         let decision = self.watches.entry(id.clone()).or_default().decide(now, &situation);
         let to = decision.step.map_or(from, |(to, _)| to);
-        if rule.metric == Metric::RequestsInFlight && (to > rule.min || hindrance.is_some()) {
+        if rule.metric == Metric::RequestsInFlight && (to > rule.bound(1) || hindrance.is_some()) {
             self.raised.insert(id.clone());
         } else {
             self.raised.remove(id);

@@ -94,6 +94,7 @@ impl Surroundings {
             app: match (app, port) {
                 (None, _) => AppCheck::Missing,
                 (_, None) => AppCheck::NoPort,
+                (Some((app, _)), _) if app.is_asleep => AppCheck::Asleep,
                 (_, Some(((app, routes), index))) => {
                     instances(routes.ports[index].targets.len(), app.wanted(), traffic.as_ref())
                 }

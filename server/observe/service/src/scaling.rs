@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use marathon_service::Handle;
 use model::TaskId;
-use observe_core::scaling::{Figures, Scaler};
+use observe_core::scaling::{Figures, Idleness, Scaler};
 use web::consumers::Consumers;
 
 use crate::usage::{Key, Usage};
@@ -29,7 +29,7 @@ pub async fn run(marathon: Handle, consumers: Consumers, usage: Option<Usage>) {
 }
 
 async fn lead(marathon: &Handle, consumers: &Consumers, usage: Option<&Usage>) {
-    let mut scaler = Scaler::default();
+    let (mut scaler, mut idleness) = (Scaler::default(), Idleness::default());
     loop {
         tokio::time::sleep(TICK).await;
         let orders = marathon.snapshot().map(|state| {
@@ -46,6 +46,12 @@ async fn lead(marathon: &Handle, consumers: &Consumers, usage: Option<&Usage>) {
         });
         for batch in orders.unwrap_or_default().chunks(BATCH) {
             marathon.autoscale(batch.to_vec()).await;
+        }
+        let idle = marathon
+            .snapshot()
+            .map(|state| idleness.decide(marathon.now(), &state, &consumers.latest_words()));
+        for batch in idle.unwrap_or_default().chunks(BATCH) {
+            marathon.put_to_sleep(batch.to_vec()).await;
         }
     }
 }

@@ -94,13 +94,14 @@ components:
              drain_stuck, rolled_back, timed_out, missed, rescheduled, output_deleted, balancer_silent, balancer_failing,
              receiver_failing, certificate_expiring, token_expiring, network_failing, disk_nearly_full, volume_nearly_full, volume_lost,
              copy_failed, volume_doubted, volume_left_over, snapshot_overdue, moving, may_leave_data, rehearsal, backup_failed,
-             master_down, domain_broken, requests_failing]
+             master_down, domain_broken, requests_failing, protections_lost]
         limit: {type: [number, "null"], description: "`out_of_memory`: the limit in MiB, if it is still known."}
         status: {type: integer, description: "`exit_status`: the status with which the task ended."}
         signal: {type: string, description: "`signal`: its name, such as `Segmentation fault`."}
         image: {type: string, description: "`image_not_found`, `pull_failed`: the image."}
         uri: {type: string, description: "`fetch_failed`: the file that could not be fetched."}
         check: {type: [string, "null"], description: "`check_failing`, `check_in_grace`: what the health check does."}
+        names: {type: array, items: {type: string}, description: "`protections_lost`: the first few of the domains and apps."}
         finding: {type: [string, "null"], description: "`check_failing`, `check_in_grace`: what the health check found."}
         until_ms: {type: integer, description: "`check_in_grace`: when failures begin to count."}
         instances: {type: integer, description: "`check_failing`, `no_place`, `unreachable`: how many instances are affected."}

@@ -58,11 +58,16 @@ components:
           description: The ids of the draining tasks to which the balancer has no connection left.
           type: array
           items: {type: string}
+        waiting:
+          description: The ids of the apps that sleep, and for which the balancer holds a request. Marathon wakes them.
+          type: array
+          items: {type: string}
     RoutingTable:
       type: object
       required: [revision, apps, draining]
       properties:
         revision: {type: integer, description: Changes with every update. Revisions can only be compared for equality.}
+        generation: {type: integer, description: Changes when the masters are restored or recovered.}
         apps:
           description: The apps that have ports, ordered by their ids.
           type: array
@@ -90,7 +95,9 @@ components:
         ports: {type: array, items: {$ref: "#/components/schemas/RoutedPort"}, description: "In the order of the definition, and then the undeclared ones."}
         upgrade: {$ref: "#/components/schemas/RoutedUpgrade"}
         is_counted:
-          {type: boolean, description: "Whether the app scales by its requests in flight, so that balancers count them."}
+          {type: boolean, description: "Whether the app sleeps or scales by its requests in flight, so that balancers count them."}
+        sleeps:
+          {type: boolean, description: "Whether the app sleeps when it is idle, so that balancers hold its requests while it has no target."}
         domains:
           description: The app's domains, apart from those in its labels.
           type: array

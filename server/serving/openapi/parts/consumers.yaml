@@ -95,6 +95,10 @@ components:
           description: The latest requests to domains since the last heartbeat, the oldest first.
           type: array
           items: {$ref: "#/components/schemas/DomainRequest"}
+        lost_protections:
+          description: The domains, and the apps with labels, for which the balancer keeps a password or allowed networks that restored masters lack.
+          type: array
+          items: {type: string}
     ReportedFigures:
       description: What a balancer has counted for a domain.
       type: object
@@ -127,6 +131,7 @@ components:
         has_http: {type: boolean}
         has_https: {type: boolean}
         is_https_taken: {type: boolean, description: Whether another program has the port for HTTPS.}
+        holds_requests: {type: boolean, description: Whether the balancer holds the requests to an app that sleeps.}
         is_detached:
           {type: boolean, description: "Whether some apps are reached only on the cluster's network, and its machine is not on that."}
     ReportedUpgrade:

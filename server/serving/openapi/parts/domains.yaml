@@ -342,6 +342,6 @@ components:
           description: >-
             The app does not exist, lacks the port, has failed all its latest requests, or has the port and `instances`.
           type: string
-          enum: [missing, no_port, failing, instances]
+          enum: [missing, no_port, failing, asleep, instances]
         ready: {type: integer, description: How many instances get requests.}
         wanted: {type: integer, description: How many instances the app should have.}

@@ -221,10 +221,10 @@ components:
       anyOf: [{$ref: "#/components/schemas/AppDefinition"}, {$ref: "#/components/schemas/Pod"}]
     AppPhase:
       description: >-
-        An app is `suspended` with 0 instances, `delayed` by its back-off after failures, and `waiting` for an agent with
+        An app is `suspended` with 0 instances, `asleep` until its next request, `delayed` by its back-off after failures, and `waiting` for an agent with
         room. A service has `ended` if its instances have exited and are not started again.
       type: string
-      enum: [running, deploying, suspended, ended, delayed, waiting, unscheduled]
+      enum: [running, deploying, suspended, asleep, ended, delayed, waiting, unscheduled]
     DefinedGroup:
       type: object
       required: [id, dependencies, version, apps, pods, groups]

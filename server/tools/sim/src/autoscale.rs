@@ -1,7 +1,7 @@
 //! A run in which the three apps scale themselves under a changing load, with the real scaler beside each leader.
 //!
 //! The number stays within its bounds, and changes only by a recorded step: no failover and no deploy changes it. A step of
-//! the scaler makes no version.
+//! the scaler makes no version. With most seeds the apps also sleep, and then have neither an instance nor a deployment.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,9 +11,9 @@ use coordination::Election;
 use marathon_core::change::Kind;
 use marathon_core::{Command, Snapshot};
 use model::{AppId, RequestId, Timestamp};
-use observe_core::scaling::{Figures, Scaler};
+use observe_core::scaling::{Figures, Idleness, Scaler};
 use serde_json::{Value, json};
-use wire::consumers::Balancer;
+use wire::consumers::{Abilities, Balancer};
 use wire::scaling::Step;
 
 use crate::event::ProcessId;
@@ -29,6 +29,7 @@ pub(crate) struct Scalings {
     /// For each app, when it was created, its number and its newest step.
     shown: BTreeMap<AppId, (Option<Timestamp>, u32, Option<Step>)>,
     steps: Steps,
+    may_sleep: bool,
 }
 
 /// How often the scaler has changed a number.
@@ -40,6 +41,8 @@ pub struct Steps {
     pub falls: usize,
     /// How many of both were during a deployment.
     pub in_deployments: usize,
+    /// How many of the falls have put an app to sleep.
+    pub sleeps: usize,
 }
 
 /// Like [`run`](crate::run), with such apps.
@@ -48,12 +51,13 @@ pub struct Steps {
 /// When an invariant is violated.
 pub fn run_with_autoscale(seed: u64, options: Options) -> Result<(Report, Steps), Box<Failure>> {
     let mut world = World::new(seed, options);
-    world.check.scalings = Some(Scalings::default());
+    let may_sleep = !seed.is_multiple_of(3);
+    world.check.scalings = Some(Scalings { may_sleep, ..Scalings::default() });
     let (mut random, mut scalers, mut load) = (Random::new(!seed), BTreeMap::new(), 0);
     while world.now < world.faults.ends_at && world.violation.is_none() {
         world.run_until(world.now + Duration::from_secs(1));
         if random.percent(25) {
-            load = random.below(70_000);
+            load = if may_sleep && random.percent(60) { 0 } else { random.below(70_000) };
         }
         let reported = (!random.percent(5)).then_some(load);
         for node in 0..world.nodes.len() {
@@ -68,9 +72,13 @@ pub fn run_with_autoscale(seed: u64, options: Options) -> Result<(Report, Steps)
 
 impl World {
     pub(crate) fn vary_scaling(&self, app: &mut Value) {
-        if self.check.scalings.is_some() {
-            app["autoscale"] =
-                json!({"max": MAX, "requestsInFlight": 10, "scaleDownAfterSeconds": 2});
+        let Some(Scalings { may_sleep, .. }) = self.check.scalings else { return };
+        app["autoscale"] = json!({"min": u8::from(!may_sleep), "max": MAX, "requestsInFlight": 10, "scaleDownAfterSeconds": 2});
+        if may_sleep && app["healthChecks"] == json!([]) {
+            app["healthChecks"] = crate::client::health_check("TCP");
+        }
+        if may_sleep && app["id"] != "/batch" {
+            app["service"]["sleepAfterSeconds"] = 1.into();
         }
     }
 
@@ -80,7 +88,12 @@ impl World {
     }
 
     /// One turn of a leader's scaler. Every app has `load`, unless the balancer is silent.
-    fn scale(&mut self, node: usize, scaler: &mut Scaler, load: Option<u64>) {
+    fn scale(
+        &mut self,
+        node: usize,
+        (scaler, idleness): &mut (Scaler, Idleness),
+        load: Option<u64>,
+    ) {
         let is_awake = self.is_responsive(ProcessId::Node(node)) && self.truly_leads_marathon(node);
         let Some(marathon) = self.nodes[node].marathon.as_ref().filter(|_| is_awake) else {
             return;
@@ -88,9 +101,17 @@ impl World {
         let state = &marathon.published;
         let report = load.map(|load| {
             let in_flight = Some(state.apps.keys().map(|it| (it.to_string(), load)).collect());
-            Arc::new(Balancer { in_flight, ..Balancer::default() })
+            let abilities = Some(Abilities { holds_requests: true, ..Abilities::default() });
+            Arc::new(Balancer { in_flight, abilities, ..Balancer::default() })
         });
         let balancers = [("balancer".to_owned(), report)].into();
+        let is_asleep = load.is_none_or(|it| it == 0);
+        let idle = idleness.decide(self.now, state, &balancers);
+        let apps = if is_asleep {
+            idle
+        } else {
+            state.apps.keys().filter(|it| state.is_asleep(it)).cloned().collect()
+        };
         let orders = scaler.decide(
             self.now,
             state,
@@ -102,6 +123,13 @@ impl World {
             self.enqueue_for_marathon(
                 node,
                 Command::Autoscale { request: RequestId(u64::MAX), orders },
+            );
+        }
+        if !apps.is_empty() {
+            self.trace.note(self.now, || format!("node {node}: asleep: {is_asleep}: {apps:?}"));
+            self.enqueue_for_marathon(
+                node,
+                Command::SetAsleep { request: RequestId(u64::MAX), apps, is_asleep },
             );
         }
     }
@@ -124,6 +152,11 @@ impl Scalings {
             let (created, number, steps) = (state.created_at(id), app.wanted(), state.steps_of(id));
             if number > MAX {
                 return Err(format!("{id} has the number {number}, but at most {MAX} are allowed"));
+            }
+            if app.is_asleep
+                && (state.locks.contains_key(id) || state.instances_of(id).any(|it| it.is_wanted()))
+            {
+                return Err(format!("{id} is asleep, but has an instance or a deployment"));
             }
             let before = self.shown.insert(id.clone(), (created, number, steps.first().cloned()));
             let Some((_, mut known, newest)) = before.filter(|it| it.0 == created) else {
@@ -148,6 +181,7 @@ impl Scalings {
                     } else {
                         &mut self.steps.falls
                     } += 1;
+                    self.steps.sleeps += usize::from(step.to == 0);
                     self.steps.in_deployments += usize::from(state.locks.contains_key(id));
                 }
             }

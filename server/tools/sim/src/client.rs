@@ -82,7 +82,7 @@ fn definition(
 }
 
 /// Returns a health check, run by the agent or by Marathon, that fails an unresponsive task within a few seconds.
-fn health_check(protocol: &str) -> Value {
+pub(crate) fn health_check(protocol: &str) -> Value {
     json!([{"protocol": protocol, "portIndex": 0, "delaySeconds": 0, "gracePeriodSeconds": 10,
         "intervalSeconds": 2, "timeoutSeconds": 1, "maxConsecutiveFailures": 2}])
 }

@@ -12,8 +12,13 @@ use super::{Entry, below, sum};
 const ALARMS: [AppStatus; 3] = [AppStatus::Delayed, AppStatus::Waiting, AppStatus::Deploying];
 
 /// The other statuses.
-const CALM: [AppStatus; 4] =
-    [AppStatus::Running, AppStatus::Suspended, AppStatus::Ended, AppStatus::Unscheduled];
+const CALM: [AppStatus; 5] = [
+    AppStatus::Running,
+    AppStatus::Asleep,
+    AppStatus::Suspended,
+    AppStatus::Ended,
+    AppStatus::Unscheduled,
+];
 
 /// The group `id`, if it exists. `entries` are the applications below it.
 pub(super) fn folder(tree: &Tree, id: &PathId, entries: &[Entry<'_>]) -> Option<GroupRow> {

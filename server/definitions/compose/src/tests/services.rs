@@ -118,3 +118,22 @@ fn gpus_are_asked_of_the_engine() {
         (vec!["2"], vec![Problem::NotReserved])
     );
 }
+
+#[test]
+fn all_services_of_a_project_sleep_together_unless_a_schedule_would_miss_them() {
+    let project = |more| {
+        of(&format!(
+            "{{x-ekiden: {{sleep_after: 30m}}, services: {{a: {{image: i}}, b: {{image: i, {more}}}}}}}"
+        ))
+    };
+    let all = project("deploy: {mode: global}");
+    assert_eq!(
+        ["a", "b"].map(|it| all.json(it)["service"]["sleepAfterSeconds"].as_u64()),
+        [Some(1_800), None]
+    );
+    assert!(
+        project("x-ekiden: {schedule: '@daily'}")
+            .error()
+            .contains("would find the services asleep")
+    );
+}

@@ -42,7 +42,7 @@ fn it_is_stored_kept_and_removed_like_any_addition_but_restarts_nothing() {
 fn a_flawed_rule_is_refused_with_its_member() {
     for (rule, words) in [
         (json!(true), "must be an object"),
-        (json!({"min": 0, "max": 2, "cpuPercent": 1}), "from 1 to"),
+        (json!({"min": -1, "max": 2, "cpuPercent": 1}), "from 0 to"),
         (json!({"min": 3, "max": 2, "cpuPercent": 1}), "from 3 to"),
         (json!({"cpuPercent": 1}), "is missing"),
         (json!({"max": 2}), "exactly one target"),

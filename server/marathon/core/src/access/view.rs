@@ -53,6 +53,7 @@ impl Scope {
             arriving: arriving.cloned().collect(),
             departures: self.select(&state.departures),
             traffic_revision: state.traffic_revision,
+            generation: state.generation,
             // It names no app.
             roster: state.roster.clone(),
             // Its apps are only ever looked up by those above.

@@ -83,6 +83,19 @@ impl Edit {
         users.extend(wholly);
         let restarts = self.apps.iter().filter(|it| matches!(it, AppChange::Restart(_)));
         users.extend(state.restarting_with(restarts.map(AppChange::app)));
+        let starts = |app: &&AppId| {
+            draft.tree.get(app).is_some_and(|it| it.version == version && it.spec.instances() > 0)
+        };
+        let runs = self.project.runs(state, &project, (&draft.tree, &[]));
+        let woken = super::sleep::woken(
+            state,
+            self.apps.iter().map(AppChange::app).filter(starts).chain(&users).chain(&runs),
+        );
+        users.extend(
+            woken
+                .into_iter()
+                .filter(|app| draft.tree.get(app).is_some_and(|it| it.spec.instances() > 0)),
+        );
         users.iter().for_each(|app| draft.restart(app));
         let ids: BTreeSet<&AppId> =
             self.apps.iter().map(AppChange::app).chain(&users).chain(&partly).collect();
@@ -152,6 +165,7 @@ impl Edit {
             intents.iter().try_for_each(|intent| tree.check_role(intent))?;
             super::domains::check(state, intents, tree)?;
             super::claims::check(intents)?;
+            super::sleep::check(intents, tree)?;
         }
         if let Some(taken) = intents.iter().find(is_taken) {
             return Err(jobs_core::Refusal::Exists(taken.app.clone()).into());

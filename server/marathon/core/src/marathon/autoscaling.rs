@@ -14,20 +14,27 @@ use crate::scaling::{Order, with_number};
 /// How many steps of each app are kept.
 const KEPT_STEPS: usize = 100;
 
+fn has_course(spec: &RunSpec) -> bool {
+    spec.autoscale().is_some() || spec.sleep().is_some()
+}
+
 impl Marathon {
     pub(super) fn autoscale(&mut self, Order { app, rule, from, step, hindrance }: Order) {
         let Some(present) = self.state.tree.get(&app).cloned() else { return };
-        if present.spec.active_autoscale() != Some(rule) || present.spec.instances() != from {
+        if present.spec.active_autoscale() != Some(rule)
+            || present.spec.instances() != from
+            || self.state.is_asleep(&app)
+        {
             return;
         }
         let mut course = self.course_of(&app);
-        let step = step.map(|(to, reason)| (to.clamp(rule.min, rule.max), reason));
+        let step = step.map(|(to, reason)| (rule.bound(to.max(1)), reason));
         if let Some((to, reason)) = step.filter(|(to, _)| *to != from) {
             let Reason { metric, load, target } = reason;
             let metric = metric.member();
             tracing::info!("{app} scales from {from} to {to}: {metric} is {load}, not {target}");
             let scaled = Arc::new(with_number(&present, to));
-            self.add_step(&mut course, from, &scaled, Some(reason));
+            self.add_step(&mut course, (from, to), &scaled, Some(reason));
             self.put_in_force(scaled);
         }
         let kind = |it: &Option<_>| it.as_ref().map(std::mem::discriminant);
@@ -37,15 +44,16 @@ impl Marathon {
         self.store_course(&app, Course { hindrance, ..course });
     }
 
-    /// A change replaces `old` with `new`.
+    /// A change replaces `old` with `new`. That wakes the app, so that the deployment proves the new definition.
     pub(super) fn follow_change(&mut self, old: Option<&RunSpec>, new: &VersionedRunSpec) {
-        let (app, old) = (new.spec.id(), old.filter(|it| it.autoscale().is_some()));
-        if old.is_none() && new.spec.autoscale().is_none() {
+        let (app, old) = (new.spec.id(), old.filter(|it| has_course(it)));
+        if old.is_none() && !has_course(&new.spec) {
             return;
         }
         let mut course = self.course_of(app);
-        if let Some(from) = old.map(RunSpec::instances).filter(|it| *it != new.spec.instances()) {
-            self.add_step(&mut course, from, new, None);
+        let (to, was_asleep) = (new.spec.instances(), course.is_asleep());
+        if let Some(from) = old.map(RunSpec::instances).filter(|it| *it != to || was_asleep) {
+            self.add_step(&mut course, (if was_asleep { 0 } else { from }, to), new, None);
         }
         let standing = |it: &RunSpec| (it.autoscale(), it.instances());
         if old.map(standing) != Some(standing(&new.spec)) {
@@ -64,13 +72,14 @@ impl Marathon {
     pub(super) fn restore_courses(&mut self, mut stored: BTreeMap<AppId, Course>) {
         for (app, present) in self.state.tree.clone().apps_within(&AppId::root()) {
             let course = stored.remove(app);
-            let Some(course) =
-                course.or_else(|| present.spec.autoscale().map(|_| Course::default()))
+            let Some(course) = course.or_else(|| has_course(&present.spec).then(Course::default))
             else {
                 continue;
             };
             let version = present.version.to_rfc3339_millis();
-            let last = course.steps.first().filter(|it| it.version == version).map(|it| it.to);
+            let last = course.steps.first().filter(|it| it.version == version);
+            let last = last.map(|it| if course.is_asleep() { it.from } else { it.to });
+            self.change_app(app, |it| it.is_asleep = course.is_asleep());
             self.state.courses.insert(app.clone(), Arc::new(course));
             self.put_in_force(Arc::new(with_number(
                 present,
@@ -106,25 +115,25 @@ impl Marathon {
         self.pending.touch(&app);
     }
 
-    fn add_step(
+    pub(super) fn add_step(
         &self,
         course: &mut Course,
-        from: u32,
+        (from, to): (u32, u32),
         new: &VersionedRunSpec,
         reason: Option<Reason>,
     ) {
-        let (version, to) = (new.version.to_rfc3339_millis(), new.spec.instances());
+        let version = new.version.to_rfc3339_millis();
         // A version can be ahead of the clock, and no step is older than its version.
         let at_ms = self.wall_ms().max(new.version.as_millis().unsigned_abs());
         course.steps.insert(0, Step { at_ms, version, from, to, reason });
         course.steps.truncate(KEPT_STEPS);
     }
 
-    fn course_of(&self, app: &AppId) -> Course {
+    pub(super) fn course_of(&self, app: &AppId) -> Course {
         self.state.courses.get(app).map(|it| Course::clone(it)).unwrap_or_default()
     }
 
-    fn store_course(&mut self, app: &AppId, course: Course) {
+    pub(super) fn store_course(&mut self, app: &AppId, course: Course) {
         if course != self.course_of(app) {
             self.persist(records::put_course(app, &course));
         }

@@ -192,6 +192,7 @@ impl Marathon {
             last_failure: before.and_then(|app| app.last_failure.clone()),
             setbacks: before.map(|app| app.setbacks.clone()).unwrap_or_default(),
             failures: before.map_or(0, |app| app.failures),
+            is_asleep: false,
         };
         self.state.apps.insert(id.clone(), Arc::new(app));
         self.refresh_launchable(&id);

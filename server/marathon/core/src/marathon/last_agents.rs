@@ -1,4 +1,5 @@
-//! Brings an app that writes to a `hostPath` back to the agents on which it has run, while those are active and have room.
+//! Brings an app that writes to a `hostPath` back to the agents on which it has run, while those are active and have room. An app
+//! that sleeps finds its image there.
 //!
 //! Compat: Marathon moves such an app freely, so nothing here makes it wait for a machine. None of this is stored; a new
 //! leader learns it from the instances.
@@ -13,9 +14,10 @@ impl Marathon {
     /// Runs before an app is reconciled, while the instances that go are still there.
     pub(super) fn review_last_agents(&mut self, app: &AppId) {
         let definition = self.state.tree.get(app);
-        let Some(definition) = definition
-            .filter(|it| it.spec.movable_host_path().is_some() && !it.spec.is_on_every_agent())
-        else {
+        let Some(definition) = definition.filter(|it| {
+            (it.spec.movable_host_path().is_some() || it.spec.sleep().is_some())
+                && !it.spec.is_on_every_agent()
+        }) else {
             self.last_agents.remove(app);
             return;
         };
@@ -31,7 +33,11 @@ impl Marathon {
             }
         }
         let known = self.last_agents.entry(app.clone()).or_default();
-        known.update(definition.spec.instances() as usize, &present, &earlier);
+        known.update(
+            self.state.apps.get(app).map_or(0, |it| it.wanted()) as usize,
+            &present,
+            &earlier,
+        );
         if self.launches.waiting(app).next().is_none() {
             known.end_wait();
         }

@@ -369,7 +369,7 @@ impl Marathon {
         if is_gated {
             instance.checks.gate();
         }
-        instance.checks.awaited_ports = self.ports_to_await(&definition.spec);
+        instance.checks.awaited_ports = self.ports_to_await(&definition.spec, &instance, &ports);
         let tasks = definition.spec.workloads().iter().map(|workload| {
             let id = match &workload.name {
                 Some(name) => identity::task_of_container(&instance.id, name, instance.incarnation),

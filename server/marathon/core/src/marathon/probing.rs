@@ -34,8 +34,8 @@ const RELAY_ALLOWANCE: Duration = Duration::from_secs(2);
 /// How soon it is tried again while that agent has not reported, as after a failover.
 const RELAY_RETRY: Duration = Duration::from_millis(250);
 
-/// The pause between two attempts to connect to a port that a new instance has yet to open, and the time for each.
-const PORT_INTERVAL: Duration = Duration::from_millis(250);
+/// The pause between two attempts to connect to a port that a new instance has yet to open grows from the first to the second.
+const PORT_PAUSES: [Duration; 2] = [Duration::from_millis(10), Duration::from_millis(250)];
 const PORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The outstanding probes.
@@ -134,23 +134,6 @@ impl Marathon {
         if self.is_readiness_wanted(instance) {
             self.timers.arm(self.now, Timer::Probe(instance.id.clone(), CheckId::Readiness));
         }
-    }
-
-    /// The ports that a new instance has to open. Waiting gains nothing unless another can serve meanwhile.
-    pub(super) fn ports_to_await(&self, spec: &RunSpec) -> Vec<u16> {
-        let is_served =
-            spec.service().is_some() && self.state.instances_of(spec.id()).any(|it| it.is_ready());
-        if !is_served {
-            return Vec::new();
-        }
-        // A service in its network may be the one that listens, and moves over only afterwards.
-        let has_guest = || {
-            let group = spec.id().parent().into_iter();
-            let mut beside = group.flat_map(|it| self.state.tree.apps_within(&it));
-            beside.any(|(_, it)| it.spec.network_of().as_ref() == Some(spec.id()))
-        };
-        let ports = spec.entry_ports(&self.state.added_domains(spec.id()));
-        if ports.is_empty() || has_guest() { Vec::new() } else { ports }
     }
 
     /// Starts an app's readiness checks, now that a deployment is waiting for the app.
@@ -261,9 +244,12 @@ impl Marathon {
                 self.apply_readiness_result(instance, spec, outcome);
             }
             Some(LocalCheck::Port(_)) => {
-                self.timers.arm(self.now + PORT_INTERVAL, Timer::Probe(id, check));
                 let uptime =
                     self.now.duration_since(self.state.clock.instant_of(instance.since, self.now));
+                self.timers.arm(
+                    self.now + (uptime / 20).clamp(PORT_PAUSES[0], PORT_PAUSES[1]),
+                    Timer::Probe(id, check),
+                );
                 let mut instance = instance;
                 if instance.checks.port_probed(&outcome, uptime) {
                     self.put(instance, Write::Never);
@@ -467,7 +453,7 @@ struct AppliedResult {
 enum LocalCheck<'a> {
     Health(&'a HealthCheck),
     Readiness(&'a ReadinessCheck),
-    /// Whether this port of the container accepts connections.
+    /// Whether this port of the task accepts connections.
     Port(u16),
 }
 
@@ -497,7 +483,10 @@ impl<'a> LocalCheck<'a> {
         match self {
             Self::Health(check) => endpoint::of_check(spec, run, check),
             Self::Readiness(check) => endpoint::of_port_name(spec, run, &check.port_name),
-            Self::Port(port) => Some((run.addresses.first()?.to_string(), *port)),
+            Self::Port(port) if spec.is_attached() => {
+                Some((run.addresses.first()?.to_string(), *port))
+            }
+            Self::Port(port) => Some((run.host.to_string(), *port)),
         }
     }
 

@@ -32,6 +32,9 @@ impl Marathon {
             );
         }
         self.volumes.stop_sparing(app);
+        if let Some(next) = self.next_in_sleep(app) {
+            return self.carry_out(app, &next, None, None);
+        }
         let definition = self.state.tree.get(app).cloned();
         if definition.as_ref().is_some_and(|definition| self.advance_move(definition)) {
             return;
@@ -74,7 +77,9 @@ impl Marathon {
                 NextActions::default()
             };
         }
-        if is_held {
+        if is_held && self.next_in_sleep(app).is_some() {
+            return NextActions::default();
+        } else if is_held {
             let held = rollout::hold(intent, &self.instances_of(app));
             return self
                 .vacate_held(intent)

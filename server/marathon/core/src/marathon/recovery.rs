@@ -110,6 +110,7 @@ impl Marathon {
             // Start from a random revision, so that load balancers do not confuse this leader's revisions with the
             // previous leader's.
             traffic_revision: seeds.below(1 << 52),
+            generation: start.generation,
             clock: WallClock::new(start.now, start.wall),
             ..Snapshot::default()
         };
@@ -197,8 +198,9 @@ impl Marathon {
             core.state.tree.insert(Arc::clone(&definition));
             core.volumes.define(app, Some(&definition));
             let last_failure = records.failures.remove(app).map(Arc::new);
-            let (counts, setbacks, failures, coverage) = Default::default();
-            let app_state = App { definition, counts, last_failure, setbacks, failures, coverage };
+            let (counts, setbacks, failures, coverage, is_asleep) = Default::default();
+            let app_state =
+                App { definition, counts, last_failure, setbacks, failures, coverage, is_asleep };
             core.state.apps.insert(app.clone(), Arc::new(app_state));
         }
         for ((_, id), stored) in std::mem::take(&mut records.deployments) {
@@ -210,6 +212,7 @@ impl Marathon {
         for instance in records.instances {
             core.restore_instance(instance);
         }
+        core.await_ports_again();
         core.restore_vacating(&records.vacating);
         let running: Vec<_> = core.state.deployments.values().cloned().collect();
         running.iter().for_each(|deployment| core.keep_matching_instances(&deployment.plan));

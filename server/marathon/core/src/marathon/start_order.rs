@@ -96,17 +96,24 @@ impl Marathon {
 
     fn is_met(&self, deployment: &Deployment, other: &AppId, need: Need) -> bool {
         let Some(definition) = self.state.tree.get(other) else { return true };
-        let is_pending = self.rollouts.is_unfinished(&deployment.plan.id, other);
-        let since =
-            if is_pending { definition.info.last_config_change_at } else { Timestamp::default() };
+        if !self.rollouts.is_unfinished(&deployment.plan.id, other) {
+            return need == Need::Started || self.has_come_far(other, need, None);
+        }
+        let is_under_way = !deployment.holds(other) && !deployment.staged.contains_key(other);
+        is_under_way && self.has_come_far(other, need, Some(definition.info.last_config_change_at))
+    }
+
+    /// Whether the instances of `other`, or those of the versions `since` then, are as `need` asks.
+    pub(super) fn has_come_far(&self, other: &AppId, need: Need, since: Option<Timestamp>) -> bool {
+        let Some(definition) = self.state.tree.get(other) else { return true };
+        let must_settle = since.is_some() || need == Need::Started;
+        let since = since.unwrap_or_default();
         let all = |test: fn(&Instance) -> bool| {
             let own =
                 self.state.instances_of(other).filter(|it| it.is_wanted() && it.version >= since);
             own.filter(|it| test(it)).count() >= self.state.instances_for(&definition.spec) as usize
         };
-        let is_under_way = || !deployment.holds(other) && !deployment.staged.contains_key(other);
-        let has_started = !is_pending || (is_under_way() && all(Instance::has_settled));
-        has_started
+        (!must_settle || all(Instance::has_settled))
             && match need {
                 Need::Started => true,
                 Need::Checked => all(|it| it.is_healthy() || it.is_unhealthy() || it.has_ended()),

@@ -53,6 +53,7 @@ mod roles;
 mod routing;
 mod scaling;
 mod single_writers;
+mod sleeping;
 mod staging;
 mod traffic;
 mod upgrading;

@@ -143,6 +143,10 @@ impl Marathon {
         known.difference(&due).for_each(|agent| self.stop_vacating(agent));
         let new = &due - &known;
         new.iter().for_each(|agent| self.persist(records::put_vacating(agent, wall)));
+        // An app that is asleep would find its volumes out of reach only when a visitor waits.
+        for user in Vec::from_iter(new.iter().flat_map(|agent| self.volumes.users_at(agent))) {
+            self.set_asleep(&user, false);
+        }
         self.start_vacating(&new);
     }
 

@@ -18,6 +18,7 @@ pub fn routes(snapshot: &Snapshot) -> Routes {
     let has_undeclared = apps.iter().flat_map(|it| &it.ports).any(|it| it.undeclared.is_some());
     Routes {
         revision: snapshot.traffic_revision,
+        generation: snapshot.generation,
         apps,
         draining: snapshot.draining.iter().map(ToString::to_string).collect(),
         attached: if has_undeclared && encrypting.is_empty() {
@@ -32,7 +33,11 @@ pub fn routes(snapshot: &Snapshot) -> Routes {
 /// The routes of one app; `None` if it does not exist.
 pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
     let spec = snapshot.routed_definition(app)?;
-    let traffic = snapshot.traffic_of(app);
+    let present = &snapshot.tree.get(app)?.spec;
+    let (mut traffic, sleeps) =
+        (snapshot.traffic_of(app), present.sleep().is_some() && present.instances() > 0);
+    // A request is better held than sent to a port that is still closed.
+    traffic.retain(|it| !sleeps || it.instance.checks.awaited_ports.is_empty());
     let declared = spec.service_ports().into_iter().zip(protocols(spec)).enumerate();
     let ports = declared.map(|(index, (service_port, protocol))| Port {
         service_port,
@@ -49,12 +54,9 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
         labels: labels.map(|(name, value)| (name.clone(), value.clone())).collect(),
         ports: ports.collect(),
         upgrade: upgrade(snapshot, app),
-        is_counted: snapshot
-            .tree
-            .get(app)?
-            .spec
-            .autoscale()
-            .is_some_and(|it| it.metric == Metric::RequestsInFlight),
+        is_counted: sleeps
+            || present.autoscale().is_some_and(|it| it.metric == Metric::RequestsInFlight),
+        sleeps,
         ..App::default()
     };
     let undeclared = network_core::domains::route(&mut routes, spec, &snapshot.added_domains(app));

@@ -96,6 +96,7 @@ fn scaling() -> Snapshot {
                 definition,
                 counts,
                 setbacks: Default::default(),
+                is_asleep: false,
                 last_failure: None,
                 failures: 0,
                 coverage: None,

@@ -162,6 +162,7 @@ impl From<effect::Refusal> for ApiError {
             | R::Content(S::InUse(..))
             | R::Domain(D::Taken(..) | D::Declared(..) | D::Alias(..))
             | R::Port(_)
+            | R::Sleep(_)
             | R::Copy(_)
             | R::Job(_)
             | R::Outdated(_)

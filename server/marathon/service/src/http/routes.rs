@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use marathon_core::command::BalancerReport;
 use marathon_core::effect::Reply;
 use marathon_core::{Command, render};
-use model::TaskId;
+use model::{AppId, TaskId};
 use tokio::time::{Instant, sleep};
 use wire::routes::Report;
 
@@ -70,7 +70,13 @@ pub(super) async fn balancer(api: Api, request: Request) -> Result<Response, Api
     let report = match method {
         Method::PUT => {
             let address = Query::of(request.uri()).get("address").map(address).transpose()?;
-            let Report { drained } = body::json(request).await?;
+            let Report { drained, waiting } = body::json(request).await?;
+            let apps = Vec::from_iter(waiting.iter().filter_map(|it| AppId::parse(it).ok()));
+            if !apps.is_empty() {
+                api.unfiltered_snapshot().await?;
+                api.ask(Box::new(|request| Command::SetAsleep { request, apps, is_asleep: false }))
+                    .await?;
+            }
             BalancerReport::Alive {
                 address,
                 drained: drained.iter().filter_map(|task| TaskId::named(task)).collect(),

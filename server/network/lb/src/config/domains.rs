@@ -23,7 +23,7 @@ pub(super) fn users(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     })
 }
 
-pub(super) fn rules(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
+pub(super) fn refusals(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     for (id, Domain { name, settings, .. }) in with_rules(service) {
         writeln!(f, "  acl {id} var(txn.domain) -m str {name}")?;
         if !settings.allow.is_empty() {
@@ -47,9 +47,18 @@ pub(super) fn rules(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
                 f,
                 "  http-request track-sc1 req.fhdr(authorization,1),concat(|,txn.domain),sha2 table logins if {id}
   http-request auth realm '{name}' if {id} !{{ sc1_get_gpc0 gt 0 }} !{{ http_auth({id}) }}
-  http-request sc-inc-gpc0(1) if {id}
-  http-request del-header authorization if {id}"
+  http-request sc-inc-gpc0(1) if {id}"
             )?;
+        }
+    }
+    Ok(())
+}
+
+/// For the requests that have passed [`refusals`].
+pub(super) fn rewrites(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
+    for (id, Domain { name, settings, .. }) in with_rules(service) {
+        if settings.password.is_some() {
+            writeln!(f, "  http-request del-header authorization if {id}")?;
         }
         if settings.strip_prefix {
             writeln!(f, "{} if {id}", without_prefix(name.path()))?;

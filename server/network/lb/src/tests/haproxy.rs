@@ -75,15 +75,25 @@ pub(super) fn add_certificates(plan: &mut Plan, folder: &TempDir, all: &[(&str, 
 fn haproxy_takes_every_value_of_marathon_lb_without_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let settings = Settings { trusted_proxies: vec!["10.0.0.0/8".to_owned()], ..settings() };
-    let mut plan = plan_with(
-        &settings,
-        LABELS.iter().zip(1..).map(|(labels, port)| app("/a", port, labels)).collect(),
+    let both = [false, true]
+        .into_iter()
+        .flat_map(|sleeps| LABELS.iter().map(move |labels| (labels, sleeps)));
+    let apps = both
+        .zip(1..)
+        .map(|((labels, sleeps), port)| App { sleeps, ..app(&format!("/{sleeps}"), port, labels) });
+    let mut plan = plan_with(&settings, apps.collect());
+    assert_eq!(plan.services.len(), 2 * LABELS.len());
+    assert!(
+        warnings(&plan).iter().all(|it| it.contains("claims the same route")),
+        "{:?}",
+        warnings(&plan)
     );
-    assert_eq!((plan.services.len(), warnings(&plan)), (LABELS.len(), Vec::new()));
     add_certificates(&mut plan, &folder, &[("*.a", "*.a !b.a")]);
     let text = config::text(&settings, &plan, "list");
     std::fs::write(folder.path().join("list"), plan.certificates[0].line()).unwrap();
     std::fs::write(folder.path().join("a.cfg"), &text).unwrap();
+    std::fs::write(folder.path().join(config::holding::SCRIPT.0), config::holding::SCRIPT.1)
+        .unwrap();
     let output = Command::new(program())
         .args(["-c", "-dW", "-f", "a.cfg"])
         .current_dir(&folder)

@@ -15,20 +15,20 @@ use crate::haproxy::Haproxy;
 use crate::requests::{self, Journal};
 
 /// From `openssl passwd -6 -salt salt tiger`.
-const LOGIN: &str = "ann:$6$salt$1juva0ZmXDOD6B6.n8ivPCwaxjiJLrgne3HYrdePSjcSUqXt.wi3Bi8Te/lWVh9dVbNmT6xViUaX8/9YBwrn91";
+pub(super) const LOGIN: &str = "ann:$6$salt$1juva0ZmXDOD6B6.n8ivPCwaxjiJLrgne3HYrdePSjcSUqXt.wi3Bi8Te/lWVh9dVbNmT6xViUaX8/9YBwrn91";
 const PROXY: &str = "127.0.0.2";
 
 /// A balancer on an address of this process's own, before a server that repeats what it has got.
-struct Front {
-    settings: Settings,
+pub(super) struct Front {
+    pub(super) settings: Settings,
     folder: TempDir,
-    haproxy: Haproxy,
+    pub(super) haproxy: Haproxy,
     loaded: Option<Loaded>,
     upstream: u16,
 }
 
 impl Front {
-    async fn new() -> Self {
+    pub(super) async fn new() -> Self {
         let [_, high, middle, low] = std::process::id().to_be_bytes();
         let (ips, folder) =
             (vec![IpAddr::from([127, 128 | high, middle, low])], TempDir::new().unwrap());
@@ -48,7 +48,7 @@ impl Front {
         Self { settings, folder, haproxy, loaded: None, upstream }
     }
 
-    fn plan(&self, mut apps: Vec<App>) -> Plan {
+    pub(super) fn plan(&self, mut apps: Vec<App>) -> Plan {
         apps.iter_mut()
             .flat_map(|it| &mut it.ports[0].targets)
             .for_each(|it| it.port = self.upstream);
@@ -57,7 +57,7 @@ impl Front {
     }
 
     /// Returns whether that took a reload.
-    async fn serve(&mut self, plan: Plan) -> bool {
+    pub(super) async fn serve(&mut self, plan: Plan) -> bool {
         let change = self.loaded.as_ref().and_then(|it| it.change_to(&self.settings, &plan));
         let Some((commands, after)) = change else {
             self.haproxy.load(&self.settings, &plan).await.unwrap();
@@ -72,7 +72,7 @@ impl Front {
     }
 
     /// `line` is the URL without its port, and then further arguments of curl.
-    async fn get(&self, line: &str) -> String {
+    pub(super) async fn get(&self, line: &str) -> String {
         let mut words = line.split(' ');
         let (url, ip) = (words.next().unwrap(), self.settings.ips[0]);
         let entry = format!("::{ip}:{}", if url.starts_with("https") { 8443 } else { 8880 });
@@ -81,7 +81,7 @@ impl Front {
     }
 }
 
-fn site(id: &str, domains: &[(&str, Value)]) -> App {
+pub(super) fn site(id: &str, domains: &[(&str, Value)]) -> App {
     let mut app = with_domains(id, 0, &Vec::from_iter(domains.iter().map(|it| it.0)));
     app.ports[0].undeclared = Some(80);
     app.domains.iter_mut().zip(domains).for_each(|(own, (_, it))| own.settings = Some(it.clone()));

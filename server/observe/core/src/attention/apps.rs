@@ -64,7 +64,7 @@ impl<'a> Diagnosis<'a> {
 
     /// The app's concerns, the most urgent first.
     pub fn of_app(&self, app: &App) -> Vec<Concern> {
-        if app.definition.spec.instances() == 0 {
+        if app.definition.spec.instances() == 0 || app.is_asleep {
             return Vec::from_iter(self.doubted_volume(app));
         }
         let is_calm = app.counts.unhealthy == 0

@@ -135,7 +135,14 @@ impl Edge {
     pub fn concerns(&self, snapshot: &Snapshot, now: Timestamp) -> Vec<Concern> {
         let certificates = self.certificates(snapshot);
         let expiring = certificates.all.iter().filter_map(|it| expiring(it, now, &self.origin));
-        self.consumers.failing(Kind::Balancer).into_iter().map(balancer).chain(expiring).collect()
+        let lost = self.consumers.balancers().into_iter().filter_map(lost_protections);
+        self.consumers
+            .failing(Kind::Balancer)
+            .into_iter()
+            .map(balancer)
+            .chain(lost)
+            .chain(expiring)
+            .collect()
     }
 }
 
@@ -181,6 +188,17 @@ pub(super) fn expiring(certificate: &Validity, now: Timestamp, origin: &str) -> 
         fixes: vec![Fix::Run { command }],
         raw: error.clone(),
         ..Concern::new(severity, Subject::Certificate { name: name.clone() }, cause)
+    })
+}
+
+fn lost_protections((name, balancer): (String, Arc<wire::consumers::Balancer>)) -> Option<Concern> {
+    let names = Vec::from_iter(balancer.lost_protections.iter().take(10).cloned());
+    (!names.is_empty()).then(|| {
+        Concern::new(
+            Severity::Warning,
+            Subject::Balancer { name },
+            Cause::ProtectionsLost { names },
+        )
     })
 }
 

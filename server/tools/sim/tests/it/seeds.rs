@@ -268,13 +268,14 @@ fn seeds_pass_with_an_app_on_every_agent() {
 #[test]
 fn no_failover_and_no_deploy_changes_the_number_of_an_app_that_scales_itself() {
     let run = |seed| match sim::run_with_autoscale(seed, Options::default()) {
-        Ok((_, it)) => [it.rises, it.falls, it.in_deployments],
+        Ok((_, it)) => [it.rises, it.falls, it.in_deployments, it.sleeps],
         Err(failure) => panic!("{failure} (cargo xtask sim autoscale --seed {seed})"),
     };
     let all = Vec::from_iter((0..10).map(run));
-    for (at, what) in ["rises", "falls", "steps in deployments"].into_iter().enumerate() {
+    let wanted = [("rises", 10), ("falls", 10), ("steps in deployments", 10), ("sleeps", 5)];
+    for (at, (what, least)) in wanted.into_iter().enumerate() {
         let count: usize = all.iter().map(|it| it[at]).sum();
-        assert!(count >= 10, "there were only {count} {what}");
+        assert!(count >= least, "there were only {count} {what}");
     }
 }
 

@@ -305,3 +305,85 @@ fn a_folder_whose_first_write_is_not_known_yet_does_not_give_way_to_older_data_u
     let left = world.left_by("/shop", &super::renaming::up([folder()]));
     assert_eq!(left, json!([["/shop/other", "occupied"]]));
 }
+
+/// The next version of [`folder`], which takes `cpus` and says when it starts first.
+fn successor(starts_first: Option<&str>, cpus: f64) -> RunSpec {
+    let volume = json!({"containerPath": "/srv", "hostPath": format!("volume:site@{TREE}"), "mode": "RW", "persistent": {"size": 10}});
+    let container = json!({"docker": {"image": "newer"}, "volumes": [volume]});
+    app(
+        "/shop/web",
+        1,
+        json!({"container": container, "cpus": cpus, "service": {"startsFirst": starts_first}}),
+    )
+}
+
+impl World {
+    /// Begins that upgrade, in which the new task does not get to run. Returns whether the old one is still wanted then.
+    fn upgrades_beside(&mut self, spec: RunSpec) -> bool {
+        self.holds_tasks = true;
+        self.put(spec).unwrap();
+        self.wait(2);
+        self.keeps_old()
+    }
+
+    fn keeps_old(&self) -> bool {
+        let since = self.core.state.apps[&id("/shop/web")].definition.version;
+        self.instances("/shop/web").iter().any(|it| it.version < since && it.is_wanted())
+    }
+}
+
+#[test]
+fn an_upgrade_starts_first_beside_a_volume_if_it_is_told_to_or_nobody_has_written_there() {
+    for (starts_first, writes, is_beside) in [
+        (Some("always"), Writes::Some, true),
+        (Some("whileUnwritten"), Writes::NoneSoFar, true),
+        (Some("whileUnwritten"), Writes::Some, false),
+        (None, Writes::NoneSoFar, false),
+    ] {
+        let (mut world, ..) = World::with_folder(writes);
+        assert_eq!(
+            world.upgrades_beside(successor(starts_first, 0.1)),
+            is_beside,
+            "{starts_first:?} {writes:?}"
+        );
+        assert_eq!(world.live_tasks().len() == 2, is_beside);
+        world.holds_tasks = false;
+        world.release();
+        world.wait(5);
+        assert!(world.deployments().is_empty() && !world.keeps_old());
+    }
+}
+
+#[test]
+fn the_old_instance_stops_first_after_all_when_writes_turn_up_or_there_is_no_room_for_both() {
+    let (mut world, home, report) = World::with_folder(Writes::NoneSoFar);
+    assert!(world.upgrades_beside(successor(Some("whileUnwritten"), 0.1)));
+    world.store_reports(&home, report(Writes::Some));
+    assert!(!world.keeps_old());
+
+    let (mut world, home, _) = World::with_folder(Writes::NoneSoFar);
+    let all = world.total_of(&home).cpus().to_f64();
+    assert!(world.upgrades_beside(successor(Some("whileUnwritten"), all)));
+    world.holds_tasks = false;
+    world.wait(20);
+    assert!(world.deployments().is_empty() && !world.keeps_old());
+}
+
+#[test]
+fn a_drain_wakes_an_app_that_is_asleep_beside_its_volume() {
+    let (mut world, home, _) = World::with_folder(Writes::Some);
+    let volume = json!({"containerPath": "/srv", "hostPath": format!("volume:site@{TREE}"), "mode": "RW", "persistent": {"size": 10}});
+    let container = json!({"docker": {"image": "web"}, "portMappings": [], "volumes": [volume]});
+    world.roll_out(app("/shop/web", 1,
+        json!({"container": container, "service": {"sleepAfterSeconds": 9}}),
+    ));
+    world.send_request(|request| Command::SetAsleep {
+        request,
+        apps: vec![id("/shop/web")],
+        is_asleep: true,
+    });
+    world.wait(2);
+    assert!(world.live_tasks().is_empty());
+    world.drain(&home);
+    assert!(!world.core.state.is_asleep(&id("/shop/web")));
+}

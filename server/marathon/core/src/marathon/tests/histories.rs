@@ -35,8 +35,10 @@ pub(super) fn assert_minimum_capacity(served: &BTreeSet<InstanceId>, core: &Mara
             after.deployment_of(id).filter(|it| it.plan.intent_of(id).unwrap().original.is_none());
         let since = creation.map(|it| it.plan.version).unwrap_or_default();
         if leaving.any(|it| served.contains(&it.id) && it.version >= since)
-            && let Some(app) =
-                after.apps.get(id).filter(|it| !it.definition.spec.is_on_every_agent())
+            && let Some(app) = after
+                .apps
+                .get(id)
+                .filter(|it| !it.definition.spec.is_on_every_agent() && !it.is_asleep)
         {
             let spec = &app.definition.spec;
             let required =

@@ -176,6 +176,9 @@ fn a_new_instance_of_a_service_gets_the_requests_to_a_domain_once_its_port_is_op
         let mut seconds = 0;
         while targets(&world) == old {
             let is_open = opens && seconds >= 10;
+            if seconds == 3 {
+                world.restart();
+            }
             for notice in world.notices() {
                 let Notice::Probe(term, probe) = notice else { continue };
                 let outcome =
