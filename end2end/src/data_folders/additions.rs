@@ -34,7 +34,17 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     let id = format!("/added/{name}-scaling");
     let scaling = json!({"id": id, "cmd": "true", "cpus": 1_000, "autoscale": {"min": 2, "max": 3, "cpuPercent": 70}});
     let suspension = json!([{"id": id, "instances": 0}]);
-    for apps in [json!([app, lender, borrower, user]), json!([scaling]), suspension] {
+    let claim = json!({"mapping": 0, "port": 7_000 + name.len(), "address": "::"});
+    let policies = json!({"startsFirst": "always", "ports": {"published": [claim]}});
+    let mut overlapping = with("overlapping", user["container"]["volumes"][0].clone());
+    overlapping["container"]["portMappings"] = json!([{"containerPort": 80, "hostPort": 0}]);
+    (overlapping["networks"], overlapping["service"]) =
+        (json!([{"mode": "container/bridge"}]), policies);
+    let sleeping = json!({"id": format!("/added/{name}-sleeping"), "cmd": "true", "instances": 0,
+        "autoscale": {"min": 0, "max": 1, "cpuPercent": 70}, "service": {"sleepAfterSeconds": 60}});
+    for apps in
+        [json!([app, lender, borrower, user, overlapping, sleeping]), json!([scaling]), suspension]
+    {
         send("PUT", &cluster.marathon("/v2/apps?force=true"), &apps).await?.expect(200)?;
     }
     Ok(())
