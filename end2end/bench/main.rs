@@ -20,6 +20,7 @@ mod failover;
 mod find;
 mod first_visit;
 mod fleet;
+mod front_door;
 mod generated_data;
 mod groups;
 mod idle_agents;
@@ -103,6 +104,9 @@ fn all(size: Option<usize>) -> Vec<(&'static str, Journey)> {
         ("release", release::rows().boxed_local()),
         ("compose", compose::rows().boxed_local()),
         ("autoscale", autoscale::rows().boxed_local()),
+        ("front-door", front_door::rows().boxed_local()),
+        ("proxies", front_door::proxies::rows().boxed_local()),
+        ("wake", front_door::wake::rows().boxed_local()),
         ("upgrade", upgrade::rows().boxed_local()),
         ("upgrade-hosts", upgrade::hosts::rows().boxed_local()),
         ("soak", soak::rows(size).boxed_local()),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Unpacks the Docker Engine and the restic of Debian's `sid` into a folder. Nothing is installed on the machine.
+"""Unpacks the Docker Engine, restic and HAProxy of Debian's `sid` into a folder. Nothing is installed on the machine.
 
 python3 end2end/clients/newest_install.py target/clients/newest
 """
@@ -32,10 +32,24 @@ def download(scratch: pathlib.Path) -> None:
     apt = ["apt-get", "-qq", *(f"-oDir::{name}={scratch / path}" for name, path in places.items())]
     subprocess.check_call([*apt, "update"])
     subprocess.check_call([*apt, "download", *PACKAGES], cwd=scratch)
+    (scratch / "archives" / "partial").mkdir(parents=True, exist_ok=True)
+    subprocess.check_call([*apt, "install", "--download-only", "--no-install-recommends", "haproxy"])
+
+
+def install_haproxy(scratch: pathlib.Path, folder: pathlib.Path) -> None:
+    """HAProxy needs the libraries of `sid`. It executes itself at a reload, so a script could not give it those."""
+    root = folder.parent / "haproxy"
+    for package in scratch.glob("archives/*.deb"):
+        subprocess.check_call(["dpkg-deb", "-x", package, root])
+    loader = next(root.glob("usr/lib/*-linux-gnu/ld-linux*"))
+    program = shutil.copy(root / "usr" / "sbin" / "haproxy", scratch)
+    options = ["--set-interpreter", loader, "--force-rpath", "--set-rpath", loader.parent]
+    subprocess.check_call(["patchelf", *options, program])
+    shutil.copy(program, folder)
 
 
 def install(folder: pathlib.Path) -> None:
-    if all((folder / it).exists() for it in PROGRAMS):
+    if all((folder / it).exists() for it in [*PROGRAMS, "haproxy"]):
         return
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder) as name:
@@ -45,6 +59,7 @@ def install(folder: pathlib.Path) -> None:
             subprocess.check_call(["dpkg-deb", "-x", package, scratch / "tree"])
         for program in PROGRAMS:
             shutil.copy(next(scratch.glob(f"tree/usr/*bin/{program}")), folder)
+        install_haproxy(scratch, folder)
 
 
 if __name__ == "__main__":

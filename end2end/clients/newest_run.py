@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs a command as if the machine had the Docker Engine and the restic that `newest_install.py` has unpacked.
+"""Runs a command as if the machine had the Docker Engine, restic and HAProxy that `newest_install.py` has unpacked.
 
 The command and that engine get a network and a `/run` of their own, so the machine's engine is left alone.
 
@@ -35,6 +35,7 @@ def run(folder: pathlib.Path, command: list[str]) -> int:
     images = [name for name in images if not name.endswith(":<none>")]
     variables = {**os.environ, "PATH": f"{folder / 'bin'}:{os.environ['PATH']}"}
     variables.pop("DOCKER_HOST", None)
+    variables["EKIDEN_TEST_HAPROXY"] = variables["EKIDEN_LB_HAPROXY"] = str(folder / "bin" / "haproxy")
     with tempfile.TemporaryDirectory(prefix="ekiden-newest-") as scratch:
         subprocess.check_call(["docker", "save", "--output", f"{scratch}/images.tar", *images])
         return subprocess.call([*NAMESPACES, "sh", "-c", INSIDE, "sh", scratch, *command], env=variables)

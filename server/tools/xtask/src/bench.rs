@@ -18,7 +18,7 @@ const BROWSER: &[&str] = &["chromium-driver", "chromium-headless-shell", "python
 const THREE_MACHINES: &[&str] =
     &["conntrack", "curl", "haproxy", "iproute2", "keepalived", "nftables", "python3"];
 /// The Debian packages that benchmarks need.
-const PACKAGES: [(&str, &[&str]); 17] = [
+const PACKAGES: [(&str, &[&str]); 20] = [
     ("losses", THREE_MACHINES),
     ("false-alarms", THREE_MACHINES),
     ("zookeeper", &["zookeeper"]),
@@ -30,6 +30,9 @@ const PACKAGES: [(&str, &[&str]); 17] = [
     ("release", &["conntrack", "curl", "docker-registry", "iproute2", "nftables"]),
     ("compose", &["conntrack", "curl", "haproxy", "iproute2", "nftables"]),
     ("autoscale", &["curl", "haproxy", "python3"]),
+    ("front-door", &["curl", "haproxy", "python3"]),
+    ("proxies", &["curl", "haproxy", "nginx", "openssl", "wrk"]),
+    ("wake", &["curl", "haproxy"]),
     ("floors", &["iproute2"]),
     ("nomad", &["iproute2"]),
     ("consoles", BROWSER),
@@ -37,8 +40,9 @@ const PACKAGES: [(&str, &[&str]); 17] = [
     ("open-tab", BROWSER),
     ("soak", BROWSER),
 ];
-const WITHOUT_DOCKER: [&str; 13] = [
+const WITHOUT_DOCKER: [&str; 14] = [
     "autoscale",
+    "proxies",
     "zookeeper",
     "state",
     "spark",
@@ -151,6 +155,8 @@ fn run_with_clusters(workspace: &Workspace, options: &Options) -> Result<()> {
     cargo.args(["run", "--quiet", "--package", "end2end", "--example", "bench"]);
     cargo.args(["--profile", Profile::Dev.name(), "--"]);
     cargo.args(options.journeys.iter().filter(|it| has_cluster(it)));
+    // A machine's preference for slow curves would hold for HAProxy and wrk, but not for Traefik and Caddy.
+    cargo.envs(options.selects(|it| it == "proxies").then_some(("OPENSSL_CONF", "/dev/null")));
     cargo.envs(options.nomad.iter().map(|program| (NOMAD, program)));
     if let Some(earlier) = &options.earlier {
         cargo.env(EARLIER, upgrade::program(workspace, earlier, Profile::Package.name())?);

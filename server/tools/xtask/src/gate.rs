@@ -187,7 +187,7 @@ fn steps(run: &Run<'_>, scope: Scope, costs: &mut TestCosts) -> Result<()> {
         costs.measure(|| run.step("heavy tests", || run.execute(&tests("heavy"))))?;
         let newest = workspace.target().join("clients/newest");
         let wrapper = ["python3", "end2end/clients/newest_run.py", &newest.to_string_lossy()];
-        run.step("newest Docker and restic", || {
+        run.step("newest Docker, restic and HAProxy", || {
             run.execute_under(&wrapper, &tests("newest"), |_| {})
         })?;
     }
@@ -239,7 +239,7 @@ pub(crate) fn test_materials(workspace: &Workspace) -> Result<()> {
 
 /// The same for the tests in modules named `heavy`.
 pub(crate) fn heavy_materials(workspace: &Workspace) -> Result<()> {
-    packages::ensure(&["docker-compose"], "testing")?;
+    packages::ensure(&["docker-compose", "patchelf"], "testing")?;
     images::make_debian()?;
     if cfg!(target_arch = "x86_64") {
         kernel::ensure(workspace)?;
