@@ -124,7 +124,6 @@ async fn each_setting_holds_for_its_domain_however_a_request_is_spelt() {
         ("http://a.test/x/../admin", "", "400"),
         ("http://a.test/admin/%zz", "", "400"),
         ("http://inner.test/ -H X-Forwarded-For:203.0.113.7", "", "403"),
-        ("http://inner.test/ -H Host:inner.test/public", "", "403"),
         ("http://inner.test/public", "/public", "200"),
         (&proxied("203.0.113.7"), "/ 203.0.113.7", "200"),
         (&proxied("203.0.113.7,198.51.100.1"), "", "403"),
@@ -138,6 +137,9 @@ async fn each_setting_holds_for_its_domain_however_a_request_is_spelt() {
         let answer = front.get(line).await;
         assert!(answer.starts_with(start) && answer.ends_with(status), "{line}: {answer}");
     }
+    // HAProxy 3.2 refuses a slash in `Host` itself, before the domain's rule can.
+    let answer = front.get("http://inner.test/ -H Host:inner.test/public").await;
+    assert!(answer.ends_with("403") || answer.ends_with("400"), "{answer}");
     front.haproxy.stop().await;
 }
 

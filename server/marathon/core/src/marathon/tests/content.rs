@@ -374,7 +374,9 @@ fn a_drain_wakes_an_app_that_is_asleep_beside_its_volume() {
     let (mut world, home, _) = World::with_folder(Writes::Some);
     let volume = json!({"containerPath": "/srv", "hostPath": format!("volume:site@{TREE}"), "mode": "RW", "persistent": {"size": 10}});
     let container = json!({"docker": {"image": "web"}, "portMappings": [], "volumes": [volume]});
-    world.roll_out(app("/shop/web", 1,
+    world.roll_out(app(
+        "/shop/web",
+        1,
         json!({"container": container, "service": {"sleepAfterSeconds": 9}}),
     ));
     world.send_request(|request| Command::SetAsleep {
