@@ -85,7 +85,7 @@ pub use schema::{APP_SCHEMA, GROUP_SCHEMA, MAX_INSTANCES};
 pub use secret_path::{InvalidSecretPath, SecretPath};
 pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;
-pub use single_writer::{Database, SecondWriter, SingleWriter, cleaned_path};
+pub use single_writer::{Database, SecondWriter, SingleWriter, cleaned_path, is_data_folder};
 pub use sleep::{CannotSleep, Sleep};
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};

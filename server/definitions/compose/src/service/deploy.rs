@@ -1,6 +1,7 @@
 //! What a service reserves, where it runs, and how it is upgraded.
 
 use model::content::Digest;
+use run_spec::is_data_folder;
 use run_spec::service::StartsFirst;
 use serde_json::{Value, json};
 use wire::projects::IMAGE_VOLUMES_LABEL;
@@ -91,7 +92,13 @@ impl Reader<'_, '_> {
         let is_spread =
             service.constraints.iter().any(|it| matches!(&*it[1], "UNIQUE" | "MAX_PER"));
         // Two servers on one folder destroy a database, and an image that declares a VOLUME may be one.
+        let has_database = |mount: &Value| {
+            let (path, task) = (mount["containerPath"].as_str().unwrap_or_default(), &service.task);
+            let image = task["container"]["docker"]["image"].as_str().unwrap_or_default();
+            mount["mode"] != "RO" && is_data_folder(path, image, task["env"]["PGDATA"].as_str())
+        };
         let is_exclusive = !service.task["service"]["database"].is_null()
+            || service.mounts.iter().any(has_database)
             || !service.own["labels"][IMAGE_VOLUMES_LABEL].is_null();
         let is_global = service.own.get("onEveryAgent").is_some();
         let has_own =
