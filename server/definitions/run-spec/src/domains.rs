@@ -181,12 +181,16 @@ impl RunSpec {
     fn container_ports(&self, added: &[Domain]) -> Vec<u16> {
         let ports = self.domains.iter().chain(added).filter_map(|it| self.port_of(it)?.number());
         let ports = BTreeSet::from_iter(ports);
-        let mappings = self.networking.port_mappings().into_iter().flatten();
-        let mut published = mappings
-            .filter(|it| it.host_port.is_some() && it.protocol.transports().contains(&"tcp"));
-        let first =
-            published.next().map(|it| it.container_port).filter(|it| *it != 0 && ports.is_empty());
+        let first = self.published_ports().next().filter(|_| ports.is_empty());
         ports.into_iter().chain(first).collect()
+    }
+
+    /// The TCP ports of its container that have a host port.
+    pub fn published_ports(&self) -> impl Iterator<Item = u16> {
+        let mappings = self.networking.port_mappings().into_iter().flatten();
+        let published = mappings
+            .filter(|it| it.host_port.is_some() && it.protocol.transports().contains(&"tcp"));
+        published.map(|it| it.container_port).filter(|it| *it != 0)
     }
 
     /// Like [`Self::port_of`], for a domain that may have any flaw.

@@ -14,8 +14,9 @@ pub use model::probe::{Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeRespons
 
 use run_spec::{HealthCheck, RunSpec};
 
-/// How long an instance is given to open its ports. A service may publish one on which it never listens.
-pub const PORT_PATIENCE: Duration = Duration::from_secs(120);
+mod ports;
+
+pub use self::ports::{AwaitedPorts, PORT_PATIENCE};
 
 /// Identifies one of the checks in an instance's app definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -186,7 +187,7 @@ pub struct Checks {
     pub readiness: Option<Readiness>,
     needs_readiness: bool,
     /// The ports of its container that have yet to accept a connection before it is ready.
-    pub awaited_ports: Vec<u16>,
+    pub awaited_ports: AwaitedPorts,
     /// Whether traffic is withheld until the instance is ready. True if the instance was launched during a deployment
     /// or while an agent was being vacated. False for an ordinary relaunch.
     is_gated: bool,
@@ -205,7 +206,7 @@ impl Checks {
             results: vec![None; spec.health_checks().len()],
             readiness: None,
             needs_readiness: spec.readiness_check().is_some(),
-            awaited_ports: Vec::new(),
+            awaited_ports: AwaitedPorts::default(),
             is_gated: false,
             was_ever_ready: false,
             condemned_for: None,
@@ -217,7 +218,7 @@ impl Checks {
     pub fn clear(&mut self) {
         self.results.fill(None);
         self.readiness = None;
-        self.awaited_ports.clear();
+        self.awaited_ports = AwaitedPorts::default();
         self.was_ever_ready = false;
         self.condemned_for = None;
     }
@@ -250,18 +251,6 @@ impl Checks {
     /// Whether a check has not passed yet, but none has had a failure that counts.
     pub fn are_excused(&self) -> bool {
         self.results.iter().flatten().any(|health| !health.is_alive) && self.failure().is_none()
-    }
-
-    /// Takes the result for the first of [`Self::awaited_ports`]. Returns whether those have changed.
-    pub fn port_probed(&mut self, outcome: &Outcome, uptime: Duration) -> bool {
-        let count = self.awaited_ports.len();
-        let done = if uptime >= PORT_PATIENCE {
-            count
-        } else {
-            usize::from(*outcome == Outcome::Connected).min(count)
-        };
-        self.awaited_ports.drain(..done);
-        done > 0
     }
 
     /// Whether a deployment has to wait for the readiness check, or for a port.

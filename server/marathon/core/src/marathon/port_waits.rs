@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Marathon;
 use super::instances::Write;
-use crate::health::{CheckId, PORT_PATIENCE};
+use crate::health::{AwaitedPorts, CheckId, PORT_PATIENCE};
 use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::RunSpec;
 use crate::timers::Timer;
@@ -17,14 +17,16 @@ impl Marathon {
         spec: &RunSpec,
         instance: &Instance,
         host_ports: &[u16],
-    ) -> Vec<u16> {
+    ) -> AwaitedPorts {
         let serves = |it: &Arc<Instance>| {
             it.id != instance.id && it.since <= instance.since && it.is_ready()
         };
-        let ports = if spec.sleep().is_some() {
-            spec.waking_ports(&self.state.added_domains(spec.id()), host_ports)
-        } else if spec.service().is_some() && self.state.instances_of(spec.id()).any(serves) {
-            spec.entry_ports(&self.state.added_domains(spec.id()))
+        let added = || self.state.added_domains(spec.id());
+        let relieves = spec.service().is_some() && self.state.instances_of(spec.id()).any(serves);
+        let main = if spec.sleep().is_some() {
+            spec.waking_ports(&added(), host_ports)
+        } else if relieves {
+            spec.entry_ports(&added())
         } else {
             Vec::new()
         };
@@ -34,7 +36,12 @@ impl Marathon {
             let mut beside = group.flat_map(|it| self.state.tree.apps_within(&it));
             beside.any(|(_, it)| it.spec.network_of().as_ref() == Some(spec.id()))
         };
-        if ports.is_empty() || has_guest() { Vec::new() } else { ports }
+        if main.is_empty() || has_guest() {
+            return AwaitedPorts::default();
+        }
+        // A visitor who wakes an app must not wait for a port that it may never open.
+        let further = spec.published_ports().filter(|it| relieves && !main.contains(it)).collect();
+        AwaitedPorts::new(main, further)
     }
 
     /// The waits are not stored, so a new leader looks again at each instance that may still be opening its ports.

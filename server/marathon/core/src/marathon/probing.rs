@@ -251,7 +251,7 @@ impl Marathon {
                     Timer::Probe(id, check),
                 );
                 let mut instance = instance;
-                if instance.checks.port_probed(&outcome, uptime) {
+                if instance.checks.awaited_ports.probed(&outcome, uptime) {
                     self.put(instance, Write::Never);
                 }
             }
@@ -465,7 +465,7 @@ impl<'a> LocalCheck<'a> {
                 check.filter(|check| check.is_run_by_marathon()).map(Self::Health)
             }
             CheckId::Readiness => {
-                let port = checks.awaited_ports.first().copied().map(Self::Port);
+                let port = checks.awaited_ports.first().map(Self::Port);
                 port.or(spec.readiness_check().map(Self::Readiness))
             }
         }
