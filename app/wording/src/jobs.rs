@@ -54,6 +54,9 @@ pub fn reason(lang: Lang, state: State, obstacle: Option<&str>) -> Option<String
             "NoDockerEngine" => {
                 say!(lang, "No agent has a Docker engine", "没有节点装有 Docker 引擎")
             }
+            "DependencyWakes" => {
+                say!(lang, "A service that it depends on is not up yet", "它依赖的服务尚未就绪")
+            }
             other => say!(lang, "No agent takes it: {other}", "没有节点能运行它：{other}"),
         },
     })

@@ -33,6 +33,8 @@ pub enum RejectReason {
     NoClusterNetwork,
     /// The agent is in another region than the master, and no constraint names a region.
     RemoteRegion,
+    /// A service that the job depends on is still waking. No app has this reason.
+    DependencyWakes,
 }
 
 impl RejectReason {
@@ -68,6 +70,7 @@ impl RejectReason {
             Self::AgentTooOld => "AgentTooOld",
             Self::NoClusterNetwork => "NoClusterNetwork",
             Self::RemoteRegion => "RemoteRegion",
+            Self::DependencyWakes => "DependencyWakes",
         }
     }
 }

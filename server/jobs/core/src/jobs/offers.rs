@@ -36,6 +36,8 @@ pub struct Surroundings {
     pub synced: BTreeMap<JobId, BTreeSet<String>>,
     /// The only agents on which some of them may start, because of paths or of another app's network.
     pub standings: BTreeMap<JobId, BTreeMap<AgentId, Standing>>,
+    /// Those that depend on a service which is still waking.
+    pub too_early: BTreeSet<JobId>,
 }
 
 struct Launching<'a> {
@@ -59,6 +61,9 @@ impl Queue for Launching<'_> {
     ) -> Option<Result<Placed<v1::TaskInfo>, Vec<RejectReason>>> {
         let job = self.core.job(id)?;
         let task = &job.definition.task;
+        if self.around.too_early.contains(id) {
+            return Some(Err(vec![RejectReason::DependencyWakes]));
+        }
         if offer.is_avoided(self.around.maintenance_lead, self.core.now.wall) {
             return Some(Err(vec![RejectReason::AgentMaintenance]));
         }

@@ -51,6 +51,12 @@ impl Marathon {
                 offers.iter_mut().for_each(|it| self.mark_if_detached(it));
                 let around = Surroundings {
                     standings: self.standings_of_jobs(&offers),
+                    too_early: self
+                        .jobs
+                        .waiting()
+                        .filter(|job| self.is_too_early(job))
+                        .map(|job| job.id().clone())
+                        .collect(),
                     keeper: self.state.framework.clone(),
                     env_vars_prefix: self.settings.env_vars_prefix.clone(),
                     maintenance_lead: self.settings.maintenance_lead,
@@ -109,6 +115,7 @@ impl Marathon {
                     self.review_network_of(&id);
                     self.review_content_of(&id);
                     self.review_gates_with(&id);
+                    self.wake_for(&id);
                 }
             }
         }

@@ -4,12 +4,14 @@
 
 use std::sync::Arc;
 
+use jobs_core::{Job, JobId, Phase};
 use model::AppId;
 use wire::scaling::Reason;
 
 use super::Marathon;
 use crate::instance::Goal;
 use crate::rollout::NextActions;
+use crate::run_spec::service::Need;
 
 impl Marathon {
     /// Changes `app` together with all that sleep with it.
@@ -69,6 +71,52 @@ impl Marathon {
         for id in Vec::from_iter(due.cloned()) {
             self.pending.touch(&id);
         }
+        let has_waited = |job: Arc<Job>| {
+            self.sleeping_needs(&job).iter().any(|it| it.0 == *app) && !self.is_too_early(&job)
+        };
+        if self.state.tree.get(app).is_some_and(|it| it.spec.sleep().is_some())
+            && self.jobs.waiting().any(has_waited)
+        {
+            self.jobs.revive();
+        }
+    }
+
+    /// Wakes the project of a job that is about to run.
+    pub(super) fn wake_for(&mut self, job: &JobId) {
+        let is_due = self
+            .state
+            .jobs
+            .jobs
+            .get(job)
+            .is_some_and(|it| it.active().any(|run| run.phase == Phase::Waiting));
+        let group = job.parent().filter(|_| is_due);
+        let all = group.map(|it| self.state.sleeping_in(&it)).unwrap_or_default();
+        if let Some(app) =
+            all.iter().find(|it| it.is_asleep).map(|it| it.definition.spec.id().clone())
+        {
+            self.set_asleep(&app, false);
+        }
+    }
+
+    /// Whether a run of `job` has to wait for a service that is waking.
+    pub(super) fn is_too_early(&self, job: &Job) -> bool {
+        self.sleeping_needs(job).iter().any(|(app, need)| !self.has_come_far(app, *need, None))
+    }
+
+    /// Those of its dependencies that sleep with their project. A deployment keeps the order of its apps and jobs itself.
+    fn sleeping_needs(&self, job: &Job) -> Vec<(AppId, Need)> {
+        let origin = job.definition.json.one_off.as_ref().and_then(|it| AppId::parse(it).ok());
+        let origin = origin.and_then(|id| {
+            let of_job = self.state.jobs.jobs.get(&id).map(|it| &it.definition.task);
+            self.state.tree.get(&id).or(of_job)
+        });
+        let spec = &origin.unwrap_or(&job.definition.task).spec;
+        let sleeps = |app: &AppId| {
+            let sleep = self.state.tree.get(app).and_then(|it| it.spec.sleep());
+            sleep.is_some_and(|it| it.is_with_group) && !self.state.locks.contains_key(app)
+        };
+        let needs = spec.lifetime().into_iter().flat_map(|it| it.needs(job.id()));
+        needs.filter(|it| sleeps(&it.0)).collect()
     }
 
     /// For an app that has woken and has no instance yet, whether all that it depends on is there.

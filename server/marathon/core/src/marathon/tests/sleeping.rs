@@ -1,5 +1,6 @@
 //! Apps that sleep, alone and with their project.
 
+use jobs_core::Request;
 use model::TaskState;
 use serde_json::{Value, json};
 
@@ -133,6 +134,28 @@ fn a_project_wakes_in_the_order_of_its_dependencies_without_what_has_ended() {
     assert_eq!((world.marks(DB), world.live_tasks().len()), ("d".to_owned(), 1));
     world.database_is_healthy();
     assert_eq!((world.targets(), world.live_tasks().len()), (1, 2));
+}
+
+#[test]
+fn a_run_wakes_the_project_and_starts_once_what_it_depends_on_is_healthy() {
+    let own = json!({"id": "/p/dump", "task": {"service": {"lifetime": {"dependsOn": {"db": "healthy"}}}}});
+    for job in [own, json!({"id": "/p/dump", "oneOff": WEB})] {
+        let mut world = sleeping_project("no");
+        world.put_job(job.clone()).unwrap();
+        if job["oneOff"].is_null() {
+            world
+                .ask_jobs(Request::Run { job: id("/p/dump"), user: None, arguments: None })
+                .unwrap();
+        }
+        let attempts = |world: &mut World| {
+            world.wait(2);
+            world.launch_runs();
+            world.core.state.jobs.jobs[&id("/p/dump")].active().next().unwrap().attempts.len()
+        };
+        assert_eq!((attempts(&mut world), world.marks(DB)), (0, "d".to_owned()), "{job}");
+        world.database_is_healthy();
+        assert_eq!(attempts(&mut world), 1, "{job}");
+    }
 }
 
 #[test]
