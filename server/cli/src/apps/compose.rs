@@ -112,7 +112,7 @@ async fn learn(
     input.deployed = present::apps(api, group).await?;
     input.deployed_jobs = present::jobs(api, group).await?;
     (input.volumes, input.teams) = present::volumes(api, group).await?;
-    input.reaches_containers = Box::pin(super::domains::reaches_containers(api)).await?;
+    Box::pin(super::domains::learn(api, group, input)).await?;
     ensure!(
         !(api.client.is_cluster_older() && input.deployed.values().any(has_unkept_volumes)),
         "this deploy replaces the containers of {group}, and only an upgraded cluster keeps the data in their VOLUMEs; upgrade the cluster, or use its own `ekiden`"

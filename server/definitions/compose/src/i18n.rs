@@ -246,6 +246,11 @@ impl Problem {
                 "with this deploy, port {port} moves from the balancers to the machine of the instance; lead its clients there",
                 "本次部署会把端口 {port} 从负载均衡器移到实例所在的机器；请让客户端改连该机器"
             ),
+            Self::LeavesDomain { service, domain } => say!(
+                lang,
+                "this deploy removes `{service}`, so the domain {domain} will lead nowhere; give it to another service with `ekiden domain add {domain} APP --force`, which keeps its settings",
+                "本次部署会移除 `{service}`，域名 {domain} 将无处可去；请用 `ekiden domain add {domain} APP --force` 把它交给另一个服务，其设置会保留"
+            ),
             Self::NotPublished => say!(
                 lang,
                 "nothing is published, since all networks of the service are `internal`; add one that is not",

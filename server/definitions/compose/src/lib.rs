@@ -89,6 +89,8 @@ pub struct Input<'a> {
     pub teams: Vec<Vec<String>>,
     /// Whether every balancer reaches the containers on the cluster's network, so that a domain needs no host port.
     pub reaches_containers: bool,
+    /// The domains that have been added to the group's apps, each after the last part of its app's id.
+    pub added_domains: Vec<(String, String)>,
 }
 
 impl<'a> Input<'a> {
@@ -112,6 +114,7 @@ impl<'a> Input<'a> {
             volumes: Vec::new(),
             teams: Vec::new(),
             reaches_containers: true,
+            added_domains: Vec::new(),
         }
     }
 }

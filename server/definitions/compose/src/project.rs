@@ -97,6 +97,7 @@ pub(crate) fn read(root: &Node, cx: &mut Context<'_>) -> Result<Project> {
     nodes.iter().try_for_each(|(name, node)| order::connect(&id_of(name), node, &mut all, cx))?;
     all.retain(|_, it| it.instances > 0 || !it.kind.is_job());
     sleep(root, &mut all)?;
+    name_left_domains(root, &all, cx)?;
     let restarts = Restarts::read(&nodes)?;
     nodes.iter().try_for_each(|(_, node)| crate::spelling::check(node))?;
     let snapshots = snapshots(root, cx)?;
@@ -130,6 +131,18 @@ fn sleep(root: &Node, all: &mut Services) -> Result<()> {
                 service.task[SERVICE]["sleepAfterSeconds"] = seconds.into();
             }
             Kind::App | Kind::Once => {}
+        }
+    }
+    Ok(())
+}
+
+/// An added domain stays with the id of its app, so a renamed service does not get it.
+fn name_left_domains(root: &Node, all: &Services, cx: &mut Context<'_>) -> Result<()> {
+    let (input, place) = (cx.input, root.at("services")?.unwrap_or(root));
+    for (service, domain) in input.added_domains.iter().cloned() {
+        let stays = all.get(&service).is_some_and(|it| !it.kind.is_job());
+        if input.deployed.contains_key(&service) && !stays {
+            cx.warn(place, Problem::LeavesDomain { service, domain });
         }
     }
     Ok(())

@@ -112,6 +112,11 @@ pub enum Problem {
     PassesBytes(u16),
     /// This published port has been on the balancers until now.
     MovesToMachine(u16),
+    /// The deploy removes a service to which this domain has been added.
+    LeavesDomain {
+        service: String,
+        domain: String,
+    },
     NotSecret(String),
     NotReserved,
     NoHealthCheck(String),

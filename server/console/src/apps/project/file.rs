@@ -12,6 +12,7 @@ use console_data::compose::{Folder, Remark, Upload};
 use console_data::project::Proposal;
 use jobs_core::dialect::typed;
 use jobs_core::{Defaults, Definition};
+use marathon_core::Snapshot;
 use marathon_core::difference::between;
 use marathon_core::document::Collection;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, render};
@@ -247,6 +248,7 @@ impl Redeploy<'_> {
             volumes: state.volumes.names_for(group),
             teams: self.ground.teams.to_vec(),
             reaches_containers: state.balancers_reach_containers(),
+            added_domains: added_domains(state, group),
             ties: pasted::ties(state, group),
             ..Input::new(given.collect(), disk)
         };
@@ -434,4 +436,13 @@ fn json_of(member: Defined<'_>) -> Value {
         Defined::App(app) => render::json(&app.definition.spec),
         Defined::Job(job) => json!(job.definition.json),
     }
+}
+
+fn added_domains(state: &Snapshot, group: &PathId) -> Vec<(String, String)> {
+    let apps = state.tree.apps_within(group).map(|(id, _)| id);
+    let own = apps.filter(|it| it.parent().as_ref() == Some(group)).flat_map(|app| {
+        let name = app.name().unwrap_or_default();
+        state.added_domains(app).into_iter().map(|it| (name.to_owned(), it.name.to_string()))
+    });
+    own.collect()
 }

@@ -145,6 +145,8 @@ fn a_service_starts_first_beside_a_volume_if_it_says_so_or_has_only_folders_but_
             ),
             Value::Null,
         ),
+        (format!("volumes: ['data:/var/lib/postgresql'], {}", order("start")), Value::Null),
+        ("volumes: ['./site:/var/lib/mysql']".to_owned(), Value::Null),
         ("volumes: ['./site:/site']".to_owned(), json!("whileUnwritten")),
         (format!("volumes: ['./site:/site'], {}", order("stop")), Value::Null),
         ("volumes: ['./site:/site', 'data:/data']".to_owned(), Value::Null),
@@ -171,5 +173,21 @@ fn a_deploy_names_each_port_whose_mode_or_place_changes() {
             drop(input.deployed.insert("a".to_owned(), old.clone()))
         });
         assert_eq!(all.problems(), expected, "{members}");
+    }
+}
+
+#[test]
+fn a_deploy_names_the_added_domains_of_a_service_that_it_removes() {
+    for (had, expected) in [("a", 0), ("web", 1)] {
+        let all = with(&file("restart: always"), &[], |input| {
+            input.deployed.insert(had.to_owned(), json!({}));
+            input.added_domains = vec![
+                (had.to_owned(), "shop.test".to_owned()),
+                ("removed-earlier".to_owned(), "old.test".to_owned()),
+            ];
+        });
+        let left =
+            Problem::LeavesDomain { service: had.to_owned(), domain: "shop.test".to_owned() };
+        assert_eq!(all.problems(), vec![left; expected]);
     }
 }
