@@ -112,7 +112,7 @@ impl Site {
         browser.choose("#database-app", "/shop/web").await?;
         browser.click(&hook("dialog-confirm")).await?;
         browser.text("h1", |it| it == "db").await?;
-        self.cluster.idle().await?;
+        self.cluster.settled("shop/db", 1).await?;
         let web = self.cluster.settled("shop/web", 1).await?;
         ensure!(!web["env"]["DATABASE_URL"].is_null(), "the site has no database: {web}");
         Ok(())
