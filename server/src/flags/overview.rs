@@ -88,7 +88,7 @@ mod tests {
 
         let help = grouped(Cli::command()).render_help().to_string();
         assert!(
-            help.contains("\n\nDeploy and inspect:\n  deploy       Creates or updates"),
+            help.contains("\n\nDeploy and inspect:\n  deploy        Creates or updates"),
             "{help}"
         );
         assert!(help.contains("--version") && !help.contains("Commands:"), "{help}");
