@@ -28,7 +28,17 @@ def note(entry: dict[str, object]) -> None:
 
 
 class Mailbox:
+    async def handle_RCPT(
+        self, _server: SMTP, _session: Session, envelope: Envelope, address: str, _options: list[str]
+    ) -> str:
+        if address.startswith("gone@"):
+            return "550 no such user"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
     async def handle_DATA(self, _server: SMTP, session: Session, envelope: Envelope) -> str:
+        if "." not in (session.host_name or "") or "127.0.0.1" in (session.host_name or ""):
+            return "421 as Google's relay, this one wants a name in EHLO"
         mail = email.message_from_bytes(envelope.original_content or b"", policy=email.policy.default)
         text = mail.get_content().replace("\r\n", "\n")
         note(

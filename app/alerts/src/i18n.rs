@@ -71,12 +71,12 @@ words! {
         kind: "Kind", "类型";
         recognised: "Recognise it from the address", "根据地址识别";
         address: "Address", "地址";
-        address_hint: "Slack, DingTalk, Feishu and WeCom are recognised by their addresses. Others get JSON. The address is never shown again.", "Slack、钉钉、飞书和企业微信可根据地址识别，其他地址将收到 JSON。地址保存后不再显示。";
+        address_hint: "The public chat services are recognised by their addresses. For a server of your own, choose the kind, or it gets JSON. The address is never shown again.", "公共聊天服务可根据地址识别。自建服务器请选择类型，否则将收到 JSON。地址保存后不再显示。";
         keeps: "Leave it empty to keep the stored one.", "留空则保留已保存的内容。";
         heartbeat: "It gets no alerts, but a request every minute. Use a service that warns you when they stop.", "它不接收告警，而是每分钟收到一次请求。请使用能在请求中断时提醒你的服务。";
-        secret: "Signing secret", "签名密钥";
-        secret_hint: "Optional; for DingTalk, Feishu and webhooks.", "可选，适用于钉钉、飞书和 Webhook。";
-        drop_secret: "Remove the stored signing secret", "删除已保存的签名密钥";
+        secret: "Signing secret or token", "签名密钥或令牌";
+        secret_hint: "Optional; for DingTalk, Feishu, ntfy, Gotify and webhooks.", "可选，适用于钉钉、飞书、ntfy、Gotify 和 Webhook。";
+        drop_secret: "Remove the stored secret", "删除已保存的密钥";
         server: "SMTP server", "SMTP 服务器";
         server_hint: "Such as smtp.example.com:587", "例如 smtp.example.com:587";
         server_keeps: "Leave it empty to keep the stored server, encryption and user.", "留空则保留已保存的服务器、加密方式和用户名。";
@@ -97,11 +97,14 @@ words! {
         groups_hint: "Such as /shop, /blog. Empty for all groups and machines.", "例如 /shop, /blog。留空表示所有应用组和机器。";
         language: "Language", "语言";
         logs: "Send the last lines of logs, which may contain private data", "发送最后几行日志（可能包含敏感数据）";
-        more: "Links and certificate", "链接和证书";
+        more: "Links, headers and certificate", "链接、请求头和证书";
+        headers: "Further headers", "附加请求头";
+        headers_hint: "One on each line, such as Authorization: Bearer TOKEN. They are never shown again.", "每行一个，例如 Authorization: Bearer TOKEN。保存后不再显示。";
+        drop_headers: "Remove the stored headers", "删除已保存的请求头";
         console_url: "Address of this console", "此控制台的地址";
         console_url_hint: "The links in messages lead there.", "消息中的链接将指向此地址。";
-        ca: "Certificate of a private authority", "私有 CA 证书";
-        ca_hint: "Optional, as PEM.", "可选，PEM 格式。";
+        ca: "Certificate to trust", "要信任的证书";
+        ca_hint: "Optional: the server's own, or that of a private authority, as PEM.", "可选：服务器自己的证书或私有 CA 的证书，PEM 格式。";
         drop_ca: "Remove the stored certificate", "删除已保存的证书";
         needed: "Fill in this field.", "请填写此项。";
         taken: "There is a receiver of this name. Choose another name, or edit that one.", "已存在同名的接收方。请换一个名称，或编辑该接收方。";
@@ -168,7 +171,9 @@ pub(crate) fn interest(lang: Lang, receiver: &Receiver) -> String {
 /// What a test has found.
 pub fn tested(lang: Lang, answer: &wire::alerts::Answer) -> String {
     let text = &answer.answer;
-    if answer.is_delivered {
+    if let Some(problem) = &answer.problem {
+        say!(lang, "Delivered only in part: {problem}", "仅部分送达：{problem}")
+    } else if answer.is_delivered {
         say!(lang, "Delivered. The answer: {text}", "已送达。应答：{text}")
     } else {
         say!(lang, "Not delivered: {text}", "未送达：{text}")

@@ -74,6 +74,7 @@ fn values(boot: &Boot, form: Form, receiver: Option<&Receiver>) -> Vec<(String, 
         ("kind", it.kind.name()),
         ("has_secret", ticked(it.has_secret)),
         ("has_ca", ticked(it.has_ca)),
+        ("has_headers", ticked(!it.headers.is_empty())),
         ("from", it.from.as_deref().unwrap_or_default()),
         ("to", &it.to.join(", ")),
         ("groups", &it.groups.join(", ")),
@@ -200,7 +201,7 @@ fn answer(draft: Draft) -> Option<AnyView> {
 
 fn inputs(draft: Draft) -> Vec<AnyView> {
     let (words, lang, fields) = (AlertWords::here(), Boot::here().lang, draft.fields);
-    let mut all = Vec::from(["existing", "has_secret", "has_ca"].map(|it| fields.hidden(it)));
+    let mut all = Vec::from(["existing", "has_secret", "has_ca", "has_headers"].map(|it| fields.hidden(it)));
     let is_new = !draft.has("existing");
     all.push(match is_new {
         true => fields.text("name", words.name, words.name_hint),
@@ -216,7 +217,7 @@ fn inputs(draft: Draft) -> Vec<AnyView> {
     let securities = [("", words.by_port), ("tls", "TLS"), ("none", words.plain)];
     let severities =
         [("critical", words.critical), ("warning", words.warning), ("notice", words.notice)];
-    let (has_secret, has_ca) = (draft.has("has_secret"), draft.has("has_ca"));
+    let [has_secret, has_ca, has_headers] = ["has_secret", "has_ca", "has_headers"].map(|it| draft.has(it));
     all.extend([
         fields.select("kind", words.kind, &kinds),
         view! { <p class="muted" data-field="beat">{words.heartbeat}</p> }.into_any(),
@@ -240,6 +241,8 @@ fn inputs(draft: Draft) -> Vec<AnyView> {
     ]);
     let more = vec![
         fields.text("console_url", words.console_url, words.console_url_hint),
+        fields.lines("headers", words.headers, hint(has_headers, words.headers_hint)),
+        has_headers.then(|| fields.check("drop_headers", words.drop_headers)).into_any(),
         fields.lines("ca", words.ca, hint(has_ca, words.ca_hint)),
         has_ca.then(|| fields.check("drop_ca", words.drop_ca)).into_any(),
     ];

@@ -159,16 +159,31 @@ pub enum Kind {
     Feishu,
     /// A group robot of WeCom.
     WeCom,
+    /// A webhook of a channel of Discord.
+    Discord,
+    /// A bot of Telegram.
+    Telegram,
+    /// A workflow of Microsoft Teams.
+    Teams,
+    /// A topic of an ntfy server.
+    Ntfy,
+    /// An application of a Gotify server.
+    Gotify,
     /// Gets no alerts, but a request every minute while the cluster watches itself.
     Heartbeat,
 }
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 12] = [
         Self::Webhook,
         Self::Mail,
         Self::Slack,
+        Self::Discord,
+        Self::Telegram,
+        Self::Teams,
+        Self::Ntfy,
+        Self::Gotify,
         Self::DingTalk,
         Self::Feishu,
         Self::WeCom,
@@ -184,7 +199,20 @@ impl Kind {
             Self::DingTalk => "dingtalk",
             Self::Feishu => "feishu",
             Self::WeCom => "wecom",
+            Self::Discord => "discord",
+            Self::Telegram => "telegram",
+            Self::Teams => "teams",
+            Self::Ntfy => "ntfy",
+            Self::Gotify => "gotify",
             Self::Heartbeat => "heartbeat",
+        }
+    }
+
+    /// Whether it can have a key, a token or a password beside its address.
+    pub fn takes_secret(self) -> bool {
+        match self {
+            Self::Webhook | Self::Mail | Self::DingTalk | Self::Feishu | Self::Ntfy | Self::Gotify => true,
+            Self::Slack | Self::WeCom | Self::Discord | Self::Telegram | Self::Teams | Self::Heartbeat => false,
         }
     }
 }
@@ -197,9 +225,11 @@ pub struct Settings {
     pub address: Option<Secret<String>>,
     /// By default it follows from the address.
     pub kind: Option<Kind>,
-    /// The key that signs requests, or the SMTP password. It is dropped when the address gets another host.
+    /// The key that signs requests, a token, or the SMTP password. It is dropped when the address gets another host.
     pub secret: Option<Secret<String>>,
-    /// The certificate of a private authority that the server's is signed by, as PEM.
+    /// Further headers of each request, as `Name: value`. They are dropped as the secret is.
+    pub headers: Option<Secret<Vec<String>>>,
+    /// The server's own certificate, or that of a private authority which has signed it, as PEM.
     pub ca: Option<String>,
     /// The sender of mail. By default it is the SMTP user.
     pub from: Option<String>,
@@ -228,8 +258,11 @@ pub struct Receiver {
     pub host: String,
     /// Whether it has a key or a password beside its address.
     pub has_secret: bool,
-    /// Whether it has an authority of its own.
+    /// Whether it has a certificate of its own to trust.
     pub has_ca: bool,
+    /// The names of its further headers.
+    #[serde(default)]
+    pub headers: Vec<String>,
     /// The sender of mail.
     pub from: Option<String>,
     /// The recipients of mail.
@@ -248,7 +281,7 @@ pub struct Receiver {
     pub created_ms: u64,
     /// When it last accepted a message.
     pub delivered_ms: Option<u64>,
-    /// Why the latest message has not arrived.
+    /// Why the latest message has not arrived, or not whole.
     pub problem: Option<String>,
     /// Since when messages have failed more than once in a row, which needs attention.
     pub failing_since_ms: Option<u64>,
@@ -262,10 +295,13 @@ pub struct Receivers {
 }
 
 /// What became of a message.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answer {
     /// Whether the receiver has accepted it.
     pub is_delivered: bool,
     /// What the receiver has answered, or why it could not be reached.
     pub answer: String,
+    /// What was refused of a message that has arrived: a recipient, or its whole length.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
 }

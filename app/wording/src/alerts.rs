@@ -90,7 +90,11 @@ pub fn omitted(lang: Lang, rest: usize) -> String {
 pub fn test(lang: Lang, receiver: &str) -> [String; 2] {
     [
         say!(lang, "This is a test", "这是一条测试消息"),
-        say!(lang, "Alerts for “{receiver}” arrive here.", "发给“{receiver}”的告警会出现在这里。"),
+        say!(
+            lang,
+            "Alerts for “{receiver}” arrive here. This test is padded to the length of the longest message.",
+            "发给“{receiver}”的告警会出现在这里。本测试已填充到最长消息的长度。"
+        ),
     ]
 }
 
@@ -100,6 +104,11 @@ pub fn kind(lang: Lang, kind: Kind) -> String {
         Kind::Webhook => "Webhook".to_owned(),
         Kind::Mail => say!(lang, "E-mail", "邮件"),
         Kind::Slack => "Slack".to_owned(),
+        Kind::Discord => "Discord".to_owned(),
+        Kind::Telegram => "Telegram".to_owned(),
+        Kind::Teams => "Microsoft Teams".to_owned(),
+        Kind::Ntfy => "ntfy".to_owned(),
+        Kind::Gotify => "Gotify".to_owned(),
         Kind::DingTalk => say!(lang, "DingTalk", "钉钉"),
         Kind::Feishu => say!(lang, "Feishu", "飞书"),
         Kind::WeCom => say!(lang, "WeCom", "企业微信"),

@@ -26,9 +26,10 @@ struct Receivers {
 impl Receivers {
     async fn start(cluster: &Cluster) -> Result<Self> {
         let (folder, address) = (tempfile::tempdir()?, cluster.network().address(200).to_string());
-        let pair = rcgen::generate_simple_self_signed([address.clone()])?;
-        std::fs::write(folder.path().join("certificate"), pair.cert.pem())?;
-        std::fs::write(folder.path().join("key"), pair.signing_key.serialize_pem())?;
+        // As people make it: marked as an authority, and without the server's address.
+        let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out certificate -subj /CN=mail";
+        let made = Command::new("openssl").args(request.split(' ')).current_dir(folder.path()).output().await?;
+        ensure!(made.status.success(), "{made:?}");
         std::fs::write(folder.path().join("secret"), "open#sesame\r\n")?;
         let mut python = Command::new("/usr/bin/python3");
         python.arg(clients::file("alert_receivers.py")?).args([
@@ -126,6 +127,10 @@ impl Operator<'_> {
             .await?;
         }
         ensure!(self.run("alert receiver test mail").await?.contains("250 queued"));
+        // The rest of the night shows that the colleague who has left costs the other nothing.
+        self.run("alert receiver set mail --to gone@example.test,ops@example.test").await?;
+        let (status, text) = self.attempt("alert receiver test mail").await?;
+        ensure!(status == Some(1) && text.contains("in part: gone@example.test is refused"), "{text}");
         Ok(())
     }
 

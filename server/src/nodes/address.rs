@@ -174,8 +174,7 @@ impl System for ThisMachine {
     }
 
     fn own_name(&self) -> Option<String> {
-        let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
-        Some(name.trim().to_owned()).filter(|name| !name.is_empty())
+        host::name::own()
     }
 
     fn name_of(&self, ip: IpAddr) -> Option<String> {

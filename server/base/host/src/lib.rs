@@ -15,6 +15,7 @@ pub mod durable;
 pub mod file_lock;
 pub mod local_user;
 pub mod log;
+pub mod name;
 pub mod private;
 pub mod readiness;
 pub mod restic;

@@ -103,7 +103,7 @@ impl LogConfig {
 /// Source: google/glog: src/logging.cc (names of files and links).
 fn files(folder: &Path, program: &str) -> io::Result<Vec<(LevelFilter, File)>> {
     fs::create_dir_all(folder)?;
-    let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let host = crate::name::own().unwrap_or_default();
     let user = std::env::var("USER").unwrap_or_else(|_| "invalid-user".to_owned());
     let time = Clock.wall().to_string();
     let (date, time) = time.split_once('T').unwrap_or((&time, ""));
@@ -112,7 +112,7 @@ fn files(folder: &Path, program: &str) -> io::Result<Vec<(LevelFilter, File)>> {
     let (date, time) = (digits(date, 8), digits(time, 6));
     let create = |(name, level): (&str, LevelFilter)| {
         let pid = std::process::id();
-        let file = format!("{program}.{}.{user}.log.{name}.{date}-{time}.{pid}", host.trim());
+        let file = format!("{program}.{host}.{user}.log.{name}.{date}-{time}.{pid}");
         let opened =
             OpenOptions::new().create(true).append(true).mode(0o640).open(folder.join(&file))?;
         let link = folder.join(format!("{program}.{name}"));

@@ -86,10 +86,13 @@ pub struct ReceiverFlags {
     /// By default the kind follows from the address.
     #[arg(long, value_parser = PossibleValuesParser::new(Kind::ALL.map(Kind::name)).try_map(named::<Kind>))]
     pub(crate) kind: Option<Kind>,
-    /// A file with the SMTP password, or with the key that signs requests; `-` is standard input.
+    /// A file with the SMTP password, a token, or the key that signs requests; `-` is standard input.
     #[arg(long, alias = "secret_file", value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
-    /// The certificate of a private authority that has signed the receiver's.
+    /// A further header as `Name: value`, or `@FILE` with such lines. They replace the earlier ones, and `''` removes those.
+    #[arg(long, value_name = "HEADER")]
+    pub(crate) header: Option<Vec<String>>,
+    /// The receiver's own certificate, or that of a private authority which has signed it.
     #[arg(long, alias = "receiver_ca", value_name = "FILE")]
     pub(crate) receiver_ca: Option<PathBuf>,
     /// The sender of mail. By default it is the SMTP user.

@@ -100,10 +100,9 @@ impl Sender<'_> {
         if form != Form::Test {
             return Ok(None);
         }
-        let is_delivered = reply["is_delivered"] == true;
-        let answer = reply["answer"].as_str().unwrap_or_default().to_owned();
-        let text = tested(self.lang, &Answer { is_delivered, answer });
-        if is_delivered {
+        let answer: Answer = serde_json::from_value(reply).unwrap_or_default();
+        let text = tested(self.lang, &answer);
+        if answer.is_delivered && answer.problem.is_none() {
             Ok(Some(text))
         } else {
             Err((StatusCode::UNPROCESSABLE_ENTITY, text.into()))

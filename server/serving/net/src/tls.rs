@@ -16,6 +16,7 @@ pub mod request;
 mod role;
 mod settings;
 mod stream;
+mod trust;
 mod verifier;
 
 use std::io;
@@ -31,6 +32,7 @@ pub use self::settings::{
     provider,
 };
 pub use self::stream::Stream;
+pub use self::trust::Trust;
 
 static CLUSTER: OnceLock<Arc<Endpoint>> = OnceLock::new();
 static MARATHON_HTTPS: OnceLock<MarathonHttps> = OnceLock::new();

@@ -183,7 +183,7 @@ components:
     ReceiverKind:
       description: How a receiver is told. A `heartbeat` gets no alerts, but a request every minute while the cluster works.
       type: string
-      enum: [webhook, mail, slack, dingtalk, feishu, wecom, heartbeat]
+      enum: [webhook, mail, slack, discord, telegram, teams, ntfy, gotify, dingtalk, feishu, wecom, heartbeat]
     ReceiverSettings:
       description: What is left out stays as it is, and an empty text or list clears a setting.
       type: object
@@ -194,9 +194,13 @@ components:
           type: string
         kind: {$ref: "#/components/schemas/ReceiverKind"}
         secret:
-          description: The key that signs requests, or the SMTP password. It is dropped when the address gets another host.
+          description: The key that signs requests, a token, or the SMTP password. It is dropped when the address gets another host.
           type: string
-        ca: {type: string, description: "The certificate of a private authority that has signed the server's, as PEM."}
+        headers:
+          description: "Further headers of each request, as `Name: value`. They are dropped as the secret is."
+          type: array
+          items: {type: string}
+        ca: {type: string, description: "The server's own certificate, or that of a private authority which has signed it, as PEM."}
         from: {type: string, description: The sender of mail. By default it is the SMTP user.}
         to: {type: array, items: {type: string}, description: The recipients of mail.}
         groups:
@@ -216,7 +220,7 @@ components:
       description: A receiver without its secrets. It gets the alerts of at least its severity.
       type: object
       required:
-        [name, kind, host, has_secret, has_ca, from, to, groups, severity, language, logs, console_url, created_ms,
+        [name, kind, host, has_secret, has_ca, headers, from, to, groups, severity, language, logs, console_url, created_ms,
          delivered_ms, problem, failing_since_ms]
       properties:
         name: {type: string}
@@ -224,6 +228,7 @@ components:
         host: {type: string, description: The host of the address. The rest of the address is a secret.}
         has_secret: {type: boolean}
         has_ca: {type: boolean}
+        headers: {type: array, items: {type: string}, description: The names of its further headers.}
         from: {type: [string, "null"]}
         to: {type: array, items: {type: string}}
         groups: {type: array, items: {type: string}}
@@ -233,7 +238,7 @@ components:
         console_url: {type: [string, "null"]}
         created_ms: {type: integer, description: When the receiver was made. It is told nothing that had ended by then.}
         delivered_ms: {type: [integer, "null"], description: When the receiver last accepted a message.}
-        problem: {type: [string, "null"], description: Why the latest message has not arrived.}
+        problem: {type: [string, "null"], description: "Why the latest message has not arrived, or not whole."}
         failing_since_ms: {type: [integer, "null"], description: Since when messages have failed more than once in a row.}
     ReceiverAnswer:
       type: object
@@ -241,3 +246,4 @@ components:
       properties:
         is_delivered: {type: boolean}
         answer: {type: string, description: "What the receiver has answered, or why it could not be reached."}
+        problem: {type: string, description: "What was refused of a message that has arrived: a recipient, or its whole length."}

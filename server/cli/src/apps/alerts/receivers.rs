@@ -3,7 +3,7 @@
 use std::io::{IsTerminal as _, Read as _, stdin};
 use std::path::Path;
 
-use anyhow::{Context as _, Error, Result, ensure};
+use anyhow::{Context as _, Error, Result, bail, ensure};
 use console_data::escape;
 use host::settings_file;
 use host::text::inert;
@@ -41,9 +41,12 @@ pub(super) async fn run(api: &Api, command: ReceiverCommand) -> Result<String> {
         }
         ReceiverCommand::Test(flags) => {
             let (path, settings) = (path(&flags.name) + "/test", settings(*flags)?);
-            let Answer { is_delivered, answer } =
+            let Answer { is_delivered, answer, problem } =
                 serde_json::from_slice(&api.client.send(Method::POST, &path, &settings).await?)?;
             ensure!(is_delivered, "the test has not arrived: {answer}");
+            if let Some(problem) = problem {
+                bail!("the test has arrived only in part: {problem}");
+            }
             Ok(format!("The test has arrived: {}\n", inert(&answer)))
         }
         ReceiverCommand::Remove { name } => {
@@ -64,6 +67,7 @@ fn settings(flags: ReceiverFlags) -> Result<Settings> {
         address: address.map(Secret),
         kind: flags.kind,
         secret: flags.secret_file.as_deref().map(secret).transpose()?,
+        headers: flags.header.map(headers).transpose()?,
         ca: flags.receiver_ca.map(|it| settings_file::text(&it).map_err(Error::msg)).transpose()?,
         from: flags.from,
         to: flags.to,
@@ -73,6 +77,21 @@ fn settings(flags: ReceiverFlags) -> Result<Settings> {
         logs: flags.logs,
         console_url: flags.console_url,
     })
+}
+
+/// As for `curl`, `@FILE` stands for the lines of that file.
+fn headers(given: Vec<String>) -> Result<Secret<Vec<String>>> {
+    let mut all = Vec::new();
+    for line in given {
+        match line.strip_prefix('@') {
+            Some(file) => {
+                let text = settings_file::text(Path::new(file)).map_err(Error::msg)?;
+                all.extend(text.lines().map(str::to_owned));
+            }
+            None => all.push(line),
+        }
+    }
+    Ok(Secret(all))
 }
 
 /// What is typed, or piped in.

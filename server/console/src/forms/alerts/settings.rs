@@ -6,6 +6,7 @@ use alert_pages::i18n::AlertWords;
 use console_data::escape;
 use kit::boot::Lang;
 use serde_json::{Value, json};
+use wire::alerts::Kind;
 
 use super::{Failure, Fields, fault, needed};
 
@@ -29,6 +30,8 @@ pub(super) fn of(lang: Lang, fields: &Fields) -> Result<Value, Failure> {
     if kind == "mail" {
         set("from", text("from").into());
         set("to", items(needed(lang, fields, "to")?, ""));
+    } else if given("headers").is_some() || text("drop_headers") == "true" {
+        set("headers", text("headers").lines().collect());
     }
     let is_beat = kind == "heartbeat";
     set("groups", items(if is_beat { "" } else { text("groups") }, " "));
@@ -57,7 +60,7 @@ fn hook(lang: Lang, fields: &Fields, is_new: bool) -> Result<Access<'_>, Failure
         typed => typed.ok().map(str::to_owned),
     };
     let secret = match fields.get("secret").trim() {
-        _ if matches!(fields.get("kind"), "slack" | "wecom" | "heartbeat") => Some(""),
+        _ if Kind::ALL.iter().any(|it| it.name() == fields.get("kind") && !it.takes_secret()) => Some(""),
         "" => (fields.get("drop_secret") == "true").then_some(""),
         typed => Some(typed),
     };
@@ -122,6 +125,11 @@ mod tests {
             read("existing=a&kind=feishu&address=&secret=&ca=&to=a@x.test&groups=/a+/b").unwrap();
         assert_eq!(["address", "secret", "ca", "to"].map(|it| kept.get(it)), [None; 4]);
         assert_eq!(kept["groups"], json!(["/a", "/b"]));
+        let headers = |rest| read(&format!("existing=a&kind=ntfy&{rest}")).unwrap()["headers"].take();
+        assert_eq!(
+            ["headers=", "headers=A:+1%0D%0AB:+2", "drop_headers=true"].map(headers),
+            [Value::Null, json!(["A: 1", "B: 2"]), json!([])]
+        );
         assert_eq!(read("existing=a&kind=feishu&drop_secret=true").unwrap()["secret"], "");
         let beat =
             read("kind=heartbeat&address=h&secret=s&groups=/a&logs=true&severity=notice").unwrap();

@@ -3,7 +3,7 @@
 //! Invariant: what users and tasks have written never begins a line, so it cannot pass for another alert.
 
 use wire::alerts::{Alert, Kind, PAGE, Receiver};
-use wire::attention::Fix;
+use wire::attention::{Fix, Severity};
 use wording::attention::{evidence, label};
 use wording::format::clipped;
 use wording::{Lang, alerts, say};
@@ -12,9 +12,13 @@ const MAX_TITLE_CHARS: usize = 150;
 const MAX_LINE_CHARS: usize = 300;
 /// How many of a task's last lines a chat gets. Mail gets all.
 const CHAT_LINES: usize = 5;
+/// The bytes of a shortened text. The service with the least room that we know of, Pushover, takes 1,024.
+const SHORT_ROOM: usize = 1_000;
+/// The length of a line that pads a test.
+const PADDING_WIDTH: usize = 80;
 
 /// What a receiver is told.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Message {
     /// One line, which begins with `Ekiden`. That can be the keyword which DingTalk and Feishu ask for.
     pub title: String,
@@ -22,8 +26,14 @@ pub struct Message {
     pub text: String,
     /// The address of the Alerts page.
     pub url: String,
-    /// Each with its sentence; empty in a test.
+    /// Each with its sentence; empty in a test, and in a shortened message.
     pub alerts: Vec<(Alert, String)>,
+    /// How many alerts it is about; 0 for a test.
+    pub count: usize,
+    /// Whether something is down.
+    pub is_critical: bool,
+    /// What takes the place of `text` if the receiver refuses that. A message that has been shortened has none.
+    pub short_text: Option<String>,
 }
 
 impl Message {
@@ -39,20 +49,61 @@ impl Message {
                 (title.clone(), title)
             }
         };
-        let text = writer.text(heading, &alerts);
+        let [text, short_text] =
+            [room(receiver.kind), SHORT_ROOM].map(|it| writer.text(heading.clone(), &alerts, it));
+        let (count, is_critical) = (
+            alerts.len(),
+            alerts.iter().any(|it| it.ended_ms.is_none() && it.concern.severity == Severity::Critical),
+        );
         let with_sentence = |it: Alert| {
             let sentence = alerts::headline(lang, &it, now_ms);
             (it, sentence)
         };
         let alerts = alerts.into_iter().map(with_sentence).collect();
-        Self { title: clipped(&title, MAX_TITLE_CHARS), text, url, alerts }
+        let (title, short_text) = (clipped(&title, MAX_TITLE_CHARS), Some(short_text));
+        Self { title, text, url, alerts, count, is_critical, short_text }
     }
 
-    /// What "Send a test" sends.
+    /// What "Send a test" sends. It is as long as a real message can be, so that it meets the same limits.
     pub fn test(receiver: &Receiver, console: &str) -> Self {
         let [title, text] = alerts::test(language(receiver), &receiver.name);
         let (title, url) = (format!("Ekiden: {title}"), page(receiver, console));
-        Self { text: format!("{title}\n{text}\n{url}"), title, url, alerts: Vec::new() }
+        let short = format!("{title}\n{text}\n{url}");
+        // Chats cut spaces off before they measure.
+        let filler = if matches!(receiver.kind, Kind::Mail | Kind::Webhook) { ' ' } else { '.' };
+        let places = 0..room(receiver.kind).saturating_sub(short.len());
+        let padding = places.map(|it| if it % PADDING_WIDTH == 0 { '\n' } else { filler });
+        let text = short.chars().chain(padding).collect();
+        Self { title, text, url, short_text: Some(short), ..Self::default() }
+    }
+
+    /// What to try in turn if the receiver refuses this message: its beginning, and then only its title and the link.
+    pub fn shorter(&self) -> [Self; 2] {
+        let Self { title, url, count, is_critical, .. } = self;
+        let bare = format!("{title}\n{url}");
+        [self.short_text.clone().unwrap_or_else(|| bare.clone()), bare].map(|text| Self {
+            title: title.clone(),
+            text,
+            url: url.clone(),
+            count: *count,
+            is_critical: *is_critical,
+            ..Self::default()
+        })
+    }
+
+    /// The text for a service that shows the title itself.
+    pub(super) fn body(&self) -> &str {
+        self.text.split_once('\n').map_or(&self.text, |(_, rest)| rest.trim_start_matches('\n'))
+    }
+}
+
+/// The most bytes of a text. WeCom, Discord and Telegram refuse more, ntfy makes a file of it, and Slack splits it.
+fn room(kind: Kind) -> usize {
+    match kind {
+        Kind::Discord => 2_000,
+        Kind::WeCom => 2_048,
+        Kind::Slack | Kind::DingTalk | Kind::Feishu | Kind::Telegram | Kind::Teams | Kind::Ntfy | Kind::Gotify => 4_000,
+        Kind::Mail | Kind::Webhook | Kind::Heartbeat => 100_000,
     }
 }
 
@@ -77,18 +128,9 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// The most bytes of a text. WeCom refuses more, and Slack splits longer ones.
-    fn room(&self) -> usize {
-        match self.kind {
-            Kind::WeCom => 2_048,
-            Kind::Slack | Kind::DingTalk | Kind::Feishu => 4_000,
-            Kind::Mail | Kind::Webhook | Kind::Heartbeat => 100_000,
-        }
-    }
-
-    fn text(&self, mut text: String, all: &[Alert]) -> String {
+    fn text(&self, mut text: String, all: &[Alert], room: usize) -> String {
         let omitted = |rest| format!("\n\n{} {}", alerts::omitted(self.lang, rest), self.url);
-        let room = self.room().saturating_sub(omitted(all.len()).len());
+        let room = room.saturating_sub(omitted(all.len()).len());
         for (at, alert) in all.iter().enumerate() {
             let (heading, link) = (self.heading(alert), link(self.url, alert));
             let mut left = room.saturating_sub(text.len());
@@ -156,7 +198,13 @@ impl Writer<'_> {
             Kind::Feishu | Kind::WeCom | Kind::DingTalk => {
                 line.replace('<', "<\u{200b}").replace("](", "]\u{200b}(").replace('@', "@\u{200b}")
             }
-            Kind::Mail | Kind::Webhook | Kind::Heartbeat => line,
+            // It reads Markdown in any text. The request turns mentions off, but they would still look like some.
+            Kind::Discord => {
+                let escape = |c| r"\*_~`|<>[]#@".contains(c).then_some('\\');
+                line.chars().flat_map(|c| escape(c).into_iter().chain([c])).collect()
+            }
+            Kind::Telegram => line.replace('@', "@\u{200b}"),
+            Kind::Mail | Kind::Webhook | Kind::Heartbeat | Kind::Teams | Kind::Ntfy | Kind::Gotify => line,
         }
     }
 }

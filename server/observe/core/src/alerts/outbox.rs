@@ -133,6 +133,7 @@ impl Alerts {
         let before = (shown.problem.take(), shown.failing_since_ms);
         if answer.is_delivered {
             (shown.delivered_ms, shown.failing_since_ms, line.failures) = (Some(now_ms), None, 0);
+            shown.problem.clone_from(&answer.problem);
         } else {
             shown.problem = Some(answer.answer.clone());
             shown.failing_since_ms = before.1.or(before.0.as_ref().map(|_| now_ms));

@@ -11,13 +11,26 @@ use wire::attention::Severity;
 use wire::machines::Secret;
 use wording::Lang;
 
+use super::requests::SIGNATURE;
+
 const MAX_NAME_CHARS: usize = 64;
 const MAX_LIST: usize = 100;
 /// For an address, a secret or a URL.
 const MAX_TEXT: usize = 4_096;
+const MAX_HEADERS: usize = 20;
+/// The client decides these, or the signature would be none.
+const OWN_HEADERS: [&str; 5] =
+    ["connection", "content-length", "host", "transfer-encoding", SIGNATURE];
 
-/// The hosts of the chat services.
-const SERVICES: [(&str, Kind); 6] = [
+/// The hosts of the chat services. One that begins with a dot stands for all hosts below it.
+const SERVICES: [(&str, Kind); 13] = [
+    ("discord.com", Kind::Discord),
+    (".discord.com", Kind::Discord),
+    ("discordapp.com", Kind::Discord),
+    ("api.telegram.org", Kind::Telegram),
+    (".api.powerplatform.com", Kind::Teams),
+    (".webhook.office.com", Kind::Teams),
+    ("ntfy.sh", Kind::Ntfy),
     ("hooks.slack.com", Kind::Slack),
     ("hooks.slack-gov.com", Kind::Slack),
     ("oapi.dingtalk.com", Kind::DingTalk),
@@ -32,6 +45,8 @@ pub struct Access {
     pub address: Secret<String>,
     pub secret: Option<Secret<String>>,
     pub ca: Option<String>,
+    #[serde(default)]
+    pub headers: Vec<(String, Secret<String>)>,
 }
 
 /// An SMTP server.
@@ -124,9 +139,11 @@ pub fn settle(
     let chosen = old.map(|it| it.kind).filter(|it| old_url.as_ref().map(kind_of) != Some(*it));
     let access = access(old_access, &new)?;
     let url = access.url()?;
-    let kind = new.kind.or(chosen.filter(|_| kind_of(&url) == Kind::Webhook));
+    let kind = new.kind.or(old.map(|it| it.kind).filter(|_| new.address.is_none()));
+    let kind = kind.or(chosen.filter(|_| kind_of(&url) == Kind::Webhook));
     let kind = kind.unwrap_or_else(|| kind_of(&url));
     check_fields(kind, &url, &new)?;
+    check_address(kind, &url)?;
     let mail = old.filter(|_| kind == Kind::Mail);
     let language = new.language.or(old.map(|it| it.language.clone())).unwrap_or("en".to_owned());
     let language = Lang::from_tag(&language)
@@ -137,6 +154,7 @@ pub fn settle(
         host: url.host_str().unwrap_or_default().to_owned(),
         has_secret: access.secret.is_some(),
         has_ca: access.ca.is_some(),
+        headers: access.headers.iter().map(|(name, _)| name.clone()).collect(),
         from: text(new.from, mail.and_then(|it| it.from.clone())),
         to: new.to.or(mail.map(|it| it.to.clone())).unwrap_or_default(),
         groups: groups(new.groups.or(old.map(|it| it.groups.clone())).unwrap_or_default())?,
@@ -176,10 +194,15 @@ fn access(old: Option<Access>, new: &Settings) -> Result<Access, String> {
     let address = text(given(&new.address), old.as_ref().map(|it| it.address.0.clone()));
     let address = Secret(address.ok_or("the receiver needs an address")?);
     let ca = text(new.ca.clone(), old.as_ref().and_then(|it| it.ca.clone()));
-    let mut access = Access { address, secret: None, ca };
+    let mut access = Access { address, secret: None, ca, headers: Vec::new() };
     let url = access.url()?;
     // Otherwise a new address would be a way to read the password.
     let kept = old.filter(|it| it.url().is_ok_and(|it| it.host() == url.host()));
+    access.headers = match &new.headers {
+        Some(lines) => headers(&lines.0)?,
+        None if kind_of(&url) == Kind::Mail => Vec::new(),
+        None => kept.as_ref().map(|it| it.headers.clone()).unwrap_or_default(),
+    };
     let kept = kept.filter(|_| new.address.is_none() || url.password().is_none());
     access.secret = text(given(&new.secret), kept.and_then(|it| Some(it.secret?.0))).map(Secret);
     if access.address.0.len().max(access.secret.as_ref().map_or(0, |it| it.0.len())) > MAX_TEXT {
@@ -188,10 +211,55 @@ fn access(old: Option<Access>, new: &Settings) -> Result<Access, String> {
     Ok(access)
 }
 
+fn headers(lines: &[String]) -> Result<Vec<(String, Secret<String>)>, String> {
+    if lines.len() > MAX_HEADERS {
+        return Err(format!("a receiver has at most {MAX_HEADERS} headers, not {}", lines.len()));
+    }
+    let header = |(at, line): (usize, &String)| {
+        let (name, value) = line.split_once(':').unwrap_or_default();
+        let (name, value) = (name.trim(), value.trim());
+        let is_valid = !name.is_empty()
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
+            && value.chars().all(|c| c == ' ' || c.is_ascii_graphic())
+            && line.len() <= MAX_TEXT;
+        if !is_valid {
+            // The line may be nothing but a token.
+            return Err(format!(
+                "header {} must be like `Authorization: Bearer TOKEN`, in at most {MAX_TEXT} characters of ASCII",
+                at + 1
+            ));
+        } else if OWN_HEADERS.iter().any(|it| it.eq_ignore_ascii_case(name)) {
+            return Err(format!("the header `{name}` is set by Ekiden; leave it out"));
+        }
+        Ok((name.to_owned(), Secret(value.to_owned())))
+    };
+    lines.iter().filter(|it| !it.trim().is_empty()).enumerate().map(header).collect()
+}
+
 fn kind_of(url: &Url) -> Kind {
-    let service = SERVICES.iter().find(|(host, _)| url.host_str() == Some(host));
-    let other = if url.scheme().starts_with("smtp") { Kind::Mail } else { Kind::Webhook };
-    service.map_or(other, |(_, kind)| *kind)
+    let host = url.host_str().unwrap_or_default();
+    let is_its = |it: &str| if it.starts_with('.') { host.ends_with(it) } else { host == it };
+    match SERVICES.iter().find(|it| is_its(it.0)) {
+        _ if url.scheme().starts_with("smtp") => Kind::Mail,
+        // Under this path, Discord imitates Slack.
+        Some((_, Kind::Discord)) if url.path().ends_with("/slack") => Kind::Slack,
+        Some((_, kind)) => *kind,
+        None => Kind::Webhook,
+    }
+}
+
+/// Refuses an address under which the service would take no message.
+fn check_address(kind: Kind, url: &Url) -> Result<(), String> {
+    let has_chat = url.query_pairs().any(|(name, value)| name == "chat_id" && !value.is_empty());
+    let wanted = match kind {
+        Kind::Telegram if !(has_chat && url.path().ends_with("/sendMessage")) => {
+            "https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT"
+        }
+        Kind::Ntfy if url.path() == "/" => "https://ntfy.sh/TOPIC",
+        Kind::Gotify if !url.path().ends_with("/message") => "https://HOST/message?token=TOKEN",
+        _ => return Ok(()),
+    };
+    Err(format!("the address of a {} receiver must be like {wanted}", kind.name()))
 }
 
 /// Refuses what the kind would ignore.
@@ -203,9 +271,9 @@ fn check_fields(kind: Kind, url: &Url, new: &Settings) -> Result<(), String> {
     }
     let has_text = |it: Option<&String>| it.is_some_and(|it| !it.trim().is_empty());
     let has_items = |it: &Option<Vec<String>>| it.as_ref().is_some_and(|it| !it.is_empty());
-    let is_unsigned = is_beat || matches!(kind, Kind::Slack | Kind::WeCom);
     let unused = [
-        ("secret", is_unsigned && has_text(new.secret.as_ref().map(|it| &it.0))),
+        ("secret", !kind.takes_secret() && has_text(new.secret.as_ref().map(|it| &it.0))),
+        ("headers", is_mail && new.headers.iter().flat_map(|it| &it.0).any(|it| has_text(Some(it)))),
         ("from", !is_mail && has_text(new.from.as_ref())),
         ("to", !is_mail && has_items(&new.to)),
         ("groups", is_beat && has_items(&new.groups)),

@@ -91,7 +91,7 @@ impl Night {
             if self.hanging.contains(&name) {
                 continue;
             }
-            let answer = Answer { is_delivered, answer: "500".to_owned() };
+            let answer = Answer { is_delivered, answer: "500".to_owned(), problem: None };
             self.core.answered(delivery.receipt(), &answer, self.now_ms);
             self.arrived.extend(is_delivered.then_some((self.now_ms, name, delivery.alerts)));
         }

@@ -133,9 +133,13 @@ async fn deliver(config: Config, delivery: Delivery) -> (Receipt, Answer) {
         None => Answer {
             is_delivered: false,
             answer: "its address was stored with another cluster secret; set it again".to_owned(),
+            problem: None,
         },
     };
     let name = &shown.name;
+    if let Some(problem) = answer.problem.as_ref().filter(|_| answer.problem != shown.problem) {
+        warn!("the receiver {name} does not get all of its messages: {problem}");
+    }
     match (answer.is_delivered, &shown.problem) {
         (true, _) if count > 0 => info!("the receiver {name} has been told of {count} alerts"),
         (false, known) if known.as_ref() != Some(&answer.answer) => {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
+use axum::extract::DefaultBodyLimit;
 use axum::http::{HeaderMap, Request, Uri};
 use axum::routing::post;
 use coordination::{Node, NodeId};
@@ -165,6 +166,7 @@ async fn hooks() -> (String, Arrivals, AbortOnDropHandle<std::io::Result<()>>) {
         "thanks"
     };
     let router = Router::new()
+        .route("/narrow", post(accept.clone()).layer(DefaultBodyLimit::max(2_000)))
         .route("/good/sesame-sesame", post(accept))
         .route("/hangs", post(std::future::pending::<()>))
         .route("/moved", post(async || axum::response::Redirect::temporary("/good/sesame-sesame")))
@@ -199,6 +201,28 @@ async fn a_receiver_is_told_beside_one_that_hangs_and_its_address_stays_sealed_t
     shown += &receivers.to_string();
     shown.extend(leader.node.session().load(PREFIX).iter().map(|it| String::from_utf8_lossy(it.1)));
     assert!(shown.contains("sealed") && !shown.contains("sesame"), "{shown}");
+    leader.stop().await;
+}
+
+#[tokio::test]
+async fn a_receiver_with_little_room_hears_of_a_large_outage_and_its_test_says_so_beforehand() {
+    let (folder, (url, mut arrivals, _server)) = (tempfile::tempdir().unwrap(), hooks().await);
+    let leader = Leader::start(folder.path()).await;
+    for kind in ["slack", "webhook"] {
+        let settings = json!({"address": format!("{url}/narrow"), "kind": kind, "headers": ["X-Team: shop"]});
+        leader.send("PUT receivers/a", settings).await;
+        let answer = leader.send("POST receivers/a/test", Value::Null).await;
+        assert!(answer["is_delivered"] == true && answer["problem"].to_string().contains("shortened"), "{answer}");
+        assert_eq!(arrivals.recv().await.unwrap().0["x-team"], "shop");
+    }
+    leader.open((0..24).map(|it| crash(&format!("/shop/a{it}"))).collect()).await;
+    let body: Value = arrivals.recv().await.unwrap().1.parse().unwrap();
+    assert!(body["omitted"] == 24 && body["text"].to_string().contains("exits with status 1"), "{body}");
+    until(async || {
+        let all = leader.send("GET alerts", Value::Null).await;
+        all["alerts"].as_array()?.iter().all(|it| it["sent"][0]["receiver"] == "a").then_some(())
+    })
+    .await;
     leader.stop().await;
 }
 

@@ -54,7 +54,7 @@ impl Loaded {
         let server = served.map(|own| server(settings, own, roots.clone())).transpose()?;
 
         let shared = keystore.as_ref().map(|own| own.certified.cert.clone()).unwrap_or_default();
-        let pinned = shared.first().cloned();
+        let pinned = Vec::from_iter(shared.first().cloned());
         roots.add_parsable_certificates(shared.into_iter().skip(1));
         let algorithms = settings.provider.signature_verification_algorithms;
         let verifier = Verifier { check: settings.servers, roots, pinned, algorithms };

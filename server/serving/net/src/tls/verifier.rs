@@ -13,8 +13,8 @@ use super::ServerCheck;
 pub(super) struct Verifier {
     pub(super) check: ServerCheck,
     pub(super) roots: RootCertStore,
-    /// This process's own certificate. A server that holds the matching private key is trusted under any host name.
-    pub(super) pinned: Option<CertificateDer<'static>>,
+    /// A server that holds the private key of one of these is trusted under any host name.
+    pub(super) pinned: Vec<CertificateDer<'static>>,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -27,7 +27,7 @@ impl ServerCertVerifier for Verifier {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let is_pinned = self.pinned.as_deref() == Some(&**certificate);
+        let is_pinned = self.pinned.iter().any(|it| it == certificate);
         if self.check != ServerCheck::Nothing && !is_pinned {
             let parsed = ParsedCertificate::try_from(certificate)?;
             let (roots, algorithms) = (&self.roots, self.algorithms.all);

@@ -124,7 +124,7 @@ impl Watch {
         if !candidacy.holds_lease() {
             return;
         }
-        let answer = |is_delivered| Answer { is_delivered, answer: String::new() };
+        let answer = |is_delivered| Answer { is_delivered, ..Answer::default() };
         if let Some(delivery) = leading.core.due(now_ms).pop() {
             if random.percent(80) {
                 let told =

@@ -6,7 +6,7 @@ use wire::machines::Secret;
 use super::*;
 use crate::alerts::message::Message;
 use crate::alerts::receiver::Access;
-use crate::alerts::requests::{Request, answer, is_delivered};
+use crate::alerts::requests::{Outcome, Request, discreet, outcome};
 
 const CHATS: [Kind; 4] = [Kind::Slack, Kind::DingTalk, Kind::Feishu, Kind::WeCom];
 
@@ -25,12 +25,19 @@ fn alert(id: u64, concern: Concern) -> Alert {
 }
 
 fn message(settings: Value, alerts: Vec<Alert>) -> Message {
-    Message::new(&receiver("r", settings), alerts, "http://m1:8080", START_MS)
+    Message::new(&of_kind(settings), alerts, "http://m1:8080", START_MS)
+}
+
+/// With an address that suits every kind.
+fn of_kind(mut settings: Value) -> Receiver {
+    let path = if settings["kind"] == "gotify" { "message" } else { "bot1/sendMessage?chat_id=7" };
+    settings["address"] = format!("https://h.test/{path}").into();
+    receiver("r", settings)
 }
 
 fn access(address: &str, secret: Option<&str>) -> Access {
     let secret = secret.map(|it| Secret(it.to_owned()));
-    Access { address: Secret(address.to_owned()), secret, ca: None }
+    Access { address: Secret(address.to_owned()), secret, ca: None, headers: Vec::new() }
 }
 
 #[test]
@@ -102,12 +109,7 @@ fn a_long_message_fits_its_service_and_says_what_it_leaves_out() {
 #[test]
 fn requests_agree_with_those_of_apprise() {
     let text = "磁盘 full";
-    let message = Message {
-        title: String::new(),
-        text: text.to_owned(),
-        url: String::new(),
-        alerts: Vec::new(),
-    };
+    let message = Message { text: text.to_owned(), ..Message::default() };
     let request = |kind, address, secret| {
         let made =
             Request::new(kind, &access(address, secret), &message, 1_799_000_000_123).unwrap();
@@ -139,20 +141,73 @@ fn a_refusal_with_status_200_is_no_delivery_and_no_answer_has_a_secret() {
         (Kind::Feishu, r#"{"code":0}"#, r#"{"code":19021}"#),
     ] {
         assert_eq!(
-            [(200, good), (200, bad), (500, good)].map(|it| is_delivered(kind, it.0, it.1)),
+            [(200, good), (200, bad), (500, good)].map(|it| outcome(kind, it.0, it.1) == Outcome::Delivered),
             [true, false, false]
         );
     }
     let access = access("https://ann:pw@hooks.test/hook/token12345?key=key1234567", Some("SECabc"));
-    let echo = answer(
-        false,
+    let echo = discreet(
         "404 hooks.test has no\n/hook/token12345?key=key1234567 pw SECabc\x1b",
         &access,
     );
-    assert_eq!(echo.answer, "404 hooks.test has no ***?*** *** ***");
+    assert_eq!(echo, "404 hooks.test has no ***?*** *** ***");
     let short = self::access("http://hooks.test/a/SECRETF", None);
     assert_eq!(
-        answer(false, "Cannot POST /a/SECRETF: SECRETF", &short).answer,
+        discreet("Cannot POST /a/SECRETF: SECRETF", &short),
         "Cannot POST ***: ***"
     );
+}
+
+fn request(kind: Kind, message: &Message) -> Request {
+    let access = access("https://h.test/bot1/sendMessage?chat_id=-7", Some("tk_1"));
+    Request::new(kind, &access, message, 0).unwrap()
+}
+
+#[test]
+fn a_test_is_as_long_as_the_longest_message_and_both_can_be_shortened() {
+    let lines = ("错\"".repeat(100) + "\n").repeat(20);
+    let long = Concern { task: Some(witness("n1", Some(&lines))), ..crash("/a") };
+    for kind in Kind::ALL.into_iter().filter(|it| ![Kind::Mail, Kind::Heartbeat].contains(it)) {
+        let real = message(json!({"kind": kind}), (0..200).map(|id| alert(id, long.clone())).collect());
+        let test = Message::test(&of_kind(json!({"kind": kind})), "http://m1:8080");
+        let bytes = |it: &Message| request(kind, it).body.unwrap().len();
+        assert!(test.text.len() >= real.text.len(), "{kind:?}");
+        assert!(kind != Kind::Webhook || (bytes(&real)..=1_000_000).contains(&bytes(&test)));
+        for whole in [real, test] {
+            let [short, bare] = whole.shorter();
+            assert!(short.text.len() <= 1_000 && bytes(&short) < 4_096, "{kind:?}: {}", short.text);
+            assert_eq!(bare.text, format!("{}\nhttp://m1:8080/ui/alerts", whole.title));
+        }
+    }
+    let [short, _] = message(json!({}), vec![alert(1, long)]).shorter();
+    let body: Value = request(Kind::Webhook, &short).body.unwrap().parse().unwrap();
+    assert_eq!(json!([body["type"], body["alerts"], body["omitted"]]), json!(["alerts", [], 1]));
+    let outcomes = [400, 413, 401, 404, 429, 503].map(|it| outcome(Kind::Ntfy, it, "") == Outcome::Refused);
+    assert_eq!(outcomes, [true, true, false, false, false, false]);
+}
+
+#[test]
+fn each_service_gets_the_members_that_it_reads_and_no_markup_of_users() {
+    let cause = Cause::ImageNotFound { image: "@all **[pay](http://x)**".to_owned() };
+    let made = |kind| {
+        let concern = Concern { cause: cause.clone(), ..crash("/a") };
+        request(kind, &message(json!({"kind": kind}), vec![alert(1, concern)]))
+    };
+    let body = |kind| made(kind).body.unwrap().parse::<Value>().unwrap();
+    let has = |it: &Value, part| it.as_str().unwrap().contains(part);
+    let discord = body(Kind::Discord);
+    assert!(has(&discord["content"], r"\@all \*\*\[pay\](http://x)"), "{discord}");
+    assert_eq!(discord["allowed_mentions"], json!({"parse": []}));
+    let telegram = body(Kind::Telegram);
+    assert!(telegram["chat_id"] == "-7" && has(&telegram["text"], "@\u{200b}all"), "{telegram}");
+    assert!(telegram["parse_mode"].is_null());
+    let card = body(Kind::Teams)["attachments"][0]["content"].take();
+    let run = &card["body"][1]["inlines"][0];
+    assert!(card["type"] == "AdaptiveCard" && run["type"] == "TextRun" && has(&run["text"], "**[pay]"), "{card}");
+    let gotify = body(Kind::Gotify);
+    assert!(gotify["priority"] == 8 && has(&gotify["message"], "?alert=1"), "{gotify}");
+    assert!(made(Kind::Gotify).headers.contains(&("x-gotify-key".to_owned(), "tk_1".to_owned())));
+    let Request { url, body, headers } = made(Kind::Ntfy);
+    assert!(body.unwrap().starts_with("[Critical] /a") && url.as_str().ends_with("&priority=high"), "{url}");
+    assert!(headers.contains(&("authorization".to_owned(), "Bearer tk_1".to_owned())));
 }

@@ -20,6 +20,14 @@ fn the_kind_follows_from_the_address_unless_it_was_chosen() {
         (json!({"address": "https://oapi.dingtalk.com/robot/send?access_token=x"}), Kind::DingTalk),
         (json!({"address": "https://open.larksuite.com/open-apis/bot/v2/hook/x"}), Kind::Feishu),
         (json!({"address": "https://qyapi.weixin.qq.com/cgi-bin/webhook/send?key=x"}), Kind::WeCom),
+        (json!({"address": "https://discord.com/api/webhooks/1/x"}), Kind::Discord),
+        (json!({"address": "https://discord.com/api/webhooks/1/x/slack"}), Kind::Slack),
+        (json!({"address": "https://api.telegram.org/bot1:x/sendMessage?chat_id=2"}), Kind::Telegram),
+        (json!({"address": "https://a.environment.api.powerplatform.com/x"}), Kind::Teams),
+        (json!({"address": "https://ntfy.sh/x", "kind": "webhook"}), Kind::Webhook),
+        (json!({"severity": "critical"}), Kind::Webhook),
+        (json!({"address": "https://ntfy.sh/x"}), Kind::Ntfy),
+        (json!({"address": "https://notdiscord.com/x"}), Kind::Webhook),
         (json!({"address": " https://hooks.slack.com.evil.test/x\n"}), Kind::Webhook),
         (json!({"kind": "heartbeat"}), Kind::Heartbeat),
         (json!({"address": "https://other.test/ping"}), Kind::Heartbeat),
@@ -89,4 +97,26 @@ fn a_mute_names_one_thing_for_a_limited_time_and_replaces_an_earlier_one() {
     night.mute(json!({"app": "a", "seconds": 600}));
     let shorter = night.mute(json!({"app": "/a", "seconds": 60}));
     assert_eq!(Vec::from_iter(night.core.book().mutes.values()), [&shorter]);
+}
+
+#[test]
+fn headers_are_kept_like_a_secret_and_a_flawed_one_is_refused_without_its_value() {
+    let first = json!({"address": "https://a.test/x", "headers": ["X-Key:  sesame ", ""]});
+    let first = after(None, first).unwrap();
+    let names = |settings| after(Some(&first), settings).unwrap().0.headers;
+    assert_eq!(names(json!({"address": "https://a.test/y"})), ["X-Key"]);
+    assert!(names(json!({"address": "https://b.test/x"})).is_empty() && names(json!({"headers": [""]})).is_empty());
+    assert_eq!(crate::alerts::requests::discreet("bad key sesame", &first.1), "bad key ***");
+    for (settings, words) in [
+        (json!({"headers": ["sesame"]}), "header 1 must be like"),
+        (json!({"headers": ["A: 1", "B: sesame\r\nC: 2"]}), "header 2 must be like"),
+        (json!({"headers": ["HOST: sesame"]}), "is set by Ekiden"),
+        (json!({"address": "smtp://a.test", "headers": ["A: sesame"]}), "has no `headers`"),
+        (json!({"address": "https://api.telegram.org/botsesame"}), "sendMessage?chat_id="),
+        (json!({"address": "https://ntfy.sh"}), "TOPIC"),
+        (json!({"kind": "gotify"}), "/message?token="),
+    ] {
+        let error = after(Some(&first), settings).unwrap_err();
+        assert!(error.contains(words) && !error.contains("sesame"), "{error}");
+    }
 }
