@@ -33,6 +33,10 @@ pub struct Routes {
     /// Otherwise, while some port is [undeclared](Port::undeclared), the machines that are on that network.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attached: Vec<IpAddr>,
+    /// The added domains with a password or with allowed networks, also those whose app or port is missing. No other domain may
+    /// get their requests.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub protected: Vec<String>,
 }
 
 /// An app that has ports.

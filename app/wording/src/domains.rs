@@ -32,15 +32,16 @@ pub fn finding(lang: Lang, checks: &Checks, leg: Leg) -> String {
 /// The broken leg in a few words.
 pub fn obstacle(lang: Lang, checks: &Checks) -> Option<String> {
     Some(match checks.broken()? {
+        // Nothing else would help.
+        _ if checks.app == AppCheck::Missing => {
+            say!(lang, "The application does not exist", "应用不存在")
+        }
         Leg::Name if checks.name == NameCheck::Unknown => {
             say!(lang, "The name has no address", "域名没有解析记录")
         }
         Leg::Name => say!(lang, "The name leads elsewhere", "域名指向了别处"),
         Leg::Balancers => say!(lang, "No balancer serves it", "没有负载均衡器为其服务"),
         Leg::Certificate => say!(lang, "No valid certificate", "没有有效的证书"),
-        Leg::App if checks.app == AppCheck::Missing => {
-            say!(lang, "The application does not exist", "应用不存在")
-        }
         Leg::App => say!(lang, "The application does not answer", "应用无法响应"),
     })
 }

@@ -37,7 +37,11 @@ pub fn reason(lang: Lang, step: &Step) -> String {
     if step.to == 0 {
         return say!(lang, "No request had come.", "一直没有请求。");
     } else if step.from == 0 {
-        return say!(lang, "A request or a drain needed it.", "有请求到来，或其机器正在排空。");
+        return say!(
+            lang,
+            "A request, a run or a drain needed it.",
+            "有请求到来、有作业要运行，或其机器正在排空。"
+        );
     }
     let had = load(lang, metric, &number(had));
     let had =
@@ -88,7 +92,7 @@ mod tests {
                 "Scaled down from 8 to 3. Each instance had at most 21 % CPU; the target is 70 %.",
             ),
             (1, 0, Some(Reason::SLEEP), "Went to sleep. No request had come."),
-            (0, 1, Some(Reason::SLEEP), "Woke up. A request or a drain needed it."),
+            (0, 1, Some(Reason::SLEEP), "Woke up. A request, a run or a drain needed it."),
         ] {
             let taken = Step { at_ms: 0, version: String::new(), from, to, reason: why };
             let [en, zh] = [Lang::En, Lang::ZhCn]

@@ -179,6 +179,11 @@ impl Rules {
         self.fronts.values().flatten().any(|it| it.address.is_loopback())
     }
 
+    /// Whether they lead every flow where `before` does, so that none has become stale.
+    pub fn lead_as(&self, before: &Self) -> bool {
+        (&self.frame, &self.fronts) == (&before.frame, &before.fronts)
+    }
+
     /// Whether `before` leads to an instance that these do not.
     pub fn withdraw_any_of(&self, before: &Self) -> bool {
         before.fronts.iter().any(|(front, old)| {

@@ -13,7 +13,7 @@ use host::trouble::Trouble;
 use http::{HeaderMap, Method};
 use tokio::net::UnixListener;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
@@ -29,8 +29,9 @@ use super::waiting;
 /// Interval between reports to Marathon. A new leader does not know this balancer until the balancer's next report.
 const HEARTBEAT: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_millis(250);
-/// Shortest pause between two requests for routes.
+/// The pause between two requests for routes, unless the first has waited for [`QUIET`].
 const PAUSE: Duration = Duration::from_millis(20);
+const QUIET: Duration = Duration::from_millis(200);
 
 const ROUTES_FILE: &str = "routes.json";
 const PROTECTIONS_FILE: &str = "protections.json";
@@ -107,6 +108,7 @@ impl Feed {
         let (mut known, mut trouble) = (None, Trouble::default());
         let mut protections = self.stored(PROTECTIONS_FILE).await.unwrap_or_default();
         loop {
+            let began = Instant::now();
             let error = self.poll(&mut known, &mut protections, &publish).await.err();
             let problem = error.as_ref().map(|error| format!("{error:#}"));
             match &problem {
@@ -130,7 +132,10 @@ impl Feed {
                     error.is_some_and(|error| status.is_unauthorized || error.is::<Unauthorized>());
                 status.marathon_problem = problem;
             });
-            sleep(pause).await;
+            // The first change after a quiet time is often followed by the one that held requests wait for.
+            if pause == RETRY || began.elapsed() < QUIET {
+                sleep(pause).await;
+            }
         }
     }
 

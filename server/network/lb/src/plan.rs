@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::Serialize;
-use wire::domains::DEFAULT_GROUP;
+use wire::domains::{DEFAULT_GROUP, Name};
 use wire::routes::{App, Claim, Routes};
 
 use super::certificates::Served;
@@ -129,6 +129,8 @@ pub(super) struct Plan {
     pub(super) servers: Servers,
     /// The certificates of the virtual hosts, with paths that are relative to the work directory.
     pub(super) certificates: Vec<Served>,
+    /// The domains with a password or with allowed networks, whether or not they are served.
+    pub(super) protected: BTreeSet<Name>,
     pub(super) warnings: BTreeSet<Warning>,
     /// The backends that were taken out because HAProxy does not accept them.
     pub(super) refused: BTreeSet<String>,
@@ -147,7 +149,14 @@ impl Plan {
         routes: &Routes,
         hosts: &BTreeMap<String, IpAddr>,
     ) -> Self {
-        let mut plan = Self::default();
+        let restricted =
+            routes.apps.iter().flat_map(|it| &it.restricted_domains).map(|it| &it.name);
+        let protected = routes
+            .protected
+            .iter()
+            .chain(restricted)
+            .filter_map(|it| Name::try_from(it.clone()).ok());
+        let mut plan = Self { protected: protected.collect(), ..Self::default() };
         for app in &colours::merged(&routes.apps) {
             let served: Vec<_> =
                 (0..app.ports.len()).filter(|index| settings.reaches(app, *index)).collect();

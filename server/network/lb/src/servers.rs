@@ -66,9 +66,16 @@ impl Loaded {
 
     /// The commands that change the map of domains; `None` if more has changed than that and the servers.
     fn change_domains(&self, settings: &Settings, plan: &Plan) -> Option<Vec<String>> {
-        let Plan { services, certificates, lacks_http, lacks_authority, .. } = &self.plan;
-        if (services, certificates, *lacks_http, *lacks_authority)
-            == (&plan.services, &plan.certificates, plan.lacks_http, plan.lacks_authority)
+        let Plan { services, certificates, lacks_http, lacks_authority, protected, .. } =
+            &self.plan;
+        if (services, certificates, protected, *lacks_http, *lacks_authority)
+            == (
+                &plan.services,
+                &plan.certificates,
+                &plan.protected,
+                plan.lacks_http,
+                plan.lacks_authority,
+            )
         {
             return Some(Vec::new());
         }

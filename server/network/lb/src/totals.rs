@@ -82,7 +82,10 @@ fn backends(table: &str) -> BTreeMap<String, Counters> {
         // A backend also counts the 502, 503 and 504 that HAProxy gives in its place.
         let errors = sum(&["hrsp_5xx"]);
         let counters = Counters {
-            answers: errors + sum(&["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_other"]),
+            // The app has not seen a refused request, and strangers must not keep it awake.
+            answers: (errors
+                + sum(&["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_other"]))
+            .saturating_sub(sum(&["dreq"])),
             errors,
             connections: sum(&["stot"]),
             failures: sum(&["econ"]),

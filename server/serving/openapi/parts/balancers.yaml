@@ -76,6 +76,10 @@ components:
           description: The ids of the tasks that are killed once the balancers have drained them.
           type: array
           items: {type: string}
+        protected:
+          type: array
+          items: {type: string}
+          description: The added domains with a password or with allowed networks, also those whose app is missing. No other domain may get their requests.
         encrypting:
           description: >-
             While the cluster's network is encrypted, the IP addresses of the machines on which a balancer must use a

@@ -159,7 +159,9 @@ impl Wiring {
                 tokio::fs::write(&path, if rules.needs_loopback() { "1" } else { "0" }).await;
             written.with_context(|| format!("cannot write {path}"))?;
         }
-        if !script.is_empty() || self.flaw.is_some() {
+        // Listing the flows takes 30 ms, for which each new container would wait.
+        let has_moved = !script.is_empty() && old.as_ref().is_none_or(|it| !rules.lead_as(it));
+        if has_moved || self.flaw.is_some() {
             let ended = flows::end_stale(&rules, old.as_ref(), &plan).await;
             self.flaw = ended
                 .err()

@@ -16,6 +16,7 @@ pub fn routes(snapshot: &Snapshot) -> Routes {
     let apps = Vec::from_iter(apps.filter(|app| !app.ports.is_empty()));
     let encrypting = snapshot.network.encrypting();
     let has_undeclared = apps.iter().flat_map(|it| &it.ports).any(|it| it.undeclared.is_some());
+    let added = snapshot.all_added_domains().flat_map(|it| it.1);
     Routes {
         revision: snapshot.traffic_revision,
         generation: snapshot.generation,
@@ -27,6 +28,10 @@ pub fn routes(snapshot: &Snapshot) -> Routes {
             Vec::new()
         },
         encrypting,
+        protected: added
+            .filter(|it| it.settings.restricts())
+            .map(|it| it.name.to_string())
+            .collect(),
     }
 }
 

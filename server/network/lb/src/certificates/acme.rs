@@ -212,7 +212,18 @@ impl Orderer<'_> {
         let account = account.with_context(|| {
             format!("cannot load or register the ACME account at {}", self.authority.directory)
         })?;
-        let order = account.new_order(&NewOrder::new(&[Identifier::Dns(host.to_owned())])).await;
+        let hosts = [Identifier::Dns(host.to_owned())];
+        // Let's Encrypt exempts a renewal that names its predecessor from all limits. The predecessor may be of another
+        // authority or account, or have been named already, so a refusal is not the end.
+        let earlier = state.certificates.get(&names::of_issued(host)).and_then(advice::identifier);
+        let renewal = match earlier {
+            Some(earlier) => account.new_order(&NewOrder::new(&hosts).replaces(earlier)).await.ok(),
+            None => None,
+        };
+        let order = match renewal {
+            Some(order) => Ok(order),
+            None => account.new_order(&NewOrder::new(&hosts)).await,
+        };
         if let Err(instant_acme::Error::Api(problem)) = &order
             && problem.r#type.as_deref() == Some(UNKNOWN_ACCOUNT)
         {

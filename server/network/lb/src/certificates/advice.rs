@@ -63,7 +63,9 @@ impl Advice {
     ) {
         // A certificate that is due as soon as it is issued would be ordered without end.
         let earliest = certificate.not_before_ms + INTERVAL_MS;
-        let renew_ms = renew_ms.map(|at| at.max(earliest));
+        // A question that has failed takes nothing back.
+        let known = self.about(name, certificate).and_then(|it| it.renew_ms);
+        let renew_ms = renew_ms.map(|at| at.max(earliest)).or(known);
         self.0.insert(
             name.to_owned(),
             Answer {
@@ -75,10 +77,15 @@ impl Advice {
     }
 }
 
+/// What the authority knows a certificate by.
+pub(super) fn identifier(certificate: &Certificate) -> Option<CertificateIdentifier<'static>> {
+    let leaf = CertificateDer::from_pem_slice(certificate.pem.0.as_bytes()).ok()?;
+    Some(CertificateIdentifier::try_from(&leaf).ok()?.into_owned())
+}
+
 /// A random time within the window that the authority suggests; `None` if it gives no advice.
 pub(super) async fn ask(account: &Account, certificate: &Certificate) -> Option<i64> {
-    let leaf = CertificateDer::from_pem_slice(certificate.pem.0.as_bytes()).ok()?;
-    let id = CertificateIdentifier::try_from(&leaf).ok()?;
+    let id = identifier(certificate)?;
     let (info, _) = tokio::time::timeout(TIMEOUT, account.renewal_info(&id)).await.ok()?.ok()?;
     let [start, end] =
         [info.suggested_window.start, info.suggested_window.end].map(|at| at.unix_timestamp());

@@ -42,11 +42,11 @@ pub(super) fn refusals(f: &mut Formatter<'_>, service: &Service) -> fmt::Result 
             )?;
         }
         if settings.password.is_some() {
-            // The hash takes milliseconds, so credentials that have passed are remembered.
+            // The hash takes milliseconds, so credentials that have passed are remembered. Unlike `auth`, `deny` is counted apart.
             writeln!(
                 f,
                 "  http-request track-sc1 req.fhdr(authorization,1),concat(|,txn.domain),sha2 table logins if {id}
-  http-request auth realm '{name}' if {id} !{{ sc1_get_gpc0 gt 0 }} !{{ http_auth({id}) }}
+  http-request deny deny_status 401 hdr www-authenticate 'Basic realm=\"%[var(txn.domain)]\"' content-type text/plain string Unauthorized if {id} !{{ sc1_get_gpc0 gt 0 }} !{{ http_auth({id}) }}
   http-request sc-inc-gpc0(1) if {id}"
             )?;
         }

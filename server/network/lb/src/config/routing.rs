@@ -17,13 +17,20 @@ pub(crate) const MAP: &str = "domains.map";
 /// These stand in the map in place of a backend, whose name always has a `_`.
 const ALIAS: &str = "alias";
 const MAINTENANCE: &str = "maintenance";
+/// No backend has this name, so HAProxy answers 503.
+const UNSERVED: &str = "unserved";
 const HAS_ROUTE: &str = "{ var(txn.route) -m found }";
+const HAS_BARE_ROUTE: &str = "{ var(txn.bare_route) -m found }";
 const NOTICE_PAGE: &str = r#"<!doctype html><meta name="viewport" content="width=device-width"><meta http-equiv="refresh" content="30"><meta name="color-scheme" content="light dark"><title>%[var(txn.domain)]</title><p style="margin:30vh auto;max-width:30em;font:1.4rem system-ui;text-align:center;white-space:pre-line">%[var(txn.route),field(4,|),url_dec]</p>"#;
 
 fn domains(plan: &Plan) -> impl Iterator<Item = (&Service, &Domain)> {
     plan.services
         .iter()
         .flat_map(|service| service.options.domains.iter().map(move |it| (service, it)))
+}
+
+fn has_map(plan: &Plan) -> bool {
+    domains(plan).next().is_some() || !plan.protected.is_empty()
 }
 
 /// The entries of the map. A key ends with a slash, so that `/api` has `/api/orders`, but not `/apis`. A value is
@@ -52,6 +59,8 @@ pub(crate) fn map(plan: &Plan) -> BTreeMap<String, String> {
                 .map(|it| (format!("{}/", name.at(it)), format!("{name}|{ALIAS}|{scheme}"))),
         );
     }
+    // Otherwise a shorter path or a wildcard would get the requests, and ask for no password.
+    own.extend(plan.protected.iter().map(|it| (format!("{it}/"), format!("{it}|{UNSERVED}|any"))));
     // The first claim to a name counts.
     all.extend(own.into_iter().rev());
     all
@@ -76,12 +85,23 @@ pub(super) fn site(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
     let look_up = |host: &str| {
         format!("  http-request set-var(txn.route) {host},concat(,txn.path,/),map_beg({MAP})")
     };
-    if domains(plan).next().is_some() {
+    // Servlet containers read `/admin;x/` as `/admin/`, and other apps do not. So both have to lead to one domain.
+    let look_up_bare = |host: &str| {
+        format!(
+            "  http-request set-var(txn.bare_route) {host},concat(,txn.bare,/),map_beg({MAP}) if has_parameter"
+        )
+    };
+    if has_map(plan) {
         // As the app will read it, or another spelling would lead around the password of a path.
         writeln!(
             f,
-            "  http-request set-var(txn.path) path,url_dec,regsub(//+,/,g)\n{}",
-            look_up("var(txn.host)")
+            "  http-request set-var(txn.path) path,url_dec,regsub(//+,/,g)
+  acl has_parameter var(txn.path) -m sub ;
+  http-request set-var(txn.bare) 'var(txn.path),regsub(\";[^/]*\",,g),regsub(//+,/,g)' if has_parameter
+{}
+{}",
+            look_up("var(txn.host)"),
+            look_up_bare("var(txn.host)")
         )?;
     }
     let hosts = Vec::from_iter(BTreeSet::from_iter(
@@ -95,20 +115,35 @@ pub(super) fn site(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
     if hosts.iter().any(|it| it.starts_with('*')) {
         acl(f, "is_known var(txn.site) -m str", &hosts)?;
     }
-    let all = hosts
-        .iter()
-        .map(|it| (it.as_str(), false))
-        .chain(domains(plan).map(|(_, it)| (it.name.host(), true)));
+    let names = domains(plan).map(|(_, it)| &it.name).chain(&plan.protected);
+    let all = hosts.iter().map(|it| (it.as_str(), false)).chain(names.map(|it| (it.host(), true)));
     let wildcards = all.filter_map(|(host, is_domain)| {
         Some((Reverse(host.len()), host.strip_prefix('*')?, is_domain))
     });
-    BTreeSet::from_iter(wildcards).into_iter().try_for_each(|(_, suffix, is_domain)| {
+    for (_, suffix, is_domain) in BTreeSet::from_iter(wildcards) {
+        let (host, fits) =
+            (format!("str(*{suffix})"), format!("{{ var(txn.host) -m end {suffix} }}"));
         if is_domain {
-            writeln!(f, "{} if !{HAS_ROUTE} {{ var(txn.host) -m end {suffix} }}", look_up(&format!("str(*{suffix})")))
+            writeln!(
+                f,
+                "{} if !{HAS_ROUTE} {fits}\n{} !{HAS_BARE_ROUTE} {fits}",
+                look_up(&host),
+                look_up_bare(&host)
+            )?;
         } else {
-            writeln!(f, "  http-request set-var(txn.site) str(*{suffix}) if {{ var(txn.site) -m end {suffix} }} !is_known !{HAS_ROUTE}")
+            writeln!(
+                f,
+                "  http-request set-var(txn.site) {host} if {{ var(txn.site) -m end {suffix} }} !is_known !{HAS_ROUTE}"
+            )?;
         }
-    })
+    }
+    if has_map(plan) {
+        writeln!(
+            f,
+            "  http-request deny deny_status 400 if {HAS_BARE_ROUTE} !{{ var(txn.route),strcmp(txn.bare_route) -m int 0 }}"
+        )?;
+    }
+    Ok(())
 }
 
 /// Sets `txn.backend` and `txn.domain`, after [`site`]. `txn.route` stays only if a domain has won.
@@ -123,9 +158,14 @@ pub(super) fn choose(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
             continue;
         }
         number += 1;
-        let better = Vec::from_iter(
-            options.vhosts.iter().filter_map(|it| earlier.get(it.as_str())).flatten().cloned(),
-        );
+        let served =
+            options.vhosts.iter().filter_map(|it| earlier.get(it.as_str())).flatten().cloned();
+        let protected = plan.protected.iter().filter(|it| {
+            it.path().len() >= path.len().max(1)
+                && options.vhosts.iter().any(|host| host == it.host())
+        });
+        let better =
+            Vec::from_iter(BTreeSet::from_iter(served.chain(protected.map(ToString::to_string))));
         acl(f, &format!("yields{number} var(txn.route),field(1,|) -m str"), &better)?;
         write!(f, "{CHOOSE} str({backend}) if {UNDECIDED} {backend}")?;
         if !better.is_empty() {
@@ -139,7 +179,7 @@ pub(super) fn choose(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
         writeln!(f)?;
     }
     writeln!(f, "  http-request set-var(txn.domain) var(txn.site) unless {UNDECIDED}")?;
-    if domains(plan).next().is_none() {
+    if !has_map(plan) {
         return Ok(());
     }
     writeln!(
@@ -152,7 +192,7 @@ pub(super) fn choose(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
 
 /// Answers the requests to domains that are not for the app, after [`choose`].
 pub(super) fn answer(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result {
-    if domains(plan).next().is_none() {
+    if !has_map(plan) {
         return Ok(());
     }
     let (http, https) = (port(settings.http_port, 80), port(settings.https_port, 443));

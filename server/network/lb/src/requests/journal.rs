@@ -18,6 +18,8 @@ const MAX_UNSENT: usize = 50;
 pub(crate) struct Journal {
     /// Only the domains of the plan, since a visitor chooses the host of a request.
     domains: BTreeMap<String, Traffic>,
+    /// The latest lines of other domains, with their times. HAProxy serves a new domain a moment before its plan arrives here.
+    early: VecDeque<(u64, String)>,
 }
 
 #[derive(Debug, Default)]
@@ -100,12 +102,17 @@ impl Journal {
                 });
             }
         }
+        for (at_ms, line) in std::mem::take(&mut self.early) {
+            self.read(&line, at_ms);
+        }
     }
 
     pub(crate) fn read(&mut self, lines: &str, now_ms: u64) {
         let step = now_ms / STEP_MS;
         for (text, line) in lines.lines().filter_map(|it| Some((it, Line::parse(it)?))) {
             let Some(Traffic { steps, unsent, .. }) = self.domains.get_mut(line.domain) else {
+                self.early.drain(..(self.early.len() + 1).saturating_sub(MAX_UNSENT));
+                self.early.extend((line.domain != "-").then(|| (now_ms, text.to_owned())));
                 continue;
             };
             if steps.back().is_none_or(|it| it.0 != step) {
@@ -169,7 +176,7 @@ mod tests {
         let traffic = |name: &&str| {
             ((*name).to_owned(), Traffic { app: "/web".to_owned(), ..Traffic::default() })
         };
-        Journal { domains: names.iter().map(traffic).collect() }
+        Journal { domains: names.iter().map(traffic).collect(), ..Journal::default() }
     }
 
     #[test]

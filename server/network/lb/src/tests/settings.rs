@@ -122,6 +122,10 @@ async fn each_setting_holds_for_its_domain_however_a_request_is_spelt() {
         ("http://a.test/admin -u ann:wrong", "", "401"),
         ("http://a.test//%61dmin/x", "", "401"),
         ("http://a.test/x/../admin", "", "400"),
+        ("http://a.test/admin;x/", "", "400"),
+        ("http://a.test/;x/admin", "", "400"),
+        ("http://a.test/x;jsessionid=1", "/x;jsessionid=1", "200"),
+        ("http://a.test/admin -w %header{www-authenticate}", "", r#"Basic realm="a.test/admin""#),
         ("http://a.test/admin/%zz", "", "400"),
         ("http://inner.test/ -H X-Forwarded-For:203.0.113.7", "", "403"),
         ("http://inner.test/public", "/public", "200"),
@@ -141,6 +145,62 @@ async fn each_setting_holds_for_its_domain_however_a_request_is_spelt() {
     let answer = front.get("http://inner.test/ -H Host:inner.test/public").await;
     assert!(answer.ends_with("403") || answer.ends_with("400"), "{answer}");
     front.haproxy.stop().await;
+}
+
+#[tokio::test]
+async fn a_protected_path_stays_closed_while_its_app_is_missing_or_not_served() {
+    let mut front = Front::new().await;
+    let (mut broken, mut labelled) = (
+        site("/broken", &[("a.test/shop", json!({"password": LOGIN, "unknown": 1}))]),
+        site("/old", &[]),
+    );
+    broken.restricted_domains = std::mem::take(&mut broken.domains);
+    labelled.ports[0].undeclared = None;
+    labelled.labels.extend(
+        [("HAPROXY_GROUP", "external"), ("HAPROXY_0_VHOST", "b.test")]
+            .map(|it| (it.0.to_owned(), it.1.to_owned())),
+    );
+    labelled.ports[0].service_port = 10_077;
+    let mut plan = front.plan(vec![
+        broken,
+        labelled,
+        site("/web", &[("a.test", json!({})), ("*.c.test", json!({}))]),
+    ]);
+    plan.protected.extend(
+        ["a.test/admin", "b.test/admin", "inner.c.test"]
+            .map(|it| it.to_owned().try_into().unwrap()),
+    );
+    front.serve(plan).await;
+    for url in ["a.test/admin/x", "a.test/shop", "b.test/admin", "inner.c.test/"] {
+        assert!(front.get(&format!("http://{url}")).await.ends_with("503"), "{url}");
+    }
+    for url in ["a.test/x", "b.test/x", "outer.c.test/"] {
+        assert!(front.get(&format!("http://{url}")).await.ends_with("200"), "{url}");
+    }
+}
+
+#[test]
+fn a_request_that_comes_before_the_plan_with_its_domain_is_counted() {
+    let routes = Routes { apps: vec![site("/web", &[("a.test", json!({}))])], ..Routes::default() };
+    let mut journal = Journal::default();
+    journal.read("a.test 200 7 9 -- ::1 t1 GET /", 1_000);
+    journal.follow(&Plan::new(&settings(), &routes, &BTreeMap::new()));
+    assert_eq!(journal.figures(1_000)["a.test"].all.requests(), 1);
+}
+
+#[tokio::test]
+async fn a_refused_request_is_none_of_the_apps() {
+    let mut front = Front::new().await;
+    let domains =
+        [("a.test", json!({"password": LOGIN})), ("b.test", json!({"allow": ["203.0.113.0/24"]}))];
+    let plan = front.plan(vec![site("/web", &domains)]);
+    front.serve(plan.clone()).await;
+    for line in ["http://a.test/", "http://b.test/", "http://a.test/ -u ann:tiger"] {
+        front.get(line).await;
+    }
+    let mut tally = crate::totals::Tally::default();
+    tally.read(1, &front.haproxy.control.current_backends().await.unwrap().1, &plan);
+    assert_eq!(tally.totals()["/web"].0.unwrap()[0], 1);
 }
 
 #[tokio::test]
