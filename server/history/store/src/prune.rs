@@ -10,9 +10,14 @@ const STEP: i64 = 256;
 /// Returns up to 64 free pages to the file system.
 const VACUUM_STEP: &str = "PRAGMA incremental_vacuum(64)";
 /// The tables that lose their oldest rows to the limit on size; each has an indexed column `recorded_ms`.
-const TABLES: [&str; 4] = ["completed_tasks", "app_versions", "deployments", "audit"];
+const TABLES: [&str; 4] = ["completed_tasks", "app_versions", "deployments", AUDIT];
+const AUDIT: &str = "audit";
 /// It gives way last, or the tasks of one crash loop would push out the alerts about it.
 const ALERTS: &str = "alerts";
+
+/// The audit trail has one entry for so many bytes of the limit to itself, which is about a quarter of the file. Otherwise a
+/// flood of tasks would push it out.
+const BYTES_PER_KEPT_AUDIT: i64 = 2_048;
 
 /// The result of one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,7 +40,14 @@ pub(crate) async fn step(
         deleted += delete(connection, table, oldest_ms).await?;
     }
     if deleted == 0 && used_bytes(connection).await? > max_bytes {
-        let table = oldest_table(connection).await?.unwrap_or(ALERTS);
+        let surplus = sqlx::query("SELECT 1 FROM audit ORDER BY recorded_ms LIMIT 1 OFFSET $1");
+        let surplus =
+            surplus.bind(max_bytes / BYTES_PER_KEPT_AUDIT).fetch_optional(&mut *connection).await?;
+        let tables = TABLES.into_iter().filter(|it| *it != AUDIT || surplus.is_some());
+        let table = match oldest_table(connection, &Vec::from_iter(tables)).await? {
+            Some(table) => table,
+            None => oldest_table(connection, &[AUDIT, ALERTS]).await?.unwrap_or(ALERTS),
+        };
         deleted = delete(connection, table, i64::MAX).await?;
     }
     if deleted > 0 {
@@ -72,9 +84,10 @@ async fn used_bytes(connection: &mut SqliteConnection) -> Result<i64, sqlx::Erro
 
 async fn oldest_table(
     connection: &mut SqliteConnection,
+    tables: &[&'static str],
 ) -> Result<Option<&'static str>, sqlx::Error> {
     let mut oldest: Option<(i64, &'static str)> = None;
-    for table in TABLES {
+    for &table in tables {
         let sql = AssertSqlSafe(format!("SELECT min(recorded_ms) FROM {table}"));
         let first: Option<i64> = sqlx::query_scalar(sql).fetch_one(&mut *connection).await?;
         if let Some(first) = first

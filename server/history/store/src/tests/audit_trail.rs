@@ -34,6 +34,29 @@ async fn anonymous_failures_evict_only_each_other() {
 }
 
 #[tokio::test]
+async fn a_flood_of_tasks_does_not_push_the_trail_out() {
+    let folder = tempfile::tempdir().unwrap();
+    let running = start(Settings { max_bytes: 256 << 10, ..settings(folder.path()) });
+    running.history.record(entry(1, "done", false));
+    for sequence in 2..=1_500 {
+        let mut record = task(1, sequence, &format!("t{sequence}"));
+        if let Record::Task(task) = &mut record {
+            (task.message, task.recorded_ms) = (Some("x".repeat(400)), sequence);
+        }
+        running.history.record(record);
+        tokio::task::yield_now().await;
+    }
+    running
+        .until(async || {
+            let page = PageQuery { limit: Some(1_000), cursor: None };
+            let page = running.history.tasks(&TaskFilter::default(), &page).await.ok()?;
+            (page.rows.first()?.task_id == "t1500" && page.rows.len() < 600).then_some(())
+        })
+        .await;
+    entries(&running, 1, 1).await;
+}
+
+#[tokio::test]
 async fn the_leaders_entry_wins_in_either_order() {
     let folder = tempfile::tempdir().unwrap();
     let running = start(settings(folder.path()));
