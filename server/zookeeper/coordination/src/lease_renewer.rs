@@ -81,7 +81,7 @@ impl LeaseRenewer {
         let replica = Arc::clone(&self.replica);
         let mut ticks = interval(replica.config.timing.renewal_interval());
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut lapse = Lapse::default();
+        let mut lapse = Lapse { interval: ticks.period(), ..Lapse::default() };
         loop {
             let leader = replica.leader();
             // Renew the lease first, and check it afterwards. If the lease has expired at this point, the usual cause
@@ -267,6 +267,8 @@ struct Lapse {
     /// first check.
     since: Option<Instant>,
     is_logged: bool,
+    /// The time between two checks, which is no sign of a lapse.
+    interval: Duration,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -278,12 +280,12 @@ enum LapseReport {
 impl Lapse {
     fn check(&mut self, now: Instant, is_held: bool) -> Option<LapseReport> {
         let time = now.duration_since(*self.since.get_or_insert(now));
-        let is_long = time >= LAPSE_WARNING_THRESHOLD;
+        let is_long = self.is_logged || time >= LAPSE_WARNING_THRESHOLD + self.interval;
         if is_held {
             // Report the end of a long lapse even if the start of the lapse was never logged. The start goes unlogged
             // if the process was paused, and then renewed the lease on resuming, before any check saw that the lease
             // had expired.
-            *self = Self { since: Some(now), is_logged: false };
+            (self.since, self.is_logged) = (Some(now), false);
             return is_long.then_some(LapseReport::Ended(time));
         }
         let is_due = is_long && !self.is_logged;
@@ -295,6 +297,14 @@ impl Lapse {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_time_between_two_checks_is_no_lapse() {
+        let mut lapse = Lapse { interval: Duration::from_millis(1_250), ..Lapse::default() };
+        let reports = [0, 1_250, 2_500, 9_000]
+            .map(|it| lapse.check(Instant::from_millis(it), true).is_some());
+        assert_eq!(reports, [false, false, false, true]);
+    }
 
     #[test]
     fn only_a_long_lapse_is_reported_once_at_its_start_and_once_at_its_end() {
