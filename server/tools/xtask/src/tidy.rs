@@ -85,6 +85,7 @@ fn check(files: &[File]) -> Vec<Finding> {
         findings.extend(text::trailing_whitespace(file));
         findings.extend(text::forbidden_words(file));
         findings.extend(text::console_routes(file));
+        findings.extend(text::word_budget(file));
         findings.extend(layout::large_file(file));
         findings.extend(layout::banned_name(file));
         if file.is_rust() {

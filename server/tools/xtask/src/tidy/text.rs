@@ -58,6 +58,20 @@ pub(super) fn console_routes(file: &File) -> Vec<Finding> {
     .collect()
 }
 
+/// Keeps the two pages that everybody reads short.
+pub(super) fn word_budget(file: &File) -> Option<Finding> {
+    let (path, budget) = [("README.md", 1_000), ("ARCHITECTURE.md", 3_000)]
+        .into_iter()
+        .find(|it| file.path == it.0)?;
+    let count =
+        file.text()?.split_whitespace().filter(|it| it.contains(char::is_alphanumeric)).count();
+    (count > budget).then(|| {
+        Finding::Violation(format!(
+            "{path}: has {count} words, but may have {budget}; move some to the manual"
+        ))
+    })
+}
+
 /// The forbidden words. They are built from pieces, so that this file does not violate its own rule.
 fn forbidden() -> Vec<String> {
     let folders = ["work", "farm", "home"].map(|folder| format!("/{folder}/"));
